@@ -34,7 +34,7 @@ from console.cluster.snapshot import (
     Route as _Route,
     ServiceState as ServiceState,
     SetChange as SetChange,
-    SetFacts as SetFacts,
+    ReplicaSetFacts as ReplicaSetFacts,
     Size as Size,
     SpareMember as SpareMember,
     SyncProgress as SyncProgress,
@@ -44,18 +44,18 @@ from console.cluster.snapshot import (
     WrittenLine as WrittenLine,
 )
 from console.cluster.snapshot.activity import Activity as Activity, Effect as Effect, read_effect as read_effect
-from console.cluster.snapshot.cluster import Stop as Stop
+from console.cluster.snapshot.cluster import PlannedStop as PlannedStop
 from console.cluster.snapshot.failover import Failover as Failover, VirtualRouter as VirtualRouter
 from console.cluster.snapshot.past import (
     AutomaticRestart as AutomaticRestart,
     MemberHistory as MemberHistory,
     PastElection as PastElection,
-    SetHistory as SetHistory,
+    ReplicaSetHistory as ReplicaSetHistory,
 )
 from console.cluster.snapshot.installation import (
     ComparedItem as ComparedItem,
     Installation as Installation,
-    ItemKind as ItemKind,
+    ComparedItemKind as ComparedItemKind,
 )
 from console.cluster.snapshot.disk import (
     DiskFacts as DiskFacts,
@@ -66,14 +66,14 @@ from console.cluster.snapshot.disk import (
 from console.cluster.snapshot.inspection import (
     CacheFacts as CacheFacts,
     Certificate as Certificate,
-    CertificateFacts as CertificateFacts,
+    CertificateInfo as CertificateInfo,
     DataDirectory as DataDirectory,
-    DataFacts as DataFacts,
+    DataDirectoryInfo as DataDirectoryInfo,
     Inspection as Inspection,
     InspectionRequest as InspectionRequest,
-    OldData as OldData,
-    OplogFacts as OplogFacts,
-    Topic as Topic,
+    OldDataState as OldDataState,
+    OplogInfo as OplogInfo,
+    InspectionTopic as InspectionTopic,
 )
 from console.cluster.snapshot.running import MemberOperations as MemberOperations, RunningOperation as RunningOperation
 from console.cluster.text import clean as clean, join_names as join_names, parse_digits as parse_digits

@@ -38,7 +38,7 @@ class ClusterStatus(Immutable, kw_only=True):
             return (0, 0, self.name) if self.problem else (4, 0, self.name)
         tolerance = self.snapshot.tolerance
         severity = list(Severity).index(self.worst_finding.severity) if self.worst_finding else 3
-        rank = 0 if self.snapshot.service.failing else severity
+        rank = 0 if self.snapshot.service.is_failing else severity
         return rank, min(tolerance.app_servers, tolerance.members), self.name
 
 

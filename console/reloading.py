@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from console.ports.config.editing import NewNode
 
 CHECK_INTERVAL_S = 5.0
-CLOSE_DELAY_S = 10.0
+OLD_PLUGIN_CLOSE_DELAY_S = 10.0
 """Reads that began with the former plugins have this time to end."""
 BUSY_MESSAGE = "A change or runbook is running in this console: add the host after it has ended"
 
@@ -32,7 +32,7 @@ class ReloadableSession(Protocol):
 
     @property
     def activity(self) -> Activity | None: ...
-    async def use_file(self, file: ClusterFile, plugins: PluginInstances) -> None: ...
+    async def use_cluster_file(self, file: ClusterFile, plugins: PluginInstances) -> None: ...
 
 
 class FileReloader:
@@ -106,13 +106,13 @@ class FileReloader:
 
         The file is only changed by a confirmed plan. Raises ClusterFileError.
         """
-        from console.ports.new_node import draft_node, find_listed_node, resolve_host
+        from console.ports.new_node import draft_node_table, find_configured_node, resolve_host
 
         await self.reload()
         async with self._lock:
             file = self._session.file
             is_name = any(node.name == host for node in file.table.nodes)
-            if name := host if is_name else find_listed_node(file, role, host):
+            if name := host if is_name else find_configured_node(file, role, host):
                 if domain and not any((node.name, node.domain) == (name, domain) for node in file.table.nodes):
                     raise ClusterFileError(f"{name} is already in the cluster file: set its `domain` there")
                 return name
@@ -121,13 +121,13 @@ class FileReloader:
             is_outdated = await asyncio.to_thread(self._stored.has_changed)
             if is_outdated and self.findings:
                 raise ClusterFileError(self.findings[0].message)
-            node = draft_node(file, role, resolved, domain)
+            node = draft_node_table(file, role, resolved, domain)
             self.new_nodes[node.name] = node
             try:
                 if not await self._apply(self._stored):
                     raise ClusterFileError(BUSY_MESSAGE)
             except BaseException:
-                self.withdraw_node(node.name)
+                self.discard_proposed_node(node.name)
                 raise
             return node.name
 
@@ -136,7 +136,7 @@ class FileReloader:
         is_unsaved = self.applied_nodes and not self._stored.has_changed()
         return self._stored if is_unsaved else self._session.file
 
-    def withdraw_node(self, name: str) -> None:
+    def discard_proposed_node(self, name: str) -> None:
         """Stop watching a proposed host, from the next check of the file on."""
         self.new_nodes.pop(name, None)
 
@@ -161,7 +161,7 @@ class FileReloader:
         if file.table != self._session.file.table and (self._is_busy or not await self._switch(file)):
             return False
         for name in listed & self.new_nodes.keys():
-            self.withdraw_node(name)
+            self.discard_proposed_node(name)
         self._stored, self.applied_nodes = stored, nodes
         return True
 
@@ -176,7 +176,7 @@ class FileReloader:
                 return False
             unused = session.plugins
             session.watch.switch_plugins(plugins, store, file.table.watch)
-            await session.use_file(file, plugins)
+            await session.use_cluster_file(file, plugins)
             return True
         finally:
-            self._former_plugins.append((asyncio.get_running_loop().time() + CLOSE_DELAY_S, unused))
+            self._former_plugins.append((asyncio.get_running_loop().time() + OLD_PLUGIN_CLOSE_DELAY_S, unused))

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from console.change.engine.reconcile import StepObservation
     from console.change.engine.run import Confirmation, Run, RunExecutor
     from console.change.journal import CopyState, Journal, JournalCopier, Record, RecordedRun
-    from console.change.model.action import Action, Value
+    from console.change.model.action import Action, ParameterValue
     from console.change.model.plan import Plan
     from console.change.reports.aftercare import Baseline, PostChangeReport
     from console.change.runbook.progress import Progress
@@ -45,9 +45,14 @@ if TYPE_CHECKING:
     from console.ports.connections import ConnectionRow
     from console.recording.recorder import Recorder
 
-DAY_S = 86400.0
-READ_ONCE_INTERVALS = WatchTable(
-    health_s=DAY_S, balancers_s=DAY_S, hosts_s=DAY_S, services_s=DAY_S, lease_s=DAY_S, probes_s=DAY_S
+SECONDS_PER_DAY = 86400.0
+ONE_SHOT_POLL_INTERVALS = WatchTable(
+    health_s=SECONDS_PER_DAY,
+    balancers_s=SECONDS_PER_DAY,
+    hosts_s=SECONDS_PER_DAY,
+    services_s=SECONDS_PER_DAY,
+    lease_s=SECONDS_PER_DAY,
+    probes_s=SECONDS_PER_DAY,
 )
 """Intervals for a command that reads the cluster once, and ends before the next read."""
 SHUTDOWN_REASON = "the end of the console"
@@ -100,7 +105,7 @@ class Session:
         try:
             if journal:  # before the cluster is read: the first time may take long enough to make its data stale
                 await asyncio.to_thread(journal.update_checkpoint)
-            intervals = READ_ONCE_INTERVALS if once else file.table.watch
+            intervals = ONE_SHOT_POLL_INTERVALS if once else file.table.watch
             async with Poller(plugins, ObservationStore(file.layout), intervals, read_only=once) as watch:
                 session = Session(file, plugins, watch, journal, problem, state_dir)
                 if not session.read_only:
@@ -167,7 +172,7 @@ class Session:
         """The application vendor's sizing table, if the plugin has one."""
         return self.plugins.health.sizing() if isinstance(self.plugins.health, TellsSizing) else None
 
-    async def use_file(self, file: ClusterFile, plugins: PluginInstances) -> None:
+    async def use_cluster_file(self, file: ClusterFile, plugins: PluginInstances) -> None:
         """Continue with another version of the cluster file; only the reloader calls this."""
         self.file, self.plugins = file, plugins
         if self.journal:
@@ -182,11 +187,11 @@ class Session:
             self._copier.start()
 
     async def prepare_target(
-        self, action: "Action", target: str, domain: str = "", parameters: "Mapping[str, Value] | None" = None
+        self, action: "Action", target: str, domain: str = "", parameters: "Mapping[str, ParameterValue] | None" = None
     ) -> str:
         """Read what a plan needs, and return the name of its target, which may be a new host. Raises OperatorError."""
-        if action.adds_role and target:
-            target = await self.reloader.propose_node(action.adds_role, target, domain)
+        if action.new_node_role and target:
+            target = await self.reloader.propose_node(action.new_node_role, target, domain)
         await self.refresh_for_plan(action.name, target, parameters)
         return target
 
@@ -205,7 +210,7 @@ class Session:
         return snapshot
 
     async def refresh_for_plan(
-        self, action: str, target: str, parameters: "Mapping[str, Value] | None" = None
+        self, action: str, target: str, parameters: "Mapping[str, ParameterValue] | None" = None
     ) -> Snapshot:
         """Read everything that a plan of this action needs. Raises PlanError for an unknown action."""
         from console.change.planning.registry import find_action
@@ -226,7 +231,7 @@ class Session:
         """Unprocessed output of the programs on a node, or of one tier. Raises OperatorError."""
         return await raw.read_raw_output(self.plugins, self.file.layout, node, tier=tier, secrets=self._secrets)
 
-    async def read_log(self, node: str, lines: int = logs.DEFAULT_LINES, *, connections: bool = False) -> LogTail:
+    async def read_log(self, node: str, lines: int = logs.DEFAULT_LINE_COUNT, *, connections: bool = False) -> LogTail:
         """The last lines of a service's log, or the problem with reading them."""
         return await logs.read_log(self.plugins, node, lines, secrets=self._secrets, connections=connections)
 
@@ -237,15 +242,15 @@ class Session:
 
         return run_connection_test(self.file.path, self.file.plugins, state_dir, check_journal)
 
-    def make_plan(self, action: str, target: str, parameters: "Mapping[str, Value] | None" = None) -> "Plan":
+    def make_plan(self, action: str, target: str, parameters: "Mapping[str, ParameterValue] | None" = None) -> "Plan":
         """What an action would do in the current state; fast, without network access. Raises PlanError."""
-        self.watch.note_plan(target)
+        self.watch.record_planning(target)
         return self.plan_on_snapshot(self.snapshot, action, target, parameters or {})
 
-    def forget_lost_drain(self, plan: "Plan") -> None:
+    def forget_drain_lost_on_reload(self, plan: "Plan") -> None:
         """A read-only session cannot run `ready`, so its plan is enough to forget a drain that a reload has reset."""
         if self.read_only and plan.effect is Effect.READY and not any(step.command for step in plan.steps):
-            self.watch.forget_lost_state(plan.target)
+            self.watch.forget_state_lost_on_reload(plan.target)
 
     def start(self, plan: "Plan", confirmation: "Confirmation") -> "Run":
         """Run a plan. A refusal is an event of the run, not an exception."""
@@ -322,7 +327,7 @@ class Session:
     def _find_stopped_runbooks(self, records: "Iterable[Record]") -> "list[Progress]":
         from console.change.runbook.progress import list_runbook_runs
 
-        return [run for run in list_runbook_runs(records) if run.cluster == self.cluster and run.resumable]
+        return [run for run in list_runbook_runs(records) if run.cluster == self.cluster and run.is_resumable]
 
     @property
     def _secrets(self) -> list[str]:
@@ -342,9 +347,9 @@ class Session:
 
     def _is_run_dead(self, run: str) -> bool:
         """Whether the process of a run died on this machine."""
-        from console.change.journal.host_lock import list_dead_runs
+        from console.change.journal.host_lock import list_crashed_runs
 
-        return self._state_dir is not None and run in list_dead_runs(self._state_dir, self.cluster)
+        return self._state_dir is not None and run in list_crashed_runs(self._state_dir, self.cluster)
 
     def _record(self, state_dir: Path) -> "aclosing[Recorder]":
         from console.recording.recorder import Recorder
@@ -356,8 +361,8 @@ class Session:
     async def _join_team(self) -> AsyncIterator[None]:
         """Follow the runs of other operators, and share those of this journal."""
         self.team = TeamBoard(lambda: self.lease_store, self._state_dir)
-        self.team.on_server_ready = self.watch.forget_lost_state
-        async with self.team.keep_reading(lambda: 2 * self.watch.metrics_interval_s), AsyncExitStack() as stack:
+        self.team.on_server_ready = self.watch.forget_state_lost_on_reload
+        async with self.team.poll_forever(lambda: 2 * self.watch.metrics_interval_s), AsyncExitStack() as stack:
             if self.journal:
                 from console.change.team.sharing import WorkSharing
 
@@ -419,7 +424,9 @@ class Session:
         replica_set = self.plugins.replica_set
         return replica_set.lease if self.file.table.safety.lease and isinstance(replica_set, KeepsLease) else None
 
-    def plan_on_snapshot(self, snapshot: Snapshot, name: str, target: str, parameters: "Mapping[str, Value]") -> "Plan":
+    def plan_on_snapshot(
+        self, snapshot: Snapshot, name: str, target: str, parameters: "Mapping[str, ParameterValue]"
+    ) -> "Plan":
         """What an action would do in an observed or predicted snapshot. Raises PlanError."""
         from console.change.drills.comparison import add_interruption_note
         from console.change.planning.planner import make_plan

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 import msgspec
 
 from console import api
-from plugins._shared.disk.port import EXAMPLE_BYTES, NodeDisk, allow_any_size, require_sudo
+from plugins._shared.disk.port import PLACEHOLDER_SIZE_BYTES, NodeDisk, make_sudo_rule_for_any_size, require_sudo
 from plugins._shared.host.node_commands import CommandRunner, ReadError
 from plugins._shared.host.output import MAX_EXCERPT_LENGTH, get_first_line
 from plugins._shared.host.sudo import SudoCommand, escape_regex
@@ -169,7 +169,7 @@ class _CommandVolume:
         self._template = template
 
     async def read_size(self) -> None:
-        await require_sudo(self._commands, [self._make_argv(EXAMPLE_BYTES)])
+        await require_sudo(self._commands, [self._make_argv(PLACEHOLDER_SIZE_BYTES)])
 
     async def grow(self, size_bytes: int) -> None:
         await self._commands.run_change(self._make_argv(size_bytes))
@@ -178,7 +178,9 @@ class _CommandVolume:
         return f"{self._commands.host_label}: {self._commands.format(self._make_argv(size_bytes))}"
 
     async def list_permissions(self) -> tuple[api.Permission, ...]:
-        return await self._commands.list_permissions([allow_any_size(self._make_argv(EXAMPLE_BYTES))])
+        return await self._commands.list_permissions(
+            [make_sudo_rule_for_any_size(self._make_argv(PLACEHOLDER_SIZE_BYTES))]
+        )
 
     def _make_argv(self, size_bytes: int) -> list[str]:
         values = {"disk_bytes": str(size_bytes), "node": self._commands.node}

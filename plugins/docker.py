@@ -1,7 +1,7 @@
 """Docker: a container as the service and size of a node."""
 
 from plugins._shared.containers.service import ContainerService
-from plugins._shared.containers.sizes import ContainerSize, get_period_us
+from plugins._shared.containers.sizes import ContainerSize, get_cpu_period_us
 
 
 class DockerService(ContainerService):
@@ -18,7 +18,7 @@ class DockerSize(ContainerSize):
     def _make_cpu_options(self, cpus: float) -> list[str]:
         """The options for CPUs; Docker refuses `--cpus` for a container that was created with a quota or period."""
         if self._limits.get("CpuQuota") or self._limits.get("CpuPeriod"):
-            return ["--cpu-quota", f"{cpus * get_period_us(self._limits):.0f}"]
+            return ["--cpu-quota", f"{cpus * get_cpu_period_us(self._limits):.0f}"]
         return super()._make_cpu_options(cpus)
 
 

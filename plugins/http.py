@@ -14,7 +14,7 @@ from plugins._shared.http.settings import (
     ClientSettings,
     RequestError,
     Response,
-    guard_request,
+    guard_tunnelled_request,
     make_tls_context,
     to_request_error,
 )
@@ -46,7 +46,7 @@ class CheckSettings(ClientSettings, kw_only=True, forbid_unknown_fields=True):
             raise ValueError(f"path {api.mask_query(self.path)!r} must begin with '/'")
 
 
-class CheckClient:
+class HealthCheckClient:
     """Sends the requests of a health check to the address of any server."""
 
     def __init__(self, settings: CheckSettings, tunnel: api.Tunnel | None = None) -> None:
@@ -82,7 +82,7 @@ class CheckClient:
             **({"Content-Length": str(len(body))} if body or method == "POST" else {}),
         }
         request = Request(method=method, target=quote(path, safe=URL_SAFE_CHARACTERS), headers=headers, body=body)
-        async with guard_request(self._tunnel, address, port):
+        async with guard_tunnelled_request(self._tunnel, address, port):
             return await self._send(request, address, port, read)
 
     async def _send(self, request: Request, address: str, port: int, read: bool) -> Response:
@@ -122,7 +122,7 @@ class HTTP:
         self._settings = settings
         self._ok_statuses = parse_statuses(settings.expect_status)
         self._nodes = context.lines
-        self._client = CheckClient(settings, context.tunnel)
+        self._client = HealthCheckClient(settings, context.tunnel)
         secrets = {name: secret.reveal() for name, secret in settings.secret_query.items()}
         self._query = "&".join(f"{name}={value}" for name, value in secrets.items())
         query_secrets = api.find_query_secrets(f"{settings.path}&{self._query}", MIN_SECRET_LENGTH)
@@ -141,7 +141,7 @@ class HTTP:
             if expected and expected.encode() not in (body := response.get_body()):
                 raise RequestError(f"the answer does not contain '{expected}'" if body else "empty answer")
         except RequestError as problem:
-            return make_failure_view(server, problem, hide=self._secrets)
+            return make_failed_health_view(server, problem, hide=self._secrets)
         return api.HealthView(server=server, health=api.Health.UP, latency_ms=response.latency_ms)
 
     async def close(self) -> None:
@@ -184,7 +184,7 @@ async def fetch_raw_response(
     return await fetch_document(f"{request} on {node} ({entry.address})", fetch_text, (RequestError,))
 
 
-def make_failure_view(server: str, problem: RequestError, *, hide: Collection[str] = ()) -> api.HealthView:
+def make_failed_health_view(server: str, problem: RequestError, *, hide: Collection[str] = ()) -> api.HealthView:
     """The observation for a problem, with a short, printable message and without an echoed secret."""
     reason = str(problem)
     for secret in hide:

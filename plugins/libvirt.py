@@ -7,7 +7,7 @@ import time
 import msgspec
 
 from console import api
-from plugins._shared.disk.port import EXAMPLE_BYTES, NodeDisk, allow_any_size, require_sudo
+from plugins._shared.disk.port import PLACEHOLDER_SIZE_BYTES, NodeDisk, make_sudo_rule_for_any_size, require_sudo
 from plugins._shared.host.cgroups import CpuMeter
 from plugins._shared.host.node_commands import CommandRunner, ReadError
 from plugins._shared.host.sizes import make_example_size, reject_config_fields
@@ -199,7 +199,7 @@ class _Drive:
     def __init__(self, virsh: _Virsh, name: str) -> None:
         self._virsh = virsh
         self._name = name
-        self._examples = [virsh.make_argv("domblkinfo", name), self._make_argv(EXAMPLE_BYTES)]
+        self._examples = [virsh.make_argv("domblkinfo", name), self._make_argv(PLACEHOLDER_SIZE_BYTES)]
 
     async def read_size(self) -> int:
         await require_sudo(self._virsh.commands, self._examples)
@@ -212,7 +212,9 @@ class _Drive:
         return f"{self._virsh.commands.host_label}: {self._virsh.commands.format(self._make_argv(size_bytes))}"
 
     async def list_permissions(self) -> tuple[api.Permission, ...]:
-        return await self._virsh.commands.list_permissions([allow_any_size(argv) for argv in self._examples])
+        return await self._virsh.commands.list_permissions(
+            [make_sudo_rule_for_any_size(argv) for argv in self._examples]
+        )
 
     def _make_argv(self, size_bytes: int) -> list[str]:
         return self._virsh.make_argv("blockresize", self._name, f"{size_bytes}B")  # a number alone means KiB

@@ -23,7 +23,7 @@ from plugins._shared.inventory import InventoryReader
 from plugins._shared.text import fetch_document
 
 BOOT_ID_FILE = "/proc/sys/kernel/random/boot_id"
-FACTS_COMMAND = (
+HOST_METRICS_COMMAND = (
     *("sh", "-c"),
     "nproc; cat /proc/meminfo /proc/loadavg; df -P -k /; cd /sys/fs/cgroup; ls -di . cpuacct/; "
     f"grep -sm 1 '' /proc/stat /proc/uptime {BOOT_ID_FILE} "
@@ -46,7 +46,7 @@ class CpuTime(Immutable):
     used_s: float
     uptime_s: float
 
-    def includes(self, other: "CpuTime") -> bool:
+    def includes_time_of(self, other: "CpuTime") -> bool:
         """Whether the CPU time of another node is a part of this one."""
         return self.boot_id == other.boot_id and self.cgroup in ("", other.cgroup)
 
@@ -57,7 +57,7 @@ class CpuUsage(Immutable):
     time: CpuTime
     cpus: float | None = None
 
-    def advance(self, time: CpuTime) -> "CpuUsage":
+    def with_new_reading(self, time: CpuTime) -> "CpuUsage":
         """The usage at a later reading; unchanged if the interval is too short."""
         if time.boot_id != self.time.boot_id or time.cgroup != self.time.cgroup or time.used_s < self.time.used_s:
             return CpuUsage(time)
@@ -86,7 +86,7 @@ class Linux:
     async def look(self, node: str, shell: Shell) -> HostView:
         try:
             async with asyncio.timeout(self._deadline_s):
-                completed = await shell.run(FACTS_COMMAND, timeout_s=self._deadline_s)
+                completed = await shell.run(HOST_METRICS_COMMAND, timeout_s=self._deadline_s)
             view = parse_host_view(node, completed.stdout)
             return replace(view, cpus_used=self._measure_cpus(node, parse_cpu_time(completed.stdout)))
         except TimeoutError:
@@ -104,19 +104,19 @@ class Linux:
             self._usages.pop(node, None)
             return None
         before = self._usages.get(node)
-        self._usages[node] = usage = before.advance(time) if before else CpuUsage(time)
+        self._usages[node] = usage = before.with_new_reading(time) if before else CpuUsage(time)
         others = (other.time for name, other in self._usages.items() if name != node)
-        return None if any(time.includes(other) for other in others) else usage.cpus
+        return None if any(time.includes_time_of(other) for other in others) else usage.cpus
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
-        title = f"{shlex.join(FACTS_COMMAND)}  on {node}"
+        title = f"{shlex.join(HOST_METRICS_COMMAND)}  on {node}"
         shells, host = self._context.shells, self._context.hosts.get(node)
         if shells is None or host is None:
             return (RawDocument(title=title, problem=f"{node} has no shell: set `ssh` of the node"),)
 
         async def fetch() -> str:
             async with asyncio.timeout(self._deadline_s):
-                result = await shells.on(host).run(FACTS_COMMAND, timeout_s=self._deadline_s)
+                result = await shells.on(host).run(HOST_METRICS_COMMAND, timeout_s=self._deadline_s)
             parts = [result.stdout, f"(exit status {result.status})" if result.status else "", result.stderr]
             return "\n".join(part.strip("\n") for part in parts if part)
 

@@ -11,9 +11,9 @@ from msgspec.structs import replace
 
 from console import api
 from plugins._shared.http.settings import RequestError, Response
-from plugins.http import CheckClient, CheckSettings, fetch_raw_response, make_failure_view
+from plugins.http import CheckSettings, HealthCheckClient, fetch_raw_response, make_failed_health_view
 
-JSON_TYPE = "application/json"
+JSON_CONTENT_TYPE = "application/json"
 AUTH_FAILURE_STATUSES = (401, 403)
 DATABASE_STATE_KEY = "mongodb"
 KEY_FILE, CONFIG_FILE, VERSION_FILE = "init/encryption_key", "init/config.env", ".passwork_component"
@@ -61,7 +61,7 @@ class Passwork:
     def __init__(self, settings: Settings, context: api.Context) -> None:
         self._settings = settings
         self._nodes = context.lines
-        self._client = CheckClient(settings, context.tunnel)
+        self._client = HealthCheckClient(settings, context.tunnel)
 
     async def look(self, server: str, address: str, port: int | None) -> api.HealthView:
         database = None
@@ -71,7 +71,7 @@ class Passwork:
             require_healthy(response)
         except RequestError as problem:
             token = self._settings.token.reveal()
-            view = make_failure_view(server, problem, hide=(token, quote(token, safe="")))
+            view = make_failed_health_view(server, problem, hide=(token, quote(token, safe="")))
             return replace(view, database=database)
         return api.HealthView(server=server, health=api.Health.UP, latency_ms=response.latency_ms, database=database)
 
@@ -94,7 +94,7 @@ class Passwork:
         content: dict[str, Any] = {"query": f"token={quote(token, safe='')}"}
         if self._settings.method == "POST":
             content = {"json": {"token": token}}
-        return await self._client.request(self._settings.method, address, port, accept=JSON_TYPE, **content)
+        return await self._client.request(self._settings.method, address, port, accept=JSON_CONTENT_TYPE, **content)
 
 
 def require_healthy(response: Response) -> None:

@@ -4,10 +4,10 @@ import re
 
 from console.api import Size
 from plugins._shared.containers.service import ContainerService
-from plugins._shared.containers.sizes import ContainerSize, get_period_us
+from plugins._shared.containers.sizes import ContainerSize, get_cpu_period_us
 from plugins._shared.host.node_commands import ReadError
 
-MIN_RESIZE_VERSION = (5, 1)
+MIN_VERSION_WITH_RESIZE = (5, 1)
 """The first version that keeps a new size after a restart of the container."""
 MIN_PARTIAL_UPDATE_VERSION = (5, 4)
 """The first version in which `podman update` keeps limits that are not in its options."""
@@ -36,13 +36,13 @@ class PodmanSize(ContainerSize):
     _version: tuple[int, int] = (0, 0)
 
     async def _check_engine(self) -> str:
-        if self._version < MIN_RESIZE_VERSION:  # it may have been upgraded
+        if self._version < MIN_VERSION_WITH_RESIZE:  # it may have been upgraded
             text = await self._commands.read(["podman", "--version"])
             match = re.search(r"(\d+)\.(\d+)", text)
             if not match:
                 raise ReadError(f"podman --version on {self._commands.host_label} printed no version: {text[:60]!r}")
             self._version = int(match[1]), int(match[2])
-        if self._version >= MIN_RESIZE_VERSION:
+        if self._version >= MIN_VERSION_WITH_RESIZE:
             return ""
         return (
             f"podman {'.'.join(map(str, self._version))} loses a new size when the container restarts: upgrade to "
@@ -59,7 +59,7 @@ class PodmanSize(ContainerSize):
         if size.memory_bytes is None and limits.get("Memory"):
             args += ["--memory", str(limits["Memory"]), "--memory-swap", str(self._get_swap_bytes(limits["Memory"]))]
         if size.cpus is None and (limits.get("CpuQuota") or 0) > 0:
-            args += ["--cpus", f"{limits['CpuQuota'] / get_period_us(limits):g}"]
+            args += ["--cpus", f"{limits['CpuQuota'] / get_cpu_period_us(limits):g}"]
         return args
 
 

@@ -5,10 +5,10 @@ from urllib.parse import urlsplit
 
 from console.api import Context, ProbeFailure, ProbeReply
 from plugins._shared.http.settings import Endpoint, RequestError
-from plugins.http import CheckClient, CheckSettings
+from plugins.http import CheckSettings, HealthCheckClient
 
 MIN_SERVER_ERROR_STATUS = 500
-CERTIFICATE_HAS_EXPIRED = 10
+CERTIFICATE_EXPIRED_CODE = 10
 """OpenSSL's X509_V_ERR_CERT_HAS_EXPIRED."""
 
 
@@ -35,14 +35,14 @@ class URLProbe:
             ca_file=settings.ca_file,
             deadline_s=settings.deadline_s,
         )
-        self._client = CheckClient(check_settings, context.tunnel)
+        self._client = HealthCheckClient(check_settings, context.tunnel)
 
     async def look(self) -> ProbeReply:
         try:
             response = await self._client.request("GET", self._host, self._port, query=self._query, read=False)
         except RequestError as problem:
             cause = problem.__context__
-            expired = isinstance(cause, ssl.SSLCertVerificationError) and cause.verify_code == CERTIFICATE_HAS_EXPIRED
+            expired = isinstance(cause, ssl.SSLCertVerificationError) and cause.verify_code == CERTIFICATE_EXPIRED_CODE
             return ProbeReply(failure=ProbeFailure.EXPIRED if expired else ProbeFailure.UNREACHED, reason=str(problem))
         failed = response.status >= MIN_SERVER_ERROR_STATUS
         return ProbeReply(

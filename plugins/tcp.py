@@ -9,7 +9,7 @@ import msgspec
 from console.api import Context, Health, HealthView, describe_timeout, open_connection
 from plugins._shared.http.settings import RequestError, to_request_error
 from plugins._shared.tunnel import guard_tunnel
-from plugins.http import make_failure_view
+from plugins.http import make_failed_health_view
 
 
 class TCP:
@@ -39,11 +39,13 @@ class TCP:
                 _, writer = await open_connection(address, port, tunnel=self._tunnel)
                 writer.close()
         except TimeoutError:
-            return make_failure_view(server, RequestError(describe_timeout(self._settings.deadline_s), Health.UNKNOWN))
+            return make_failed_health_view(
+                server, RequestError(describe_timeout(self._settings.deadline_s), Health.UNKNOWN)
+            )
         except OSError as error:
-            return make_failure_view(server, to_request_error(error, address))
+            return make_failed_health_view(server, to_request_error(error, address))
         except ValueError:  # of the resolver, for an address that is no host name
-            return make_failure_view(server, RequestError(f"invalid address {address}", Health.UNKNOWN))
+            return make_failed_health_view(server, RequestError(f"invalid address {address}", Health.UNKNOWN))
         latency_ms = (time.monotonic() - started_s) * 1000
         with suppress(OSError):
             await writer.wait_closed()

@@ -25,10 +25,12 @@ def list_findings() -> str:
     """A table for each section, from the declarations in the code."""
     sections: dict[str, list[str]] = {}
     import_module("console.cluster.diagnoses")
-    for declared in sorted(FINDING_TYPES.values(), key=lambda declared: (min(declared.ranks.values()), declared.code)):
+    for declared in sorted(
+        FINDING_TYPES.values(), key=lambda declared: (min(declared.rank_by_severity.values()), declared.code)
+    ):
         meaning = " ".join((declared.detect.__doc__ or "").split())
-        row = f"| `{declared.code}` | {', '.join(declared.ranks)} | {meaning} | {declared.advice} |\n"
-        sections.setdefault(import_module(declared.detect.__module__).MANUAL_SECTION, []).append(row)
+        row = f"| `{declared.code}` | {', '.join(declared.rank_by_severity)} | {meaning} | {declared.advice} |\n"
+        sections.setdefault(import_module(declared.detect.__module__).DOCS_SECTION_TITLE, []).append(row)
     head = "| code | severity | meaning | what to do |\n|---|---|---|---|\n"
     return "\n".join(f"## {title}\n\n{head}{''.join(rows)}" for title, rows in sorted(sections.items()))
 

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Collection, Mapping
 from typing import Any, Generic, TypeVar
 
-from console.cluster.base.freshness import NOT_READ_YET
+from console.cluster.base.freshness import NOT_READ_YET_REASON
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.reason import Reason, ReasonCode
 from console.cluster.identity import NodeIndex
@@ -41,7 +41,7 @@ _SOURCE_NAME_FIELDS: dict[type[View], str] = {
     ServiceView: "node",
     SizeView: "node",
     SpareView: "name",
-    Inspection: "source",
+    Inspection: "request_key",
     Probe: "name",
     Installation: "node",
     Failover: "node",
@@ -117,12 +117,12 @@ def is_unanswered(view: View) -> bool:
             return False
 
 
-def judge_health(
+def assess_health(
     observed: Observed[View] | None, health: Health, reason: str, now_s: float, stale_after_s: float
 ) -> HealthWithAge:
     """The health that was seen while it is fresh; UNKNOWN with the reason when it is old or was never seen."""
     if observed is None:
-        return HealthWithAge(health=Health.UNKNOWN, reason=NOT_READ_YET, age_s=None)
+        return HealthWithAge(health=Health.UNKNOWN, reason=NOT_READ_YET_REASON, age_s=None)
     age_s = observed.age_s(now_s)
     if observed.is_stale(now_s, stale_after_s):
         health, reason = Health.UNKNOWN, Reason(f"last seen {age_s:.0f} s ago", ReasonCode.OUTDATED)

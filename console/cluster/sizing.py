@@ -47,7 +47,7 @@ def compute_max_cache(memory_bytes: int) -> int:
     return max(MIN_CACHE_BYTES, memory_bytes - MONGOD_OVERHEAD_BYTES)
 
 
-def compute_default_cache(memory_bytes: int) -> int:
+def compute_default_cache_bytes(memory_bytes: int) -> int:
     """The WiredTiger cache that MongoDB chooses by default: half of the memory above 1 GiB, in whole MiB."""
     return max(MIN_CACHE_BYTES, (memory_bytes - GIB) // 2 // MIB * MIB)
 
@@ -63,7 +63,7 @@ def get_effective_size(node: Node) -> Size:
     )
 
 
-def list_shortfalls(node: Node, need: Need) -> list[str]:
+def list_undersized_resources(node: Node, need: Need) -> list[str]:
     """The resources that are too small, as text; unknown ones are left out."""
     size, shortfalls = get_effective_size(node), []
     if size.cpus is not None and size.cpus < need.cpus:

@@ -25,7 +25,7 @@ _INVISIBLE_CHARS = re.compile(
 )
 _BREAKS_TO_SPACES = str.maketrans(dict.fromkeys("\n\r\t\v\f\x85\u2028\u2029", " "))
 
-T = TypeVar("T")
+ValueT = TypeVar("ValueT")
 
 
 def clean(text: str, limit: int = MAX_TEXT_LENGTH) -> str:
@@ -83,7 +83,7 @@ def format_grouped_by_value(values: Mapping[str, object]) -> str:
     return ", ".join(f"{join_names(names)} {value}" for value, names in sorted(groups.items()))
 
 
-def sanitize(value: T) -> T:
+def sanitize(value: ValueT) -> ValueT:
     """Apply `clean` to every text in nested immutable values and tuples; returns the same object if all are safe."""
     return _sanitize(value)  # type: ignore[no-any-return]
 

@@ -20,9 +20,9 @@ from console.cluster.snapshot import (
     PeerView,
     PoolMember,
     Probe,
+    ReplicaSetFacts,
     ServiceState,
     SetChange,
-    SetFacts,
     Size,
     SpareMember,
     WriteConcern,
@@ -120,7 +120,7 @@ class MemberView(Immutable, kw_only=True):
     """False when the member accepts commands without a login; None while unknown."""
     write_concern: WriteConcern | None = None
     """The default write concern of the set, if this member could report it."""
-    facts: SetFacts = SetFacts()
+    facts: ReplicaSetFacts = ReplicaSetFacts()
     """What this member knows about the whole set."""
 
 
@@ -204,7 +204,7 @@ class LeaseView(Immutable, kw_only=True):
     """It was read although `health` is not UP; `reason` says why this console cannot write it."""
 
 
-class NamesView(Immutable, kw_only=True):
+class ResolvedHostsView(Immutable, kw_only=True):
     """Host names as this machine resolves them."""
 
     addresses: tuple[tuple[str, tuple[str, ...]], ...] = ()
@@ -221,7 +221,7 @@ View = (
     | SpareView
     | Inspection
     | LeaseView
-    | NamesView
+    | ResolvedHostsView
     | Probe
     | Installation
     | Failover

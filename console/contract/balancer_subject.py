@@ -22,7 +22,7 @@ from console.ports.protocols import (
     SetsWeight,
 )
 
-EntryKey = tuple[str, str]
+BackendServerKey = tuple[str, str]
 """(backend, server)."""
 
 
@@ -30,7 +30,7 @@ class _FullBalancer(BalancerPort, SetsAdmin, EndsSessions, AddsServers, SetsWeig
     """A load balancer with every capability; a behaviour declares those that it uses."""
 
 
-class BalancerSubject(Immutable, kw_only=True):
+class BalancerFixture(Immutable, kw_only=True):
     """A load balancer, a server that may be changed, and one that may be added."""
 
     port: BalancerPort
@@ -44,20 +44,20 @@ class BalancerSubject(Immutable, kw_only=True):
     other_backend: str = ""
     """Another backend with the same server, if any, which must not change."""
     sticky_backends: frozenset[str] = frozenset()
-    sticky_when_added: bool = True
+    are_added_servers_sticky: bool = True
     """Sticky sessions work for a server that is added at run time."""
     counts_sessions: bool = True
     min_weight: int = 0
-    open_session: Callable[["BalancerSubject"], AbstractAsyncContextManager[object]] = nullcontext
+    open_session: Callable[["BalancerFixture"], AbstractAsyncContextManager[object]] = nullcontext
     """Keeps a session to the server open; by default, the tests depend on those of other clients."""
-    initial_entries: Mapping[EntryKey, PoolMember] = field(default_factory=dict)
+    initial_servers: Mapping[BackendServerKey, PoolMember] = field(default_factory=dict)
     """All servers before the first test, by backend and server."""
 
-    async def with_initial_entries(self) -> "BalancerSubject":
-        """A copy with the current servers in `initial_entries`. Raises ContractViolation if there are none."""
+    async def capture_initial_servers(self) -> "BalancerFixture":
+        """A copy with the current servers in `initial_servers`. Raises ContractViolation if there are none."""
         view = await self.read_view()
         expect(view.servers, f"expected servers in the backends of {self.name}: {view.reason}")
-        return replace(self, initial_entries={(server.backend, server.server): server for server in view.servers})
+        return replace(self, initial_servers={(server.backend, server.server): server for server in view.servers})
 
     @property
     def plugin(self) -> _FullBalancer:
@@ -70,12 +70,12 @@ class BalancerSubject(Immutable, kw_only=True):
         expect(view.health is Health.UP, f"expected {self.name} to be up, got {view.health}: {view.reason}")
         return view
 
-    async def read_entries(self) -> dict[EntryKey, PoolMember]:
+    async def read_servers(self) -> dict[BackendServerKey, PoolMember]:
         return {(server.backend, server.server): server for server in (await self.read_view()).servers}
 
-    async def read_entry(self, backend: str = "", server: str = "") -> PoolMember:
+    async def read_server(self, backend: str = "", server: str = "") -> PoolMember:
         """The current state of the server, by default in the first backend."""
-        key, entries = (backend or self.backend, server or self.server), await self.read_entries()
+        key, entries = (backend or self.backend, server or self.server), await self.read_servers()
         expect(key in entries, f"expected {key} in the backends, got {sorted(entries)}")
         return entries[key]
 
@@ -92,19 +92,19 @@ class BalancerSubject(Immutable, kw_only=True):
         return not (await self.read_backend()).refuses_servers
 
     async def restore(self) -> None:
-        servers = await self.read_entries()
-        for (backend, server), old in self.initial_entries.items():
+        servers = await self.read_servers()
+        for (backend, server), old in self.initial_servers.items():
             if isinstance(self.port, AddsServers) and (backend, server) not in servers:
                 await self.port.add_server(backend, server, address=old.address, weight=old.weight, options=old.options)
                 if old.checked:
                     await self.port.enable_check(backend, server)
-            current = servers.get((backend, server)) or await self.read_entry(backend, server)
+            current = servers.get((backend, server)) or await self.read_server(backend, server)
             if isinstance(self.port, SetsAdmin) and current.admin is not old.admin:
                 await self.port.set_admin(backend, server, old.admin)
             if isinstance(self.port, SetsWeight) and current.weight != old.weight:
                 await self.port.set_weight(backend, server, old.weight)
         if isinstance(self.port, Persists) and (line := (await self.read_backend()).line_written(self.new_server)):
             await self.port.write_lines([LineChange(self.backend, self.new_server, line.line, None)])
-        if (self.backend, self.new_server) in await self.read_entries():
+        if (self.backend, self.new_server) in await self.read_servers():
             await self.plugin.set_admin(self.backend, self.new_server, Admin.MAINT)
             await self.plugin.delete_server(self.backend, self.new_server)

@@ -17,11 +17,11 @@ POLL_INTERVAL_S = 0.05
 DEFAULT_TIMEOUT_S = 20.0
 """Seconds for slow operations, such as a reload or a health check."""
 
-Subject = TypeVar("Subject", bound="Restorable")
-Value = TypeVar("Value")
-BehaviourTest = Callable[[Subject], Awaitable[None]]
-Precondition = Callable[[Subject], Awaitable[bool]]
-MAX_RAW_LENGTH = 16 * 1024 * 1024
+FixtureT = TypeVar("FixtureT", bound="PluginFixture")
+ResultT = TypeVar("ResultT")
+BehaviourTest = Callable[[FixtureT], Awaitable[None]]
+Precondition = Callable[[FixtureT], Awaitable[bool]]
+MAX_RAW_OUTPUT_LENGTH = 16 * 1024 * 1024
 """The maximum length of one document in characters."""
 
 
@@ -29,11 +29,11 @@ class ContractViolation(Exception):
     """The plugin does not have the behaviour; the message has the expected and the actual result."""
 
 
-class Inconclusive(Exception):
+class InconclusiveTest(Exception):
     """The test cannot show whether the plugin has the behaviour; the message says what it needs."""
 
 
-class Restorable(Protocol):
+class PluginFixture(Protocol):
     """A plugin under test, and what the test may change."""
 
     @property
@@ -53,15 +53,15 @@ class BehaviourResult(StrEnum):
     SKIPPED = "not tried"
 
 
-class Behaviour(Immutable, Generic[Subject]):
+class Behaviour(Immutable, Generic[FixtureT]):
     """A sentence that describes the behaviour, and its test."""
 
     name: str
-    check: BehaviourTest[Subject]
+    check: BehaviourTest[FixtureT]
     capabilities: tuple[type, ...] = ()
     """Required capabilities of the port; if one is missing, the result is `not offered`."""
     makes_changes: bool = False
-    precondition: Precondition[Subject] | None = None
+    precondition: Precondition[FixtureT] | None = None
     """Whether the subject reports that it supports this; if not, the result is `not offered`."""
 
 
@@ -73,18 +73,18 @@ class Outcome(Immutable):
     reason: str = ""
 
 
-class Suite(Immutable, Generic[Subject]):
+class Suite(Immutable, Generic[FixtureT]):
     """All behaviours of one port."""
 
     port: str
-    behaviours: list[Behaviour[Subject]] = field(default_factory=list)
+    behaviours: list[Behaviour[FixtureT]] = field(default_factory=list)
 
     def behaviour(
-        self, *, needs: tuple[type, ...] = (), changes: bool = False, when: Precondition[Subject] | None = None
-    ) -> Callable[[BehaviourTest[Subject]], BehaviourTest[Subject]]:
+        self, *, needs: tuple[type, ...] = (), changes: bool = False, when: Precondition[FixtureT] | None = None
+    ) -> Callable[[BehaviourTest[FixtureT]], BehaviourTest[FixtureT]]:
         """Register the decorated test as a behaviour; its name, with spaces, is the sentence."""
 
-        def add(check: BehaviourTest[Subject]) -> BehaviourTest[Subject]:
+        def add(check: BehaviourTest[FixtureT]) -> BehaviourTest[FixtureT]:
             name = check.__name__.replace("_", " ").strip()
             self.behaviours.append(Behaviour(name, check, needs, changes, when))
             return check
@@ -92,7 +92,7 @@ class Suite(Immutable, Generic[Subject]):
         return add
 
 
-async def run_behaviour(behaviour: Behaviour[Subject], subject: Subject, *, may_change: bool) -> Outcome:
+async def run_behaviour(behaviour: Behaviour[FixtureT], subject: FixtureT, *, may_change: bool) -> Outcome:
     """Test one behaviour, then restore what it changed; raises nothing except when cancelled."""
     if not all(isinstance(subject.port, capability) for capability in behaviour.capabilities):
         return Outcome(behaviour.name, BehaviourResult.UNSUPPORTED)
@@ -107,12 +107,12 @@ async def run_behaviour(behaviour: Behaviour[Subject], subject: Subject, *, may_
     return outcome
 
 
-async def _run_check(behaviour: Behaviour[Subject], subject: Subject) -> Outcome:
+async def _run_check(behaviour: Behaviour[FixtureT], subject: FixtureT) -> Outcome:
     try:
         if behaviour.precondition and not await behaviour.precondition(subject):
             return Outcome(behaviour.name, BehaviourResult.UNSUPPORTED)
         await behaviour.check(subject)
-    except Inconclusive as reason:
+    except InconclusiveTest as reason:
         return Outcome(behaviour.name, BehaviourResult.SKIPPED, str(reason))
     except Exception as error:  # noqa: BLE001 - as above
         return Outcome(behaviour.name, BehaviourResult.FAILED, _describe_failure(error))
@@ -140,11 +140,11 @@ async def expect_refusal(request: Awaitable[object], message: str) -> str:
 
 
 async def poll_until(
-    read: Callable[[], Awaitable[Value]],
-    condition: Callable[[Value], object],
+    read: Callable[[], Awaitable[ResultT]],
+    condition: Callable[[ResultT], object],
     message: str,
     timeout_s: float = DEFAULT_TIMEOUT_S,
-) -> Value:
+) -> ResultT:
     """Read until the result is as expected, and return it. Raises ContractViolation with the last result."""
     deadline_s = time.monotonic() + timeout_s
     while not condition(value := await read()):
@@ -153,7 +153,7 @@ async def poll_until(
     return value
 
 
-async def run_suite(suite: Suite[Subject], subject: Subject, *, may_change: bool) -> AsyncIterator[Outcome]:
+async def run_suite(suite: Suite[FixtureT], subject: FixtureT, *, may_change: bool) -> AsyncIterator[Outcome]:
     for behaviour in suite.behaviours:
         yield await run_behaviour(behaviour, subject, may_change=may_change)
 
@@ -166,5 +166,5 @@ async def expect_raw_output(port: object, node: str) -> None:
         expect(doc.title.strip(), "expected a title")
         expect(doc.text or doc.problem, f"{doc.title}: expected output, or the reason why it is missing")
         length = len(doc.text)
-        expect(length <= MAX_RAW_LENGTH, f"{doc.title}: expected a truncated text, got {length} characters")
+        expect(length <= MAX_RAW_OUTPUT_LENGTH, f"{doc.title}: expected a truncated text, got {length} characters")
     expect(any(doc.text for doc in documents), f"expected output, got {[doc.problem for doc in documents]}")

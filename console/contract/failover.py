@@ -7,7 +7,7 @@ from console.contract.behaviour import Suite, expect, poll_until
 from console.ports.protocols import FailoverPort
 
 
-class FailoverSubject(Immutable, kw_only=True):
+class FailoverFixture(Immutable, kw_only=True):
     """A running program that may be stopped."""
 
     port: FailoverPort
@@ -17,18 +17,18 @@ class FailoverSubject(Immutable, kw_only=True):
         await self.port.turn("start")
 
 
-FAILOVER_SUITE: Suite[FailoverSubject] = Suite("failover")
+FAILOVER_SUITE: Suite[FailoverFixture] = Suite("failover")
 
 
 @FAILOVER_SUITE.behaviour()
-async def a_running_program_has_a_router_for_each_address(subject: FailoverSubject) -> None:
+async def a_running_program_has_a_router_for_each_address(subject: FailoverFixture) -> None:
     view = await subject.port.look(thorough=True)
     expect(view.addresses and all(map(view.find_router, view.addresses)), f"expected routers, got {view.describe()}")
     expect(not view.forbidden, f"expected the right to start and stop it: {view.forbidden}")
 
 
 @FAILOVER_SUITE.behaviour(changes=True)
-async def a_stopped_program_has_no_address_and_does_not_start_at_boot(subject: FailoverSubject) -> None:
+async def a_stopped_program_has_no_address_and_does_not_start_at_boot(subject: FailoverFixture) -> None:
     look = partial(subject.port.look, thorough=True)
     await subject.port.turn("stop")
     await poll_until(look, lambda view: view.is_withdrawn, "expected it stopped, without an address")

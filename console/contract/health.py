@@ -6,7 +6,7 @@ from console.contract.behaviour import Suite, expect
 from console.ports.protocols import HealthCheck
 
 
-class HealthSubject(Immutable, kw_only=True):
+class HealthCheckFixture(Immutable, kw_only=True):
     """A health check, a healthy server, and an address without a service."""
 
     port: HealthCheck
@@ -20,11 +20,11 @@ class HealthSubject(Immutable, kw_only=True):
         """Nothing to restore."""
 
 
-HEALTH_SUITE: Suite[HealthSubject] = Suite("health")
+HEALTH_SUITE: Suite[HealthCheckFixture] = Suite("health")
 
 
 @HEALTH_SUITE.behaviour()
-async def a_healthy_server_is_up_with_its_latency(subject: HealthSubject) -> None:
+async def a_healthy_server_is_up_with_its_latency(subject: HealthCheckFixture) -> None:
     view = await subject.port.look(subject.server, subject.address, subject.server_port)
     expect(view.server == subject.server, f"expected the name {subject.server!r}, got {view.server!r}")
     expect(view.health is Health.UP, f"expected up, got {view.health}: {view.reason}")
@@ -32,14 +32,14 @@ async def a_healthy_server_is_up_with_its_latency(subject: HealthSubject) -> Non
 
 
 @HEALTH_SUITE.behaviour()
-async def a_server_that_refuses_connections_is_down_with_a_reason(subject: HealthSubject) -> None:
+async def a_server_that_refuses_connections_is_down_with_a_reason(subject: HealthCheckFixture) -> None:
     view = await subject.port.look(subject.server, *subject.closed_endpoint)
     expect(view.health is Health.DOWN, f"expected down, got {view.health}: {view.reason}")
     expect(view.reason, "expected a reason")
 
 
 @HEALTH_SUITE.behaviour()
-async def a_host_name_that_cannot_be_resolved_is_unknown_not_up(subject: HealthSubject) -> None:
+async def a_host_name_that_cannot_be_resolved_is_unknown_not_up(subject: HealthCheckFixture) -> None:
     view = await subject.port.look(subject.server, "no-such-host.invalid", subject.server_port)
     expect(view.health is Health.UNKNOWN, f"expected unknown, got {view.health}: {view.reason}")
     expect(view.reason, "expected a reason")

@@ -14,7 +14,7 @@ from console.cluster.base.immutable import Immutable
 from console.contract.behaviour import Suite, expect
 from console.ports.protocols import CopiedRecord, Forked, JournalCopy, ReadsBack
 
-LONG_RECORD_LINES = 7000
+LONG_RECORD_LINE_COUNT = 7000
 """Lines in the longest text of a record, close to the limit of 64 KiB per record."""
 
 
@@ -36,7 +36,7 @@ def make_record(
     )
 
 
-class JournalSubject(Immutable, kw_only=True):
+class JournalFixture(Immutable, kw_only=True):
     """A copy, and a function that reads back the IDs and hashes of one journal in order, if possible."""
 
     port: JournalCopy
@@ -59,18 +59,18 @@ class JournalSubject(Immutable, kw_only=True):
         expect(stored == expected, f"expected {expected}, found {stored}")
 
 
-JOURNAL_SUITE: Suite[JournalSubject] = Suite("journal")
+JOURNAL_SUITE: Suite[JournalFixture] = Suite("journal")
 
 
 @JOURNAL_SUITE.behaviour(changes=True)
-async def records_are_stored_in_order(subject: JournalSubject) -> None:
+async def records_are_stored_in_order(subject: JournalFixture) -> None:
     records = [make_record(subject.journal_id, seq) for seq in (1, 2, 3)]
     await subject.port.keep(records)
     await subject.expect_stored(records)
 
 
 @JOURNAL_SUITE.behaviour(changes=True)
-async def an_existing_record_can_be_sent_again(subject: JournalSubject) -> None:
+async def an_existing_record_can_be_sent_again(subject: JournalFixture) -> None:
     fresh = replace(subject, journal_id=f"{subject.journal_id}-again")
     records = [make_record(fresh.journal_id, seq) for seq in (1, 2)]
     await fresh.port.keep(records[:1])
@@ -79,16 +79,16 @@ async def an_existing_record_can_be_sent_again(subject: JournalSubject) -> None:
 
 
 @JOURNAL_SUITE.behaviour(changes=True)
-async def a_long_record_with_non_ascii_text_and_the_next_one_are_stored(subject: JournalSubject) -> None:
+async def a_long_record_with_non_ascii_text_and_the_next_one_are_stored(subject: JournalFixture) -> None:
     fresh = replace(subject, journal_id=f"{subject.journal_id}-long")
-    long = make_record(fresh.journal_id, 1, cluster="Prüfstand [A] 50 %", detail="äöü\n" * LONG_RECORD_LINES)
+    long = make_record(fresh.journal_id, 1, cluster="Prüfstand [A] 50 %", detail="äöü\n" * LONG_RECORD_LINE_COUNT)
     records = [long, make_record(fresh.journal_id, 2)]
     await fresh.port.keep(records)
     await fresh.expect_stored(records)
 
 
 @JOURNAL_SUITE.behaviour(needs=(ReadsBack,), changes=True)
-async def the_newest_record_can_be_read_back(subject: JournalSubject) -> None:
+async def the_newest_record_can_be_read_back(subject: JournalFixture) -> None:
     fresh = replace(subject, journal_id=f"{subject.journal_id}-head")
     reader = cast(ReadsBack, fresh.port)
     expect(await reader.head(fresh.journal_id) is None, "expected no record of an unknown journal")
@@ -98,12 +98,12 @@ async def the_newest_record_can_be_read_back(subject: JournalSubject) -> None:
     expect(head == expected, f"expected {expected}, got {head}")
 
 
-async def _detects_forks(subject: JournalSubject) -> bool:
+async def _detects_forks(subject: JournalFixture) -> bool:
     return subject.detects_forks
 
 
 @JOURNAL_SUITE.behaviour(changes=True, when=_detects_forks)
-async def a_different_record_with_the_same_number_is_a_fork(subject: JournalSubject) -> None:
+async def a_different_record_with_the_same_number_is_a_fork(subject: JournalFixture) -> None:
     fresh = replace(subject, journal_id=f"{subject.journal_id}-fork")
     await fresh.port.keep([make_record(fresh.journal_id, 1)])
     try:

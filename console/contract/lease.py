@@ -10,9 +10,9 @@ from msgspec.structs import replace
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, Approval, Health, Hold
 from console.contract.behaviour import Suite, expect
-from console.ports.protocols import Claim, KeepsDocuments, LeaseState, LeaseStore, SharedDocument
+from console.ports.protocols import Claim, LeaseState, LeaseStore, SharedDocument, SharedDocumentStore
 
-TEST_HOLD = Hold(
+TEST_MAINTENANCE_HOLD = Hold(
     target="trial",
     admin=Admin.DRAIN,
     owner="ann@one",
@@ -20,10 +20,10 @@ TEST_HOLD = Hold(
     since=datetime(2026, 11, 23, 3, 0, tzinfo=UTC),
     until=datetime(2026, 11, 23, 4, 0, tzinfo=UTC),
 )
-FROZEN_ADDRESS = "trial.invalid:27017"
-INJECTION_TEXTS = ("$owner", "$$NOW", "{$literal: 1}", "a.b", "x" * 2000)
+TEST_MEMBER_ADDRESS = "trial.invalid:27017"
+QUERY_INJECTION_TEXTS = ("$owner", "$$NOW", "{$literal: 1}", "a.b", "x" * 2000)
 """Texts that a database could interpret as expressions."""
-CONCURRENT_CLAIMS = 6
+CONCURRENT_CLAIM_COUNT = 6
 
 
 def make_claim(rid: str, run: str = "aaaa", ttl_s: float = 30.0, says: str = "Drain app2", **extra: Any) -> Claim:
@@ -32,7 +32,7 @@ def make_claim(rid: str, run: str = "aaaa", ttl_s: float = 30.0, says: str = "Dr
     return Claim(run=run, rid=rid, says=says, ttl_s=ttl_s, **fields)
 
 
-class LeaseSubject(Immutable, kw_only=True):
+class LeaseFixture(Immutable, kw_only=True):
     """The same free lease, as seen by two consoles."""
 
     port: LeaseStore
@@ -40,21 +40,21 @@ class LeaseSubject(Immutable, kw_only=True):
 
     async def restore(self) -> None:
         """Release the lease, delete the hold and the freeze, and finish the change of the replica set."""
-        for number in range(CONCURRENT_CLAIMS):
+        for number in range(CONCURRENT_CLAIM_COUNT):
             await self.port.release(f"r{number}")
         # An open change of the replica set would block the next run.
         await self.port.acquire(make_claim("r9"))
         await self.port.renew("r9", ttl_s=30, says="on", changes_set="nothing")
         await self.port.release("r9")
-        await self.port.let_go(TEST_HOLD.target)
-        await self.port.bar(FROZEN_ADDRESS, None)
+        await self.port.let_go(TEST_MAINTENANCE_HOLD.target)
+        await self.port.bar(TEST_MEMBER_ADDRESS, None)
 
     async def read_holds(self, store: LeaseStore) -> Sequence[Hold]:
         """The holds of the test server."""
-        return [hold for hold in (await store.look()).holds if hold.target == TEST_HOLD.target]
+        return [hold for hold in (await store.look()).holds if hold.target == TEST_MAINTENANCE_HOLD.target]
 
 
-LEASE_SUITE: Suite[LeaseSubject] = Suite("lease")
+LEASE_SUITE: Suite[LeaseFixture] = Suite("lease")
 
 
 def _expect_holder(state: LeaseState, rid: str) -> LeaseState:
@@ -63,7 +63,7 @@ def _expect_holder(state: LeaseState, rid: str) -> LeaseState:
 
 
 @LEASE_SUITE.behaviour(changes=True)
-async def other_consoles_see_the_holder_of_the_lease_and_the_reason(subject: LeaseSubject) -> None:
+async def other_consoles_see_the_holder_of_the_lease_and_the_reason(subject: LeaseFixture) -> None:
     granted = _expect_holder(await subject.port.acquire(make_claim("r1")), "r1")
     denied = _expect_holder(await subject.other_store.acquire(make_claim("r2", "bbbb", says="Drain app1")), "r1")
     holder = denied.holder
@@ -79,7 +79,7 @@ async def other_consoles_see_the_holder_of_the_lease_and_the_reason(subject: Lea
 
 
 @LEASE_SUITE.behaviour(changes=True)
-async def the_fence_increases_only_when_the_lease_is_granted(subject: LeaseSubject) -> None:
+async def the_fence_increases_only_when_the_lease_is_granted(subject: LeaseFixture) -> None:
     ann, bob = subject.port, subject.other_store
     first = (await ann.acquire(make_claim("r1"))).fence
     await bob.acquire(make_claim("r2", "bbbb"))
@@ -93,7 +93,7 @@ async def the_fence_increases_only_when_the_lease_is_granted(subject: LeaseSubje
 
 
 @LEASE_SUITE.behaviour(changes=True)
-async def a_released_lease_is_free(subject: LeaseSubject) -> None:
+async def a_released_lease_is_free(subject: LeaseFixture) -> None:
     await subject.port.acquire(make_claim("r1"))
     await subject.port.release("r1")
     view = await subject.other_store.look()
@@ -102,7 +102,7 @@ async def a_released_lease_is_free(subject: LeaseSubject) -> None:
 
 
 @LEASE_SUITE.behaviour(changes=True)
-async def the_lease_expires_by_the_clock_of_the_replica_set(subject: LeaseSubject) -> None:
+async def the_lease_expires_by_the_clock_of_the_replica_set(subject: LeaseFixture) -> None:
     ann, bob = subject.port, subject.other_store
     fence = (await ann.acquire(make_claim("r1", ttl_s=0.4))).fence
     await asyncio.sleep(0.6)
@@ -116,7 +116,7 @@ async def the_lease_expires_by_the_clock_of_the_replica_set(subject: LeaseSubjec
 
 
 @LEASE_SUITE.behaviour(changes=True)
-async def an_expired_lease_can_be_renewed_if_it_is_still_free(subject: LeaseSubject) -> None:
+async def an_expired_lease_can_be_renewed_if_it_is_still_free(subject: LeaseFixture) -> None:
     fence = (await subject.port.acquire(make_claim("r1", ttl_s=0.2))).fence
     await asyncio.sleep(0.4)
     renewed = _expect_holder(await subject.port.renew("r1", ttl_s=30, says="on"), "r1")
@@ -125,22 +125,22 @@ async def an_expired_lease_can_be_renewed_if_it_is_still_free(subject: LeaseSubj
 
 
 @LEASE_SUITE.behaviour(changes=True)
-async def the_lease_of_a_dead_run_can_be_taken_over(subject: LeaseSubject) -> None:
+async def the_lease_of_a_dead_run_can_be_taken_over(subject: LeaseFixture) -> None:
     await subject.port.acquire(make_claim("r1"))
     _expect_holder(await subject.other_store.acquire(make_claim("r2", "bbbb", takes_over=("dead",))), "r1")
     _expect_holder(await subject.other_store.acquire(make_claim("r2", "bbbb", takes_over=("dead", "aaaa"))), "r2")
 
 
 @LEASE_SUITE.behaviour(changes=True)
-async def only_the_holder_can_release_the_lease(subject: LeaseSubject) -> None:
+async def only_the_holder_can_release_the_lease(subject: LeaseFixture) -> None:
     await subject.port.acquire(make_claim("r1"))
     await subject.other_store.release("r2")
     expect((await subject.other_store.look()).lease is not None, "expected the lease to be still held")
 
 
 @LEASE_SUITE.behaviour(changes=True)
-async def texts_are_stored_literally(subject: LeaseSubject) -> None:
-    for text in INJECTION_TEXTS:
+async def texts_are_stored_literally(subject: LeaseFixture) -> None:
+    for text in QUERY_INJECTION_TEXTS:
         await subject.port.acquire(make_claim("r1", says=text, reason=text))
         await subject.port.renew("r1", ttl_s=30, says=text, changes_set=text)
         view = await subject.other_store.look()
@@ -150,7 +150,7 @@ async def texts_are_stored_literally(subject: LeaseSubject) -> None:
 
 
 @LEASE_SUITE.behaviour(changes=True)
-async def a_change_is_open_until_its_run_releases_the_lease(subject: LeaseSubject) -> None:
+async def a_change_is_open_until_its_run_releases_the_lease(subject: LeaseFixture) -> None:
     ann, bob = subject.port, subject.other_store
     await ann.acquire(make_claim("r1"))
     await ann.renew("r1", ttl_s=30, says="on", changes_set="step-down db1")
@@ -166,7 +166,7 @@ async def a_change_is_open_until_its_run_releases_the_lease(subject: LeaseSubjec
 
 
 @LEASE_SUITE.behaviour(changes=True)
-async def a_run_does_not_finish_the_open_change_of_another_run(subject: LeaseSubject) -> None:
+async def a_run_does_not_finish_the_open_change_of_another_run(subject: LeaseFixture) -> None:
     await subject.port.acquire(make_claim("r1", ttl_s=0.2))
     await subject.port.renew("r1", ttl_s=0.2, says="on", changes_set="step-down db1")
     await asyncio.sleep(0.4)
@@ -177,33 +177,35 @@ async def a_run_does_not_finish_the_open_change_of_another_run(subject: LeaseSub
 
 
 @LEASE_SUITE.behaviour(changes=True)
-async def holds_are_stored_completely_until_they_are_deleted(subject: LeaseSubject) -> None:
+async def holds_are_stored_completely_until_they_are_deleted(subject: LeaseFixture) -> None:
     ann, bob = subject.port, subject.other_store
-    newer = replace(TEST_HOLD, admin=Admin.MAINT, owner="bob@two", reason="$x", until=None, stopped=True)
-    for store, reader, hold in ((ann, bob, TEST_HOLD), (bob, ann, newer)):
+    newer = replace(TEST_MAINTENANCE_HOLD, admin=Admin.MAINT, owner="bob@two", reason="$x", until=None, stopped=True)
+    for store, reader, hold in ((ann, bob, TEST_MAINTENANCE_HOLD), (bob, ann, newer)):
         await store.hold(hold)
         actual = await subject.read_holds(reader)
         expect(actual == [hold], f"expected {hold}, got {actual}")
-    await ann.let_go(TEST_HOLD.target)
-    await ann.let_go(TEST_HOLD.target)
+    await ann.let_go(TEST_MAINTENANCE_HOLD.target)
+    await ann.let_go(TEST_MAINTENANCE_HOLD.target)
     expect(not await subject.read_holds(bob), "expected the hold to be deleted")
 
 
 @LEASE_SUITE.behaviour(changes=True)
-async def a_freeze_is_visible_to_every_console_until_it_is_deleted(subject: LeaseSubject) -> None:
+async def a_freeze_is_visible_to_every_console_until_it_is_deleted(subject: LeaseFixture) -> None:
     ann, bob = subject.port, subject.other_store
     until = datetime.now(UTC).replace(microsecond=0) + timedelta(minutes=1)
-    await ann.bar(FROZEN_ADDRESS, until + timedelta(minutes=1))
-    await ann.bar(FROZEN_ADDRESS, until)
-    actual = [bar.until for bar in (await bob.look()).bars if bar.address == FROZEN_ADDRESS]
+    await ann.bar(TEST_MEMBER_ADDRESS, until + timedelta(minutes=1))
+    await ann.bar(TEST_MEMBER_ADDRESS, until)
+    actual = [bar.until for bar in (await bob.look()).bars if bar.address == TEST_MEMBER_ADDRESS]
     expect(actual == [until], f"expected a freeze until {until}, got {actual}")
-    await bob.bar(FROZEN_ADDRESS, None)
-    await bob.bar(FROZEN_ADDRESS, None)
-    expect(all(bar.address != FROZEN_ADDRESS for bar in (await ann.look()).bars), "expected the freeze to be deleted")
+    await bob.bar(TEST_MEMBER_ADDRESS, None)
+    await bob.bar(TEST_MEMBER_ADDRESS, None)
+    expect(
+        all(bar.address != TEST_MEMBER_ADDRESS for bar in (await ann.look()).bars), "expected the freeze to be deleted"
+    )
 
 
 @LEASE_SUITE.behaviour(changes=True)
-async def a_request_for_approval_can_be_answered_and_deleted(subject: LeaseSubject) -> None:
+async def a_request_for_approval_can_be_answered_and_deleted(subject: LeaseFixture) -> None:
     ann, bob = subject.port, subject.other_store
     since = datetime.now(UTC).replace(microsecond=0)
     request = Approval(id="ffff0000/2", owner="ann@one", says="Restart $db1", reason="a test", since=since)
@@ -219,21 +221,22 @@ async def a_request_for_approval_can_be_answered_and_deleted(subject: LeaseSubje
 
 
 @LEASE_SUITE.behaviour(changes=True)
-async def exactly_one_of_several_simultaneous_requests_gets_the_lease(subject: LeaseSubject) -> None:
+async def exactly_one_of_several_simultaneous_requests_gets_the_lease(subject: LeaseFixture) -> None:
     stores = (subject.port, subject.other_store)
-    claims = [make_claim(f"r{number}", f"run{number}") for number in range(CONCURRENT_CLAIMS)]
+    claims = [make_claim(f"r{number}", f"run{number}") for number in range(CONCURRENT_CLAIM_COUNT)]
     states = await asyncio.gather(*(stores[number % 2].acquire(claim) for number, claim in enumerate(claims)))
     answers = {(state.rid, state.fence) for state in states}
     expect(len(answers) == 1, f"expected the same holder for all requests, got {answers}")
 
 
-@LEASE_SUITE.behaviour(needs=(KeepsDocuments,), changes=True)
-async def exactly_one_of_several_simultaneous_writes_of_a_document_is_stored(subject: LeaseSubject) -> None:
-    stores = cast(KeepsDocuments, subject.port), cast(KeepsDocuments, subject.other_store)
+@LEASE_SUITE.behaviour(needs=(SharedDocumentStore,), changes=True)
+async def exactly_one_of_several_simultaneous_writes_of_a_document_is_stored(subject: LeaseFixture) -> None:
+    stores = cast(SharedDocumentStore, subject.port), cast(SharedDocumentStore, subject.other_store)
     old = await stores[0].read_document("trial")
     for revision, content in enumerate((b"\0content", None), old.revision + 1 if old else 1):
         documents = [
-            SharedDocument(key="trial", revision=revision, summary=text, content=content) for text in INJECTION_TEXTS
+            SharedDocument(key="trial", revision=revision, summary=text, content=content)
+            for text in QUERY_INJECTION_TEXTS
         ]
         results = await asyncio.gather(*(stores[n % 2].write_document(item) for n, item in enumerate(documents)))
         expect(sum(results) == 1, f"expected one accepted write, got {results}")

@@ -7,7 +7,7 @@ from console.contract.behaviour import Suite, expect, poll_until
 from console.ports.protocols import ServicePort, SizePort, Verb
 
 
-class ServiceSubject(Immutable, kw_only=True):
+class ServiceFixture(Immutable, kw_only=True):
     """The running service of a node that may be stopped."""
 
     port: ServicePort
@@ -21,11 +21,11 @@ class ServiceSubject(Immutable, kw_only=True):
         return await poll_until(self.port.look, lambda view: view.state is state, f"expected {state}")
 
 
-SERVICE_SUITE: Suite[ServiceSubject] = Suite("service")
+SERVICE_SUITE: Suite[ServiceFixture] = Suite("service")
 
 
 @SERVICE_SUITE.behaviour()
-async def a_running_service_is_reported_as_running(subject: ServiceSubject) -> None:
+async def a_running_service_is_reported_as_running(subject: ServiceFixture) -> None:
     view = await subject.port.look()
     expect(view.node == subject.node, f"expected the name {subject.node!r}, got {view.node!r}")
     expect(view.state is ServiceState.RUNNING, f"expected running, got {view.state}: {view.reason}")
@@ -33,14 +33,14 @@ async def a_running_service_is_reported_as_running(subject: ServiceSubject) -> N
 
 
 @SERVICE_SUITE.behaviour()
-async def the_commands_are_shown_before_they_are_run(subject: ServiceSubject) -> None:
+async def the_commands_are_shown_before_they_are_run(subject: ServiceFixture) -> None:
     verbs: tuple[Verb, ...] = ("start", "stop")
     for verb in verbs:
         expect(subject.port.command(verb).strip(), f"expected the command of {verb}")
 
 
 @SERVICE_SUITE.behaviour(changes=True)
-async def a_stopped_service_is_reported_as_stopped_and_can_be_started_again(subject: ServiceSubject) -> None:
+async def a_stopped_service_is_reported_as_stopped_and_can_be_started_again(subject: ServiceFixture) -> None:
     await subject.port.turn("stop")
     await subject.wait_for_state(ServiceState.STOPPED)
     await subject.port.turn("start")
@@ -48,7 +48,7 @@ async def a_stopped_service_is_reported_as_stopped_and_can_be_started_again(subj
 
 
 @SERVICE_SUITE.behaviour(changes=True)
-async def stopping_or_starting_a_service_twice_succeeds(subject: ServiceSubject) -> None:
+async def stopping_or_starting_a_service_twice_succeeds(subject: ServiceFixture) -> None:
     steps: tuple[tuple[Verb, ServiceState], ...] = (("stop", ServiceState.STOPPED), ("start", ServiceState.RUNNING))
     for verb, state in steps:
         await subject.port.turn(verb)
@@ -56,7 +56,7 @@ async def stopping_or_starting_a_service_twice_succeeds(subject: ServiceSubject)
         await subject.wait_for_state(state)
 
 
-class SizeSubject(Immutable, kw_only=True):
+class ResizeFixture(Immutable, kw_only=True):
     """The size of a node, another valid size, and its service if `live` is false."""
 
     port: SizePort
@@ -86,11 +86,11 @@ class SizeSubject(Immutable, kw_only=True):
         return await poll_until(self.port.look, has_size, f"expected {size}")
 
 
-SIZE_SUITE: Suite[SizeSubject] = Suite("size")
+RESIZE_SUITE: Suite[ResizeFixture] = Suite("size")
 
 
-@SIZE_SUITE.behaviour()
-async def the_size_and_the_usage_are_reported(subject: SizeSubject) -> None:
+@RESIZE_SUITE.behaviour()
+async def the_size_and_the_usage_are_reported(subject: ResizeFixture) -> None:
     view = await subject.port.look()
     expect(view.node == subject.node, f"expected the name {subject.node!r}, got {view.node!r}")
     expect(view.size is not None, f"expected a size: {view.reason}")
@@ -101,22 +101,22 @@ async def the_size_and_the_usage_are_reported(subject: SizeSubject) -> None:
     expect(view.cpus_used is None or view.cpus_used >= 0, f"expected the CPUs in use, got {view.cpus_used}")
 
 
-@SIZE_SUITE.behaviour()
-async def no_value_exceeds_its_maximum(subject: SizeSubject) -> None:
+@RESIZE_SUITE.behaviour()
+async def no_value_exceeds_its_maximum(subject: ResizeFixture) -> None:
     view = await subject.port.look()
     for name in Size.__struct_fields__:
         value, limit = getattr(view.size, name), getattr(view.most, name)
         expect(value is None or limit is None or value <= limit, f"expected {name} of at most {limit}, got {value}")
 
 
-@SIZE_SUITE.behaviour()
-async def the_command_is_shown_before_it_is_run(subject: SizeSubject) -> None:
+@RESIZE_SUITE.behaviour()
+async def the_command_is_shown_before_it_is_run(subject: ResizeFixture) -> None:
     await subject.port.look()
     expect(subject.port.resize_command(subject.test_size).strip(), "expected the command")
 
 
-@SIZE_SUITE.behaviour(changes=True)
-async def the_size_can_be_changed_and_changed_back(subject: SizeSubject) -> None:
+@RESIZE_SUITE.behaviour(changes=True)
+async def the_size_can_be_changed_and_changed_back(subject: ResizeFixture) -> None:
     await subject.resize(subject.test_size)
     await subject.wait_for_size(subject.test_size)
     before = subject.initial_size.only(subject.test_size)
@@ -124,8 +124,8 @@ async def the_size_can_be_changed_and_changed_back(subject: SizeSubject) -> None
     await subject.wait_for_size(before)
 
 
-@SIZE_SUITE.behaviour(changes=True)
-async def other_values_are_not_changed(subject: SizeSubject) -> None:
+@RESIZE_SUITE.behaviour(changes=True)
+async def other_values_are_not_changed(subject: ResizeFixture) -> None:
     for name, value in subject.test_size.known.items():
         await subject.resize(Size(**{name: value}))
         view = await subject.wait_for_size(Size(**{name: value}))

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from console.cluster.base.immutable import Immutable
 from console.cluster.configuration import difference
 from console.cluster.snapshot import Health, MemberState
-from console.cluster.snapshot.inspection import DataDirectory, InspectionRequest, Topic
+from console.cluster.snapshot.inspection import DataDirectory, InspectionRequest, InspectionTopic
 from console.cluster.views import MemberConfig, MemberView
 from console.contract.behaviour import Suite, expect, expect_raw_output, expect_refusal, poll_until
 from console.ports.protocols import (
@@ -23,20 +23,20 @@ from console.ports.protocols import (
     ReplicaSetPort,
     ResizesOplog,
     RotatesCertificates,
-    SetsCompatibility,
+    SetsCompatibilityVersion,
     StepsDown,
     TellsRaw,
 )
 
-FOLLOW_TIMEOUT_S = 10.0
-UNKNOWN_MEMBER = "watchkeeper-trial"
+MEMBER_UPDATE_TIMEOUT_S = 10.0
+UNKNOWN_MEMBER_NAME = "watchkeeper-trial"
 
 
 class _FullReplicaSet(ReplicaSetPort, StepsDown, Reconfigures, Freezes, Protocol):
     """A replica set with every capability; a behaviour declares those that it uses."""
 
 
-class ReplicaSetSubject(Immutable, kw_only=True):
+class ReplicaSetFixture(Immutable, kw_only=True):
     """A replica set with a Primary and two healthy secondaries; the Primary may change."""
 
     port: ReplicaSetPort
@@ -75,11 +75,11 @@ class ReplicaSetSubject(Immutable, kw_only=True):
         expect(not changed, f"expected an unchanged configuration: {changed}")
 
 
-REPLICA_SET_SUITE: Suite[ReplicaSetSubject] = Suite("replica_set")
+REPLICA_SET_SUITE: Suite[ReplicaSetFixture] = Suite("replica_set")
 
 
 @REPLICA_SET_SUITE.behaviour()
-async def every_member_reports_its_own_state_and_all_agree(subject: ReplicaSetSubject) -> None:
+async def every_member_reports_its_own_state_and_all_agree(subject: ReplicaSetFixture) -> None:
     views = await subject.port.look()
     primary = await subject.find_primary()
     for view in views:
@@ -95,20 +95,20 @@ async def every_member_reports_its_own_state_and_all_agree(subject: ReplicaSetSu
 
 
 @REPLICA_SET_SUITE.behaviour()
-async def following_the_replica_set_returns_every_member_immediately(subject: ReplicaSetSubject) -> None:
+async def following_the_replica_set_returns_every_member_immediately(subject: ReplicaSetFixture) -> None:
     expected, seen = {view.address for view in await subject.port.look()}, set()
     try:
-        async with asyncio.timeout(FOLLOW_TIMEOUT_S):
+        async with asyncio.timeout(MEMBER_UPDATE_TIMEOUT_S):
             async for view in subject.port.follow():
                 seen.add(view.address)
                 if seen >= expected:
                     return
     except TimeoutError:
-        expect(False, f"expected {sorted(expected)} within {FOLLOW_TIMEOUT_S:g} s, got {sorted(seen)}")
+        expect(False, f"expected {sorted(expected)} within {MEMBER_UPDATE_TIMEOUT_S:g} s, got {sorted(seen)}")
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(StepsDown,))
-async def the_step_down_command_is_shown_with_its_times_and_without_force(subject: ReplicaSetSubject) -> None:
+async def the_step_down_command_is_shown_with_its_times_and_without_force(subject: ReplicaSetFixture) -> None:
     follow = [("db3:27017", "db2:27017")]
     command = subject.plugin.step_down_command("db1:27017", period_s=61, catch_up_s=9, follow=follow)
     for expected in ("61", "9", "db3:27017", "db2:27017"):
@@ -117,7 +117,7 @@ async def the_step_down_command_is_shown_with_its_times_and_without_force(subjec
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(StepsDown,), changes=True)
-async def a_step_down_in_another_term_is_refused_and_changes_nothing(subject: ReplicaSetSubject) -> None:
+async def a_step_down_in_another_term_is_refused_and_changes_nothing(subject: ReplicaSetFixture) -> None:
     before = await subject.find_primary()
     term = (before.itself.term or 0) + 1
     request = subject.plugin.step_down(before.address, period_s=60, catch_up_s=10, term=term)
@@ -128,14 +128,14 @@ async def a_step_down_in_another_term_is_refused_and_changes_nothing(subject: Re
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(StepsDown,), changes=True)
-async def a_secondary_cannot_be_stepped_down(subject: ReplicaSetSubject) -> None:
+async def a_secondary_cannot_be_stepped_down(subject: ReplicaSetFixture) -> None:
     primary, address = await subject.find_primary(), (await subject.find_secondary()).address
     request = subject.plugin.step_down(address, period_s=60, catch_up_s=10, term=primary.itself.term or 0)
     await expect_refusal(request, "stepping down a secondary")
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(StepsDown,), changes=True)
-async def a_step_down_elects_the_first_secondary_as_new_sync_source(subject: ReplicaSetSubject) -> None:
+async def a_step_down_elects_the_first_secondary_as_new_sync_source(subject: ReplicaSetFixture) -> None:
     before = await subject.find_primary()
     successor, *others = [member.address for member in before.config if member.address != before.address]
     follow = [(successor, before.address), *((other, successor) for other in others)]
@@ -154,7 +154,7 @@ async def a_step_down_elects_the_first_secondary_as_new_sync_source(subject: Rep
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
-async def a_reconfiguration_reaches_every_member_and_can_be_reversed(subject: ReplicaSetSubject) -> None:
+async def a_reconfiguration_reaches_every_member_and_can_be_reversed(subject: ReplicaSetFixture) -> None:
     before, after = await subject.read_config(), await subject.make_config_with_priority(0.5)
     await subject.plugin.reconfigure(before, after)
     message = "expected every member to hold the new configuration"
@@ -166,7 +166,7 @@ async def a_reconfiguration_reaches_every_member_and_can_be_reversed(subject: Re
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
-async def a_reconfiguration_from_an_unexpected_state_is_refused(subject: ReplicaSetSubject) -> None:
+async def a_reconfiguration_from_an_unexpected_state_is_refused(subject: ReplicaSetFixture) -> None:
     primary = await subject.find_primary()
     expected = await subject.make_config_with_priority(3.0)
     request = subject.plugin.reconfigure(expected, await subject.make_config_with_priority(4.0))
@@ -178,7 +178,7 @@ async def a_reconfiguration_from_an_unexpected_state_is_refused(subject: Replica
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
-async def a_reconfiguration_without_a_difference_is_not_sent(subject: ReplicaSetSubject) -> None:
+async def a_reconfiguration_without_a_difference_is_not_sent(subject: ReplicaSetFixture) -> None:
     primary = await subject.find_primary()
     await subject.plugin.reconfigure(await subject.make_config_with_priority(7.0), primary.config)
     version = (await subject.find_primary()).config_version
@@ -186,14 +186,14 @@ async def a_reconfiguration_without_a_difference_is_not_sent(subject: ReplicaSet
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
-async def a_rollback_keeps_changes_by_others(subject: ReplicaSetSubject) -> None:
+async def a_rollback_keeps_changes_by_others(subject: ReplicaSetFixture) -> None:
     before = await subject.read_config()
     await subject.plugin.reconfigure(await subject.make_config_with_priority(3.0), before, thorough=True)
     await subject.expect_unchanged(before)
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
-async def a_reconfiguration_in_another_term_is_refused(subject: ReplicaSetSubject) -> None:
+async def a_reconfiguration_in_another_term_is_refused(subject: ReplicaSetFixture) -> None:
     term = (await subject.find_primary()).itself.term or 0
     before, after = await subject.read_config(), await subject.make_config_with_priority(2.0)
     request = subject.plugin.reconfigure(before, after, term=term + 1)
@@ -203,7 +203,7 @@ async def a_reconfiguration_in_another_term_is_refused(subject: ReplicaSetSubjec
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
-async def the_primary_cannot_be_removed_or_made_unelectable(subject: ReplicaSetSubject) -> None:
+async def the_primary_cannot_be_removed_or_made_unelectable(subject: ReplicaSetFixture) -> None:
     primary, before = (await subject.find_primary()).address, await subject.read_config()
     others = [member for member in before if member.address != primary]
     await expect_refusal(subject.plugin.reconfigure(before, others), "removing the Primary")
@@ -213,7 +213,7 @@ async def the_primary_cannot_be_removed_or_made_unelectable(subject: ReplicaSetS
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
-async def a_forced_reconfiguration_is_refused_while_there_is_a_primary(subject: ReplicaSetSubject) -> None:
+async def a_forced_reconfiguration_is_refused_while_there_is_a_primary(subject: ReplicaSetFixture) -> None:
     before, address = await subject.read_config(), (await subject.find_secondary()).address
     request = subject.plugin.force_reconfigure(address, before, before[:2])
     error = await expect_refusal(request, "a forced reconfiguration while there is a Primary")
@@ -222,7 +222,7 @@ async def a_forced_reconfiguration_is_refused_while_there_is_a_primary(subject: 
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,))
-async def only_the_forced_command_contains_force(subject: ReplicaSetSubject) -> None:
+async def only_the_forced_command_contains_force(subject: ReplicaSetFixture) -> None:
     before = (MemberConfig(address="a:1"), MemberConfig(address="b:1"))
     plain = subject.plugin.reconfigure_command(before, before[:1])
     forced = subject.plugin.force_reconfigure_command("a:1", before, before[:1])
@@ -232,7 +232,7 @@ async def only_the_forced_command_contains_force(subject: ReplicaSetSubject) -> 
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(Freezes,), changes=True)
-async def a_secondary_can_be_frozen_and_unfrozen_and_the_primary_cannot(subject: ReplicaSetSubject) -> None:
+async def a_secondary_can_be_frozen_and_unfrozen_and_the_primary_cannot(subject: ReplicaSetFixture) -> None:
     address = (await subject.find_secondary()).address
     await subject.plugin.freeze(address, 60)
     await subject.plugin.freeze(address, 0)
@@ -246,55 +246,55 @@ async def a_secondary_can_be_frozen_and_unfrozen_and_the_primary_cannot(subject:
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(MovesData,))
-async def commands_for_data_name_the_member_and_its_directory(subject: ReplicaSetSubject) -> None:
+async def commands_for_data_name_the_member_and_its_directory(subject: ReplicaSetFixture) -> None:
     assert isinstance(subject.port, MovesData)
     directory = DataDirectory("/nonexistent/data", "no host")
-    commands = {subject.port.move_data_command(UNKNOWN_MEMBER, directory, back=back) for back in (False, True)}
-    commands.add(subject.port.delete_old_data_command(UNKNOWN_MEMBER, directory))
+    commands = {subject.port.move_data_command(UNKNOWN_MEMBER_NAME, directory, back=back) for back in (False, True)}
+    commands.add(subject.port.delete_old_data_command(UNKNOWN_MEMBER_NAME, directory))
     expect(len(commands) == 3, f"expected different commands to move, move back and delete, got {sorted(commands)}")
     for command in commands:
-        _expect_parts(command, UNKNOWN_MEMBER, directory.path)
+        _expect_parts(command, UNKNOWN_MEMBER_NAME, directory.path)
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(ResizesOplog,))
-async def commands_for_the_oplog_name_the_member_and_its_file(subject: ReplicaSetSubject) -> None:
+async def commands_for_the_oplog_name_the_member_and_its_file(subject: ReplicaSetFixture) -> None:
     assert isinstance(subject.port, ResizesOplog)
     path = "/nonexistent/member.conf"
-    _expect_parts(subject.port.resize_oplog_command(UNKNOWN_MEMBER, 2**31, 37), UNKNOWN_MEMBER)
-    _expect_parts(subject.port.store_retention_command(UNKNOWN_MEMBER, path, 37), UNKNOWN_MEMBER, path, "37")
+    _expect_parts(subject.port.resize_oplog_command(UNKNOWN_MEMBER_NAME, 2**31, 37), UNKNOWN_MEMBER_NAME)
+    _expect_parts(subject.port.store_retention_command(UNKNOWN_MEMBER_NAME, path, 37), UNKNOWN_MEMBER_NAME, path, "37")
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(SetsCompatibility,))
-async def the_command_for_the_compatibility_version_names_it(subject: ReplicaSetSubject) -> None:
-    assert isinstance(subject.port, SetsCompatibility)
+@REPLICA_SET_SUITE.behaviour(needs=(SetsCompatibilityVersion,))
+async def the_command_for_the_compatibility_version_names_it(subject: ReplicaSetFixture) -> None:
+    assert isinstance(subject.port, SetsCompatibilityVersion)
     _expect_parts(subject.port.set_compatibility_command("99.0"), "99.0")
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(RotatesCertificates,))
-async def the_command_for_certificates_names_the_member(subject: ReplicaSetSubject) -> None:
+async def the_command_for_certificates_names_the_member(subject: ReplicaSetFixture) -> None:
     assert isinstance(subject.port, RotatesCertificates)
-    _expect_parts(subject.port.rotate_certificates_command(UNKNOWN_MEMBER), UNKNOWN_MEMBER)
+    _expect_parts(subject.port.rotate_certificates_command(UNKNOWN_MEMBER_NAME), UNKNOWN_MEMBER_NAME)
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(InspectsMembers,))
-async def inspecting_an_unknown_member_is_refused(subject: ReplicaSetSubject) -> None:
+async def inspecting_an_unknown_member_is_refused(subject: ReplicaSetFixture) -> None:
     await subject.port.look()
     assert isinstance(subject.port, InspectsMembers)
-    for topic in (Topic.DATA, Topic.OPLOG, Topic.CERTIFICATE):
-        request = subject.port.inspect(InspectionRequest(topic, UNKNOWN_MEMBER))
+    for topic in (InspectionTopic.DATA, InspectionTopic.OPLOG, InspectionTopic.CERTIFICATE):
+        request = subject.port.inspect(InspectionRequest(topic, UNKNOWN_MEMBER_NAME))
         await expect_refusal(request, f"reading the {topic} of an unknown member")
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(EndsOperations,))
-async def the_command_to_end_an_operation_names_it_and_its_member(subject: ReplicaSetSubject) -> None:
+async def the_command_to_end_an_operation_names_it_and_its_member(subject: ReplicaSetFixture) -> None:
     assert isinstance(subject.port, EndsOperations)
-    _expect_parts(subject.port.end_operation_command(UNKNOWN_MEMBER, "4711-1a2b3c4d"), UNKNOWN_MEMBER, "4711")
+    _expect_parts(subject.port.end_operation_command(UNKNOWN_MEMBER_NAME, "4711-1a2b3c4d"), UNKNOWN_MEMBER_NAME, "4711")
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(ReleasesBackupLocks,))
-async def the_command_for_a_backup_lock_names_the_member(subject: ReplicaSetSubject) -> None:
+async def the_command_for_a_backup_lock_names_the_member(subject: ReplicaSetFixture) -> None:
     assert isinstance(subject.port, ReleasesBackupLocks)
-    _expect_parts(subject.port.release_backup_lock_command(UNKNOWN_MEMBER), UNKNOWN_MEMBER)
+    _expect_parts(subject.port.release_backup_lock_command(UNKNOWN_MEMBER_NAME), UNKNOWN_MEMBER_NAME)
 
 
 def _expect_parts(command: str, *parts: str) -> None:
@@ -303,7 +303,7 @@ def _expect_parts(command: str, *parts: str) -> None:
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(ExplainsLog,))
-async def only_lines_of_its_own_log_are_explained(subject: ReplicaSetSubject) -> None:
+async def only_lines_of_its_own_log_are_explained(subject: ReplicaSetFixture) -> None:
     assert isinstance(subject.port, ExplainsLog)
     for line in ("", "a plain line", "{", '{"level":"error","msg":"of another program"}', "[" * 10_000):
         record = subject.port.explained(line)
@@ -311,7 +311,7 @@ async def only_lines_of_its_own_log_are_explained(subject: ReplicaSetSubject) ->
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(TellsRaw,))
-async def reading_raw_output_changes_nothing(subject: ReplicaSetSubject) -> None:
+async def reading_raw_output_changes_nothing(subject: ReplicaSetFixture) -> None:
     before = await subject.read_config()
     await expect_raw_output(subject.port, (await subject.find_primary()).address)
     await subject.expect_unchanged(before)

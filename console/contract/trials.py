@@ -8,20 +8,20 @@ from msgspec.structs import replace
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import PoolMember, Size
 from console.contract.balancer import BALANCER_SUITE
-from console.contract.balancer_subject import BalancerSubject
+from console.contract.balancer_subject import BalancerFixture
 from console.contract.behaviour import Suite
-from console.contract.failover import FAILOVER_SUITE, FailoverSubject
-from console.contract.health import HEALTH_SUITE, HealthSubject
-from console.contract.host import FACTS_SUITE, SHELL_SUITE, FactsSubject, ShellSubject
-from console.contract.journal import JOURNAL_SUITE, JournalSubject
-from console.contract.lease import LEASE_SUITE, LeaseSubject
-from console.contract.node import SERVICE_SUITE, SIZE_SUITE, ServiceSubject, SizeSubject
-from console.contract.replica_set import REPLICA_SET_SUITE, ReplicaSetSubject
+from console.contract.failover import FAILOVER_SUITE, FailoverFixture
+from console.contract.health import HEALTH_SUITE, HealthCheckFixture
+from console.contract.host import HOST_FACTS_SUITE, SHELL_SUITE, HostFactsFixture, ShellFixture
+from console.contract.journal import JOURNAL_SUITE, JournalFixture
+from console.contract.lease import LEASE_SUITE, LeaseFixture
+from console.contract.node import RESIZE_SUITE, SERVICE_SUITE, ResizeFixture, ServiceFixture
+from console.contract.replica_set import REPLICA_SET_SUITE, ReplicaSetFixture
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.protocols import BalancerPort, KeepsLease, Refused, SetsWeight
 
-CLOSED_ENDPOINT = ("127.0.0.1", 1)
+CLOSED_PORT_ADDRESS = ("127.0.0.1", 1)
 """An address without a service: the port of tcpmux."""
 NEW_SERVER_NAME = "watchkeeper-trial"
 """A server that is in no backend."""
@@ -35,8 +35,8 @@ class SuiteRun(Immutable):
     suite: Suite[Any]
     name: str
     """What the plugin is used for: `db1`, `lb1`, `health`."""
-    subject: Any
-    may_change: bool
+    fixture: Any
+    may_change_cluster: bool
 
 
 async def list_suite_runs(
@@ -51,7 +51,7 @@ async def list_suite_runs(
     ]
     for index, name in enumerate(plugins.journal_copies):
         if file.table.journal[index].get("plugin") == plugin:
-            subject = JournalSubject(port=plugins.journal_copies[name], detects_forks=False)
+            subject = JournalFixture(port=plugins.journal_copies[name], detects_forks=False)
             runs.append(SuiteRun(JOURNAL_SUITE, name, subject, name == target))
     return [await _with_sizes(run) for run in runs]
 
@@ -62,9 +62,9 @@ def _list_set_runs(
     replica_set, table = plugins.replica_set, file.table.replica_set or {}
     if replica_set is None or table.get("plugin") != plugin:
         return
-    yield SuiteRun(REPLICA_SET_SUITE, "replica_set", ReplicaSetSubject(port=replica_set), target == "replica_set")
+    yield SuiteRun(REPLICA_SET_SUITE, "replica_set", ReplicaSetFixture(port=replica_set), target == "replica_set")
     if isinstance(replica_set, KeepsLease) and isinstance(other.replica_set, KeepsLease):
-        subject = LeaseSubject(port=replica_set.lease, other_store=other.replica_set.lease)
+        subject = LeaseFixture(port=replica_set.lease, other_store=other.replica_set.lease)
         yield SuiteRun(LEASE_SUITE, "lease", subject, target == "lease")
 
 
@@ -79,7 +79,7 @@ async def _list_balancer_runs(file: ClusterFile, plugins: PluginInstances, plugi
         for entry in view.servers:
             by_server.setdefault(entry.server, []).append(entry)
         entries = max(by_server.values(), key=len, default=[])
-        subject = BalancerSubject(
+        subject = BalancerFixture(
             port=port,
             name=name,
             backend=entries[0].backend if entries else "",
@@ -90,7 +90,7 @@ async def _list_balancer_runs(file: ClusterFile, plugins: PluginInstances, plugi
             sticky_backends=frozenset(entry.backend for entry in view.servers if entry.sticky),
             counts_sessions=any(entry.sessions is not None for entry in view.servers),
             min_weight=_find_min_weight(port, entries[0]) if entries else 0,
-            initial_entries={(entry.backend, entry.server): entry for entry in view.servers},
+            initial_servers={(entry.backend, entry.server): entry for entry in view.servers},
         )
         runs.append(SuiteRun(BALANCER_SUITE, name, subject, name == target))
     return runs
@@ -111,47 +111,47 @@ def _list_host_runs(file: ClusterFile, plugins: PluginInstances, plugin: str) ->
     apps = [node for node in table.nodes if "app" in node.roles and not node.spare]
     if plugins.health and table.health and table.health.get("plugin") == plugin and apps:
         server = apps[0]
-        health = HealthSubject(
+        health = HealthCheckFixture(
             port=plugins.health,
             server=server.name,
             address=server.address,
             server_port=server.port,
-            closed_endpoint=CLOSED_ENDPOINT,
+            closed_endpoint=CLOSED_PORT_ADDRESS,
         )
         yield SuiteRun(HEALTH_SUITE, "health", health, False)
     if plugins.shells is None or not plugins.hosts:
         return
     node, host = next(iter(plugins.hosts.items()))
     if table.shell and table.shell.get("plugin") == plugin:
-        yield SuiteRun(SHELL_SUITE, "shell", ShellSubject(port=plugins.shells, host=host), False)
+        yield SuiteRun(SHELL_SUITE, "shell", ShellFixture(port=plugins.shells, host=host), False)
     if plugins.host_facts and (table.facts or {"plugin": "linux"}).get("plugin") == plugin:
-        subject = FactsSubject(port=plugins.host_facts, node=node, shell=plugins.shells.on(host))
-        yield SuiteRun(FACTS_SUITE, "facts", subject, False)
+        subject = HostFactsFixture(port=plugins.host_facts, node=node, shell=plugins.shells.on(host))
+        yield SuiteRun(HOST_FACTS_SUITE, "facts", subject, False)
 
 
 def _list_node_runs(file: ClusterFile, plugins: PluginInstances, plugin: str, target: str) -> Iterator[SuiteRun]:
     for node in file.table.nodes:
         service = plugins.services.get(node.name)
         if service and (node.service or {}).get("plugin") == plugin:
-            subject = ServiceSubject(port=service, node=node.name)
+            subject = ServiceFixture(port=service, node=node.name)
             yield SuiteRun(SERVICE_SUITE, node.name, subject, node.name == target)
         if (node.failover or {}).get("plugin") == plugin:
             yield SuiteRun(
-                FAILOVER_SUITE, node.name, FailoverSubject(port=plugins.failovers[node.name]), node.name == target
+                FAILOVER_SUITE, node.name, FailoverFixture(port=plugins.failovers[node.name]), node.name == target
             )
         size = plugins.sizes.get(node.name)
         if size and (node.size or {}).get("plugin") == plugin:
-            sized = SizeSubject(port=size, node=node.name, initial_size=Size(), test_size=Size(), service=service)
-            yield SuiteRun(SIZE_SUITE, node.name, sized, node.name == target)
+            sized = ResizeFixture(port=size, node=node.name, initial_size=Size(), test_size=Size(), service=service)
+            yield SuiteRun(RESIZE_SUITE, node.name, sized, node.name == target)
 
 
 async def _with_sizes(run: SuiteRun) -> SuiteRun:
     """Test a size with slightly lower values than now."""
-    if not isinstance(run.subject, SizeSubject):
+    if not isinstance(run.fixture, ResizeFixture):
         return run
-    before = (await run.subject.port.look()).size or Size()
+    before = (await run.fixture.port.look()).size or Size()
     smaller = Size(
         cpus=before.cpus - 1 if before.cpus and before.cpus >= 2 else None,
         memory_bytes=int(before.memory_bytes * MEMORY_SHRINK_FACTOR) // MIB * MIB if before.memory_bytes else None,
     )
-    return replace(run, subject=replace(run.subject, initial_size=before, test_size=smaller))
+    return replace(run, fixture=replace(run.fixture, initial_size=before, test_size=smaller))

@@ -17,12 +17,12 @@ from console.lab.http import Request, Server
 from console.lab.layout import NODES, Layout
 from console.lab.record import load_layout
 
-BASE64_NODE = "app3"  # answers in the base64 form, as some installations do
+NODE_WITH_BASE64_RESPONSES = "app3"  # answers in the base64 form, as some installations do
 PING_TIMEOUT_S = 0.8  # below the load balancers' check timeout, so that they receive the reason
 STOP_TIMEOUT_S = 8.0  # above the database client's timeout, so that every request gets its answer
-DENIED_BODY = {"states": {}, "errors": ["access denied: the token is not HEALTH_CHECK_TOKEN"]}
+ACCESS_DENIED_BODY = {"states": {}, "errors": ["access denied: the token is not HEALTH_CHECK_TOKEN"]}
 
-Document = dict[str, object]
+MongoDocument = dict[str, object]
 JsonResponse = tuple[int, object]
 
 
@@ -30,10 +30,15 @@ class Application:
     """Answers requests with data from the replica set."""
 
     def __init__(
-        self, name: str, token: str, workers: int, client: AsyncMongoClient[Document], fault_file: Path | None = None
+        self,
+        name: str,
+        token: str,
+        workers: int,
+        client: AsyncMongoClient[MongoDocument],
+        fault_file: Path | None = None,
     ) -> None:
         self._fault_file = fault_file
-        self._base64 = name == BASE64_NODE
+        self._base64 = name == NODE_WITH_BASE64_RESPONSES
         self._token = token
         self._workers = workers
         self._free_workers = asyncio.Semaphore(workers)
@@ -61,7 +66,7 @@ class Application:
 
     def _get_status(self, query: str) -> JsonResponse:
         if _parse_token("GET", query, b"") != self._token:
-            return 403, DENIED_BODY
+            return 403, ACCESS_DENIED_BODY
         return 200, {"workers": self._workers, "in_work": self._active}
 
     async def _run_on_worker(self, request: Awaitable[JsonResponse]) -> JsonResponse:
@@ -75,8 +80,8 @@ class Application:
 
     async def _check_health(self, method: str, query: str, body: bytes) -> JsonResponse:
         if _parse_token(method, query, body) != self._token:
-            return 403, DENIED_BODY
-        health: Document = {"states": {"mongodb": "ok"}, "errors": []}
+            return 403, ACCESS_DENIED_BODY
+        health: MongoDocument = {"states": {"mongodb": "ok"}, "errors": []}
         try:
             async with asyncio.timeout(PING_TIMEOUT_S):
                 # Any member: an election must not take every server out of the pools.
@@ -123,7 +128,7 @@ def _summarize_error(error: Exception) -> str:
 
 async def _serve(layout: Layout, name: str, workers: int) -> None:
     node = next(node for node in NODES if node.name == name)
-    client: AsyncMongoClient[Document] = AsyncMongoClient(
+    client: AsyncMongoClient[MongoDocument] = AsyncMongoClient(
         layout.get_uri(),
         username="app",
         password=layout.read_secret("app.password"),
@@ -138,7 +143,7 @@ async def _serve(layout: Layout, name: str, workers: int) -> None:
     )
     application = Application(name, layout.read_secret("health.token"), workers, client, layout.get_fault_file(node))
     server = Server(name, application.handle_request)
-    await server.listen(layout.get_real_address(node), layout.ports.app)
+    await server.listen(layout.get_listen_address(node), layout.ports.app)
     stop = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop.set)
     await stop.wait()

@@ -8,11 +8,11 @@ from console.lab.error import LabError
 from console.lab.layout import Layout, Node
 
 NETWORK_TIMEOUT_S = 5.0
-FRONTENDS = ("app-front", "web-front")
+FRONTEND_NAMES = ("app-front", "web-front")
 HAPROXY_TIMEOUT_S = 5.0
 
 
-def send_to_network(layout: Layout, command: str, node: str = "", pid: int = 0) -> list[str]:
+def send_network_command(layout: Layout, command: str, node: str = "", pid: int = 0) -> list[str]:
     """Ask the hosts process to `list`, `partition` or `heal`; return the names of the partitioned nodes.
 
     Raises LabError if the hosts process does not answer, so no node of the lab can be reached.
@@ -42,10 +42,10 @@ def send_to_haproxy(layout: Layout, node: Node, command: str) -> str:
             return answer.read()
 
 
-def set_frontends(layout: Layout, node: Node, verb: Literal["enable", "disable"]) -> None:
+def set_frontends_enabled(layout: Layout, node: Node, verb: Literal["enable", "disable"]) -> None:
     """Enable or disable every frontend. Raises LabError if the load balancer does not answer."""
     try:
-        for frontend in FRONTENDS:
+        for frontend in FRONTEND_NAMES:
             send_to_haproxy(layout, node, f"{verb} frontend {frontend}")
     except OSError as error:
         raise LabError(f"Cannot {verb} the frontends of {node.name}: {error}. See `watchkeeper lab status`") from error

@@ -14,33 +14,33 @@ from console.lab.record import LabRecord
 
 def kill(name: str, state_dir: Path, node: str) -> None:
     """Kill the node's service process with SIGKILL."""
-    with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
+    with nodes.lock_lab_for_node(get_lab_dir(name, state_dir), node) as (record, target):
         _signal_and_wait(record, target, signal.SIGKILL, "dead")
 
 
 def pause(name: str, state_dir: Path, node: str) -> None:
     """Stop the node's service process with SIGSTOP: it keeps its connections and answers nothing."""
-    with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
+    with nodes.lock_lab_for_node(get_lab_dir(name, state_dir), node) as (record, target):
         _require_alive(record, target)
         _signal_and_wait(record, target, signal.SIGSTOP, "paused")
 
 
 def resume(name: str, state_dir: Path, node: str) -> None:
     """Resume a paused service process."""
-    with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
+    with nodes.lock_lab_for_node(get_lab_dir(name, state_dir), node) as (record, target):
         _require_alive(record, target)
         _signal_and_wait(record, target, signal.SIGCONT, "running")
 
 
 def partition(name: str, state_dir: Path, node: str) -> None:
     """Block all traffic to and from the node; see `console.lab.relay` for exceptions."""
-    with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
-        control.send_to_network(record.layout, "partition", target.name, record.processes[target.name].pid)
+    with nodes.lock_lab_for_node(get_lab_dir(name, state_dir), node) as (record, target):
+        control.send_network_command(record.layout, "partition", target.name, record.processes[target.name].pid)
 
 
 def fail(name: str, state_dir: Path, node: str) -> None:
     """Make an application server answer requests with status 500, while it passes its health check."""
-    with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
+    with nodes.lock_lab_for_node(get_lab_dir(name, state_dir), node) as (record, target):
         _require_role(target, "app", "an application server")
         _require_alive(record, target)
         record.layout.get_fault_file(target).touch()
@@ -48,7 +48,7 @@ def fail(name: str, state_dir: Path, node: str) -> None:
 
 def lock(name: str, state_dir: Path, node: str) -> None:
     """Lock a member for a backup."""
-    with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
+    with nodes.lock_lab_for_node(get_lab_dir(name, state_dir), node) as (record, target):
         _require_role(target, "member", "a member")
         _require_alive(record, target)
         replica_set.set_backup_lock(record.layout, target, locked=True)
@@ -57,20 +57,20 @@ def lock(name: str, state_dir: Path, node: str) -> None:
 
 def close(name: str, state_dir: Path, node: str) -> None:
     """Disable the frontends of a load balancer: it refuses new connections."""
-    with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
+    with nodes.lock_lab_for_node(get_lab_dir(name, state_dir), node) as (record, target):
         _require_role(target, "balancer", "a load balancer")
         _require_alive(record, target)
         record.layout.get_fault_file(target).touch()
-        control.set_frontends(record.layout, target, "disable")
+        control.set_frontends_enabled(record.layout, target, "disable")
 
 
 def heal(name: str, state_dir: Path, node: str) -> None:
     """Repair the node: restart it if dead, resume it if paused, unblock its traffic, end any other fault."""
-    with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
+    with nodes.lock_lab_for_node(get_lab_dir(name, state_dir), node) as (record, target):
         if processes.read_state(record.processes[target.name]) == "dead":
             nodes.start_service(record, target)
         processes.send_signal(record.processes[target.name], signal.SIGCONT)
-        control.send_to_network(record.layout, "heal", target.name)
+        control.send_network_command(record.layout, "heal", target.name)
         _end_fault(record, target)
         nodes.wait_until_listening(record, target)
 
@@ -83,7 +83,7 @@ def _end_fault(record: LabRecord, node: Node) -> None:
     if node.role == "member":
         replica_set.set_backup_lock(record.layout, node, locked=False)
     elif node.role == "balancer":
-        control.set_frontends(record.layout, node, "enable")
+        control.set_frontends_enabled(record.layout, node, "enable")
     fault_file.unlink()
 
 

@@ -7,17 +7,17 @@ import secrets
 
 from console.cluster.snapshot import Size
 from console.lab import processes
-from console.lab.control import FRONTENDS
+from console.lab.control import FRONTEND_NAMES
 from console.lab.layout import NODES, Layout, Node, list_initial_nodes
-from console.lab.record import write_private
+from console.lab.record import write_private_file
 
 DATABASE_USERS = ("monitor", "operator", "app", "root")
 HEALTH_PATH = "/api/v1/app/health-check"
-HEALTHY_BODY = '{"states":{"mongodb":"ok"},"errors":[]}'
-HEALTHY_BODY_BASE64 = base64.b64encode(HEALTHY_BODY.encode()).decode()
+HEALTHY_RESPONSE_BODY = '{"states":{"mongodb":"ok"},"errors":[]}'
+HEALTHY_BODY_BASE64 = base64.b64encode(HEALTHY_RESPONSE_BODY.encode()).decode()
 
 
-def write_all(layout: Layout, haproxy: str) -> None:
+def write_lab_files(layout: Layout, haproxy: str) -> None:
     """Write every file that the processes of a lab need before they start, each readable by its owner only."""
     texts = {f"{user}.password": secrets.token_urlsafe(24) for user in DATABASE_USERS}
     texts["health.token"] = secrets.token_urlsafe(24)
@@ -30,7 +30,7 @@ def write_all(layout: Layout, haproxy: str) -> None:
         if node.role == "member":
             layout.get_path(node.name).mkdir(mode=0o700)
     for name, text in texts.items():
-        write_private(layout.get_path(name), text.encode())
+        write_private_file(layout.get_path(name), text.encode())
 
 
 def _render_cluster_file(layout: Layout, haproxy: str) -> str:
@@ -52,7 +52,7 @@ backends = ["app", "web"]
 """
         for node in list_initial_nodes("balancer")
     )
-    frontends = dict(zip((layout.ports.front_app, layout.ports.front_web), FRONTENDS, strict=True))
+    frontends = dict(zip((layout.ports.front_app, layout.ports.front_web), FRONTEND_NAMES, strict=True))
     probes = "".join(
         f"""
 [[probes]]
@@ -149,9 +149,9 @@ Host {node.name}
 
 
 def _render_haproxy_config(layout: Layout, node: Node, token: str) -> str:
-    real, ports = layout.get_real_address(node), layout.ports
+    real, ports = layout.get_listen_address(node), layout.ports
     # Status 200 alone is not health: the body must say that the database answers, plain or in base64.
-    healthy = f"{re.escape(HEALTHY_BODY)}|{re.escape(HEALTHY_BODY_BASE64)}"
+    healthy = f"{re.escape(HEALTHY_RESPONSE_BODY)}|{re.escape(HEALTHY_BODY_BASE64)}"
     check = f"""\
     option httpchk
     http-check send meth POST uri {HEALTH_PATH} ver HTTP/1.1 hdr Host lab hdr Content-Type application/json \

@@ -18,7 +18,7 @@ async def _serve(layout: Layout) -> None:
 
     network = Network()
     for node in NODES:
-        public, real = layout.get_address(node), layout.get_real_address(node)
+        public, real = layout.get_address(node), layout.get_listen_address(node)
         for port in layout.ports.list_for_role(node.role):
             await network.start_relay(node.name, (public, port), (real, port))
 

@@ -27,7 +27,7 @@ class Response(NamedTuple):
     body: bytes
 
 
-Handler = Callable[[Request], Awaitable[tuple[int, object]]]
+RequestHandler = Callable[[Request], Awaitable[tuple[int, object]]]
 
 
 class _Connection:
@@ -77,7 +77,7 @@ class _Connection:
 class Server:
     """Answers requests, and can stop without failing one."""
 
-    def __init__(self, name: str, handler: Handler) -> None:
+    def __init__(self, name: str, handler: RequestHandler) -> None:
         self._name = name
         self._handler = handler
         self._stopping = False

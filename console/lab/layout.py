@@ -15,9 +15,9 @@ from console.lab.error import LabError
 
 Role = Literal["app", "balancer", "member"]
 
-NAME_PATTERN = re.compile(r"[a-z0-9][a-z0-9-]{0,30}")
+LAB_NAME_PATTERN = re.compile(r"[a-z0-9][a-z0-9-]{0,30}")
 MAX_SOCKET_PATH_BYTES = 90  # bytes; sun_path holds 108, and haproxy binds to a longer temporary name first
-REAL_ADDRESS_OFFSET = 100  # clients connect to 127.a.b.21; the process itself listens on 127.a.b.121
+LISTEN_ADDRESS_OFFSET = 100  # clients connect to 127.a.b.21; the process itself listens on 127.a.b.121
 
 
 class Node(msgspec.Struct, frozen=True):
@@ -100,9 +100,9 @@ class Layout(msgspec.Struct, frozen=True):
         """Return the address for clients, where the relay listens."""
         return f"{self.network}.{node.last_byte}"
 
-    def get_real_address(self, node: Node) -> str:
+    def get_listen_address(self, node: Node) -> str:
         """Return the address on which the node's own process listens, behind the relay."""
-        return f"{self.network}.{node.last_byte + REAL_ADDRESS_OFFSET}"
+        return f"{self.network}.{node.last_byte + LISTEN_ADDRESS_OFFSET}"
 
     def list_members(self) -> list[str]:
         """Return host:port of every initial member, as in the configuration of the replica set."""
@@ -121,7 +121,7 @@ class Layout(msgspec.Struct, frozen=True):
 
 def get_lab_dir(name: str, state_dir: Path) -> Path:
     """Return the directory of a lab. Raises LabError if the name is invalid."""
-    if not NAME_PATTERN.fullmatch(name):
+    if not LAB_NAME_PATTERN.fullmatch(name):
         raise LabError(f"Lab name {name!r}: expected lower-case letters, digits and hyphens, at most 31, as in 'lab'")
     return state_dir.absolute() / "labs" / name
 
@@ -151,7 +151,7 @@ def choose_layout(name: str, home: Path) -> Layout:
 
 def _is_free(layout: Layout) -> bool:
     for node in NODES:
-        for address in (layout.get_address(node), layout.get_real_address(node)):
+        for address in (layout.get_address(node), layout.get_listen_address(node)):
             for port in layout.ports.list_for_role(node.role):
                 with socket.socket() as probe:
                     probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)

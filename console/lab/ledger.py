@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 LEDGER_FILE = "ledger.tsv"
 STATS_FILE = "traffic.json"
-WRITE_GAP_RESET_FILE = "gap_reset"
-MIN_REPORTED_WRITE_GAP_S = 0.3
+WRITE_OUTAGE_RESET_FILE = "gap_reset"
+MIN_REPORTED_WRITE_OUTAGE_S = 0.3
 
 
 class AcknowledgedWrite(NamedTuple):
@@ -33,7 +33,7 @@ def read_writes(path: Path) -> Iterator[AcknowledgedWrite]:
                 yield AcknowledgedWrite(entry_id, float(monotonic_s), float(epoch_s))
 
 
-class WriteGaps:
+class WriteOutageTracker:
     """The times in which no write was acknowledged."""
 
     def __init__(self, since_monotonic_s: float | None = None) -> None:
@@ -44,7 +44,7 @@ class WriteGaps:
     def add(self, write: AcknowledgedWrite) -> None:
         if self._last_s is not None and (gap_s := write.monotonic_s - self._last_s) > 0:
             self.longest_s = max(self.longest_s, gap_s)
-            if gap_s > MIN_REPORTED_WRITE_GAP_S:
+            if gap_s > MIN_REPORTED_WRITE_OUTAGE_S:
                 self.notable.append({"ended_at_s": round(write.epoch_s, 3), "gap_s": round(gap_s, 3)})
         self._last_s = write.monotonic_s
 

@@ -12,21 +12,23 @@ from console.lab.layout import NODES, Node
 from console.lab.record import LabRecord, load_record, lock_lab
 
 LISTEN_TIMEOUT_S = 30.0
-QUIESCE_MS = 1000  # after SIGTERM a member of a set waits this long for its clients to leave; 15 s by default
+SHUTDOWN_QUIESCE_TIME_MS = (
+    1000  # after SIGTERM a member of a set waits this long for its clients to leave; 15 s by default
+)
 
 
 @contextmanager
-def open_locked(home: Path, name: str) -> Iterator[tuple[LabRecord, Node]]:
+def lock_lab_for_node(home: Path, name: str) -> Iterator[tuple[LabRecord, Node]]:
     """Lock a lab against other commands; yield its record and the node of this name.
 
     Raises LabError if there is no such lab or node.
     """
     load_record(home.name, home.parent.parent)
     with lock_lab(home):
-        yield load_record(home.name, home.parent.parent), find(name)
+        yield load_record(home.name, home.parent.parent), find_node(name)
 
 
-def find(name: str) -> Node:
+def find_node(name: str) -> Node:
     """Return the node of this name. Raises LabError if there is none; the message lists the known names."""
     names = {node.name: node for node in NODES}
     if name not in names:
@@ -64,7 +66,7 @@ def is_listening(record: LabRecord, node: Node) -> bool:
     """Return whether the node's own process accepts connections."""
     port = record.layout.ports.list_for_role(node.role)[0]
     try:
-        socket.create_connection((record.layout.get_real_address(node), port), 1).close()
+        socket.create_connection((record.layout.get_listen_address(node), port), 1).close()
     except OSError:
         return False
     return True
@@ -80,7 +82,7 @@ def _make_command(record: LabRecord, node: Node) -> list[str]:
         case "member":
             options = {
                 "dbpath": layout.get_path(node.name),
-                "bind_ip": layout.get_real_address(node),
+                "bind_ip": layout.get_listen_address(node),
                 "port": layout.ports.mongodb,
                 "replSet": "rs0",
                 "keyFile": layout.get_path("keyfile"),
@@ -89,7 +91,7 @@ def _make_command(record: LabRecord, node: Node) -> list[str]:
             }
             parameters = {
                 "diagnosticDataCollectionEnabled": "false",
-                "shutdownTimeoutMillisForSignaledShutdown": QUIESCE_MS,
+                "shutdownTimeoutMillisForSignaledShutdown": SHUTDOWN_QUIESCE_TIME_MS,
             }
             return [
                 record.mongod,

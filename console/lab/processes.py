@@ -18,9 +18,9 @@ import msgspec
 from console.cluster.snapshot import Size
 from console.lab import service_status
 
-INHERITED_VARIABLES = ("HOME", "LD_LIBRARY_PATH", "LOGNAME", "PATH", "SHELL", "TMPDIR", "TZ", "USER")
+INHERITED_ENV_VARS = ("HOME", "LD_LIBRARY_PATH", "LOGNAME", "PATH", "SHELL", "TMPDIR", "TZ", "USER")
 """What the processes of a lab inherit: other variables may contain secrets of real clusters."""
-MARKER_VARIABLE = "WATCHKEEPER_LAB_DIR"  # in the environment of every process of a lab, and of what those start
+LAB_DIR_ENV_VAR = "WATCHKEEPER_LAB_DIR"  # in the environment of every process of a lab, and of what those start
 GRACE_PERIOD_S = 1.0  # a mongod that hands over first needs longer, but its data is about to be removed
 KILL_TIMEOUT_S = 10.0
 
@@ -51,7 +51,7 @@ def start(argv: list[str], home: Path, log: str, size: Size | None = None) -> La
     """
     source = str(Path(__file__).parents[2])
     search_path = os.pathsep.join(filter(None, [source, os.environ.get("PYTHONPATH")]))
-    inherited = {name: os.environ[name] for name in INHERITED_VARIABLES if name in os.environ}
+    inherited = {name: os.environ[name] for name in INHERITED_ENV_VARS if name in os.environ}
     with (home / f"{log}.log").open("ab") as output, _limit_cpus(size):
         child = subprocess.Popen(
             argv,
@@ -60,7 +60,7 @@ def start(argv: list[str], home: Path, log: str, size: Size | None = None) -> La
             stdout=output,
             stderr=output,
             start_new_session=True,
-            env={**inherited, MARKER_VARIABLE: str(home), "PYTHONPATH": search_path, "LC_ALL": "C"},
+            env={**inherited, LAB_DIR_ENV_VAR: str(home), "PYTHONPATH": search_path, "LC_ALL": "C"},
         )
     if size and size.memory_bytes:
         # RLIMIT_DATA, not RLIMIT_AS: mongod reserves 2.7 GB of address space and dies of a limit on that.
@@ -85,7 +85,7 @@ def _limit_cpus(size: Size | None) -> Iterator[None]:
         os.sched_setaffinity(0, before)
 
 
-def identify_self() -> tuple[int, int]:
+def identify_current_process() -> tuple[int, int]:
     """Return pid and start time of this process."""
     stat = service_status.read_process_stat(os.getpid())
     return os.getpid(), stat[1] if stat else 0
@@ -144,7 +144,7 @@ def wait_for_state(targets: Collection[LabProcess], state: ProcessState, timeout
 
 
 def _find_marked(home: Path) -> Iterator[LabProcess]:
-    mark = f"{MARKER_VARIABLE}={home}".encode()
+    mark = f"{LAB_DIR_ENV_VAR}={home}".encode()
     for entry in Path("/proc").iterdir():
         if entry.name.isdigit() and int(entry.name) != os.getpid():
             with suppress(OSError):

@@ -30,7 +30,7 @@ class LabRecord(msgspec.Struct):
 
     def save(self) -> None:
         """Write the record atomically, readable by its owner only."""
-        write_private(self.layout.get_path(RECORD_FILE), msgspec.json.format(msgspec.json.encode(self)))
+        write_private_file(self.layout.get_path(RECORD_FILE), msgspec.json.format(msgspec.json.encode(self)))
 
 
 def load_record(name: str, state_dir: Path) -> LabRecord:
@@ -53,7 +53,7 @@ def load_layout(home: Path) -> Layout:
     return msgspec.json.decode((home / RECORD_FILE).read_bytes(), type=LabRecord).layout
 
 
-def write_private(path: Path, content: bytes) -> None:
+def write_private_file(path: Path, content: bytes) -> None:
     """Write a file atomically, readable by its owner only."""
     part = path.with_name(f".{path.name}.part")
     descriptor = os.open(part, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)

@@ -17,7 +17,7 @@ from console.lab.processes import list_local_ports
 
 Endpoint = tuple[str, int]
 PARTITION_CHECK_DELAY_S = 0.05  # a look at the sockets of a process costs 15 ms where the machine has many
-LINGER_RESET = struct.pack("ii", 1, 0)  # SO_LINGER on, 0 s: close sends RST
+SO_LINGER_RESET_ON_CLOSE = struct.pack("ii", 1, 0)  # SO_LINGER on, 0 s: close sends RST
 
 
 class _LinkEnd(asyncio.Protocol):
@@ -71,7 +71,9 @@ class _LinkEnd(asyncio.Protocol):
     def reset(self) -> None:
         """Close immediately, with RST."""
         if self.transport:
-            self.transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, LINGER_RESET)
+            self.transport.get_extra_info("socket").setsockopt(
+                socket.SOL_SOCKET, socket.SO_LINGER, SO_LINGER_RESET_ON_CLOSE
+            )
             self.transport.abort()
 
 

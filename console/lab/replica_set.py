@@ -25,32 +25,32 @@ USER_ROLES: dict[str, list[tuple[str, str]]] = {
     "app": [("readWrite", "app")],
 }
 # Elections and first heartbeats at these intervals take one second instead of ten.
-START_SETTINGS = {"electionTimeoutMillis": 1000, "heartbeatIntervalMillis": 100}
+STARTUP_ELECTION_SETTINGS = {"electionTimeoutMillis": 1000, "heartbeatIntervalMillis": 100}
 LOCK_TIMEOUT_MS = 10_000
-Waiter = Callable[[str, Callable[[], object]], None]
+WaitFunction = Callable[[str, Callable[[], object]], None]
 """Takes the description of a condition and its test, and waits until it is met. Raises LabError."""
 
 
-def initiate(layout: Layout, wait_until: Waiter) -> None:
+def initiate(layout: Layout, wait_until: WaitFunction) -> None:
     """Initiate the set with all members at once, and create its users once it has a Primary. Raises LabError."""
     members = [{"_id": number, "host": host} for number, host in enumerate(layout.list_members())]
     for node in MEMBERS:
         wait_until(f"mongod of {node.name} answers", partial(_send_hello, layout, node))
     with _wrap_errors("initiate"), _connect_member(layout, MEMBERS[0]) as first:
-        config = {"_id": "rs0", "version": 1, "members": members, "settings": START_SETTINGS}
+        config = {"_id": "rs0", "version": 1, "members": members, "settings": STARTUP_ELECTION_SETTINGS}
         first.admin.command("replSetInitiate", config)
     wait_until("the replica set elects a Primary", lambda: _find_primary(layout) is not None)
     with _wrap_errors("create the users of"):
         _create_users(layout, _find_primary(layout) or MEMBERS[0])
 
 
-def finish_setup(layout: Layout, wait_until: Waiter) -> str:
+def finish_setup(layout: Layout, wait_until: WaitFunction) -> str:
     """Wait until all members are ready, restore the default intervals, and return the Primary. Raises LabError."""
     with _wrap_errors("complete"), _connect(layout, "root") as client:
         wait_until("every member is PRIMARY or SECONDARY", lambda: is_healthy(_read_states(client)))
         config = client.admin.command("replSetGetConfig")["config"]
         config["version"] += 1
-        for setting in START_SETTINGS:
+        for setting in STARTUP_ELECTION_SETTINGS:
             del config["settings"][setting]
         client.admin.command("replSetReconfig", config, maxTimeMS=5000)
         host, _ = client.primary or ("", 0)
@@ -149,7 +149,7 @@ def _send_hello(layout: Layout, node: Node) -> dict[str, object]:
 def _connect_member(layout: Layout, node: Node, timeout_ms: int = 150, **options: Any) -> "Client":
     import pymongo
 
-    address, port = layout.get_real_address(node), layout.ports.mongodb
+    address, port = layout.get_listen_address(node), layout.ports.mongodb
     return pymongo.MongoClient(address, port, directConnection=True, serverSelectionTimeoutMS=timeout_ms, **options)
 
 

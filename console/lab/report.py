@@ -6,10 +6,10 @@ from pathlib import Path
 
 from console.lab import replica_set
 from console.lab.error import LabError
-from console.lab.ledger import LEDGER_FILE, STATS_FILE, WRITE_GAP_RESET_FILE, WriteGaps, read_writes
-from console.lab.record import load_record, write_private
+from console.lab.ledger import LEDGER_FILE, STATS_FILE, WRITE_OUTAGE_RESET_FILE, WriteOutageTracker, read_writes
+from console.lab.record import load_record, write_private_file
 
-MAX_LOST_IDS = 10
+MAX_LISTED_LOST_WRITES = 10
 
 
 def read_traffic_report(name: str, state_dir: Path) -> dict[str, object]:
@@ -25,9 +25,9 @@ def read_traffic_report(name: str, state_dir: Path) -> dict[str, object]:
             f"Lab {name!r} was started without traffic. Restart it with `watchkeeper lab down` and `watchkeeper lab up`"
         ) from None
     writes = list(read_writes(layout.get_path(LEDGER_FILE)))
-    reset = layout.get_path(WRITE_GAP_RESET_FILE)
+    reset = layout.get_path(WRITE_OUTAGE_RESET_FILE)
     since_s = float(reset.read_text()) if reset.exists() else None
-    gaps = WriteGaps(since_s)
+    gaps = WriteOutageTracker(since_s)
     for write in writes:
         if since_s is None or write.monotonic_s > since_s:
             gaps.add(write)
@@ -39,11 +39,11 @@ def read_traffic_report(name: str, state_dir: Path) -> dict[str, object]:
         "write_gap_max_since_reset_s": gaps.measure_longest_s(open_until_s),
         "write_gaps_since_reset": list(gaps.notable),
         "lost": len(lost),
-        "lost_ids": lost[:MAX_LOST_IDS],
+        "lost_ids": lost[:MAX_LISTED_LOST_WRITES],
     }
 
 
 def reset_write_gaps(name: str, state_dir: Path) -> None:
     """Restart the measurement of write gaps. Raises LabError if there is no such lab."""
     layout = load_record(name, state_dir).layout
-    write_private(layout.get_path(WRITE_GAP_RESET_FILE), f"{time.monotonic():.6f}".encode())
+    write_private_file(layout.get_path(WRITE_OUTAGE_RESET_FILE), f"{time.monotonic():.6f}".encode())

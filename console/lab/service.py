@@ -21,7 +21,7 @@ def start(home: Path, name: str) -> None:
 
     Raises LabError if there is no such lab or node, or its process does not start.
     """
-    with nodes.open_locked(home, name) as (record, node):
+    with nodes.lock_lab_for_node(home, name) as (record, node):
         if processes.read_state(record.processes[node.name]) == "dead":
             nodes.start_service(record, node)
     nodes.wait_until_listening(record, node)
@@ -32,7 +32,7 @@ def stop(home: Path, name: str) -> None:
 
     Raises LabError if there is no such lab or node, or it did not end in time.
     """
-    record, node = load_record(home.name, home.parent.parent), nodes.find(name)
+    record, node = load_record(home.name, home.parent.parent), nodes.find_node(name)
     process = record.processes[node.name]
     for number in (signal.SIGTERM, signal.SIGCONT):
         processes.send_signal(process, number)
@@ -43,7 +43,7 @@ def stop(home: Path, name: str) -> None:
 
 def reload(home: Path, name: str) -> None:
     """Start a new HAProxy, which lets the old one finish its requests. Raises LabError."""
-    with nodes.open_locked(home, name) as (record, node):
+    with nodes.lock_lab_for_node(home, name) as (record, node):
         if node.role != "balancer" or processes.read_state(record.processes[name]) == "dead":
             raise LabError(f"{name} is not a running load balancer")
         nodes.start_service(record, node, "-sf", str(record.processes[name].pid))
@@ -54,7 +54,7 @@ def resize(home: Path, name: str, args: list[str]) -> None:
 
     Raises LabError if there is no such lab or node, it has no size, or it can't have this one.
     """
-    with nodes.open_locked(home, name) as (record, node):
+    with nodes.lock_lab_for_node(home, name) as (record, node):
         if node.name not in record.sizes:
             raise LabError(f"{name} has no size: expected one of {', '.join(record.sizes)}")
         record.sizes[name] = apply_changes(record.sizes[name], args)

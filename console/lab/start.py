@@ -23,9 +23,11 @@ def start_lab(record: LabRecord, *, report: ProgressCallback, traffic: bool) -> 
     layout = record.layout
     record.sizes = {node.name: size for node in NODES if (size := get_initial_size(node))}
     record.save()
-    files.write_all(layout, record.haproxy)
+    files.write_lab_files(layout, record.haproxy)
     if record.owner_pid:
-        startup.spawn("guard", processes.make_python_argv("guard", layout.dir, *map(str, processes.identify_self())))
+        startup.spawn(
+            "guard", processes.make_python_argv("guard", layout.dir, *map(str, processes.identify_current_process()))
+        )
     for node in list_initial_nodes("member"):
         nodes.start_service(record, node)
     startup.spawn("hosts", processes.make_python_argv("hosts", layout.dir))
@@ -91,7 +93,7 @@ class _Startup:
 
 def _is_network_up(layout: Layout) -> bool:
     try:
-        control.send_to_network(layout, "list")
+        control.send_network_command(layout, "list")
     except LabError:
         return False
     return True

@@ -12,7 +12,7 @@ from console.lab.layout import NODES, Role
 from console.lab.record import LabRecord, load_record
 
 NodeState = Literal["running", "paused", "partitioned", "dead", "failing", "locked", "closed"]
-FAULT_STATES: dict[Role, NodeState] = {"app": "failing", "member": "locked", "balancer": "closed"}
+FAULT_STATE_BY_ROLE: dict[Role, NodeState] = {"app": "failing", "member": "locked", "balancer": "closed"}
 
 
 class NodeStatus(Immutable):
@@ -61,7 +61,7 @@ def status(name: str, state_dir: Path) -> LabStatus:
 def read_status(record: LabRecord) -> LabStatus:
     """Return the state of the lab in this record. Raises LabError if its hosts process does not answer."""
     layout = record.layout
-    partitioned = control.send_to_network(layout, "list")
+    partitioned = control.send_network_command(layout, "list")
     nodes = []
     for node in NODES:
         process = record.processes[node.name]
@@ -69,7 +69,7 @@ def read_status(record: LabRecord) -> LabStatus:
         if state == "running" and node.name in partitioned:
             state = "partitioned"
         elif state == "running" and layout.get_fault_file(node).exists():
-            state = FAULT_STATES[node.role]
+            state = FAULT_STATE_BY_ROLE[node.role]
         port = layout.ports.list_for_role(node.role)[0]
         nodes.append(NodeStatus(node.name, node.role, layout.get_address(node), port, process.pid, state))
     urls = tuple(f"http://{address}:{port}" for _, address, port in layout.list_frontends())

@@ -6,7 +6,7 @@ from msgspec.structs import replace
 
 from console.cluster.snapshot import Backend
 from console.cluster.views import BalancerView
-from console.ports.interface import list_missing_names
+from console.ports.interface import list_missing_attributes
 from console.ports.protocols import BalancerPort, Persists, SetsAdmin
 from console.ports.protocols.declaration import CAPABILITIES, UNSUPPORTED_REASON
 
@@ -24,23 +24,23 @@ def _add_refusals(missing: list[type], backend: Backend) -> Backend:
     if Persists in missing:  # the default of this field is not the plugin's own reason
         backend = replace(backend, refuses_lines="")
     reasons = {
-        CAPABILITIES[kind]: find_refusal(backend, kind) or (UNSUPPORTED_REASON if kind in missing else "")
+        CAPABILITIES[kind]: find_unsupported_reason(backend, kind) or (UNSUPPORTED_REASON if kind in missing else "")
         for kind in _list_protocols("balancer")
     }
     fields: dict[str, Any] = {
-        capability.backend_field: reason for capability, reason in reasons.items() if capability.backend_field
+        capability.refusal_field_name: reason for capability, reason in reasons.items() if capability.refusal_field_name
     }
     fields["refuses_drain"] = backend.refuses_drain or reasons[CAPABILITIES[SetsAdmin]]
     unsupported = {capability.name: reason for capability, reason in reasons.items() if reason}
     return replace(backend, unsupported=unsupported, **fields)
 
 
-def find_refusal(backend: Backend | None, protocol: type) -> str:
+def find_unsupported_reason(backend: Backend | None, protocol: type) -> str:
     """Why a backend does not support a capability; empty if it does."""
     capability = CAPABILITIES[protocol]
     if backend is None:
-        return "unknown" if capability.backend_field else ""
-    return backend.unsupported.get(capability.name) or str(getattr(backend, capability.backend_field, ""))
+        return "unknown" if capability.refusal_field_name else ""
+    return backend.unsupported.get(capability.name) or str(getattr(backend, capability.refusal_field_name, ""))
 
 
 def _list_protocols(port: str) -> list[type]:
@@ -49,4 +49,6 @@ def _list_protocols(port: str) -> list[type]:
 
 def list_capabilities(port: str, provider: type) -> tuple[str, ...]:
     """The names of the capabilities that a plugin's class has."""
-    return tuple(CAPABILITIES[kind].name for kind in _list_protocols(port) if not list_missing_names(provider, kind))
+    return tuple(
+        CAPABILITIES[kind].name for kind in _list_protocols(port) if not list_missing_attributes(provider, kind)
+    )

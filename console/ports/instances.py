@@ -9,7 +9,7 @@ from msgspec import field
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.text import suggest_name
-from console.ports.config.clusterfile import ClusterFile, get_copy_name, get_probe_name
+from console.ports.config.clusterfile import ClusterFile, get_journal_copy_name, get_probe_name
 from console.ports.prober import Prober
 from console.ports.protocols import (
     BalancerPort,
@@ -27,7 +27,7 @@ from console.ports.protocols import (
     Shells,
     SizePort,
 )
-from console.ports.protocols.declaration import CAPABILITIES, UNSUPPORTED_REASON, Provider
+from console.ports.protocols.declaration import CAPABILITIES, UNSUPPORTED_REASON, ProtocolT
 
 LOG = logging.getLogger(__name__)
 CLOSE_TIMEOUT_S = 10.0
@@ -93,10 +93,12 @@ class PluginInstances(Immutable, kw_only=True):
             failovers={
                 n.name: make("failover", n.failover, i, n.name) for i, n in enumerate(table.nodes) if n.failover
             },
-            hosts=file.shell_names,
+            hosts=file.shell_hosts_by_node,
             probers=tuple(_make_prober(file, index, shells) for index in range(len(table.probes))),
             journal_copies={
-                get_copy_name(copy): file.make_plugin("journal", copy, f"$.journal[{i}]", get_copy_name(copy), shells)
+                get_journal_copy_name(copy): file.make_plugin(
+                    "journal", copy, f"$.journal[{i}]", get_journal_copy_name(copy), shells
+                )
                 for i, copy in enumerate(table.journal)
             },
         )
@@ -108,12 +110,12 @@ class PluginInstances(Immutable, kw_only=True):
         known = ", ".join(self.balancers) or "none"
         raise Refused(f"there is no load balancer '{name}'; {suggest_name(name, self.balancers)}there are: {known}")
 
-    def require(self, protocol: type[Provider], balancer: str = "") -> Provider:
+    def require_capability(self, protocol: type[ProtocolT], balancer: str = "") -> ProtocolT:
         """The plugin of a load balancer, or else of the replica set. Raises Refused if it lacks this capability."""
         port = self.get_balancer(balancer) if balancer else self.replica_set
         if not isinstance(port, protocol):
             target = balancer or "the replica set"
-            raise Refused(f"Cannot {CAPABILITIES[protocol].task} on {target}: {UNSUPPORTED_REASON}")
+            raise Refused(f"Cannot {CAPABILITIES[protocol].action_description} on {target}: {UNSUPPORTED_REASON}")
         return port
 
     def get_health_check(self, node: str) -> HealthCheck | None:
@@ -126,7 +128,7 @@ class PluginInstances(Immutable, kw_only=True):
             raise Refused(f"{node} has no `service` in the cluster file: add it to its [[nodes]] table")
         return self.services[node]
 
-    def get_size(self, node: str) -> SizePort:
+    def get_size_plugin(self, node: str) -> SizePort:
         """The plugin that resizes that node. Raises Refused with the setting to add."""
         if node not in self.sizes:
             raise Refused(f"{node} has no `size` in the cluster file: add it to its [[nodes]] table")
@@ -138,7 +140,7 @@ class PluginInstances(Immutable, kw_only=True):
             raise Refused(f"{node} has no `disk` in the cluster file: add it to its [[nodes]] table")
         return self.disks[node]
 
-    def get_failover(self, node: str) -> FailoverPort:
+    def get_failover_plugin(self, node: str) -> FailoverPort:
         """The plugin for that node's virtual addresses. Raises Refused with the setting to add."""
         if node not in self.failovers:
             raise Refused(f"{node} has no `failover` in the cluster file: add it to its [[nodes]] table")

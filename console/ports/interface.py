@@ -28,7 +28,7 @@ class ResultTypeError(OperatorError):
     """A plugin returned a value of the wrong type; the message names the plugin, the value's type and the right one."""
 
 
-def list_missing_names(provider: type, protocol: type) -> tuple[str, ...]:
+def list_missing_attributes(provider: type, protocol: type) -> tuple[str, ...]:
     """The names in a protocol that a class does not have, as methods or as declared fields."""
     declared = {name for kind in provider.__mro__ for name in inspect.get_annotations(kind)}
     names = (name for name in vars(protocol) if not name.startswith("_"))
@@ -37,7 +37,7 @@ def list_missing_names(provider: type, protocol: type) -> tuple[str, ...]:
 
 def list_missing_methods(provider: type, port: str) -> tuple[str, ...]:
     """The required methods that a class lacks; `close` is optional, because many plugins keep no connections."""
-    return tuple(name for name in list_missing_names(provider, PROTOCOL_BY_PORT[port]) if name != "close")
+    return tuple(name for name in list_missing_attributes(provider, PROTOCOL_BY_PORT[port]) if name != "close")
 
 
 def add_result_type_check(instance: Any, port: str, plugin: str) -> Any:

@@ -31,7 +31,7 @@ def parse_host(text: str) -> tuple[str, str, int | None]:
     return name, host, port
 
 
-def find_listed_node(file: ClusterFile, role: str, text: str) -> str:
+def find_configured_node(file: ClusterFile, role: str, text: str) -> str:
     """The name of the node of this role at that host and port; empty if there is none. Raises ClusterFileError."""
     name, host, port = parse_host(text)
     node = NodeIndex(file.layout.role(role)).find(join_address(host, port))
@@ -59,14 +59,14 @@ async def resolve_host(file: ClusterFile, shells: Shells | None, role: str, text
 
 async def _resolve_in_cluster(file: ClusterFile, shells: Shells | None, host: str) -> str:
     """A bastion may not know the names that the nodes use, or may know other addresses for them."""
-    for shell in [shells.on(name) for name in list(file.shell_names.values())[:2]] if shells else ():
+    for shell in [shells.on(name) for name in list(file.shell_hosts_by_node.values())[:2]] if shells else ():
         with suppress(ShellError, TimeoutError):
             async with asyncio.timeout(LOOKUP_TIMEOUT_S):
                 return next(filter(is_ip, (await shell.run(["getent", "ahosts", host])).stdout.split()), "")
     return ""
 
 
-def draft_node(file: ClusterFile, role: str, text: str, domain: str) -> NewNode:
+def draft_node_table(file: ClusterFile, role: str, text: str, domain: str) -> NewNode:
     """The table for a host, with the settings that all other nodes of its role have. Raises ClusterFileError."""
     name, host, port = parse_host(text)
     nodes = file.table.nodes
@@ -82,7 +82,7 @@ def draft_node(file: ClusterFile, role: str, text: str, domain: str) -> NewNode:
     settings = _find_shared_settings([node for node in nodes if role in node.roles], name)
     if neighbours:  # the service of its role is that of another node there
         settings = {"port": settings.get("port"), "service": {}, "size": {}, "data_path": "", "log_path": ""}
-        settings["ssh"] = file.shell_names.get(neighbours[0].name, "") if file.table.shell else None
+        settings["ssh"] = file.shell_hosts_by_node.get(neighbours[0].name, "") if file.table.shell else None
     settings["port"] = port or settings.get("port")
     table: dict[str, Any] = {"name": name, "address": host, "roles": [role]}
     table |= {"domain": domain} if domain else {}
@@ -93,7 +93,7 @@ def draft_node(file: ClusterFile, role: str, text: str, domain: str) -> NewNode:
         name=name,
         address=join_address(host, port),
         domain=domain,
-        lines=format_node_table(table),
+        toml_text=format_node_table(table),
         path=str(file.path),
         write_problem=check_writable(file.path),
     )

@@ -3,15 +3,15 @@
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 
-from console.cluster.base.times import format_clock, format_time
-from console.cluster.incidents.incident import Incident, describe_interruptions, format_length
+from console.cluster.base.times import format_time, format_time_of_day
+from console.cluster.incidents.incident import Incident, describe_interruptions, format_incident_duration
 from console.cluster.snapshot import Snapshot
 from console.presentation.rows import Row
 
-SOURCES = "Sources: the recording, the journal, and what the servers remember."
-NO_ROWS = "no incidents are known, and the journal has no changes"
-RECENT_PERIOD = timedelta(days=1)
-SAME_TIME = timedelta(minutes=10)
+DATA_SOURCES_NOTE = "Sources: the recording, the journal, and what the servers remember."
+EMPTY_TIMELINE_TEXT = "no incidents are known, and the journal has no changes"
+RECENT_INCIDENT_WINDOW = timedelta(days=1)
+RELATED_INCIDENT_WINDOW = timedelta(minutes=10)
 
 
 def present_incident(incident: Incident) -> list[Row]:
@@ -22,36 +22,41 @@ def present_incident(incident: Incident) -> list[Row]:
 
     rows = [Row("impact", add_time(part.started_at, describe_interruptions(part))) for part in incident.interruptions]
     if incident.is_failure:
-        is_observed = incident.is_start_known and not incident.is_remembered
+        is_observed = incident.is_start_known and not incident.is_reconstructed
         rows = rows or [Row("impact", "no failed requests or writes were seen" if is_observed else "unknown")]
         rows.append(Row("cause", incident.cause.evidence or incident.cause.text))
     rows += (Row("consequences", add_time(part.at, part.text)) for part in incident.consequences)
     if incident.kind != "change":
         rows += (Row("operators", add_time(action.at, action.describe())) for action in incident.actions)
     for gap in incident.unobserved:
-        rows.append(Row("not observed", add_time(gap.started_at, f"for {format_length(gap.duration_s)}: {gap.reason}")))
+        rows.append(
+            Row(
+                "not observed",
+                add_time(gap.started_at, f"for {format_incident_duration(gap.duration_s)}: {gap.reason}"),
+            )
+        )
     if incident.is_failure:
         end = incident.ended_at
-        rows.append(Row("end", add_time(end, f"recovered after {describe_length(incident)}") if end else "not yet"))
-    if incident.is_remembered:
+        rows.append(Row("end", add_time(end, f"recovered after {describe_duration(incident)}") if end else "not yet"))
+    if incident.is_reconstructed:
         rows.append(Row("source", "not observed at its start; read from the servers afterwards"))
     elif not incident.is_start_known:
         rows.append(Row("start", "unknown: it was found at this time, and began earlier"))
     return rows
 
 
-def describe_length(incident: Incident) -> str:
+def describe_duration(incident: Incident) -> str:
     """The time from the fault to the recovery of a closed incident, as exact as it is known."""
     end = incident.ended_at
     ended_unseen = any(end and timedelta() <= end - gap.ended_at < timedelta(seconds=5) for gap in incident.unobserved)
     if ended_unseen and not incident.is_start_known:
         return "an unknown time"
     bound = "at most" if ended_unseen else "about" if incident.is_start_known else "at least"
-    return f"{bound} {format_length(incident.duration_s)} (estimated)"
+    return f"{bound} {format_incident_duration(incident.duration_s)} (estimated)"
 
 
 def present_events(incident: Incident) -> list[Row]:
-    return [Row(f"t+{incident.get_offset_s(entry.at):.1f} s", entry.message) for entry in incident.entries]
+    return [Row(f"t+{incident.get_seconds_since_start(entry.at):.1f} s", entry.message) for entry in incident.entries]
 
 
 def describe_history_problem(snapshot: Snapshot | None) -> str:
@@ -62,13 +67,18 @@ def describe_history_problem(snapshot: Snapshot | None) -> str:
 def describe_recent_incident(incidents: Iterable[Incident], now: datetime, width: int) -> tuple[str, int]:
     """The line for the dashboard, and the number of other recent incidents; the findings show what is still wrong."""
     recent = [
-        i for i in incidents if i.is_failure and i.started_at <= now and now - (i.ended_at or now) <= RECENT_PERIOD
+        i
+        for i in incidents
+        if i.is_failure and i.started_at <= now and now - (i.ended_at or now) <= RECENT_INCIDENT_WINDOW
     ]
     if not (candidates := [incident for incident in recent if incident.ended_at or incident.interruptions]):
         return "", 0
     newest = max(incident.started_at for incident in candidates)
-    shown = max(candidates, key=lambda i: (bool(i.interruptions) and newest - i.started_at <= SAME_TIME, i.started_at))
-    formatter = format_clock if now - shown.started_at < RECENT_PERIOD else format_time
+    shown = max(
+        candidates,
+        key=lambda i: (bool(i.interruptions) and newest - i.started_at <= RELATED_INCIDENT_WINDOW, i.started_at),
+    )
+    formatter = format_time_of_day if now - shown.started_at < RECENT_INCIDENT_WINDOW else format_time
     state = "recovered" if (shown.ended_at or now) <= now else "not yet recovered"
     time, impact = formatter(shown.started_at, "minutes", zone=False), shown.impact or (state,)
     versions = (shown.title, *impact), (shown.title, impact[0]), (shown.cause.text, impact[0])
@@ -88,7 +98,7 @@ def incident_to_json(incident: Incident) -> dict[str, object]:
         "title": incident.title,
         "says": incident.summary,
         "begin_known": incident.is_start_known,
-        "from_servers": incident.is_remembered,
+        "from_servers": incident.is_reconstructed,
         "cause": {"code": cause.code, "subjects": list(cause.subjects), "evidence": cause.evidence},
         "consequences": [{"at": part.at.isoformat(), "says": part.text} for part in incident.consequences],
         "interruptions": [
@@ -99,7 +109,7 @@ def incident_to_json(incident: Incident) -> dict[str, object]:
                 "lasted_s": part.duration_s,
                 "measured": part.is_measured,
                 "partial": part.is_partial,
-                "at_least": part.is_minimum,
+                "at_least": part.is_duration_lower_bound,
             }
             for part in incident.interruptions
         ],
@@ -121,7 +131,7 @@ def incident_to_json(incident: Incident) -> dict[str, object]:
         "entries": [
             {
                 "at": entry.at.isoformat(),
-                "after_s": incident.get_offset_s(entry.at),
+                "after_s": incident.get_seconds_since_start(entry.at),
                 "tier": entry.tier,
                 "subject": entry.subject,
                 "kind": entry.kind,

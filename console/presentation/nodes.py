@@ -6,27 +6,27 @@ from console.change.nodes.proofs import format_size
 from console.cluster.analysis.installations import list_differences
 from console.cluster.analysis.oplog import get_window_s
 from console.cluster.base.bytesize import format_bytes
-from console.cluster.base.duration import format_span
+from console.cluster.base.duration import format_time_span
 from console.cluster.base.times import format_date, format_time
 from console.cluster.diagnoses.progress import describe_sync_progress
 from console.cluster.snapshot import AppServer, Balancer, Member, Node, PoolMember, Route, Snapshot, SpareMember
 from console.cluster.snapshot.failover import Failover
-from console.cluster.snapshot.installation import Installation, ItemKind
+from console.cluster.snapshot.installation import ComparedItemKind, Installation
 from console.cluster.text import pluralize
-from console.presentation.rows import Row, Section, format_number, format_value, list_facts, make_remark
+from console.presentation.rows import Row, Section, format_number, format_value, make_labelled_rows, make_note_row
 from console.presentation.states import (
-    HEALTH_STATUS,
-    SPARE_STATUS,
+    SPARE_NODE_STATUS,
+    STATUS_BY_HEALTH,
     classify_member,
     format_age,
-    present_entry,
     present_peers,
+    present_pool_member,
 )
 
-Component = AppServer | Balancer | Member | SpareMember | Node
+ClusterComponent = AppServer | Balancer | Member | SpareMember | Node
 
 
-def list_components(snapshot: Snapshot) -> dict[str, Sequence[Component]]:
+def list_components(snapshot: Snapshot) -> dict[str, Sequence[ClusterComponent]]:
     """Everything that has facts, by tier; an application server is also a node."""
     return {
         "app": (*snapshot.app_servers, *snapshot.spare_servers),
@@ -41,7 +41,7 @@ def present_node(snapshot: Snapshot, tier: str, name: str) -> list[Section]:
     sections, hold = _present_component(snapshot, tier, name), snapshot.find_hold(name)
     if sections and hold:
         title, rows = sections[0]
-        sections[0] = Section(title, [*list_facts({"hold": hold.describe(snapshot.at)}), *rows])
+        sections[0] = Section(title, [*make_labelled_rows({"hold": hold.describe(snapshot.at)}), *rows])
     if sections and tier == "app" and (installation := snapshot.find_installation(name)):
         sections.append(_present_installation(installation, snapshot))
     return sections
@@ -49,9 +49,11 @@ def present_node(snapshot: Snapshot, tier: str, name: str) -> list[Section]:
 
 def _present_installation(installation: Installation, snapshot: Snapshot) -> Section:
     differences = {d.item.title: d.description for d in list_differences(snapshot) if d.node == installation.node}
-    rows = list_facts({"not checked": installation.reason, "background tasks": format_value(installation.runs_tasks)})
+    rows = make_labelled_rows(
+        {"not checked": installation.reason, "background tasks": format_value(installation.runs_background_tasks)}
+    )
     for item in installation.items:
-        state = item.value if item.kind is ItemKind.VERSION else "no difference found"
+        state = item.value if item.kind is ComparedItemKind.VERSION else "no difference found"
         state = f"not checked: {item.problem}" if item.problem else differences.get(item.title, state)
         rows.append(Row(str(item.kind), f"{item.path}: {state}"))
     return Section("Installation", rows)
@@ -64,20 +66,22 @@ def _present_component(snapshot: Snapshot, tier: str, name: str) -> list[Section
         case Balancer() as balancer:
             return [_present_balancer(balancer, snapshot)]
         case Member() as member:
-            reports = present_peers(member) or [make_remark("no reports")]
+            reports = present_peers(member) or [make_note_row("no reports")]
             return [_present_member(member), Section("State reported by other members", reports)]
         case SpareMember() as spare:
-            reached = list_facts(dict(spare.reached_by)) or [make_remark("not tested yet")]
+            reached = make_labelled_rows(dict(spare.reached_by)) or [make_note_row("not tested yet")]
             return [_present_spare(spare), Section("Reachable from the members' hosts", reached)]
         case Node() as node:
             return [_present_host(node)]
     return []
 
 
-def _collect_facts(part: Component, health_label: str, facts: dict[str, object], *first: Row) -> Section:
-    health = Row(health_label, part.reason, HEALTH_STATUS[part.health])
+def _collect_facts(part: ClusterComponent, health_label: str, facts: dict[str, object], *first: Row) -> Section:
+    health = Row(health_label, part.reason, STATUS_BY_HEALTH[part.health])
     location = {"address": part.address, "failure domain": part.domain or "not declared"}
-    return Section("Facts", [*first, health, *list_facts({**location, **facts, "last seen": format_age(part.age_s)})])
+    return Section(
+        "Facts", [*first, health, *make_labelled_rows({**location, **facts, "last seen": format_age(part.age_s)})]
+    )
 
 
 def _present_server(server: AppServer) -> list[Section]:
@@ -85,8 +89,8 @@ def _present_server(server: AppServer) -> list[Section]:
         "latency": format_number(server.latency_ms, "{:.0f} ms"),
         "database": server.database_health,
     }
-    entries = [present_entry(entry, _describe_entry(entry)) for entry in server.entries]
-    backends = Section("Backends", entries or [make_remark("in no backend: a spare, or not added yet")])
+    entries = [present_pool_member(entry, _describe_entry(entry)) for entry in server.entries]
+    backends = Section("Backends", entries or [make_note_row("in no backend: a spare, or not added yet")])
     return [_collect_facts(server, "health", facts), backends]
 
 
@@ -107,7 +111,7 @@ def _list_problems(part: PoolMember | Route) -> list[str]:
     if not part.fault or not (traffic := part.traffic):
         return []
     failed = f"{traffic.failed} of {traffic.failed + traffic.succeeded} requests failed in {traffic.window_s:.0f} s"
-    return [failed if traffic.failed else f"{traffic.unanswered} requests without an answer"]
+    return [failed if traffic.failed else f"{traffic.unanswered_requests} requests without an answer"]
 
 
 def _describe_frontend(route: Route) -> str:
@@ -122,7 +126,7 @@ def _present_balancer(balancer: Balancer, snapshot: Snapshot) -> Section:
     facts: dict[str, object] = {
         "plugin": f"{balancer.plugin} {balancer.version}",
         **(_describe_failover(balancer.failover) if balancer.failover else {}),
-        "up for": "unknown" if balancer.uptime_s is None else format_span(balancer.uptime_s),
+        "up for": "unknown" if balancer.uptime_s is None else format_time_span(balancer.uptime_s),
         "process ID": format_value(balancer.process_id),
         "reloads seen": balancer.reloads,
         "allows changes": refusal if balancer.writable is False else format_value(balancer.writable),
@@ -147,9 +151,9 @@ def _present_member(member: Member) -> Section:
         "vote": f"{member.votes}, priority {member.priority:g}{', hidden' if member.hidden else ''}",
         "tags": ", ".join(map("=".join, member.tags)),
         "replication": format_number(member.lag_s, "{:.0f} s behind the Primary"),
-        "delayed by": format_span(member.delay_s) if member.delay_s else None,
+        "delayed by": format_time_span(member.delay_s) if member.delay_s else None,
         "initial sync": describe_sync_progress(member.progress),
-        "oplog window": "unknown" if (window_s := get_window_s(member)) is None else format_span(window_s),
+        "oplog window": "unknown" if (window_s := get_window_s(member)) is None else format_time_span(window_s),
         "syncs from": member.sync_source or "none",
         "sees as Primary": member.believes_primary or "none",
         "accepts writes": "no: locked for a backup" if member.backup_lock else member.writable,
@@ -176,7 +180,7 @@ def _present_spare(spare: SpareMember) -> Section:
         "version": spare.version or "unknown",
         "clock difference": format_number(spare.clock_skew_s, "{:.1f} s"),
     }
-    return _collect_facts(spare, "connection", facts, Row("state", status=SPARE_STATUS))
+    return _collect_facts(spare, "connection", facts, Row("state", status=SPARE_NODE_STATUS))
 
 
 def _present_host(node: Node) -> Section:
@@ -187,7 +191,7 @@ def _present_host(node: Node) -> Section:
         "memory": _describe_usage(node.memory_used_bytes, node.memory_bytes),
         "disk": _describe_usage(node.disk_used_bytes, node.disk_bytes),
         "service": node.service_status,
-        "limits": format_size(node.size) if node.size else node.size_reason,
+        "limits": format_size(node.size) if node.size else node.size_read_error,
         "largest size": format_size(node.max_size),
     }
     return _collect_facts(node, "host", facts)

@@ -31,15 +31,15 @@ def plan_to_json(plan: Plan) -> dict[str, Any]:
             {
                 "says": check.name,
                 "result": check.result,
-                "ok": check.ok or check.only_warns,
-                "warning": check.only_warns and not check.ok,
+                "ok": check.ok or check.is_warning_only,
+                "warning": check.is_warning_only and not check.ok,
                 "value": check.value,
                 "limit": check.requirement,
             }
             for check in plan.checks
         ],
         "notes": list(plan.notes),
-        "new_node": node and {"file": node.path, "lines": node.lines, "writable": not node.write_problem},
+        "new_node": node and {"file": node.path, "lines": node.toml_text, "writable": not node.write_problem},
         "steps": [
             {
                 "does": step.description,
@@ -75,13 +75,13 @@ def report_to_json(report: PostChangeReport, run: str, at: datetime) -> dict[str
         "step": None,
         "says": report.summary,
         "verdict": str(report.verdict),
-        "watched_s": round(report.watched_s, 1),
+        "watched_s": round(report.observed_duration_s, 1),
         "measures": [
             {
                 "what": metric.name,
                 "before": round_number(metric.before),
                 "since": round_number(metric.after),
-                "worse": metric.worse,
+                "worse": metric.is_worse,
             }
             for metric in report.metrics
         ],
@@ -97,8 +97,8 @@ def _redundancy_to_json(redundancy: Redundancy) -> dict[str, Any]:
         "busiest_server": redundancy.peak_load.server or None,
         "busiest_share": round(redundancy.peak_load.traffic_share, 3),
         "busiest_requests_s": round_number(redundancy.peak_load.requests_per_s),
-        "busiest_of_session_limit": round_number(redundancy.peak_load.limit_usage),
-        "busiest_of_most_seen": round_number(redundancy.peak_load.ratio_to_seen_peak),
+        "busiest_of_session_limit": round_number(redundancy.peak_load.session_limit_usage),
+        "busiest_of_most_seen": round_number(redundancy.peak_load.ratio_to_observed_peak),
         "votes_up": redundancy.votes_up,
         "majority": redundancy.majority,
         "electable": redundancy.electable,

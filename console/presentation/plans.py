@@ -1,19 +1,23 @@
 """A plan: its result, notes, checks and steps."""
 
 from console.change.model.plan import Check, Plan, Step
-from console.cluster.analysis.whatif import Grade, Impact
-from console.presentation.rows import Level, Row, Section, Status, make_remark
+from console.cluster.analysis.whatif import Impact, SafetyGrade
+from console.presentation.rows import Level, Row, Section, Status, make_note_row
 
-CHECK_LEVELS = {"failed": Level.FAILED, "warning": Level.WARNING, "ok": Level.OK}
+SEVERITY_BY_CHECK_RESULT = {"failed": Level.FAILED, "warning": Level.WARNING, "ok": Level.OK}
 """By `Check.result`, in the order in which checks are shown."""
-GRADE_LEVELS = {Grade.SAFE: Level.OK, Grade.DEGRADED: Level.WARNING, Grade.UNSAFE: Level.FAILED}
+SEVERITY_BY_SAFETY_GRADE = {
+    SafetyGrade.SAFE: Level.OK,
+    SafetyGrade.DEGRADED: Level.WARNING,
+    SafetyGrade.UNSAFE: Level.FAILED,
+}
 
 
 def present_impact(impact: Impact, *, has_warnings: bool) -> Row:
     """The grade and its reason; with a failed check it is never called safe."""
-    if has_warnings and impact.grade is Grade.SAFE:
+    if has_warnings and impact.grade is SafetyGrade.SAFE:
         return Row("impact", impact.summary, Status("warning", Level.WARNING))
-    return Row("impact", impact.summary, Status(str(impact.grade), GRADE_LEVELS[impact.grade]))
+    return Row("impact", impact.summary, Status(str(impact.grade), SEVERITY_BY_SAFETY_GRADE[impact.grade]))
 
 
 def present_result(plan: Plan) -> Row:
@@ -33,14 +37,16 @@ def present_notes(plan: Plan) -> list[Row]:
 
 def present_check(check: Check) -> Row:
     """Its result, with the value that was found and the one that is expected."""
-    return Row("", check.describe(), Status(check.result, CHECK_LEVELS[check.result]))
+    return Row("", check.describe(), Status(check.result, SEVERITY_BY_CHECK_RESULT[check.result]))
 
 
 def present_plan(plan: Plan) -> tuple[Section, ...]:
     """New lines of the cluster file; the checks, failed ones first, and the steps."""
-    checks = [present_check(check) for result in CHECK_LEVELS for check in plan.checks if check.result == result]
+    checks = [
+        present_check(check) for result in SEVERITY_BY_CHECK_RESULT for check in plan.checks if check.result == result
+    ]
     steps = [_present_step(number, step) for number, step in enumerate(plan.steps, 1)]
-    return *present_new_node(plan), Section("Checks", checks), Section("Steps", steps or [make_remark("none")])
+    return *present_new_node(plan), Section("Checks", checks), Section("Steps", steps or [make_note_row("none")])
 
 
 def present_new_node(plan: Plan) -> list[Section]:
@@ -50,7 +56,7 @@ def present_new_node(plan: Plan) -> list[Section]:
     text = f"Will be added to {node.path} before step 1, as a spare until the run is done:"
     if node.write_problem:
         text = f"{node.path} is not changed, because {node.write_problem}. Have its owner add:"
-    return [Section("Cluster file", [Row("", text, details=[Row("", line) for line in node.lines.splitlines()])])]
+    return [Section("Cluster file", [Row("", text, details=[Row("", line) for line in node.toml_text.splitlines()])])]
 
 
 def describe_rollback(step: Step) -> str:

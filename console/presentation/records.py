@@ -8,7 +8,7 @@ from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.runbook.report_reader import VALUE_LABELS
 from console.cluster.base.times import format_time
 from console.presentation.plans import present_plan
-from console.presentation.rows import Row, Section, format_value, list_facts, make_remark
+from console.presentation.rows import Row, Section, format_value, make_labelled_rows, make_note_row
 
 DETAIL_LABELS = {
     "does": "step",
@@ -38,8 +38,8 @@ def summarize_change(change: PastChange) -> str:
 
 def summarize_record(record: Record) -> str:
     """Its reason and its most important details in one line."""
-    if record.corruption:
-        return f"CORRUPT: {record.corruption}"
+    if record.corruption_reason:
+        return f"CORRUPT: {record.corruption_reason}"
     runbook_facts = _list_runbook_facts(record.detail) if record.kind.startswith("runbook.") else ()
     # In the records of a runbook, `seen` is not a text, but the state of the whole cluster.
     texts = (record.reason, *map(record.detail.get, ("does", "seen", "says", "answer", "title")))
@@ -59,7 +59,7 @@ def _list_runbook_facts(detail: Mapping[str, Any]) -> Iterator[str]:
 def present_record(record: Record) -> list[Section]:
     """Who wrote it and when, its details, and the plan that it stores."""
     facts = {
-        "CORRUPT": record.corruption,
+        "CORRUPT": record.corruption_reason,
         "kind": record.kind,
         "time": format_time(record.at),
         "operator": record.operator,
@@ -79,11 +79,11 @@ def present_record(record: Record) -> list[Section]:
     }
     shown = ((key, value) for key, value in record.detail.items() if key != "plan" and value not in (None, ""))
     details = [_present_detail(key, value) for key, value in shown]
-    sections = [Section("Record", list_facts(facts)), Section("Details", details or [make_remark("none")])]
+    sections = [Section("Record", make_labelled_rows(facts)), Section("Details", details or [make_note_row("none")])]
     try:
         return [*sections, *(present_plan(decode_plan(record.detail["plan"])) if "plan" in record.detail else ())]
     except PlanDecodeError as problem:
-        return [*sections, Section("Plan", [make_remark(str(problem))])]
+        return [*sections, Section("Plan", [make_note_row(str(problem))])]
 
 
 def _present_detail(key: str, value: object) -> Row:

@@ -31,7 +31,7 @@ class Section(NamedTuple):
     rows: Sequence[Row]
 
 
-def list_facts(values: Mapping[str, object]) -> list[Row]:
+def make_labelled_rows(values: Mapping[str, object]) -> list[Row]:
     """A row for each label, except those whose value is None or empty."""
     return [Row(label, format_value(value)) for label, value in values.items() if value not in (None, "")]
 
@@ -50,6 +50,6 @@ def format_number(number: float | None, template: str, unknown: str = "unknown")
     return unknown if number is None else template.format(number)
 
 
-def make_remark(text: str) -> Row:
+def make_note_row(text: str) -> Row:
     """A row of little importance, such as the reason why a section is empty."""
     return Row("", text, Status(severity=Level.QUIET))

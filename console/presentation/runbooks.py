@@ -2,13 +2,13 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
 from console.change.runbook.dry_run import DryRunStage
-from console.change.runbook.format import PLACEHOLDER, TARGET_PARAMETER, StageTable, fill_placeholders
+from console.change.runbook.format import PLACEHOLDER_PATTERN, TARGET_PARAMETER, StageTable, fill_placeholders
 from console.change.runbook.selectors import ALL_NODES, NO_NODES
 from console.presentation.plans import present_result
-from console.presentation.rows import Level, Row, Status, make_remark
+from console.presentation.rows import Level, Row, Status, make_note_row
 
 DRY_RUN_STATUS = {
     "ok": Status("ok", Level.OK),
@@ -41,7 +41,10 @@ def describe_stage(stage: StageTable) -> str:
 
 
 def present_stages(
-    stages: Sequence[StageTable], values: Mapping[str, Value], results: Mapping[str, Sequence[Row]], prefix: str = ""
+    stages: Sequence[StageTable],
+    values: Mapping[str, ParameterValue],
+    results: Mapping[str, Sequence[Row]],
+    prefix: str = "",
 ) -> list[Row]:
     """Every stage with its explanation, and with the `results` that have its number."""
     rows = []
@@ -51,8 +54,8 @@ def present_stages(
         chosen = fill_placeholders(stage.only, values)
         if chosen == NO_NODES:
             continue
-        only = f", only {chosen}" if chosen not in ("", ALL_NODES) and not PLACEHOLDER.search(chosen) else ""
-        details = [make_remark(fill_placeholders(stage.says, values))] if stage.says else []
+        only = f", only {chosen}" if chosen not in ("", ALL_NODES) and not PLACEHOLDER_PATTERN.search(chosen) else ""
+        details = [make_note_row(fill_placeholders(stage.says, values))] if stage.says else []
         details += results.get(number, ())
         if not any(row.status == DRY_RUN_STATUS["left out"] for row in details):
             details += present_stages(stage.stages, {**values, TARGET_PARAMETER: "the node"}, results, f"{number}.")

@@ -2,14 +2,14 @@
 
 from collections.abc import Iterator
 
-from console.cluster.base.duration import format_span
+from console.cluster.base.duration import format_time_span
 from console.cluster.snapshot.running import MemberOperations, RunningOperation
-from console.presentation.rows import Level, Row, Status, list_facts
+from console.presentation.rows import Level, Row, Status, make_labelled_rows
 
 
 def format_running_time(operation: RunningOperation) -> str:
     seconds = operation.duration_s
-    return f"{seconds * 1000:.0f} ms" if seconds < 1 else format_span(seconds)
+    return f"{seconds * 1000:.0f} ms" if seconds < 1 else format_time_span(seconds)
 
 
 def present_operation(operation: RunningOperation) -> Row:
@@ -19,15 +19,17 @@ def present_operation(operation: RunningOperation) -> Row:
         "client": ", ".join(filter(None, client)),
         "plan": operation.plan,
         "query": operation.query,
-        "cannot be ended": operation.protection,
+        "cannot be ended": operation.protection_reason,
     }
     summary = f"{operation.command} on {operation.collection} for {format_running_time(operation)}"
     return Row(
-        operation.id, summary + (", waits for a lock" if operation.waits_for_lock else ""), details=list_facts(facts)
+        operation.id,
+        summary + (", waits for a lock" if operation.waits_for_lock else ""),
+        details=make_labelled_rows(facts),
     )
 
 
-def present_missing(running: MemberOperations) -> Iterator[Row]:
+def present_missing_data(running: MemberOperations) -> Iterator[Row]:
     """What the list of a member lacks."""
     if running.problem:
         yield Row("", running.problem, Status("unknown", Level.UNKNOWN))
@@ -59,7 +61,7 @@ def operations_to_json(running: MemberOperations) -> dict[str, object]:
                 "query": operation.query,
                 "waits_for_lock": operation.waits_for_lock,
                 "may_write": operation.may_write,
-                "protection": operation.protection,
+                "protection": operation.protection_reason,
             }
             for operation in running.operations
         ],

@@ -4,7 +4,7 @@ from datetime import datetime
 from typing import Any
 
 from console.cluster.assessment.next_step import suggest_next_step
-from console.cluster.assessment.verdict import judge_cluster
+from console.cluster.assessment.verdict import assess_cluster
 from console.cluster.events.changes import Change
 from console.cluster.snapshot import (
     AppServer,
@@ -29,7 +29,7 @@ def status_to_json(snapshot: Snapshot) -> dict[str, Any]:
         "cluster": snapshot.cluster,
         "at": snapshot.at.isoformat(),
         "environment": snapshot.environment,
-        "tolerates": tolerance_to_json(snapshot.tolerance),
+        "tolerates": fault_tolerance_to_json(snapshot.tolerance),
         **service_to_json(snapshot),
         "probes": [_probe_to_json(probe) for probe in snapshot.probes],
         "app_servers": [_server_to_json(server) for server in snapshot.app_servers],
@@ -55,12 +55,12 @@ def service_to_json(snapshot: Snapshot) -> dict[str, Any]:
     """The verdict and both answers, as `status`, `check` and `fleet` print them."""
     answers = {
         name: {"result": str(answer.result), "evidence": answer.evidence, "age_s": round_number(answer.age_s)}
-        for name, answer in snapshot.service.answers.items()
+        for name, answer in snapshot.service.by_name.items()
     }
-    return {"verdict": str(judge_cluster(snapshot).condition), "service": answers}
+    return {"verdict": str(assess_cluster(snapshot).condition), "service": answers}
 
 
-def tolerance_to_json(tolerance: FaultTolerance) -> dict[str, int]:
+def fault_tolerance_to_json(tolerance: FaultTolerance) -> dict[str, int]:
     return {"app_servers": tolerance.app_servers, "members": tolerance.members, "balancers": tolerance.balancers}
 
 

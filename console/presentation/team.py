@@ -1,18 +1,18 @@
 """A takeover, as the operator reads it before confirming."""
 
-from console.change.takeover.review import ReplannedRun, Review
+from console.change.takeover.review import ReplannedRun, TakeoverReview
 from console.cluster.base.times import format_time
 from console.presentation.plans import present_impact, present_plan
-from console.presentation.rows import Level, Row, Section, Status, list_facts
+from console.presentation.rows import Level, Row, Section, Status, make_labelled_rows
 
 
-def present_takeover(review: Review) -> list[Section]:
+def present_takeover(review: TakeoverReview) -> list[Section]:
     """Whose run it is, how far it is, and this console's plan for each unfinished change."""
     work, progress = review.work, review.progress
     facts = {
-        work.state: f"at {work.position}",
-        "started": f"{format_time(work.line.at, 'minutes')} by {work.line.operator}",
-        "reason": work.line.reason,
+        work.state: f"at {work.progress_text}",
+        "started": f"{format_time(work.main_change.at, 'minutes')} by {work.main_change.operator}",
+        "reason": work.main_change.reason,
     }
     if progress:
         completed = (run.state for run in review.runs.values() if run.state.outcome == "done")
@@ -25,7 +25,7 @@ def present_takeover(review: Review) -> list[Section]:
         for run in review.runs.values()
         if run.problem and run.state.outcome == "done"
     ]
-    return [Section("Progress", [*list_facts(facts), *warnings]), *map(_present_run, review.unfinished_runs)]
+    return [Section("Progress", [*make_labelled_rows(facts), *warnings]), *map(_present_run, review.unfinished_runs)]
 
 
 def _present_run(run: ReplannedRun) -> Section:

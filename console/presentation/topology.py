@@ -9,31 +9,37 @@ from console.cluster.assessment.topology import (
 )
 from console.cluster.snapshot import AppServer, Balancer, Member, Snapshot
 from console.cluster.text import pluralize
-from console.presentation.rows import Level, Row, Section, Status, format_number, list_facts, make_remark
-from console.presentation.states import HEALTH_STATUS, YES_NO_LEVELS, classify_member, present_entry, present_peers
+from console.presentation.rows import Level, Row, Section, Status, format_number, make_labelled_rows, make_note_row
+from console.presentation.states import (
+    SEVERITY_BY_BOOLEAN,
+    STATUS_BY_HEALTH,
+    classify_member,
+    present_peers,
+    present_pool_member,
+)
 
 
-def present_reports(snapshot: Snapshot, part: AppServer | Balancer | Member) -> Section:
+def present_health_reports(snapshot: Snapshot, part: AppServer | Balancer | Member) -> Section:
     """Each report about a node; first, how they conflict."""
-    health = HEALTH_STATUS[part.health]
+    health = STATUS_BY_HEALTH[part.health]
     if isinstance(part, Balancer):
         kind, conflict = "balancer", ""
         serving, total = count_balancer_servers(snapshot, part)
         idle = dict.fromkeys(
             f"{server.name} {entry.state}"
             for server in snapshot.app_servers
-            for entry in server.known_entries
+            for entry in server.known_pool_entries
             if entry.balancer == part.name and not entry.serving
         )
         facts = {"sends to": f"{serving} of {pluralize(total, 'server')}", "not to": ", ".join(idle)}
-        rows = [Row("health", part.reason, health), *list_facts(facts)]
+        rows = [Row("health", part.reason, health), *make_labelled_rows(facts)]
     elif isinstance(part, AppServer):
         kind, conflict = "application server", describe_server_conflicts(snapshot, part)
         database = part.database_health
         rows = [
             Row("own health", part.reason or format_number(part.latency_ms, "{:.0f} ms", ""), health),
-            Row("database", status=HEALTH_STATUS[database]) if database else Row("database", "not reported"),
-            *(map(present_entry, part.entries) if part.entries else [make_remark("in no pool")]),
+            Row("database", status=STATUS_BY_HEALTH[database]) if database else Row("database", "not reported"),
+            *(map(present_pool_member, part.entries) if part.entries else [make_note_row("in no pool")]),
         ]
     else:
         kind, conflict = "member", describe_member_conflicts(snapshot, part)
@@ -45,8 +51,8 @@ def present_reports(snapshot: Snapshot, part: AppServer | Balancer | Member) -> 
     return Section(f"{kind} {part.name} in {part.domain or 'no failure domain'}", [*conflicts, *rows])
 
 
-def present_domain(domain: FailureDomain) -> Section:
+def present_failure_domain(domain: FailureDomain) -> Section:
     """The nodes of a failure domain, and the impact of losing them."""
-    impact = Row("if lost", domain.summary, Status(severity=YES_NO_LEVELS[domain.is_loss_tolerated]))
+    impact = Row("if lost", domain.summary, Status(severity=SEVERITY_BY_BOOLEAN[domain.is_loss_tolerated]))
     nodes = Row("contains", ", ".join((*domain.balancers, *domain.app_servers, *domain.members)))
     return Section(f"failure domain {domain.name}" if domain.name else "no failure domain", [impact, nodes])

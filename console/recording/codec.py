@@ -19,17 +19,17 @@ if sys.version_info >= (3, 14):
 else:
     from backports import zstd
 
-T = TypeVar("T")
+DecodedT = TypeVar("DecodedT")
 MAX_UNPACKED_BYTES = 256 * 2**20
 """Of one stream, so that a file from elsewhere cannot use all memory."""
-STREAM_OPTIONS: dict[int, int] = {
+COMPRESSION_OPTIONS: dict[int, int] = {
     zstd.CompressionParameter.compression_level: 9,
     zstd.CompressionParameter.window_log: 21,
     zstd.CompressionParameter.hash_log: 18,  # the default of this level takes 10 MB for each stream
 }
-LONG_FRACTION = re.compile(rb'(":-?\d++\.\d{3})\d++(?=[,}])')
+EXCESS_DECIMALS_PATTERN = re.compile(rb'(":-?\d++\.\d{3})\d++(?=[,}])')
 """Digits after the third decimal are noise, and would double the size of a recording."""
-EXACT_AGE = re.compile(rb'(age_s":\d++\.\d)\d++(?=[,}])')
+EXCESS_AGE_DECIMALS_PATTERN = re.compile(rb'(age_s":\d++\.\d)\d++(?=[,}])')
 """Ages differ in every snapshot, and are shown with one decimal."""
 
 
@@ -37,12 +37,12 @@ def encode(value: object) -> bytes:
     document = msgspec.json.encode(value, enc_hook=str.__str__)
     if secrets := [secret for secret in list_secret_values() if _escape(secret) in document]:
         document = msgspec.json.encode(_map_texts(value, partial(hide_secrets, secrets=secrets)), enc_hook=str.__str__)
-    for pattern in (EXACT_AGE, LONG_FRACTION):
+    for pattern in (EXCESS_AGE_DECIMALS_PATTERN, EXCESS_DECIMALS_PATTERN):
         document = b"".join(pattern.split(document))
     return document
 
 
-def decode(document: bytes, kind: type[T]) -> T | None:
+def decode(document: bytes, kind: type[DecodedT]) -> DecodedT | None:
     """The value, with texts that are safe to show; None if the document is invalid."""
     try:
         value, text = msgspec.json.decode(document, type=kind, strict=False), document.decode()
@@ -56,7 +56,7 @@ def pack(value: object) -> bytes:
     return zstd.compress(encode(value))
 
 
-def unpack(data: bytes, kind: type[T]) -> T | None:
+def unpack(data: bytes, kind: type[DecodedT]) -> DecodedT | None:
     return decode(next(decompress_stream([data]), b""), kind)
 
 
@@ -64,7 +64,7 @@ class StreamCompressor:
     """Compresses similar documents; each block can be read as soon as it is stored, after all blocks before it."""
 
     def __init__(self) -> None:
-        self._compressor = zstd.ZstdCompressor(options=STREAM_OPTIONS)
+        self._compressor = zstd.ZstdCompressor(options=COMPRESSION_OPTIONS)
 
     def compress(self, document: bytes) -> bytes:
         return self._compressor.compress(document, zstd.ZstdCompressor.FLUSH_BLOCK)

@@ -6,9 +6,9 @@ from datetime import UTC, datetime
 
 from console.cluster.base.times import format_time
 from console.recording.database import Database, Table
-from console.recording.segments import STREAM_TABLES, Segment, list_segments, read_blocks
+from console.recording.segments import STREAM_COMPRESSED_TABLES, Segment, list_segments, read_compressed_blocks
 
-CONTENT_BY_TABLE = {
+DESCRIPTION_BY_TABLE = {
     Table.SNAPSHOTS: "snapshots",
     Table.SAMPLES: "chart values",
     Table.SUMMARIES: "values of long charts",
@@ -22,8 +22,8 @@ def describe_damage(database: Database, start_s: float, end_s: float) -> Iterato
     segments = [segment for segment in list_segments(database) if segment.end_s >= start_s and segment.start_s <= end_s]
     if Table.SEGMENTS in database.damaged_tables:
         yield "The list of recorded times is damaged: times that are shown as not recorded may have been lost"
-    for table, content in CONTENT_BY_TABLE.items():
-        if table in STREAM_TABLES:
+    for table, content in DESCRIPTION_BY_TABLE.items():
+        if table in STREAM_COMPRESSED_TABLES:
             for span in _find_lost_spans(database, table, segments):
                 first, last = (datetime.fromtimestamp(at_s, UTC) for at_s in span)
                 yield f"The {content} from {format_time(first)} to {format_time(last, now=first)} are damaged"
@@ -38,7 +38,7 @@ def _find_lost_spans(database: Database, table: Table, segments: list[Segment]) 
     spans: list[tuple[float, float]] = []
     follows_loss = False
     for segment in segments:
-        rows = list(read_blocks(database, table, segment))
+        rows = list(read_compressed_blocks(database, table, segment))
         has_loss = len(rows) < segment.frame_count
         if has_loss:
             start_s = rows[-1].end_s if rows else spans.pop()[0] if follows_loss else segment.start_s

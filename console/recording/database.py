@@ -14,9 +14,9 @@ from typing import Any, NamedTuple
 from console.ports.system.error import OperatorError
 
 FORMAT_VERSION = 1
-APPLICATION_ID = int.from_bytes(b"WKRC")
+SQLITE_APPLICATION_ID = int.from_bytes(b"WKRC")
 BUSY_TIMEOUT_S = 2.0
-ALL_IDS = range(2**62)
+ALL_ROW_IDS = range(2**62)
 SQLITE_ERRORS = (sqlite3.Error, UnicodeDecodeError)
 """The message of an error may contain bytes of a damaged file."""
 
@@ -91,7 +91,7 @@ class Database:
 
     def check_format(self) -> None:
         """Raises RecordingError for the file of another program or of a newer version."""
-        if self.read_pragma("application_id") != APPLICATION_ID:
+        if self.read_pragma("application_id") != SQLITE_APPLICATION_ID:
             raise RecordingError(f"{self.path} is not a recording of Watchkeeper. Check the path")
         if (version := self.read_pragma("user_version")) > FORMAT_VERSION:
             raise RecordingError(
@@ -102,7 +102,7 @@ class Database:
         self.connection.execute("PRAGMA auto_vacuum=FULL")
         with self.connection:
             self.connection.execute("BEGIN")
-            self.connection.execute(f"PRAGMA application_id={APPLICATION_ID}")
+            self.connection.execute(f"PRAGMA application_id={SQLITE_APPLICATION_ID}")
             self.connection.execute(f"PRAGMA user_version={FORMAT_VERSION}")
             for table in Table:
                 self.connection.execute(
@@ -116,14 +116,14 @@ class Database:
             ((*row, row.checksum) for row in rows),
         )
 
-    def delete(self, table: Table, ids: range = ALL_IDS, before_s: float = inf) -> None:
+    def delete(self, table: Table, ids: range = ALL_ROW_IDS, before_s: float = inf) -> None:
         query = f"DELETE FROM {table} WHERE id >= ? AND id < ? AND end_s < ?"
         self.connection.execute(query, (ids.start, ids.stop, before_s))
 
     def find_next_id(self, table: Table) -> int:
         return int(self.connection.execute(f"SELECT ifnull(max(id), 0) + 1 FROM {table}").fetchone()[0])
 
-    def read(self, table: Table, ids: range = ALL_IDS, start_s: float = -inf, end_s: float = inf) -> Iterator[Row]:
+    def read(self, table: Table, ids: range = ALL_ROW_IDS, start_s: float = -inf, end_s: float = inf) -> Iterator[Row]:
         """The intact rows with these numbers that overlap the period, in the order of their numbers."""
         for number, first_s, last_s, data, checksum in self._scan(table, ids, start_s, end_s):
             row = Row(number, first_s, last_s, data)

@@ -15,7 +15,13 @@ from console.cluster.events.timeline_entry import TimelineEntry
 from console.recording.codec import StreamCompressor, pack
 from console.recording.database import Database, RecordingError, Row, Table
 from console.recording.reader import Recording
-from console.recording.segments import STREAM_TABLES, Segment, list_segments, read_blocks, read_documents
+from console.recording.segments import (
+    STREAM_COMPRESSED_TABLES,
+    Segment,
+    list_segments,
+    read_compressed_blocks,
+    read_documents,
+)
 
 
 def export_period(
@@ -24,7 +30,7 @@ def export_period(
     """Write a new file with everything readable of this period. Raises RecordingError."""
     if os.path.lexists(target):
         raise RecordingError(f"Cannot export to {target}: it exists. Delete it, or choose another name")
-    info = replace(recording.read_info(), damage=tuple(recording.find_damage(start, end)))
+    info = replace(recording.read_info(), damage_notes=tuple(recording.find_damage(start, end)))
     action_rows = (
         Row(number, entry.at.timestamp(), entry.at.timestamp(), pack(entry))
         for number, entry in enumerate(dict.fromkeys((*recording.read_actions(), *actions)))
@@ -56,7 +62,7 @@ def _copy_period(source: Database, copy: Database, start_s: float, end_s: float)
     for segment in list_segments(source):
         if segment.end_s < start_s or segment.start_s > end_s:
             continue
-        snapshots, samples = (_cut_stream(source, table, segment, start_s, end_s) for table in STREAM_TABLES)
+        snapshots, samples = (_cut_stream(source, table, segment, start_s, end_s) for table in STREAM_COMPRESSED_TABLES)
         if snapshots:
             is_continuation = segment.is_continuation and not follows_loss
             part = Segment(segment.number, snapshots[0].start_s, snapshots[-1].end_s, len(snapshots), is_continuation)
@@ -69,7 +75,7 @@ def _copy_period(source: Database, copy: Database, start_s: float, end_s: float)
 def _cut_stream(source: Database, table: Table, segment: Segment, start_s: float, end_s: float) -> list[Row]:
     """The rows within the period; a stream that loses its beginning must be compressed again."""
     if segment.start_s >= start_s:
-        return [row for row in read_blocks(source, table, segment) if row.end_s <= end_s]
+        return [row for row in read_compressed_blocks(source, table, segment) if row.end_s <= end_s]
     compressor = StreamCompressor()
     rows = (row for row in read_documents(source, table, segment) if start_s <= row.start_s <= end_s)
     return [

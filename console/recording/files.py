@@ -11,7 +11,7 @@ from console.recording.database import RecordingError
 SQLITE_SUFFIXES = ("-wal", "-shm", "")
 
 
-class OtherWriterError(RecordingError):
+class RecordingLockedError(RecordingError):
     """Another process or user writes this recording."""
 
 
@@ -23,7 +23,7 @@ def lock_recording(path: Path, group: str) -> int:
         folder.mkdir(mode=0o700, exist_ok=True)
     info = folder.stat()
     if info.st_uid != os.getuid():
-        raise OtherWriterError(
+        raise RecordingLockedError(
             f"Cannot record in {folder}: it belongs to user id {info.st_uid}. "
             "Record as that user, or change `directory` in [recording]"
         )
@@ -38,7 +38,7 @@ def lock_recording(path: Path, group: str) -> int:
         process = os.read(handle, 10).decode(errors="replace").strip() or "unknown"
         os.close(handle)
         if isinstance(error, BlockingIOError):
-            raise OtherWriterError(
+            raise RecordingLockedError(
                 f"Another console or recorder (process {process}) writes {path}. Stop it first"
             ) from None
         raise
@@ -47,21 +47,21 @@ def lock_recording(path: Path, group: str) -> int:
     return handle
 
 
-def share_files(path: Path, group: str) -> None:
+def grant_group_access(path: Path, group: str) -> None:
     """Let this group, and nobody else, read the recording. Raises RecordingError or OSError."""
     for suffix in SQLITE_SUFFIXES:
         with suppress(FileNotFoundError):
             _set_access(Path(f"{path}{suffix}"), group, 0o640 if group else 0o600)
 
 
-def get_damaged_path(path: Path) -> Path:
+def get_damaged_file_path(path: Path) -> Path:
     return path.with_suffix(".damaged")
 
 
 def move_damaged_files(path: Path) -> None:
     """Make room for a new recording; only the latest damaged one is kept. Raises OSError."""
     for suffix in SQLITE_SUFFIXES:
-        target = Path(f"{get_damaged_path(path)}{suffix}")
+        target = Path(f"{get_damaged_file_path(path)}{suffix}")
         target.unlink(missing_ok=True)
         with suppress(FileNotFoundError):
             Path(f"{path}{suffix}").rename(target)

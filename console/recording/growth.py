@@ -16,9 +16,9 @@ from console.recording.database import RecordingError
 from console.recording.location import find_recording_path
 from console.recording.reader import Recording
 
-READING_COUNT = 16
-MIN_SPAN_S = 600.0
-PLAN_PERIOD = timedelta(days=7)
+DISK_SAMPLE_COUNT = 16
+MIN_RECORDED_TIME_S = 600.0
+GROWTH_LOOKBACK_PERIOD = timedelta(days=7)
 
 
 def read_disk_growth(recording: Recording, start: datetime, end: datetime) -> tuple[DiskGrowth, ...]:
@@ -28,8 +28,8 @@ def read_disk_growth(recording: Recording, start: datetime, end: datetime) -> tu
         return ()
     first, last = max(start, periods[0].start), min(end, periods[-1].end)
     readings: defaultdict[str, dict[float, int]] = defaultdict(dict)
-    for number in range(READING_COUNT):
-        frame = recording.read_frame(first + (last - first) * number / (READING_COUNT - 1))
+    for number in range(DISK_SAMPLE_COUNT):
+        frame = recording.read_frame(first + (last - first) * number / (DISK_SAMPLE_COUNT - 1))
         if frame is None or not start <= frame.snapshot.at <= end:
             continue
         for member in frame.snapshot.replica_set.members:
@@ -38,7 +38,7 @@ def read_disk_growth(recording: Recording, start: datetime, end: datetime) -> tu
     return tuple(
         DiskGrowth(member=name, bytes_per_day=86400 * _estimate_slope(sorted(used.items())), span_s=span_s)
         for name, used in readings.items()
-        if (span_s := max(used) - min(used)) >= MIN_SPAN_S
+        if (span_s := max(used) - min(used)) >= MIN_RECORDED_TIME_S
     )
 
 
@@ -53,7 +53,7 @@ def list_growth_notes(file: ClusterFile, state_dir: Path, snapshot: Snapshot, na
 @lru_cache(maxsize=4)  # a screen makes its plan again for every snapshot
 def _read_cached(path: Path, end: datetime) -> tuple[DiskGrowth, ...]:
     try:
-        return read_disk_growth(Recording(path), end - PLAN_PERIOD, end)
+        return read_disk_growth(Recording(path), end - GROWTH_LOOKBACK_PERIOD, end)
     except RecordingError:
         return ()
 

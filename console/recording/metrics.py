@@ -8,10 +8,10 @@ from prometheus_client import CollectorRegistry, ProcessCollector, start_http_se
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from console.cluster.assessment.verdict import Condition, judge_cluster
+from console.cluster.assessment.verdict import Condition, assess_cluster
 from console.cluster.history.samples import make_sample
 from console.cluster.identity.address import join_address
-from console.cluster.snapshot import AppServer, Balancer, Health, Member, Result, Snapshot
+from console.cluster.snapshot import AppServer, Balancer, Health, Member, Snapshot, SuccessState
 from console.recording.database import RecordingError
 from console.recording.recorder import Recorder
 
@@ -68,7 +68,7 @@ def serve_metrics(recorder: Recorder, host: str, port: int) -> Iterator[str]:
 
 
 def _list_states(snapshot: Snapshot) -> Iterator[Gauge]:
-    verdict, answers, tolerance = judge_cluster(snapshot), snapshot.service.answers, snapshot.tolerance
+    verdict, answers, tolerance = assess_cluster(snapshot), snapshot.service.by_name, snapshot.tolerance
     members, primary = snapshot.replica_set.members, snapshot.replica_set.primary
     tiers: dict[str, tuple[Sequence[AppServer | Balancer | Member], int]] = {
         "app": (snapshot.app_servers, tolerance.app_servers),
@@ -85,7 +85,7 @@ def _list_states(snapshot: Snapshot) -> Iterator[Gauge]:
         "service",
         "1 for the current answer to whether requests or writes succeed.",
         ("operation", "result"),
-        ((name, result.name.lower(), result is answers[name].result) for name in answers for result in Result),
+        ((name, result.name.lower(), result is answers[name].result) for name in answers for result in SuccessState),
     )
     yield Gauge(
         "node_health",

@@ -91,7 +91,7 @@ def _list_new_phases(former: Incident | None, incident: Incident) -> tuple[str, 
     """An incident that was over before the recorder saw it is not reported."""
     if former and former.is_failure:
         return ("ended",) if former.is_open and not incident.is_open else ()
-    if not incident.is_failure or (incident.is_remembered and not incident.is_open):
+    if not incident.is_failure or (incident.is_reconstructed and not incident.is_open):
         return ()
     return ("started",) if incident.is_open else ("started", "ended")
 
@@ -121,7 +121,7 @@ def _make_event(cluster: str, phase: str, incident: Incident) -> dict[str, Any]:
                     "duration_s": part.duration_s,
                     "measured": part.is_measured,
                     "partial": part.is_partial,
-                    "at_least": part.is_minimum,
+                    "at_least": part.is_duration_lower_bound,
                 }
                 for part in incident.interruptions
             ],

@@ -14,10 +14,10 @@ from console.recording.database import RecordingError
 from console.recording.growth import read_disk_growth
 from console.recording.reader import Recording
 
-PEAK_PERIOD_S = 7 * 86400.0
+PEAK_LOOKBACK_S = 7 * 86400.0
 
 
-def read_peaks(recording: Recording, end: datetime, period_s: float = PEAK_PERIOD_S) -> Load:
+def read_peaks(recording: Recording, end: datetime, period_s: float = PEAK_LOOKBACK_S) -> Load:
     """`window_s` is the part of the period that was recorded. Raises RecordingError."""
     if not period_s or not recording.exists():
         return Load()
@@ -54,7 +54,7 @@ class PeakCache:
         self._peaks = Load()
         self._expires_s = 0.0
 
-    def add_to(self, snapshot: Snapshot) -> Snapshot:
+    def add_to_snapshot(self, snapshot: Snapshot) -> Snapshot:
         """Add the peaks that are known; if they are old, a thread reads them for a later call."""
         if time.monotonic() >= self._expires_s:
             self._expires_s = time.monotonic() + RETENTION_S / 2  # the snapshot has the peaks since then

@@ -9,6 +9,8 @@ from operator import attrgetter
 from pathlib import Path
 from typing import TypeVar
 
+from msgspec import field
+
 from console.cluster.base.immutable import Immutable
 from console.cluster.events.changes import Change
 from console.cluster.events.timeline_entry import TimelineEntry
@@ -19,11 +21,11 @@ from console.recording.codec import decode, unpack
 from console.recording.damage import describe_damage
 from console.recording.database import Database, Row, Table, is_missing
 from console.recording.segments import Segment, list_segments, read_documents
-from console.recording.summaries import choose_step_s, get_summary_ids, merge_maxima
+from console.recording.summaries import choose_resolution_s, get_summary_ids, merge_maxima
 
-T = TypeVar("T")
-Event = tuple[datetime, Change]
-NEARBY_S = 600.0
+DecodedT = TypeVar("DecodedT")
+TimedChange = tuple[datetime, Change]
+INITIAL_SEARCH_WINDOW_S = 600.0
 """Searched first, because listing all segments takes longer than unpacking one."""
 
 
@@ -32,7 +34,7 @@ class RecordingInfo(Immutable, kw_only=True):
 
     cluster: str
     environment: str = ""
-    damage: tuple[str, ...] = ()
+    damage_notes: tuple[str, ...] = field(name="damage", default=())
     """In an export: what was missing in its source."""
 
 
@@ -97,7 +99,7 @@ class Recording:
         """
         at_s = at.timestamp()
         with self.open() as database:
-            for since_s in (at_s - NEARBY_S, -inf):
+            for since_s in (at_s - INITIAL_SEARCH_WINDOW_S, -inf):
                 earlier = sorted(list_segments(database, since_s, at_s), key=lambda segment: min(segment.end_s, at_s))
                 if frame := _decode_first(row for row in _read_backwards(database, earlier) if row.start_s <= at_s):
                     return frame
@@ -113,7 +115,7 @@ class Recording:
             earlier = [segment for segment in list_segments(database) if segment.frame_ids.start < frame.number]
             return _decode_first(row for row in _read_backwards(database, earlier) if row.id < frame.number)
 
-    def read_events(self, start: datetime | None = None, end: datetime | None = None) -> list[Event]:
+    def read_events(self, start: datetime | None = None, end: datetime | None = None) -> list[TimedChange]:
         """The observed changes, in the order of writing."""
         groups = self._read_values(Table.EVENTS, tuple[Change, ...], start, end)
         return [(_to_time(row.start_s), change) for row, changes in groups for change in changes]
@@ -128,8 +130,8 @@ class Recording:
         return [entry for _, entry in self._read_values(Table.ACTIONS, TimelineEntry, start, end)]
 
     def read_samples(self, start: datetime, end: datetime) -> list[Sample]:
-        """The maxima of each recorded step (see `choose_step_s`), oldest first; `at_s` is in seconds since 1970."""
-        step_s = choose_step_s((end - start).total_seconds())
+        """The maxima of each recorded step (see `choose_resolution_s`), oldest first; `at_s` is a Unix time."""
+        step_s = choose_resolution_s((end - start).total_seconds())
         by_step: dict[float, Sample] = {}
         for sample in self.iter_samples(start, end):
             step = sample.at_s // step_s
@@ -139,7 +141,7 @@ class Recording:
     def iter_samples(self, start: datetime, end: datetime) -> Iterator[Sample]:
         """The stored summaries and samples from which `read_samples` takes its maxima."""
         start_s, end_s = start.timestamp(), end.timestamp()
-        step_s = choose_step_s((end - start).total_seconds())
+        step_s = choose_resolution_s((end - start).total_seconds())
         ids = get_summary_ids(int(step_s), start_s, end_s) if step_s > SAMPLE_INTERVAL_S else range(0)
         with self.open() as database:
             summaries = list(database.read(Table.SUMMARIES, ids, start_s, end_s))
@@ -152,11 +154,11 @@ class Recording:
     def find_damage(self, start: datetime | None = None, end: datetime | None = None) -> list[str]:
         """One sentence for each part that is missing. This reads every row of the period."""
         with self.open() as database:
-            return [*self.read_info().damage, *describe_damage(database, *_to_seconds(start, end))]
+            return [*self.read_info().damage_notes, *describe_damage(database, *_to_seconds(start, end))]
 
     def _read_values(
-        self, table: Table, kind: type[T], start: datetime | None = None, end: datetime | None = None
-    ) -> list[tuple[Row, T]]:
+        self, table: Table, kind: type[DecodedT], start: datetime | None = None, end: datetime | None = None
+    ) -> list[tuple[Row, DecodedT]]:
         start_s, end_s = _to_seconds(start, end)
         with self.open() as database:
             rows = database.read(table, start_s=start_s, end_s=end_s)

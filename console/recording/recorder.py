@@ -21,11 +21,11 @@ from console.recording.location import find_recording_path
 from console.recording.peaks import PeakCache
 from console.recording.reader import Recording
 from console.recording.write_queue import WriteQueue, describe_failure
-from console.recording.writer import MAX_DELAY_S, RecordingWriter
+from console.recording.writer import MAX_SNAPSHOT_DELAY_S, RecordingWriter
 
-TICK_OFFSET_S = 0.2
+SAMPLE_TIME_OFFSET_S = 0.2
 """Each step of the charts gets a snapshot this long after its start."""
-LOAD_WAIT_S = 2.0
+INCIDENT_LOAD_TIMEOUT_S = 2.0
 """How long the start of a console waits for the stored incidents."""
 
 
@@ -77,7 +77,7 @@ class Recorder:
         if self._task is None:
             self._task = asyncio.create_task(self._run())
             with suppress(TimeoutError):
-                async with asyncio.timeout(LOAD_WAIT_S):
+                async with asyncio.timeout(INCIDENT_LOAD_TIMEOUT_S):
                     await self._ready.wait()
 
     def observe(self, snapshot: Snapshot | None = None) -> None:
@@ -87,9 +87,11 @@ class Recorder:
             return
         try:
             snapshot = self.snapshot = snapshot or self._session.snapshot
-            changed = self.tracker.advance(snapshot, self._session.activity)
+            changed = self.tracker.update(snapshot, self._session.activity)
             if self.is_enabled:
-                self.queue.add(snapshot, self._changes.advance(snapshot), changed if self._has_own_incidents else ())
+                self.queue.add(
+                    snapshot, self._changes.detect_changes(snapshot), changed if self._has_own_incidents else ()
+                )
             if changed:
                 self._publish(changed)
             self._failure = ""
@@ -115,9 +117,13 @@ class Recorder:
         self.observe()
         while True:
             previous = self.snapshot
-            is_urgent = (previous and previous.service.failing) or any(incident.is_open for incident in self.incidents)
+            is_urgent = (previous and previous.service.is_failing) or any(
+                incident.is_open for incident in self.incidents
+            )
             elapsed_s = previous.at.timestamp() % SAMPLE_INTERVAL_S if previous else 0.0
-            await asyncio.sleep(METRICS_INTERVAL_S if is_urgent else SAMPLE_INTERVAL_S - elapsed_s + TICK_OFFSET_S)
+            await asyncio.sleep(
+                METRICS_INTERVAL_S if is_urgent else SAMPLE_INTERVAL_S - elapsed_s + SAMPLE_TIME_OFFSET_S
+            )
             if self.is_enabled and not self._has_own_incidents and not self.queue.has_other_writer:
                 await self._load_incidents()  # otherwise an open incident of the former writer would be stored twice
             if not is_urgent or self.snapshot is previous:
@@ -140,7 +146,7 @@ class Recorder:
             if self.queue.has_other_writer and not os.access(self.recording.path, os.R_OK) and self.recording.exists():
                 self._read_problem = str(error)  # a writer reports its problems when it writes
         now = datetime.now(UTC)
-        if until and (self.snapshot or not is_writer) and now - until < timedelta(seconds=MAX_DELAY_S):
+        if until and (self.snapshot or not is_writer) and now - until < timedelta(seconds=MAX_SNAPSHOT_DELAY_S):
             until = now  # the cluster has been observed since its last stored snapshot
         events, self.tracker = self.tracker.events, IncidentTracker(stored, until)
         self.tracker.events += events

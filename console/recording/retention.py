@@ -2,11 +2,11 @@
 
 from console.ports.config.recording import RecordingTable
 from console.recording.database import Database, Table
-from console.recording.segments import STREAM_TABLES, list_segments
+from console.recording.segments import STREAM_COMPRESSED_TABLES, list_segments
 
-LOG_BYTES = 2**20
+WRITE_AHEAD_LOG_BYTES = 2**20
 """The usual size of the write-ahead log."""
-RESERVED_BYTES = 2 * LOG_BYTES
+RESERVED_BYTES = 2 * WRITE_AHEAD_LOG_BYTES
 """The part of the size limit that is left for that log, and for the current segment."""
 
 
@@ -26,7 +26,7 @@ def apply_limits(database: Database, settings: RecordingTable, now_s: float) -> 
         kept_since_s = min((segment.start_s for segment in segments), default=oldest.end_s + 1)
         with database.connection:
             database.delete(Table.SEGMENTS, range(oldest.number + 1))
-            for table in STREAM_TABLES:
+            for table in STREAM_COMPRESSED_TABLES:
                 database.delete(table, range(oldest.frame_ids.stop))
             for table in (Table.SUMMARIES, Table.EVENTS):
                 database.delete(table, before_s=kept_since_s)

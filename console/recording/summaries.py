@@ -9,25 +9,25 @@ from console.cluster.history.samples import SAMPLE_INTERVAL_S, Sample
 from console.recording.codec import pack, unpack
 from console.recording.database import Database, Row, Table
 
-SUMMARY_STEPS_S = (60, 300, 1800)
+SUMMARY_RESOLUTIONS_S = (60, 300, 1800)
 MAX_CHART_SAMPLES = 750
-IDS_PER_STEP = 10**12
+ROW_IDS_PER_RESOLUTION = 10**12
 
 
-def choose_step_s(span_s: float) -> float:
+def choose_resolution_s(span_s: float) -> float:
     """The time between two samples in a chart of this length."""
-    steps_s = (SAMPLE_INTERVAL_S, *SUMMARY_STEPS_S)
+    steps_s = (SAMPLE_INTERVAL_S, *SUMMARY_RESOLUTIONS_S)
     return next((step_s for step_s in steps_s if span_s / step_s <= MAX_CHART_SAMPLES), steps_s[-1])
 
 
 def get_summary_ids(step_s: int, start_s: float, end_s: float) -> range:
-    base = step_s * IDS_PER_STEP
+    base = step_s * ROW_IDS_PER_RESOLUTION
     return range(base + int(start_s // step_s), base + int(end_s // step_s) + 1)
 
 
 def add_to_summaries(database: Database, sample: Sample) -> None:
     """Raise the stored maxima of each period that contains this sample."""
-    for step_s in SUMMARY_STEPS_S:
+    for step_s in SUMMARY_RESOLUTIONS_S:
         ids = get_summary_ids(step_s, sample.at_s, sample.at_s)
         stored = next((unpack(row.data, Sample) for row in database.read(Table.SUMMARIES, ids)), None)
         merged = merge_maxima(stored, sample)

@@ -11,13 +11,13 @@ from console.cluster.incidents.incident import Incident
 from console.cluster.snapshot import Snapshot
 from console.ports.secrets import describe_error
 from console.recording.database import RecordingError
-from console.recording.files import OtherWriterError
-from console.recording.reader import Event
+from console.recording.files import RecordingLockedError
+from console.recording.reader import TimedChange
 from console.recording.writer import RecordingWriter
 
-FAILURE_INTERVAL_S = 1.0
+OUTAGE_SNAPSHOT_INTERVAL_S = 1.0
 """How often a snapshot is stored while requests or writes fail."""
-BURST_S = 5.0
+WRITE_BURST_WINDOW_S = 5.0
 """A series of changes may use up the pauses of this much time."""
 MAX_WAITING_SNAPSHOTS, MAX_WAITING_EVENTS, MAX_WAITING_INCIDENTS = 20, 10_000, 200
 
@@ -33,7 +33,7 @@ class WriteQueue:
         self.stored_at_s = 0.0
         """The time of the newest stored snapshot, in seconds since 1970."""
         self._snapshots: deque[Snapshot] = deque(maxlen=MAX_WAITING_SNAPSHOTS)
-        self._events: deque[Event] = deque(maxlen=MAX_WAITING_EVENTS)
+        self._events: deque[TimedChange] = deque(maxlen=MAX_WAITING_EVENTS)
         self._incidents: dict[str, Incident] = {}
         self._queued_at_s = self._pause_until_s = self._suspended_s = 0.0
         self._task: asyncio.Task[None] | None = None
@@ -41,10 +41,10 @@ class WriteQueue:
     def add(self, snapshot: Snapshot, changes: Sequence[Change], incidents: Iterable[Incident]) -> None:
         self._events.extend((snapshot.at, change) for change in changes)
         self._incidents |= {incident.id: incident for incident in incidents}
-        interval_s = FAILURE_INTERVAL_S if snapshot.service.failing else SAMPLE_INTERVAL_S
+        interval_s = OUTAGE_SNAPSHOT_INTERVAL_S if snapshot.service.is_failing else SAMPLE_INTERVAL_S
         at_s, now_s = snapshot.at.timestamp(), time.monotonic()
         if (changes or at_s // interval_s != self._queued_at_s // interval_s) and now_s >= self._pause_until_s:
-            self._pause_until_s = max(self._pause_until_s, now_s - BURST_S) + self.writer.min_interval_s
+            self._pause_until_s = max(self._pause_until_s, now_s - WRITE_BURST_WINDOW_S) + self.writer.min_interval_s
             self._enqueue(snapshot)
 
     async def try_lock(self) -> bool:
@@ -52,7 +52,7 @@ class WriteQueue:
         try:
             await asyncio.to_thread(self.writer.lock)
         except RecordingError as error:
-            self.has_other_writer = isinstance(error, OtherWriterError)
+            self.has_other_writer = isinstance(error, RecordingLockedError)
         return not self.has_other_writer
 
     async def close(self, last: Snapshot | None) -> None:
@@ -77,14 +77,14 @@ class WriteQueue:
             try:
                 await asyncio.to_thread(self._write, self._snapshots.popleft(), events, list(incidents.values()))
                 self.problem, self.has_other_writer = "", False
-            except OtherWriterError:
+            except RecordingLockedError:
                 self.problem, self.has_other_writer = "", True
             except Exception as error:  # noqa: BLE001 - no failure of the recording may end the console
                 self.problem = describe_failure(error)
                 self._events = deque((*events, *self._events), MAX_WAITING_EVENTS)
                 self._incidents = incidents | self._incidents
 
-    def _write(self, snapshot: Snapshot, events: list[Event], incidents: list[Incident]) -> None:
+    def _write(self, snapshot: Snapshot, events: list[TimedChange], incidents: list[Incident]) -> None:
         self.writer.lock()
         if snapshot.console.suspended_s not in (0.0, self._suspended_s):
             self.writer.mark_gap()

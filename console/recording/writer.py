@@ -19,22 +19,22 @@ from console.cluster.snapshot import Snapshot
 from console.ports.config.recording import RecordingTable
 from console.recording.codec import StreamCompressor, encode, pack
 from console.recording.database import SQLITE_ERRORS, Database, RecordingError, Row, Table
-from console.recording.files import get_damaged_path, lock_recording, move_damaged_files, share_files
-from console.recording.reader import Event, RecordingInfo
-from console.recording.retention import LOG_BYTES, RESERVED_BYTES, apply_limits
-from console.recording.segments import MAX_FRAMES, STREAM_TABLES, Segment, list_segments
-from console.recording.summaries import SUMMARY_STEPS_S, add_to_summaries, merge_maxima
+from console.recording.files import get_damaged_file_path, grant_group_access, lock_recording, move_damaged_files
+from console.recording.reader import RecordingInfo, TimedChange
+from console.recording.retention import RESERVED_BYTES, WRITE_AHEAD_LOG_BYTES, apply_limits
+from console.recording.segments import MAX_FRAMES_PER_SEGMENT, STREAM_COMPRESSED_TABLES, Segment, list_segments
+from console.recording.summaries import SUMMARY_RESOLUTIONS_S, add_to_summaries, merge_maxima
 
 SEGMENT_S, SEGMENT_JSON_BYTES, SEGMENT_STORED_BYTES = 300.0, 4 * 2**20, 2**19
 """A segment ends at any of these limits; showing a moment unpacks one segment."""
 MAX_JSON_BYTES_PER_S = 500_000
 """Larger clusters are recorded less often, to limit the CPU time."""
-MAX_DELAY_S = 12.0
+MAX_SNAPSHOT_DELAY_S = 12.0
 """A snapshot that comes later than this after the earliest possible time follows a gap."""
-CLOCK_TRUST_DELAY_S = 600.0
+CLOCK_SYNC_WAIT_AFTER_BOOT_S = 600.0
 """After a boot, the clock may be wrong until it has been synchronised."""
 DEFAULT_SETTINGS = RecordingTable()
-DAMAGE_CODES = (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
+SQLITE_CORRUPTION_CODES = (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
 
 
 class RecordingWriter:
@@ -70,7 +70,9 @@ class RecordingWriter:
             with self._explain_errors():
                 self._lock = lock_recording(self.path, self._settings.group)
 
-    def append(self, snapshot: Snapshot, events: Sequence[Event] = (), incidents: Sequence[Incident] = ()) -> None:
+    def append(
+        self, snapshot: Snapshot, events: Sequence[TimedChange] = (), incidents: Sequence[Incident] = ()
+    ) -> None:
         """Store a snapshot, the events since the previous one, and new or changed incidents."""
         at_s = snapshot.at.timestamp()
         sample = make_sample(snapshot, at_s)
@@ -85,7 +87,7 @@ class RecordingWriter:
             self._check_free_space(self._stored_bytes)
             with database.connection:
                 database.put(Table.SEGMENTS, [segment.to_row()])
-                for table, block in zip(STREAM_TABLES, blocks, strict=True):
+                for table, block in zip(STREAM_COMPRESSED_TABLES, blocks, strict=True):
                     database.put(table, [Row(segment.frame_ids[-1], at_s, at_s, block)])
                 self._put_events(database, events)
                 database.put(Table.INCIDENTS, [self._make_incident_row(incident) for incident in incidents])
@@ -125,27 +127,27 @@ class RecordingWriter:
         if not database.connection.execute("SELECT count(*) FROM sqlite_master").fetchone()[0]:
             database.create_tables(pack(RecordingInfo(cluster=self._cluster, environment=environment)))
         database.check_format()
-        log_pages = LOG_BYTES // database.read_pragma("page_size")
+        log_pages = WRITE_AHEAD_LOG_BYTES // database.read_pragma("page_size")
         database.connection.executescript(
             "PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; PRAGMA secure_delete=FAST; PRAGMA cache_size=64;"
-            f"PRAGMA wal_autocheckpoint={log_pages}; PRAGMA journal_size_limit={LOG_BYTES}"
+            f"PRAGMA wal_autocheckpoint={log_pages}; PRAGMA journal_size_limit={WRITE_AHEAD_LOG_BYTES}"
         )
         self._previous_end_s = next((segment.end_s for segment in reversed(list_segments(database))), 0.0)
-        share_files(self.path, self._settings.group)
+        grant_group_access(self.path, self._settings.group)
         self._inode = self.path.stat().st_ino
         return database
 
     def _extend_segment(self, database: Database, at_s: float) -> Segment:
         """The current segment with one more frame, or a new one."""
         segment, self._segment = self._segment, None  # a stream cannot continue after a block that was not stored
-        if segment and not 0 <= at_s - segment.end_s <= self.min_interval_s + MAX_DELAY_S:
+        if segment and not 0 <= at_s - segment.end_s <= self.min_interval_s + MAX_SNAPSHOT_DELAY_S:
             segment = None
         has_room = self._json_bytes < SEGMENT_JSON_BYTES and self._stored_bytes < SEGMENT_STORED_BYTES
-        if segment and has_room and segment.frame_count < MAX_FRAMES and at_s - segment.start_s < SEGMENT_S:
+        if segment and has_room and segment.frame_count < MAX_FRAMES_PER_SEGMENT and at_s - segment.start_s < SEGMENT_S:
             return segment._replace(end_s=at_s, frame_count=segment.frame_count + 1)
         number = database.find_next_id(Table.SEGMENTS)
         apply_limits(database, self._settings, self._limit_clock_step(at_s))
-        self._compressors = [StreamCompressor() for _ in STREAM_TABLES]
+        self._compressors = [StreamCompressor() for _ in STREAM_COMPRESSED_TABLES]
         self._json_bytes = self._stored_bytes = 0
         return Segment(number, at_s, at_s, 1, is_continuation=segment is not None)
 
@@ -154,7 +156,9 @@ class RecordingWriter:
         boot_s = time.clock_gettime(time.CLOCK_BOOTTIME)
         first_at_s, first_boot_s = self._first_clocks_s = self._first_clocks_s or (at_s, boot_s)
         elapsed_s = boot_s - first_boot_s
-        return min(at_s, elapsed_s + (first_at_s if elapsed_s >= CLOCK_TRUST_DELAY_S else self._previous_end_s))
+        return min(
+            at_s, elapsed_s + (first_at_s if elapsed_s >= CLOCK_SYNC_WAIT_AFTER_BOOT_S else self._previous_end_s)
+        )
 
     def _check_free_space(self, needed_bytes: int) -> None:
         reserve_bytes = self._settings.min_free_bytes
@@ -165,7 +169,7 @@ class RecordingWriter:
                 f"{format_bytes(reserve_bytes)} must stay free for the journal. Free some space"
             )
 
-    def _put_events(self, database: Database, events: Sequence[Event]) -> None:
+    def _put_events(self, database: Database, events: Sequence[TimedChange]) -> None:
         for at, group in groupby(events, lambda event: event[0]):
             at_s, data = at.timestamp(), pack([change for _, change in group])
             database.put(Table.EVENTS, [Row(database.find_next_id(Table.EVENTS), at_s, at_s, data)])
@@ -176,7 +180,7 @@ class RecordingWriter:
         return Row(number, min(times_s), max(times_s), pack(incident))
 
     def _summarize(self, database: Database, sample: Sample) -> None:
-        maxima, step_s = self._minute_maxima, SUMMARY_STEPS_S[0]
+        maxima, step_s = self._minute_maxima, SUMMARY_RESOLUTIONS_S[0]
         if maxima and maxima.at_s // step_s != sample.at_s // step_s:
             add_to_summaries(database, maxima)
             maxima = None
@@ -189,11 +193,11 @@ class RecordingWriter:
         except (OSError, *SQLITE_ERRORS) as error:
             self._disconnect()
             code = getattr(error, "sqlite_errorcode", 0) & 0xFF
-            if code in DAMAGE_CODES or isinstance(error, UnicodeDecodeError):
+            if code in SQLITE_CORRUPTION_CODES or isinstance(error, UnicodeDecodeError):
                 with suppress(OSError):
                     move_damaged_files(self.path)
                     raise RecordingError(
-                        f"The recording was damaged, and is now {get_damaged_path(self.path)}. A new one begins"
+                        f"The recording was damaged, and is now {get_damaged_file_path(self.path)}. A new one begins"
                     ) from None
             reason = getattr(error, "strerror", None) or error
             raise RecordingError(

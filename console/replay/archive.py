@@ -16,7 +16,7 @@ from console.recording.location import find_recording_path
 from console.recording.reader import Recording
 
 MAX_DAMAGE_NOTES = 3
-EXPORT_MARGIN = timedelta(minutes=15)
+EXPORT_TIME_MARGIN = timedelta(minutes=15)
 """By default, an export reaches this far before and after a moment."""
 
 
@@ -61,10 +61,10 @@ class Archive(Immutable):
         periods = copy.list_periods()
         first, last = periods[0].start, periods[-1].end
         period = f"{format_time(first, zone=False)} to {format_time(last, now=first)}"
-        return [f"Exported {period} as {target}", *copy.read_info().damage, *problems]
+        return [f"Exported {period} as {target}", *copy.read_info().damage_notes, *problems]
 
 
-def shorten_damage(notes: list[str]) -> list[str]:
+def limit_damage_notes(notes: list[str]) -> list[str]:
     """As many as fit on a screen or in a report."""
     more = len(notes) - MAX_DAMAGE_NOTES
     return notes[:MAX_DAMAGE_NOTES] + [f"Further damaged parts: {more}"] * (more > 0)

@@ -9,17 +9,17 @@ from console.cluster.incidents.incident import Incident
 from console.cluster.snapshot import Snapshot
 from console.ports.config.clusterfile import ClusterFile
 from console.recording.database import RecordingError
-from console.recording.reader import Event, Frame
-from console.replay.archive import Archive, shorten_damage
+from console.recording.reader import Frame, TimedChange
+from console.replay.archive import Archive, limit_damage_notes
 
-RECENT_EVENTS = timedelta(hours=1)
-MAX_FRAME_DISTANCE = timedelta(seconds=15)
+RECENT_EVENTS_WINDOW = timedelta(hours=1)
+FRAME_TIME_TOLERANCE = timedelta(seconds=15)
 """A snapshot that is further than this from a time does not show that time."""
-SEARCH_DISTANCES = (timedelta(minutes=10), timedelta(hours=6), timedelta(days=3650))
+EVENT_SEARCH_WINDOWS = (timedelta(minutes=10), timedelta(hours=6), timedelta(days=3650))
 """The next event is usually near, and reading all events of a week takes long."""
 
 
-class Moment(Immutable):
+class ReplayPosition(Immutable):
     """A position in a recording."""
 
     frame: Frame
@@ -42,59 +42,59 @@ class Player:
         self.archive = archive
         self._recording = archive.recording
 
-    def seek(self, at: datetime, *, later: bool = False) -> Moment:
+    def seek(self, at: datetime, *, later: bool = False) -> ReplayPosition:
         """The last snapshot at or before a time, or with `later` the first at or after it; else the nearest one."""
         frame = self._recording.read_frame(at)
         if frame is None:
-            damage = shorten_damage(self._recording.find_damage())
+            damage = limit_damage_notes(self._recording.find_damage())
             hint = "`watchkeeper report` may still read its incidents" if damage else "Nothing has been recorded yet"
             raise RecordingError(". ".join([f"{self._recording.path} has no readable snapshot", *damage, hint]))
         if later and frame.snapshot.at < at:
             following = self._recording.read_next(frame)
             frame = following if following and following.snapshot.at >= at else frame
-        if abs(frame.snapshot.at - at) <= MAX_FRAME_DISTANCE:
-            return Moment(frame)
+        if abs(frame.snapshot.at - at) <= FRAME_TIME_TOLERANCE:
+            return ReplayPosition(frame)
         side = "last one before" if frame.snapshot.at < at else "first one after"
-        return Moment(frame, f"No snapshot of {format_time(at, now=frame.snapshot.at)}; this is the {side} it")
+        return ReplayPosition(frame, f"No snapshot of {format_time(at, now=frame.snapshot.at)}; this is the {side} it")
 
-    def step(self, start: Moment, direction: int) -> Moment:
+    def step(self, start: ReplayPosition, direction: int) -> ReplayPosition:
         """The next snapshot, or with a negative direction the previous one."""
         frame = (self._recording.read_next if direction > 0 else self._recording.read_previous)(start.frame)
         if frame is None:
-            return Moment(start.frame, f"{'End' if direction > 0 else 'Start'} of the recording")
+            return ReplayPosition(start.frame, f"{'End' if direction > 0 else 'Start'} of the recording")
         first, last = (start.at, frame.snapshot.at) if direction > 0 else (frame.snapshot.at, start.at)
         period = f"from {format_time(first, now=last, zone=False)} to {format_time(last, now=first)}"
         if last < first:
-            return Moment(frame, f"The clock was set back {period}")
-        return Moment(frame, f"No snapshots {period}" if last - first > MAX_FRAME_DISTANCE else "")
+            return ReplayPosition(frame, f"The clock was set back {period}")
+        return ReplayPosition(frame, f"No snapshots {period}" if last - first > FRAME_TIME_TOLERANCE else "")
 
-    def skip(self, start: Moment, seconds: float) -> Moment:
+    def skip(self, start: ReplayPosition, seconds: float) -> ReplayPosition:
         return self.seek(start.at + timedelta(seconds=seconds), later=seconds > 0)
 
-    def find_event(self, start: Moment, direction: int) -> Moment:
+    def find_event(self, start: ReplayPosition, direction: int) -> ReplayPosition:
         """The snapshot that shows the next event, or with a negative direction the previous one."""
         for at in self._list_event_times(start.at, direction):
             moment = self.seek(at, later=True)
             if (moment.at - start.at) * direction > timedelta():
                 return moment
-        return Moment(start.frame, f"No {'later' if direction > 0 else 'earlier'} event")
+        return ReplayPosition(start.frame, f"No {'later' if direction > 0 else 'earlier'} event")
 
-    def read_recent_events(self, moment: Moment) -> list[Event]:
+    def read_recent_events(self, moment: ReplayPosition) -> list[TimedChange]:
         """The events up to a moment, oldest first."""
-        return self._recording.read_events(moment.at - RECENT_EVENTS, moment.at)
+        return self._recording.read_events(moment.at - RECENT_EVENTS_WINDOW, moment.at)
 
     def _list_event_times(self, start: datetime, direction: int) -> Iterator[datetime]:
         near = start
-        for distance in SEARCH_DISTANCES:
+        for distance in EVENT_SEARCH_WINDOWS:
             far = start + distance * direction
             events = self._recording.read_events(min(near, far), max(near, far))
             yield from sorted({at for at, _ in events} - {near}, reverse=direction < 0)
             near = far
 
 
-def find_first_sign(incident: Incident) -> datetime:
+def find_detection_time(incident: Incident) -> datetime:
     """When a row of the timeline became visible: an incident starts earlier, at the last success."""
-    seen = () if incident.is_remembered else (problem.started_at for problem in incident.problems)
+    seen = () if incident.is_reconstructed else (problem.started_at for problem in incident.problems)
     return min(seen, default=incident.started_at)
 
 
@@ -102,5 +102,5 @@ class ReplayStart(Immutable):
     """Where a replay begins, and the cluster that "back to live" opens; an exported file has none."""
 
     player: Player
-    moment: Moment
+    moment: ReplayPosition
     file: ClusterFile | None

@@ -8,14 +8,14 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_time
 from console.cluster.history.samples import Sample
 from console.cluster.history.series import Series, make_cluster_series
-from console.cluster.incidents.incident import Incident, Level, describe_interruptions, format_length
-from console.cluster.incidents.naming import join_subjects
+from console.cluster.incidents.incident import CauseLevel, Incident, describe_interruptions, format_incident_duration
+from console.cluster.incidents.naming import join_node_names
 from console.cluster.incidents.timeline import build_timeline
 from console.cluster.text import clean
-from console.presentation.incidents import describe_length
+from console.presentation.incidents import describe_duration
 from console.presentation.rows import Row, Section
 from console.recording.database import RecordingError
-from console.replay.archive import Archive, shorten_damage
+from console.replay.archive import Archive, limit_damage_notes
 
 MAX_SEQUENCE_ROWS, MAX_ACTION_ROWS = 12, 5
 MAX_TEXT_LENGTH = 300
@@ -41,11 +41,11 @@ class IncidentReport(Immutable, kw_only=True):
 def read_report(archive: Archive, incident: Incident, now: datetime) -> IncidentReport:
     """The report of a row of the timeline; without a recording it has no charts. `now` ends an open incident."""
     last = max(incident.started_at, incident.ended_at or now)
-    margin = timedelta(seconds=max(MIN_CHART_MARGIN_S, incident.get_offset_s(last) / 5))
+    margin = timedelta(seconds=max(MIN_CHART_MARGIN_S, incident.get_seconds_since_start(last) / 5))
     start, end = incident.started_at - margin, last + margin
     samples, notes = (
         [],
-        ["The servers reported this afterwards: no console observed its start"] * incident.is_remembered,
+        ["The servers reported this afterwards: no console observed its start"] * incident.is_reconstructed,
     )
     try:
         entries, problems = archive.read_actions(start)  # the timeline has only the newest ones
@@ -54,7 +54,7 @@ def read_report(archive: Archive, incident: Incident, now: datetime) -> Incident
         notes += problems
         if archive.recording.exists():
             samples = archive.recording.read_samples(start, end)
-            notes += shorten_damage(archive.recording.find_damage(start, end))
+            notes += limit_damage_notes(archive.recording.find_damage(start, end))
     except RecordingError as error:
         notes.append(str(error))
     charts = tuple(chart for chart in make_cluster_series(samples, (end - start).total_seconds()) if chart.known_values)
@@ -89,17 +89,21 @@ def _describe_impact(incident: Incident, last: datetime, samples: Iterable[Sampl
         parts = [part for part in incident.interruptions if part.service == service]
         unaffected = (
             "unknown: not observed"
-            if incident.is_remembered or not incident.is_start_known
+            if incident.is_reconstructed or not incident.is_start_known
             else "no failure was observed"
         )
         if service == "requests" and errors_per_s:
             unaffected = f"no outage was observed, but the load balancers counted up to {errors_per_s:.1f} errors/s"
         yield Row(service, describe_interruptions(*parts).removeprefix(f"{service} ") if parts else unaffected)
-    length = f"at least {format_length(incident.get_offset_s(last))}" if incident.is_open else describe_length(incident)
+    length = (
+        f"at least {format_incident_duration(incident.get_seconds_since_start(last))}"
+        if incident.is_open
+        else describe_duration(incident)
+    )
     until = format_time(last, now=incident.started_at)
     yield Row("duration", f"{length}, {'not over at' if incident.is_open else 'until'} {until}")
     if unobserved_s := sum(period.duration_s for period in incident.unobserved):
-        yield Row("not observed", f"{format_length(unobserved_s)}; what clients got meanwhile is unknown")
+        yield Row("not observed", f"{format_incident_duration(unobserved_s)}; what clients got meanwhile is unknown")
 
 
 def _list_sequence(incident: Incident) -> Iterator[tuple[datetime, str]]:
@@ -110,15 +114,15 @@ def _list_sequence(incident: Incident) -> Iterator[tuple[datetime, str]]:
         if part.ended_at:
             yield part.ended_at, f"{part.service} succeeded again"
     for period in incident.unobserved:
-        yield period.started_at, f"not observed for {format_length(period.duration_s)}: {period.reason}"
+        yield period.started_at, f"not observed for {format_incident_duration(period.duration_s)}: {period.reason}"
     recovered: dict[datetime, list[tuple[datetime, str]]] = {}
     for problem in incident.problems:
-        if problem.ended_at and problem.level in (Level.NODE, Level.APPLICATION):
+        if problem.ended_at and problem.level in (CauseLevel.NODE, CauseLevel.APPLICATION):
             recovered.setdefault(problem.ended_at.replace(microsecond=0), []).append(
                 (problem.ended_at, problem.subject)
             )
     for group in recovered.values():
-        yield max(group)[0], f"{join_subjects(subject for _, subject in group)} recovered"
+        yield max(group)[0], f"{join_node_names(subject for _, subject in group)} recovered"
 
 
 def _make_rows(events: Iterable[tuple[datetime, str]], incident: Incident, limit: int) -> Sequence[Row]:

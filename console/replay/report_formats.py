@@ -11,13 +11,13 @@ from console.change.runbook.markdown_report import escape
 from console.cluster.base.times import format_time
 from console.cluster.history.series import Series
 from console.ports.system.error import OperatorError
-from console.recording.summaries import choose_step_s
+from console.recording.summaries import choose_resolution_s
 from console.replay.report import IncidentReport
 
 TEMPLATE_PATH = Path(__file__).with_name("report.html")
 TEXT_CHART_WIDTH = 48
-TEXT_CHART_LEVELS = "▁▂▃▄▅▆▇█"
-MAX_GAP_STEPS = 3
+TEXT_CHART_BAR_CHARACTERS = "▁▂▃▄▅▆▇█"
+MAX_SAMPLE_GAP_INTERVALS = 3
 """Samples that are further apart are not connected."""
 
 
@@ -60,9 +60,9 @@ def draw_text_charts(report: IncidentReport, width: int) -> Iterator[str]:
         for position, height, is_connected in _list_points(report, chart):
             column = min(width - 1, int(position * width))
             for filled in range(min(previous_column + 1, column) if is_connected else column, column + 1):
-                levels[filled] = max(levels[filled], round(height * (len(TEXT_CHART_LEVELS) - 1)))
+                levels[filled] = max(levels[filled], round(height * (len(TEXT_CHART_BAR_CHARACTERS) - 1)))
             previous_column = column
-        bars = "".join(" " if level < 0 else TEXT_CHART_LEVELS[level] for level in levels)
+        bars = "".join(" " if level < 0 else TEXT_CHART_BAR_CHARACTERS[level] for level in levels)
         yield f"{chart.title:<9}{bars} {_describe_peak(chart)}"
     failing = {n for start, end in _list_bands(report) for n in range(int(start * width), int(end * width) + 1)}
     if failing:
@@ -86,7 +86,10 @@ def _list_points(report: IncidentReport, chart: Series) -> Iterator[tuple[float,
     top, previous_s = max(chart.known_values) or 1.0, None
     for at_s, value in chart.points:
         if value is not None:
-            is_connected = previous_s is not None and at_s - previous_s <= MAX_GAP_STEPS * choose_step_s(chart.span_s)
+            is_connected = (
+                previous_s is not None
+                and at_s - previous_s <= MAX_SAMPLE_GAP_INTERVALS * choose_resolution_s(chart.span_s)
+            )
             yield (at_s - report.chart_start.timestamp()) / chart.span_s, max(0.0, value / top), is_connected
         previous_s = None if value is None else at_s
 

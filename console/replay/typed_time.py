@@ -6,7 +6,7 @@ from datetime import UTC, datetime, time, timedelta
 from console.cluster.base.duration import Duration
 from console.ports.system.error import OperatorError
 
-TIME_HINT = "a time in UTC such as 03:10, 03:10:25 or 2026-11-23T03:10, or a distance such as -10m"
+TIME_FORMAT_HINT = "a time in UTC such as 03:10, 03:10:25 or 2026-11-23T03:10, or a distance such as -10m"
 ONE_DAY = timedelta(days=1)
 VALID_YEARS = range(1971, 9000)
 """Periods around such a time can be calculated."""
@@ -30,7 +30,7 @@ def parse_time(text: str, reference: datetime, *, in_past: bool = False) -> date
             return at.astimezone(UTC)
     except (ValueError, OverflowError):
         pass
-    raise OperatorError(f"Cannot read the time '{text}': expected {TIME_HINT}")
+    raise OperatorError(f"Cannot read the time '{text}': expected {TIME_FORMAT_HINT}")
 
 
 def _place_clock(clock: time, reference: datetime, in_past: bool) -> datetime:

@@ -141,7 +141,7 @@ class Console(ReplayApp):
                     callback,
                 )
             for action in self.feed.session.actions:
-                if action.adds_role:
+                if action.new_node_role:
                     yield f"{action.name} (new host)", action.description, partial(self.open_plan, action.name, "")
                 for target in action.list_targets(self.feed.snapshot):
                     yield f"{action.name} {target}", action.description, partial(self.open_plan, action.name, target)
@@ -248,9 +248,9 @@ class Console(ReplayApp):
         return "\n".join(filter(None, [summary, self._describe_leftovers(run)]))
 
     def _describe_leftovers(self, run: "Run") -> str:
-        from console.change.reports.lasting_changes import describe_leftovers
+        from console.change.reports.lasting_changes import describe_lasting_changes
 
-        return describe_leftovers(run) if self.tour is None else "The cluster of the demo ends with the console."
+        return describe_lasting_changes(run) if self.tour is None else "The cluster of the demo ends with the console."
 
     @property
     def active_run(self) -> "Run | None":

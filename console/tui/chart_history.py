@@ -14,9 +14,9 @@ if TYPE_CHECKING:
     from console.cluster.history.samples import Sample
     from console.recording.reader import Recording
 
-SPAN_LABELS = {900: "15 min", 3600: "1 h", 6 * 3600: "6 h", 86400: "24 h", 7 * 86400: "7 days"}
+TIME_SPAN_LABELS = {900: "15 min", 3600: "1 h", 6 * 3600: "6 h", 86400: "24 h", 7 * 86400: "7 days"}
 """By length in seconds."""
-SHORTEST_SPAN_S = min(SPAN_LABELS)
+SHORTEST_SPAN_S = min(TIME_SPAN_LABELS)
 RELOAD_INTERVAL_S = 600.0
 """Less than the time for which a session keeps its own samples."""
 
@@ -33,7 +33,7 @@ class ChartHistory:
 
     @property
     def label(self) -> str:
-        return SPAN_LABELS[self.span_s]
+        return TIME_SPAN_LABELS[self.span_s]
 
     @property
     def is_outdated(self) -> bool:
@@ -42,7 +42,7 @@ class ChartHistory:
         return is_old and self.span_s > SHORTEST_SPAN_S
 
     def select_next_span(self) -> None:
-        self.span_s = next((span_s for span_s in SPAN_LABELS if span_s > self.span_s), SHORTEST_SPAN_S)
+        self.span_s = next((span_s for span_s in TIME_SPAN_LABELS if span_s > self.span_s), SHORTEST_SPAN_S)
         self.revision += 1
 
     def load(self, recording: "Recording", end: datetime, end_s: float) -> None:
@@ -56,7 +56,7 @@ class ChartHistory:
             self.recorded = tuple(replace(sample, at_s=sample.at_s + offset_s) for sample in samples)
             self.revision += 1
 
-    def combine(self, recent: "Sequence[Sample]") -> "tuple[Sample, ...]":
+    def combine_samples(self, recent: "Sequence[Sample]") -> "tuple[Sample, ...]":
         """The recorded and these recent samples, oldest first; the last recent one ends the period."""
         if not recent:
             return ()

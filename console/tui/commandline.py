@@ -4,9 +4,9 @@ import re
 import shlex
 from collections.abc import Sequence
 
-from console.change.members.promote import PROMOTE
+from console.change.members.promote import PROMOTE_ACTION_NAME
 from console.change.members.step_down_to import list_successors
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.planning.registry import ACTIONS, find_action
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import suggest_name
@@ -41,7 +41,7 @@ def get_commands_by_title() -> dict[str, Command]:
 def list_completions(snapshot: Snapshot | None, themes: Sequence[str]) -> list[str]:
     """All valid inputs in the current state of the cluster; without one, no actions."""
     actions = [f"{action.name} {target}" for action in ACTIONS if snapshot for target in action.list_targets(snapshot)]
-    actions += [f"{PROMOTE} {name}" for name in list_successors(snapshot)] if snapshot else []
+    actions += [f"{PROMOTE_ACTION_NAME} {name}" for name in list_successors(snapshot)] if snapshot else []
     return [*actions, *get_commands_by_title(), "replay", *(f"theme {theme}" for theme in themes)]
 
 
@@ -52,12 +52,12 @@ def parse_command(text: str, faults: Sequence[str] = ()) -> Command | tuple[str,
     """
     verb, _, rest = text.partition(" ")
     actions = [action.name for action in ACTIONS]
-    verbs = (*actions, PROMOTE, "theme", "cluster", *faults)
+    verbs = (*actions, PROMOTE_ACTION_NAME, "theme", "cluster", *faults)
     matches = [name for name in verbs if name.startswith(verb)] if rest else []
     if verb in verbs or len(matches) == 1:
         verb = verb if verb in verbs else matches[0]
         action = find_action(verb) if verb in actions else None
-        if not rest.strip() and (action is None or (action.needs_target and not action.adds_role)):
+        if not rest.strip() and (action is None or (action.needs_target and not action.new_node_role)):
             raise InvalidCommandError(f"{verb} needs a target; type: {verb} NAME")
         return verb, rest.strip()
     if (command := _find_command(text)) is not None:
@@ -66,14 +66,14 @@ def parse_command(text: str, faults: Sequence[str] = ()) -> Command | tuple[str,
     raise InvalidCommandError(f"'{text}' is not a command; {hint}press ? for all keys, ctrl+p for all commands")
 
 
-def parse_arguments(rest: str) -> tuple[tuple[str, ...], dict[str, Value]]:
+def parse_arguments(rest: str) -> tuple[tuple[str, ...], dict[str, ParameterValue]]:
     """The targets of an action, and its parameters as the command line takes them: `app2 --until 30m`."""
     try:
         args = iter(shlex.split(rest))
     except ValueError as error:
         raise InvalidCommandError(f"{rest}: {error}") from None
     targets: list[str] = []
-    values: dict[str, Value] = {}
+    values: dict[str, ParameterValue] = {}
     for arg in args:
         if arg.startswith("--"):
             name, equals, value = arg[2:].partition("=")

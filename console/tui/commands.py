@@ -28,15 +28,15 @@ KEY_NAMES = {
 PRIORITY_ACTIONS = ("app.replay_seek", "app.replay_export", "screen.filter", "screen.command", "screen.actions")
 """Actions that run before the next key is handled: the text typed after them belongs to what they open."""
 SORT_HELP = "Sort by the column that starts with this letter; press again to reverse, a third time to reset"
-RAW_HELP = "Show raw output from HAProxy, nginx or MongoDB"
+RAW_OUTPUT_HELP = "Show raw output from HAProxy, nginx or MongoDB"
 LOGS_HELP = "Show the last lines of the service log"
-TO_DASHBOARD_HELP = "Return to the dashboard"
+GO_TO_DASHBOARD_HELP = "Return to the dashboard"
 NEXT_FIELD_HELP = "Go to the next field or button; in a field also with Down"
 PREVIOUS_FIELD_HELP = "Go to the previous field or button; in a field also with Up"
-PERIOD_HELP = "Change the period of the charts: 15 minutes, 1, 6 or 24 hours, 7 days"
+CHART_PERIOD_HELP = "Change the period of the charts: 15 minutes, 1, 6 or 24 hours, 7 days"
 REPLAY_HELP = "Show the cluster at that time, from the recording"
 LAST_EVENT_HELP = "Replay the newest event of this screen"
-BACK_HELP = "Return to the previous screen"
+GO_BACK_HELP = "Return to the previous screen"
 CANCEL_HELP = "Close without changing anything"
 
 
@@ -74,14 +74,14 @@ def _make_view_command(name: str, keys: str, help: str, *, title: str = "", show
 COMMANDS = (
     Command("dashboard.actions", "a", "actions", "Choose an action for the selected or marked rows", "screen.actions"),
     Command("dashboard.detail", "enter,d", "details", "Show everything about the selected row", "screen.detail"),
-    Command("dashboard.raw", "y", "raw", RAW_HELP, "screen.open_page('raw')", False),
+    Command("dashboard.raw", "y", "raw", RAW_OUTPUT_HELP, "screen.open_page('raw')", False),
     Command("dashboard.logs", "l", "logs", LOGS_HELP, "screen.open_page('logs')"),
     Command("dashboard.next", "tab", "next", "Go to the next table", "app.focus_next", False),
     Command("dashboard.previous", "shift+tab", "previous", "Go to the previous table", "app.focus_previous", False),
     Command("dashboard.wayback", "b", "reverse", "Plan the action that reverses the last change", "app.reverse"),
     Command("dashboard.run", "R", "run", "Show the running change", "app.progress"),
     Command("dashboard.pause", "p", "pause", "Pause or resume live updates", "app.pause", False),
-    Command("dashboard.period", "z", "chart period", PERIOD_HELP, "app.chart_period", False),
+    Command("dashboard.period", "z", "chart period", CHART_PERIOD_HELP, "app.chart_period", False),
     Command("dashboard.replay", "v", "last event", LAST_EVENT_HELP, "screen.replay", False),
     Command("dashboard.clear", "escape", "clear", "Clear filters and marks", "screen.clear", False),
     Command(
@@ -105,7 +105,7 @@ COMMANDS = (
     Command("timeline.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
     Command("timeline.report", "i", "report", "Show the report of the incident, on one page", "screen.report"),
     Command("timeline.export", "x", "export", "Save as Markdown in the state directory", "screen.export"),
-    Command("timeline.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
+    Command("timeline.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
     _make_view_command("timeline", "e,3", "Show each failure and each change, with its effects"),
     _make_view_command("findings", "f,4", "Show all findings, the worst first, and the next step for each"),
     _make_view_command("runbooks", "r,5", "Read, start or return to a runbook", shown=True),
@@ -129,7 +129,7 @@ COMMANDS = (
         "Plan to end the operation or the backup lock; nothing is changed yet",
         "screen.end",
     ),
-    Command("operations.back", "escape", "back", BACK_HELP, "screen.back"),
+    Command("operations.back", "escape", "back", GO_BACK_HELP, "screen.back"),
     Command("view.themes", "T", "themes", "Preview and choose a colour theme", "app.view('themes')", False),
     Command("themes.keep", "enter", "use", "Use this theme until the console closes", "screen.use_theme(False)"),
     Command("themes.remember", "k", "save", "Save this theme for this cluster", "screen.use_theme(True)"),
@@ -142,17 +142,17 @@ COMMANDS = (
     ),
     Command("view.copy", "c", "copy", "Copy to your terminal's clipboard (OSC 52)", "app.copy", False),
     Command("detail.actions", "a", "actions", "Choose an action", "screen.actions"),
-    Command("detail.raw", "y", "raw", RAW_HELP, "screen.open_page('raw')"),
+    Command("detail.raw", "y", "raw", RAW_OUTPUT_HELP, "screen.open_page('raw')"),
     Command("detail.logs", "l", "logs", LOGS_HELP, "screen.open_page('logs')"),
-    Command("detail.period", "z", "period", PERIOD_HELP, "app.chart_period"),
+    Command("detail.period", "z", "period", CHART_PERIOD_HELP, "app.chart_period"),
     Command("detail.replay", "p,v", "last event", LAST_EVENT_HELP, "screen.replay", False),
-    Command("detail.back", "escape", "back", BACK_HELP, "screen.back"),
+    Command("detail.back", "escape", "back", GO_BACK_HELP, "screen.back"),
     Command("raw.search", "slash", "search", "Search for text", "screen.search"),
     Command("raw.next", "n", "next match", "Go to the next match", "screen.go_to_match(1)"),
     Command("raw.previous", "N", "previous match", "Go to the previous match", "screen.go_to_match(-1)", False),
     Command("raw.wrap", "w", "wrap", "Wrap long lines, or scroll sideways", "screen.wrap"),
     Command("raw.again", "ctrl+r", "refresh", "Read it again now", "screen.reload"),
-    Command("raw.back", "escape", "back", BACK_HELP, "screen.back"),
+    Command("raw.back", "escape", "back", GO_BACK_HELP, "screen.back"),
     Command("logs.record", "enter", "record", "Show the complete record", "screen.open_record"),
     Command("logs.follow", "f", "follow", "Start or stop reading the log every 2 s", "screen.follow"),
     Command("logs.faults", "exclamation_mark", "warnings", "Show only errors and warnings", "screen.toggle_problems"),
@@ -170,7 +170,7 @@ COMMANDS = (
     Command("logs.previous", "N", "previous match", "Go to the previous match", "screen.go_to_match(-1)", False),
     Command("logs.wrap", "w", "wrap", "Wrap long lines, or scroll sideways", "screen.wrap"),
     Command("logs.again", "ctrl+r", "refresh", "Read it again now", "screen.reload"),
-    Command("logs.back", "escape", "back", BACK_HELP, "screen.back"),
+    Command("logs.back", "escape", "back", GO_BACK_HELP, "screen.back"),
     Command(
         "menu.choose",
         "enter",
@@ -196,10 +196,10 @@ COMMANDS = (
     Command("journal.verify", "v", "verify", "Check that no record was altered", "screen.verify"),
     Command("journal.detail", "enter", "records", "Show every record of the change", "screen.detail"),
     Command("journal.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
-    Command("journal.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
+    Command("journal.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
     Command("records.detail", "enter", "details", "Show the whole record", "screen.detail"),
     Command("records.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
-    Command("records.back", "escape", "back", BACK_HELP, "screen.back"),
+    Command("records.back", "escape", "back", GO_BACK_HELP, "screen.back"),
     Command(
         "findings.mend",
         "enter",
@@ -207,9 +207,9 @@ COMMANDS = (
         "Open the next step: a plan, a runbook or details; nothing is changed yet",
         "screen.open_next_step",
     ),
-    Command("findings.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
+    Command("findings.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
     Command("fleet.open", "enter", "open", "Close this cluster and open the selected one", "screen.open"),
-    Command("fleet.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
+    Command("fleet.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
     Command("connections.detail", "enter", "details", "Show the full result and how to fix it", "screen.detail"),
     Command(
         "connections.again", "ctrl+r", "test again", "Read the cluster file again and repeat all tests", "screen.reload"
@@ -221,7 +221,7 @@ COMMANDS = (
         "unfinished.undo", "u", "roll back", "Roll back every step that was started, the newest first", "screen.undo"
     ),
     Command("unfinished.close", "c", "close", "Close the run without changing the cluster", "screen.close"),
-    Command("unfinished.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
+    Command("unfinished.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
     Command("runbooks.open", "enter", "read", "Show the stages and a dry run; nothing is changed yet", "screen.open"),
     Command("runbooks.agree", "y", "approve", "Approve another operator's runbook", "screen.approve(True)"),
     Command(
@@ -232,7 +232,7 @@ COMMANDS = (
         "screen.approve(False)",
     ),
     Command("runbooks.next", "tab", "next", "Go to the other table", "app.focus_next"),
-    Command("runbooks.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
+    Command("runbooks.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
     Command("reading.page-down", "pagedown", "page down", "Show the next page", "screen.scroll_pages(1)"),
     Command("reading.page-up", "pageup", "page up", "Show the previous page", "screen.scroll_pages(-1)", False),
     Command("reading.next", "tab", "next field", NEXT_FIELD_HELP, NEXT_FIELD),
@@ -262,7 +262,7 @@ COMMANDS = (
     Command("guided.back", "escape", "back", "Leave the runbook running; r shows it again", "screen.back"),
     Command("report.save", "x", "save", "Save as HTML and Markdown in the state directory", "screen.save"),
     Command("report.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
-    Command("report.back", "escape", "back", BACK_HELP, "screen.back"),
+    Command("report.back", "escape", "back", GO_BACK_HELP, "screen.back"),
     Command("replay.step-back", "comma", "step back", "Show the previous snapshot", "app.replay_step(-1)"),
     Command("replay.step", "full_stop", "step", "Show the next snapshot", "app.replay_step(1)"),
     Command(
@@ -275,7 +275,7 @@ COMMANDS = (
     Command("replay.export", "s", "export", "Save a period as a file for `watchkeeper replay`", "app.replay_export"),
     Command("replay.live", "B", "back to live", "End the replay", "app.replay_end"),
     Command("text.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
-    Command("text.back", "escape", "back", BACK_HELP, "screen.back"),
+    Command("text.back", "escape", "back", GO_BACK_HELP, "screen.back"),
     Command("question.back", "escape", "back", CANCEL_HELP, "screen.back"),
     Command("table.up", "up", "up", "Go to the row above, or to the table above", "move(-1)", False),
     Command("table.down", "down", "down", "Go to the row below, or to the table below", "move(1)", False),

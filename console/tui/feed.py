@@ -28,12 +28,12 @@ if TYPE_CHECKING:
     from console.tui.reversals import ReversalStack
 
 MAX_EVENTS = 500
-NOT_IN_REPLAY = "Not available in a replay: it has no connection to the cluster"
-MIN_INTERVAL_FRACTION = 0.95
+UNAVAILABLE_IN_REPLAY_MESSAGE = "Not available in a replay: it has no connection to the cluster"
+MIN_REFRESH_INTERVAL_FRACTION = 0.95
 """A snapshot is due after this part of the interval, because timers are not exact."""
 
 
-class InterruptedNotice(Immutable):
+class InterruptedRunNotice(Immutable):
     """A change or runbook that can be resumed, and the key that shows it."""
 
     title: str
@@ -59,7 +59,7 @@ class Feed:
         """Whether changes are recorded as events; False during the first read of all sources."""
         self.paused = False
         """Whether the screens keep their snapshot; the cluster is still read, and events are still recorded."""
-        self.interrupted_notices: tuple[InterruptedNotice, ...] = ()
+        self.interrupted_notices: tuple[InterruptedRunNotice, ...] = ()
         self.verdict: Verdict | None = None
         """The state of the whole cluster in the newest snapshot, also while the screens are paused."""
         self.verdict_since: datetime | None = None
@@ -109,7 +109,7 @@ class Feed:
         recent = self.session.history
         if not recent and self.charts.recorded and self.snapshot:
             recent = (make_sample(self.snapshot, time.monotonic()),)
-        return self.charts.combine(recent)
+        return self.charts.combine_samples(recent)
 
     async def load_charts(self) -> None:
         """Read the past of the charts from the recording."""
@@ -154,16 +154,16 @@ class Feed:
 
     def publish(self, snapshot: "Snapshot") -> None:
         """Record the changes in a new snapshot, and publish it to the screens."""
-        from console.cluster.assessment.verdict import Condition, judge_cluster
+        from console.cluster.assessment.verdict import Condition, assess_cluster
         from console.cluster.events.changes import ChangeTracker
 
         self._tracker = self._tracker or ChangeTracker()
-        for change in self._tracker.advance(snapshot):
+        for change in self._tracker.detect_changes(snapshot):
             if self.is_recording:
                 self.events.appendleft((snapshot.at, change))
         if self._session and self._session.recorder:
             self.tracker = self._session.recorder.tracker
-        current = judge_cluster(snapshot)
+        current = assess_cluster(snapshot)
         if self.verdict is None or current.condition is not self.verdict.condition:
             is_transition = self.verdict is not None and self.verdict.condition is not Condition.READING
             self.verdict_since = snapshot.at if is_transition else None
@@ -180,7 +180,7 @@ class Feed:
             self.publish(self.newest_snapshot)
 
     @property
-    def newest_time(self) -> datetime:
+    def newest_snapshot_time(self) -> datetime:
         """The time of the newest snapshot. Raises OperatorError if there is none yet."""
         if self.newest_snapshot is None:
             raise OperatorError("not connected yet")
@@ -201,10 +201,13 @@ class Feed:
     def refresh_if_due(self) -> None:
         """Refresh, unless a snapshot was published within the current interval."""
         elapsed_s = get_time() - self._published_s
-        if self._session is not None and elapsed_s >= MIN_INTERVAL_FRACTION * self._session.watch.metrics_interval_s:
+        if (
+            self._session is not None
+            and elapsed_s >= MIN_REFRESH_INTERVAL_FRACTION * self._session.watch.metrics_interval_s
+        ):
             self.refresh()
 
     def record_activity(self) -> None:
         """Note that the operator uses the console."""
         if self._session is not None:
-            self._session.watch.note_user_activity()
+            self._session.watch.record_user_activity()

@@ -85,7 +85,7 @@ class Form(Screen[ScreenResultType]):
 
     def draw_shell_command(self, width: int) -> list[Content]:
         """The shell command, shortened to one line beside the buttons; the page shows all of it."""
-        return [shell.draw_truncated(self.clipboard_text, width)]
+        return [shell.draw_truncated_command(self.clipboard_text, width)]
 
     def focus_next_incomplete(self, current: Input, missing: Collection[Input]) -> None:
         """Enter in a field: go to the next of the missing ones; without any, to the button that starts the action."""

@@ -32,9 +32,11 @@ RESERVED_KEYS = {
 """Keys that the console cannot use, and the program that handles them first."""
 MAX_LISTED_KEYS = 3
 """With more keys than this for one command, only the first and the last are listed."""
-SHARED_SCOPES = ("view", "table", "everywhere")
+SHARED_KEY_SCOPES = ("view", "table", "everywhere")
 """Groups of commands that share the screen with those of other groups."""
-NEWER_COMMANDS = re.compile(r"logs\.connections|.*operations.*|(replay|report)\..*|.*\.(replay|report|period)")
+RECENTLY_ADDED_COMMANDS_PATTERN = re.compile(
+    r"logs\.connections|.*operations.*|(replay|report)\..*|.*\.(replay|report|period)"
+)
 """A user's file may be older than these commands, so its keys replace their default keys."""
 
 
@@ -124,7 +126,11 @@ def _parse_key(id: str, key: str) -> str:
 def _find_conflicts(keys: Mapping[str, str]) -> Iterable[tuple[str, str]]:
     """Changed commands whose key belongs to another command of the same screen, and the error text."""
     by_key: dict[str, list[Command]] = {}
-    for command in (command for command in COMMANDS if command.id in keys or not NEWER_COMMANDS.fullmatch(command.id)):
+    for command in (
+        command
+        for command in COMMANDS
+        if command.id in keys or not RECENTLY_ADDED_COMMANDS_PATTERN.fullmatch(command.id)
+    ):
         for key in keys.get(command.id, command.keys).split(","):
             by_key.setdefault(key, []).append(command)
     for key, sharing in by_key.items():
@@ -139,6 +145,6 @@ def _has_conflict(first: Command, other: Command, key: str) -> bool:
     """Whether both can be on screen at once, unless the defaults let a screen override this key."""
     if first.scope == other.scope:
         return True
-    if first.scope in SHARED_SCOPES and other.scope not in SHARED_SCOPES:
+    if first.scope in SHARED_KEY_SCOPES and other.scope not in SHARED_KEY_SCOPES:
         return all(key not in command.keys.split(",") for command in list_commands(first.scope))
-    return other.scope in SHARED_SCOPES
+    return other.scope in SHARED_KEY_SCOPES

@@ -7,21 +7,21 @@ from textual.app import ComposeResult
 from textual.content import Content
 
 from console.tui.view import View
-from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
+from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.table import Table
 
-Item = TypeVar("Item")
+ItemT = TypeVar("ItemT")
 
 
-class ListView(View[None], Generic[Item]):
+class ListView(View[None], Generic[ItemT]):
     """A table of `items`, by the keys of their rows."""
 
-    items: Mapping[str, Item] = {}
+    items: Mapping[str, ItemT] = {}
     open_action: ClassVar[str] = "detail"
     """The action for a click on the selected row."""
 
     @property
-    def selected_item(self) -> Item | None:
+    def selected_item(self) -> ItemT | None:
         return self.items.get(self.query_one(Table).selected_key or "") if self.is_mounted else None
 
     def compose_list(self) -> ComposeResult:
@@ -30,13 +30,13 @@ class ListView(View[None], Generic[Item]):
         yield TextBlock(self._draw_selected, id="whole")
         yield from self.compose_footer()
 
-    def draw_item(self, item: Item, width: int) -> list[Content]:
+    def draw_item(self, item: ItemT, width: int) -> list[Content]:
         """The description of an item."""
         raise NotImplementedError
 
     def on_table_moved(self) -> None:
         """Describe the selected item, and offer its keys."""
-        redraw_blocks(self, "whole")
+        redraw_text_blocks(self, "whole")
         self.query_one(KeyBar).redraw()
 
     async def on_table_opened(self) -> None:

@@ -11,7 +11,7 @@ from textual.widgets import Button
 
 from console.ports.system.error import OperatorError
 from console.tui.failsafe import FailSafeApp
-from console.tui.feed import NOT_IN_REPLAY, Feed
+from console.tui.feed import UNAVAILABLE_IN_REPLAY_MESSAGE, Feed
 from console.tui.field_keys import FIELD_BINDINGS, move_focus
 from console.tui.keymap import Keymap
 from console.tui.runbook_driver import RunbookDriver
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from console.change.engine.run import Run
-    from console.change.model.action import Value
+    from console.change.model.action import ParameterValue
     from console.cluster.snapshot import Finding
     from console.fleet import Fleet
     from console.tui.screens.findings import FindingsScreen
@@ -72,15 +72,15 @@ class NavigationApp(FailSafeApp):
         self.config_dir = config_dir
         """The folder of the user's own runbooks, themes and keys."""
 
-    def open_plan(self, action: str, target: str, values: "Mapping[str, Value] | None" = None) -> None:
+    def open_plan(self, action: str, target: str, values: "Mapping[str, ParameterValue] | None" = None) -> None:
         """Show a plan; this changes nothing in the cluster."""
-        from console.tui.new_hosts import is_new_host, open_new_host
+        from console.tui.new_hosts import is_new_host, open_new_host_dialog
         from console.tui.screens.operations import OperationsScreen
         from console.tui.screens.plan.screen import PlanScreen
 
         try:
             if is_new_host(self.feed.session, action, target):
-                open_new_host(self, self.feed, action, target, values or {}, self._show_started_run)
+                open_new_host_dialog(self, self.feed, action, target, values or {}, self._show_started_run)
             elif action == "end-operation" and not values:
                 self.push_screen(OperationsScreen(self.feed, target))
             else:
@@ -88,11 +88,13 @@ class NavigationApp(FailSafeApp):
         except OperatorError as error:
             self.show_notice(str(error), "error")
 
-    def open_plans(self, action: str, targets: tuple[str, ...], values: "Mapping[str, Value] | None" = None) -> None:
+    def open_plans(
+        self, action: str, targets: tuple[str, ...], values: "Mapping[str, ParameterValue] | None" = None
+    ) -> None:
         """Show the plan for one target, or a runbook that plans several targets one after the other."""
-        from console.change.members.promote import resolve_promote
+        from console.change.members.promote import resolve_promote_alias
 
-        action, targets, values = resolve_promote(action, targets, values or {})
+        action, targets, values = resolve_promote_alias(action, targets, values or {})
         if len(targets) < 2:
             self.open_plan(action, next(iter(targets), ""), values)
             return
@@ -167,7 +169,7 @@ class NavigationApp(FailSafeApp):
                 self.open_plans(action, names)
 
         if self.feed.is_replay:
-            self.show_notice(NOT_IN_REPLAY)
+            self.show_notice(UNAVAILABLE_IN_REPLAY_MESSAGE)
         elif self.feed.connected:
             self.push_screen(ActionMenu(self.feed, names), open_chosen)
 
@@ -178,7 +180,7 @@ class NavigationApp(FailSafeApp):
 
             self.push_screen(DetailScreen(self.feed, message.tier, message.name, self.journal_folder))
         elif self.feed.is_replay:
-            self.show_notice(NOT_IN_REPLAY)
+            self.show_notice(UNAVAILABLE_IN_REPLAY_MESSAGE)
         else:
             from console.tui.screens.node.output import LogScreen, RawScreen
 
@@ -213,7 +215,7 @@ class NavigationApp(FailSafeApp):
     def on_findings_screen_next_step_requested(self, message: "FindingsScreen.NextStepRequested") -> None:
         """Open the next step of a finding."""
         if self.feed.is_replay:
-            self.show_notice(NOT_IN_REPLAY)
+            self.show_notice(UNAVAILABLE_IN_REPLAY_MESSAGE)
             return
         self.run_worker(self._open_next_step(message.finding), group="next step", exclusive=True)
 
@@ -221,11 +223,14 @@ class NavigationApp(FailSafeApp):
         """Show the plan or the runbook that is the next step, or else the details of the subject."""
         from console.change.nodes.service import is_down
         from console.change.runbook.library import load_runbook
-        from console.cluster.assessment.next_step import find_subject_row, suggest_next_step
+        from console.cluster.assessment.next_step import find_row_for_finding, suggest_next_step
         from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 
         session, screen = self.feed.session, self.screen
-        step, row = suggest_next_step(finding, session.snapshot), find_subject_row(finding.subject, session.snapshot)
+        step, row = (
+            suggest_next_step(finding, session.snapshot),
+            find_row_for_finding(finding.subject, session.snapshot),
+        )
         if row and not step.action and not step.runbook and is_down(session.snapshot, row[1]):
             # Services are read rarely: this one may have stopped since, and can then be started.
             with suppress(TimeoutError):
@@ -236,10 +241,10 @@ class NavigationApp(FailSafeApp):
                 return
         if step.action:
             self.open_plan(step.action, step.target)
-        elif step.adopted_member:
-            from console.tui.new_hosts import open_adoption
+        elif step.member_to_adopt:
+            from console.tui.new_hosts import open_adopt_member_dialog
 
-            open_adoption(self, session, step.adopted_member)
+            open_adopt_member_dialog(self, session, step.member_to_adopt)
         elif step.runbook:
             self.push_screen(RunbookPreviewScreen(self.feed, load_runbook(step.runbook, self.config_dir)))
         elif row:
@@ -252,7 +257,7 @@ class NavigationApp(FailSafeApp):
         if reversal := self.feed.reversal:
             self.open_plan(reversal.action, reversal.target, dict(reversal.parameters))
         elif self.feed.is_replay:
-            self.show_notice(NOT_IN_REPLAY)
+            self.show_notice(UNAVAILABLE_IN_REPLAY_MESSAGE)
         else:
             self.show_notice("There is no change of this console that a single action reverses")
 
@@ -297,7 +302,7 @@ class NavigationApp(FailSafeApp):
         if run := self.feed.run:
             self._follow_run(run)
         elif self.feed.is_replay:
-            self.show_notice(NOT_IN_REPLAY)
+            self.show_notice(UNAVAILABLE_IN_REPLAY_MESSAGE)
         else:
             self.show_notice("No change is running, and none was made in this session")
 

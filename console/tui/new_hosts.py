@@ -3,13 +3,13 @@
 from collections.abc import Callable, Mapping
 
 from console.change.engine.run import Run
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.planning.registry import find_action
 from console.ports.system.error import OperatorError
 from console.session import Session
 from console.tui.failsafe import FailSafeApp
 from console.tui.feed import Feed
-from console.tui.screens.new_host import AdoptionDialog, NewHostDialog
+from console.tui.screens.new_host import AdoptMemberDialog, NewHostDialog
 from console.tui.screens.plan.screen import PlanScreen
 
 
@@ -17,11 +17,16 @@ def is_new_host(session: Session, action: str, target: str) -> bool:
     """Whether the action adds hosts, and this target is not a known one."""
     adding, snapshot = find_action(action), session.snapshot
     is_known = snapshot.node(target) or target in adding.list_targets(snapshot)
-    return bool(adding.adds_role) and (not is_known or target in session.reloader.applied_nodes)
+    return bool(adding.new_node_role) and (not is_known or target in session.reloader.applied_nodes)
 
 
-def open_new_host(
-    app: FailSafeApp, feed: Feed, action: str, host: str, values: Mapping[str, Value], show_run: Callable[[Run], None]
+def open_new_host_dialog(
+    app: FailSafeApp,
+    feed: Feed,
+    action: str,
+    host: str,
+    values: Mapping[str, ParameterValue],
+    show_run: Callable[[Run], None],
 ) -> None:
     """Ask for the host, then show its plan. Without a run, the host is forgotten again."""
     reloader, parameters = feed.session.reloader, {name: value for name, value in values.items() if name != "domain"}
@@ -29,7 +34,7 @@ def open_new_host(
 
     def finish(run: Run | None) -> None:
         for name in reloader.new_nodes.keys() - known - {run and run.plan.target}:
-            reloader.withdraw_node(name)
+            reloader.discard_proposed_node(name)
         if run:
             show_run(run)
 
@@ -46,9 +51,9 @@ def open_new_host(
     app.push_screen(NewHostDialog(feed.session, find_action(action), host, str(values.get("domain", ""))), show_plan)
 
 
-def open_adoption(app: FailSafeApp, session: Session, address: str) -> None:
+def open_adopt_member_dialog(app: FailSafeApp, session: Session, address: str) -> None:
     def report(name: str | None) -> None:
         if name:
             app.show_notice(f"{name} was added to {session.file.path}")
 
-    app.push_screen(AdoptionDialog(session, address), report)
+    app.push_screen(AdoptMemberDialog(session, address), report)

@@ -7,7 +7,7 @@ from typing import Never
 from console.ports.system.error import OperatorError
 from console.replay.player import ReplayStart
 from console.tui.app import GC_THRESHOLD, Console
-from console.tui.feed import NOT_IN_REPLAY
+from console.tui.feed import UNAVAILABLE_IN_REPLAY_MESSAGE
 from console.tui.replay.feed import ReplayFeed
 from console.tui.themes import ThemeLibrary
 
@@ -45,4 +45,4 @@ class ReplayConsole(Console):
 
 
 def _refuse_session() -> Never:
-    raise OperatorError(NOT_IN_REPLAY)
+    raise OperatorError(UNAVAILABLE_IN_REPLAY_MESSAGE)

@@ -17,7 +17,7 @@ from console.ports.system.error import OperatorError
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from console.change.model.action import Value
+    from console.change.model.action import ParameterValue
     from console.change.model.plan import Plan
     from console.change.runbook import Runbook
     from console.change.runbook.execution import RunbookRun
@@ -60,7 +60,7 @@ class RunbookDriver:
         return not self._finished.is_set()
 
     @property
-    def change_needs_answer(self) -> bool:
+    def is_change_awaiting_answer(self) -> bool:
         """Whether the running change of this stage asks a question."""
         event = self.events[0][1].run_event if self.events else None
         return event is not None and bool(event.choices)
@@ -70,7 +70,7 @@ class RunbookDriver:
         """The title of the runbook; empty if none was started."""
         return self.run.progress.runbook.table.title if self.run is not None else ""
 
-    def is_stage_over(self, task: "Task") -> bool:
+    def is_stage_finished(self, task: "Task") -> bool:
         """Whether a stage has finished, or another one has started since."""
         is_current = self.task is not None and task.key == self.task.key
         return not is_current or (self.run is not None and self.run.progress.is_completed(task.key))
@@ -81,7 +81,9 @@ class RunbookDriver:
             return self._durations_s[key]
         return time.monotonic() - self._started_s[key] if key in self._started_s else None
 
-    async def start(self, session: "Session", runbook: "Runbook", values: "Mapping[str, Value]", reason: str) -> None:
+    async def start(
+        self, session: "Session", runbook: "Runbook", values: "Mapping[str, ParameterValue]", reason: str
+    ) -> None:
         """Start a runbook. Raises JournalError or PlanError."""
         from console.change.runbook.execution import RunbookRun
 

@@ -6,7 +6,7 @@ from typing import Literal
 
 from textual.content import Content
 
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.model.plan import Plan
 from console.change.planning.registry import find_action
 from console.change.runbook import Runbook
@@ -17,12 +17,12 @@ from console.tui.widgets.styled_text import MUTED, Cell, line, paragraph
 REASON_PLACEHOLDER = "TEXT"
 
 
-def draw_wrapped(command: str, width: int) -> Content:
+def draw_wrapped_command(command: str, width: int) -> Content:
     """A command after a shell prompt, wrapped to a width."""
     return paragraph(Cell("  $ ", MUTED), command, width)
 
 
-def draw_truncated(command: str, width: int) -> Content:
+def draw_truncated_command(command: str, width: int) -> Content:
     """A command after a shell prompt, shortened to one line."""
     text = clean(command, limit=len(command))
     return line(Cell(" $ ", MUTED), f"{text[: width - 4]}…" if is_too_long(command, width) else text)
@@ -33,23 +33,23 @@ def is_too_long(command: str, width: int) -> bool:
     return len(clean(command, limit=len(command))) > width - 3
 
 
-def format_run(plan: Plan, reason: str, confirm_text: str | None = None, flags: Sequence[str] = ()) -> str:
+def format_run_command(plan: Plan, reason: str, confirm_text: str | None = None, flags: Sequence[str] = ()) -> str:
     """The command that runs exactly this plan; default values are left out."""
     by_name = {parameter.name: parameter for parameter in find_action(plan.action).parameters}
     values = {name: value for name, value in plan.parameters.items() if value != by_name[name].default}
     options = [f"--{name}={by_name[name].format_value(value)}" for name, value in values.items()]
-    target = plan.new_node.arguments if plan.new_node else [plan.target] if plan.target else []
+    target = plan.new_node.cli_arguments if plan.new_node else [plan.target] if plan.target else []
     confirmed = ["--reason", reason or REASON_PLACEHOLDER, *_list_confirm_options(confirm_text or plan.confirm_text)]
     return _format_command("run", plan.action, *target, *options, *confirmed, *flags, "--plan", plan.hash)
 
 
-def format_plan(action: str, targets: Sequence[str], options: Sequence[str] = ()) -> str:
+def format_plan_command(action: str, targets: Sequence[str], options: Sequence[str] = ()) -> str:
     if len(targets) < 2:
         return _format_command("plan", action, *targets, *options)
     return _format_command("runbook", "run", action, *targets, "--dry-run")
 
 
-def format_runbook_run(runbook: Runbook, values: Mapping[str, Value], reason: str) -> str:
+def format_runbook_run(runbook: Runbook, values: Mapping[str, ParameterValue], reason: str) -> str:
     """The command that starts a runbook; one action for several targets is also a runbook."""
     actions = {stage.action for stage in runbook.table.stages}
     is_file = runbook.path.is_absolute()
@@ -63,11 +63,13 @@ def format_runbook_resume(run: str) -> str:
     return _format_command("runbook", "resume", run)
 
 
-def format_approval(run: str, approve: bool) -> str:
+def format_approve_command(run: str, approve: bool) -> str:
     return _format_command("runbook", "approve", run, *([] if approve else ["--no"]))
 
 
-def format_recovery(verb: Literal["resume", "undo", "close"], run: str, confirm_text: str | None, reason: str) -> str:
+def format_recovery_command(
+    verb: Literal["resume", "undo", "close"], run: str, confirm_text: str | None, reason: str
+) -> str:
     confirmed = [] if verb == "close" else _list_confirm_options(confirm_text)
     return _format_command("journal", verb, run, "--reason", reason or REASON_PLACEHOLDER, *confirmed)
 

@@ -20,7 +20,7 @@ SAVED_THEMES_FILE = "themes.toml"
 """In the configuration directory: the saved theme of each cluster."""
 NON_COLOUR_FIELDS = ("name", "dark", "ansi", "luminosity_spread", "text_alpha", "variables")
 
-VARIABLE_FALLBACKS = {
+THEME_VARIABLE_FALLBACKS = {
     "quiet": "foreground",
     "cursor": "surface",
     "frame": "foreground",
@@ -116,10 +116,10 @@ def save_theme(config_dir: Path, cluster: str, name: str) -> Path:
 
 def get_variable_defaults(theme: Theme) -> dict[str, str]:
     """Defaults for this console's variables, for a theme that does not set them all, as textual's own do not."""
-    if theme.variables.keys() >= VARIABLE_FALLBACKS.keys():
+    if theme.variables.keys() >= THEME_VARIABLE_FALLBACKS.keys():
         return {}
     generated = theme.to_color_system().generate()
-    return {name: generated[default] for name, default in VARIABLE_FALLBACKS.items()}
+    return {name: generated[default] for name, default in THEME_VARIABLE_FALLBACKS.items()}
 
 
 def _check_colour(key: str, value: str) -> None:

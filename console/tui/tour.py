@@ -23,7 +23,7 @@ class TourState(Immutable):
     screen: str
     run: "Run | None"
     """The newest change of this session."""
-    used_faults: Set[str]
+    used_fault_commands: Set[str]
     """The fault commands that the user has typed."""
 
 
@@ -46,7 +46,7 @@ def _has_made_change(state: TourState) -> bool:
 
 def _has_repaired(state: TourState) -> bool:
     has_started_node = _has_made_change(state) and state.run is not None and state.run.plan.action == "start"
-    return has_started_node or "heal" in state.used_faults
+    return has_started_node or "heal" in state.used_fault_commands
 
 
 TOUR_STEPS = (
@@ -58,7 +58,7 @@ TOUR_STEPS = (
     TourStep("Select an action, press Enter to see its plan. This changes nothing.", _make_screen_test("plan")),
     TourStep("Read the plan. Type a reason, then press Enter twice.", lambda state: state.run is not None),
     TourStep("Each step is verified. When finished: Esc, then b to reverse it.", _has_made_change),
-    TourStep("Cause a failure: type :kill db1 and press Enter.", lambda state: bool(state.used_faults)),
+    TourStep("Cause a failure: type :kill db1 and press Enter.", lambda state: bool(state.used_fault_commands)),
     TourStep(
         "Repair it: press f, then Enter for the next step, or type :heal db1", _has_repaired, skips_earlier_steps=False
     ),

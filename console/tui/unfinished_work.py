@@ -11,25 +11,28 @@ from console.change.model.events import Outcome
 from console.change.reports.lasting_changes import list_lasting_changes
 from console.ports.system.error import OperatorError
 from console.session import Session
-from console.tui.feed import Feed, InterruptedNotice
+from console.tui.feed import Feed, InterruptedRunNotice
 
 JOURNAL_READ_TIMEOUT_S = 3.0
 """The journal may be on a disk that does not answer: the console must close nevertheless."""
 MAX_LISTED_CHANGES = 6
 
 
-async def describe_interrupted_runs(feed: Feed) -> tuple[InterruptedNotice, ...]:
+async def describe_interrupted_runs(feed: Feed) -> tuple[InterruptedRunNotice, ...]:
     """A notice for each interrupted change and runbook. Raises JournalError."""
     changes, runbooks = await asyncio.to_thread(feed.session.list_interrupted)
     team = feed.session.team
-    changes = [run for run in changes if not team.find_foreign_work(run.run)]
-    runbooks = [run for run in runbooks if not team.find_foreign_work(run.id)]
+    changes = [run for run in changes if not team.find_run_of_others(run.run)]
+    runbooks = [run for run in runbooks if not team.find_run_of_others(run.id)]
     # A single run that is running is shown with its lease.
-    shared = [work for work in team.list_unfinished_work() if work.is_runbook or not work.is_running]
+    shared = [work for work in team.list_unfinished_runs() if work.is_runbook or not work.is_running]
     return (
-        *(InterruptedNotice(f"{w.line.subject} by {w.owner}", "u", f"{w.state} at {w.position}") for w in shared),
-        *(InterruptedNotice(f"{run.action} {run.target} by {run.user}", "u") for run in changes),
-        *(InterruptedNotice(f"runbook {run.runbook.name} by {run.operator}", "r") for run in runbooks),
+        *(
+            InterruptedRunNotice(f"{w.main_change.subject} by {w.owner}", "u", f"{w.state} at {w.progress_text}")
+            for w in shared
+        ),
+        *(InterruptedRunNotice(f"{run.action} {run.target} by {run.user}", "u") for run in changes),
+        *(InterruptedRunNotice(f"runbook {run.runbook.name} by {run.operator}", "r") for run in runbooks),
     )
 
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 from textual.screen import Screen
 
 from console.ports.system.error import OperatorError
-from console.tui.feed import NOT_IN_REPLAY, Feed
+from console.tui.feed import UNAVAILABLE_IN_REPLAY_MESSAGE, Feed
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.themes import ThemeLibrary
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 VIEWS_WITHOUT_SESSION = ("topology", "timeline", "journal", "fleet", "themes")
 """Views that can be opened before there is a session."""
-VIEWS_IN_REPLAY = ("dashboard", "topology", "timeline", "findings", "headroom", "themes")
+VIEWS_AVAILABLE_IN_REPLAY = ("dashboard", "topology", "timeline", "findings", "headroom", "themes")
 
 
 class ViewUnavailableError(OperatorError):
@@ -35,15 +35,15 @@ class ViewContext(Protocol):
     load_fleet: "Callable[[], Fleet] | None"
 
 
-def is_view_in_replay(name: str, feed: Feed) -> bool:
+def is_available_in_replay(name: str, feed: Feed) -> bool:
     """The journal of this machine does not belong to an exported file."""
-    return name in VIEWS_IN_REPLAY or (name == "journal" and feed.require_archive().state_dir is not None)
+    return name in VIEWS_AVAILABLE_IN_REPLAY or (name == "journal" and feed.require_archive().state_dir is not None)
 
 
 def create_view(name: str, app: ViewContext) -> Screen[Any]:  # noqa: C901 - one case for each view
     feed = app.feed
-    if feed.is_replay and not is_view_in_replay(name, feed):
-        raise ViewUnavailableError(NOT_IN_REPLAY)
+    if feed.is_replay and not is_available_in_replay(name, feed):
+        raise ViewUnavailableError(UNAVAILABLE_IN_REPLAY_MESSAGE)
     if name not in VIEWS_WITHOUT_SESSION and feed.snapshot is None:
         raise ViewUnavailableError("Cannot open this view yet: still connecting to the cluster")
     match name:

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 MAX_LOGIN_ATTEMPTS = 5
-"""Wrong passwords, from all clients together, until logins are blocked for LOCKOUT_S."""
-LOCKOUT_S = 60.0
+"""Wrong passwords, from all clients together, until logins are blocked for LOCKOUT_DURATION_S."""
+LOCKOUT_DURATION_S = 60.0
 
 
 @dataclass(slots=True)
@@ -58,7 +58,7 @@ class Authenticator:
         if not hmac.compare_digest(password.encode(), self._password.encode()):
             self._failed_attempts += 1
             if self._failed_attempts >= MAX_LOGIN_ATTEMPTS:
-                self._failed_attempts, self._locked_until_s = 0, self._clock() + LOCKOUT_S
+                self._failed_attempts, self._locked_until_s = 0, self._clock() + LOCKOUT_DURATION_S
             return None
         self._failed_attempts = 0
         return self._create_session("password", address)

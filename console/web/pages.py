@@ -41,7 +41,7 @@ $body
 </html>
 """
 
-FOCUS_SCRIPT = """addEventListener("load", () => {
+TERMINAL_FOCUS_SCRIPT = """addEventListener("load", () => {
   const timer = setInterval(() => {
     const keys = document.querySelector(".xterm-helper-textarea");
     if (keys) { keys.focus(); clearInterval(timer); }

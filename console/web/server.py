@@ -28,7 +28,7 @@ SHUTDOWN_TIMEOUT_S = 3.0
 LOGIN_ENV_VAR = "WATCHKEEPER_WEB_LOGIN"
 """Passes the login method to the console, which records it in the journal."""
 
-Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
+RequestHandler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -121,7 +121,7 @@ class WebConsole(Server):
         return _make_response(pages.render_terminal(url, font_size))
 
     async def handle_focus_script(self, request: web.Request) -> web.Response:
-        return web.Response(text=pages.FOCUS_SCRIPT, content_type="text/javascript")
+        return web.Response(text=pages.TERMINAL_FOCUS_SCRIPT, content_type="text/javascript")
 
     async def handle_login_link(self, request: web.Request) -> web.Response:
         cookie = self._authenticator.log_in_with_token(request.query.get("token", ""), request.remote)
@@ -204,7 +204,7 @@ class WebConsole(Server):
         return _make_response(pages.render_login(f"{message} {hint}", form=form), status)
 
     @web.middleware
-    async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
+    async def _guard(self, request: web.Request, handler: RequestHandler) -> web.StreamResponse:
         """Refuse requests with a foreign `Host` or `Origin`, and add the security headers."""
         origin_host = request.headers.get("Origin", "").partition("://")[2]
         checks_origin = "Origin" in request.headers or request.method == "POST" or request.path == "/ws"

@@ -6,8 +6,12 @@ from itertools import pairwise
 
 from console.api import MALFORMED
 
-DEFAULT_CONFIG = "/etc/mongod.conf"
-CONFIG_KEYS = {"--port": ("net", "port"), "--dbpath": ("storage", "dbPath"), "--logpath": ("systemLog", "path")}
+DEFAULT_CONFIG_PATH = "/etc/mongod.conf"
+CONFIG_KEY_BY_OPTION = {
+    "--port": ("net", "port"),
+    "--dbpath": ("storage", "dbPath"),
+    "--logpath": ("systemLog", "path"),
+}
 
 
 def parse_arguments(arguments: Sequence[str]) -> dict[str, str]:
@@ -16,14 +20,14 @@ def parse_arguments(arguments: Sequence[str]) -> dict[str, str]:
 
 
 def parse_config(text: str) -> dict[str, str] | None:
-    """Those of CONFIG_KEYS in a mongod.conf; None if the text is not understood."""
+    """Those of CONFIG_KEY_BY_OPTION in a mongod.conf; None if the text is not understood."""
     import yaml  # here, to start the console faster
 
     with suppress(yaml.YAMLError, *MALFORMED):
         config = yaml.safe_load(text)
         values = {
             option: (config.get(section) or {}).get(key, config.get(f"{section}.{key}"))
-            for option, (section, key) in CONFIG_KEYS.items()
+            for option, (section, key) in CONFIG_KEY_BY_OPTION.items()
         }
         return {option: str(value) for option, value in values.items() if isinstance(value, str | int)}
     return None

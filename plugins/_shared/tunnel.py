@@ -6,5 +6,5 @@ from console.api import Tunnel
 
 
 def guard_tunnel(tunnel: Tunnel | None, host: str, port: int) -> AbstractAsyncContextManager[None]:
-    """See `Tunnel.guard`."""
-    return tunnel.guard(host, port) if tunnel else nullcontext()
+    """See `Tunnel.guard_connection`."""
+    return tunnel.guard_connection(host, port) if tunnel else nullcontext()

@@ -12,20 +12,20 @@ from plugins.haproxy.dynamic_servers import make_backend
 from plugins.haproxy.stop_detection import StopDetector
 
 from . import answers
-from .answers import ParseError, ProcessInfo, Row, ServerStates
+from .answers import ParseError, ProcessInfo, ServerStates, StatsRow
 from .commands import ServerCommands
 from .config import read_config
 from .discovery import ConfigReader
-from .facts import BackendFacts
+from .facts import BackendConfig
 from .raw import fetch_documents
-from .runtime import NoAnswerError, NotSentError, RuntimeApi
+from .runtime import CommandNotSentError, NoAnswerError, RuntimeApi
 from .servers import parse_pool_members
 from .sockets import make_socket_permission
-from .traffic import read_balancer_facts
+from .traffic import read_balancer_traffic
 from .workers import read_old_workers
 
 CONFIG_POLL_INTERVAL_S = 30.0
-STATE_COMMAND = "show info; show servers state; show stat -1 7 -1"
+SHOW_STATE_COMMAND = "show info; show servers state; show stat -1 7 -1"
 """One connection for the whole state; of the statistics, frontends (1), backends (2) and servers (4)."""
 READ_ONLY_REASON = Reason(
     "the stats socket does not have admin level", fix="add `level admin` to the `stats socket` line", separator=": "
@@ -58,11 +58,11 @@ class HAProxy(ServerCommands):
         super().__init__(context.name, RuntimeApi(settings.socket, context.shells, settings.deadline_s, context.tunnel))
         self._settings = settings
         self._level: tuple[int, bool] | None = None
-        self._config: Mapping[str, BackendFacts] = {}
+        self._config: Mapping[str, BackendConfig] = {}
         self._config_due_s = float("-inf")
         self._persistence = ConfigPersistence(settings, context, self._runtime)
         self._stop_detector = StopDetector(self._runtime, settings.config, settings.deadline_s)
-        self._host_shell = LocalShell() if self._runtime.on_this_machine else self._runtime.shell
+        self._host_shell = LocalShell() if self._runtime.is_local else self._runtime.shell
         if self._host_shell is None and context.shells and context.name in context.hosts:
             self._host_shell = context.shells.on(context.hosts[context.name])
 
@@ -74,7 +74,7 @@ class HAProxy(ServerCommands):
     async def look(self) -> BalancerView:
         try:
             process, rows, states = await self._read()
-            self._stop_detector.record_answer()
+            self._stop_detector.record_response()
             writable = self._level[1] if self._level else None
             self._version = process.version
             await self._refresh_config()
@@ -92,7 +92,7 @@ class HAProxy(ServerCommands):
                 process_id=process.process_id,
                 writable=writable,
                 writable_reason="" if writable is not False else READ_ONLY_REASON,
-                facts=read_balancer_facts(rows, managed, self._config, process.free_connections),
+                facts=read_balancer_traffic(rows, managed, self._config, process.free_connections),
                 endpoint=self._settings.socket,
                 backends=tuple(name for name in managed if name in present),
                 pools=tuple(
@@ -100,8 +100,8 @@ class HAProxy(ServerCommands):
                 ),
                 servers=tuple(server for server in servers if server.backend in managed),
             )
-        except NotSentError as problem:
-            cause = await self._stop_detector.explain(problem)
+        except CommandNotSentError as problem:
+            cause = await self._stop_detector.explain_failure(problem)
             return BalancerView(balancer=self._name, health=cause.health, reason=str(cause))
         except NoAnswerError as problem:
             return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=str(problem))
@@ -116,7 +116,7 @@ class HAProxy(ServerCommands):
     async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:
         try:
             current = answers.parse_info(await self._runtime.send("show info", self._runtime.make_deadline()))
-        except (NotSentError, NoAnswerError, ParseError) as problem:
+        except (CommandNotSentError, NoAnswerError, ParseError) as problem:
             return OldWorkers(problem=str(problem))
         return await read_old_workers(self._host_shell, current, addresses, self._settings.deadline_s)
 
@@ -141,16 +141,16 @@ class HAProxy(ServerCommands):
     async def close(self) -> None:
         """Nothing to close: every command has its own connection."""
 
-    async def _read(self) -> tuple[ProcessInfo, list[Row], ServerStates]:
+    async def _read(self) -> tuple[ProcessInfo, list[StatsRow], ServerStates]:
         await self._runtime.wait_for_tunnel()
         deadline = self._runtime.make_deadline()
         # An empty line ends each answer; only the last one can also contain some, in the results of health checks.
-        info, states, stat = answers.split_answers(await self._runtime.send(STATE_COMMAND, deadline), 3)
+        info, states, stat = answers.split_responses(await self._runtime.send(SHOW_STATE_COMMAND, deadline), 3)
         process = answers.parse_info(info)
         if self._level is None or self._level[0] != process.process_id:
-            level = answers.require_complete(await self._runtime.send("show cli level", deadline))
+            level = answers.require_complete_response(await self._runtime.send("show cli level", deadline))
             self._level = process.process_id, level.strip() == "admin"
-        return process, answers.parse_stat(answers.require_complete(stat)), answers.parse_states(states)
+        return process, answers.parse_stat(answers.require_complete_response(stat)), answers.parse_states(states)
 
     async def _refresh_config(self) -> None:
         if self._settings.config and time.monotonic() >= self._config_due_s:

@@ -6,13 +6,13 @@ from collections.abc import Mapping
 
 from console.api import Immutable, parse_digits
 
-Row = Mapping[str, str]
+StatsRow = Mapping[str, str]
 """One line of `show stat`, by column."""
 ServerStates = Mapping[tuple[str, str], "ServerState"]
 """By backend and server."""
 
 FRONTEND_TYPE, BACKEND_TYPE, SERVER_TYPE, LISTENER_TYPE = "0", "1", "2", "3"
-ROW_TYPES = frozenset({FRONTEND_TYPE, BACKEND_TYPE, SERVER_TYPE, LISTENER_TYPE})
+STATS_ROW_TYPES = frozenset({FRONTEND_TYPE, BACKEND_TYPE, SERVER_TYPE, LISTENER_TYPE})
 CHECK_CONFIGURED_BIT, CHECK_ENABLED_BIT = 0x02, 0x04
 """Bits of srv_check_state and srv_agent_state: the check is configured and enabled."""
 
@@ -34,7 +34,7 @@ class ProcessInfo(Immutable):
 class ServerState(Immutable):
     """Values that only `show servers state` contains."""
 
-    admin_bits: int
+    admin_state_flags: int
     check_enabled: bool
     agent_enabled: bool | None = None
     """Whether the agent check is enabled; None: there is none."""
@@ -46,14 +46,14 @@ class ServerState(Immutable):
     """The port; 0: the client's destination port."""
 
 
-def require_complete(answer: str) -> str:
+def require_complete_response(answer: str) -> str:
     """The answer itself. Raises ParseError if the empty line at its end is missing."""
     if not answer.endswith("\n\n"):
         raise ParseError(f"it is incomplete or not valid: {_shorten(answer)!r}")
     return answer
 
 
-def split_answers(text: str, count: int) -> list[str]:
+def split_responses(text: str, count: int) -> list[str]:
     """The answers to several commands in one line. Raises ParseError if one is missing."""
     answers = text.split("\n\n", count - 1)
     if len(answers) < count:
@@ -61,7 +61,7 @@ def split_answers(text: str, count: int) -> list[str]:
     return answers
 
 
-def get_int(row: Row, column: str) -> int | None:
+def get_int(row: StatsRow, column: str) -> int | None:
     """The number in a column; None if it is empty or missing. Raises ParseError."""
     text = row.get(column, "")
     if not text:
@@ -82,7 +82,7 @@ def parse_info(answer: str) -> ProcessInfo:
     return ProcessInfo(fields.get("Version", ""), process_id, uptime_s, free_connections)
 
 
-def parse_stat(answer: str) -> list[Row]:
+def parse_stat(answer: str) -> list[StatsRow]:
     if not answer.startswith("# "):
         raise ParseError(f"show stat has no header: {_shorten(answer)!r}")
     try:
@@ -95,9 +95,9 @@ def parse_stat(answer: str) -> list[Row]:
     for line in lines:
         if len(line) != len(header):
             raise ParseError(f"show stat has {len(line)} columns instead of {len(header)} in {','.join(line[:2])!r}")
-    rows: list[Row] = [dict(zip(header, line, strict=True)) for line in lines]
+    rows: list[StatsRow] = [dict(zip(header, line, strict=True)) for line in lines]
     for row in rows:
-        if row["type"] not in ROW_TYPES:
+        if row["type"] not in STATS_ROW_TYPES:
             detail = f"the type {_shorten(row['type'])!r}" if row["type"] else "no type"
             raise ParseError(f"the row {row['pxname']}/{row['svname']} has {detail}")
     return rows
@@ -120,7 +120,7 @@ def parse_states(answer: str) -> ServerStates:
             raise ParseError(f"show servers state cannot be read: {_shorten(line)!r}")
         check, agent = get_int(row, "srv_check_state") or 0, get_int(row, "srv_agent_state") or 0
         states[row["be_name"], row["srv_name"]] = ServerState(
-            admin_bits=bits,
+            admin_state_flags=bits,
             check_enabled=bool(check & CHECK_ENABLED_BIT),
             agent_enabled=bool(agent & CHECK_ENABLED_BIT) if agent & CHECK_CONFIGURED_BIT else None,
             address=row.get("srv_addr", "-").removeprefix("-"),

@@ -10,14 +10,14 @@ from msgspec.structs import replace
 
 from console.api import WrittenCheck, parse_digits
 
-from .facts import BackendFacts, CheckRule
+from .facts import BackendConfig, CheckRule
 from .options import parse_options
-from .proxies import parse_expect
+from .proxies import parse_expect_rule
 
-ALL_STATUSES = range(100, 600)
+ALL_HTTP_STATUSES = range(100, 600)
 DEFAULT_OK_STATUSES = range(200, 400)
 """The status codes that HAProxy accepts if no rule says otherwise."""
-SIMPLE_METHODS = frozenset({"GET", "HEAD", "OPTIONS"})
+SUPPORTED_HTTP_METHODS = frozenset({"GET", "HEAD", "OPTIONS"})
 OPTIONS_WITH_VALUE = frozenset({"meth", "uri", "uri-lf", "ver", "body", "body-lf"})
 """Parameters of `http-check send`; `hdr` has two values."""
 EXPRESSION_PREFIX = "%["
@@ -32,11 +32,11 @@ class ParsedCheck(msgspec.Struct):
     """Whether HAProxy checks this server at all."""
     tls_name: str = ""
     """The name that it sends in the TLS handshake."""
-    unsupported: list[str] = msgspec.field(default_factory=list)
+    unsupported_features: list[str] = msgspec.field(default_factory=list)
     """Unsupported parts, each as a phrase that follows "HAProxy"."""
 
 
-def parse_check(config: Mapping[str, BackendFacts], backend: str, server: str) -> ParsedCheck:
+def parse_check(config: Mapping[str, BackendConfig], backend: str, server: str) -> ParsedCheck:
     """The health check of one server; for `track`, that of the server that it tracks."""
     facts = config[backend]
     options = parse_options(facts.get_parameters(server))
@@ -51,24 +51,26 @@ def parse_check(config: Mapping[str, BackendFacts], backend: str, server: str) -
         return check
     check = ParsedCheck(WrittenCheck(port=parse_digits(options.get("port", ""))), enabled="check" in options)
     if address := options.get("addr"):
-        check.unsupported.append(f"connects to {address}")
+        check.unsupported_features.append(f"connects to {address}")
     _apply_server_options(check, options)
     for rule in facts.check_rules:
         _apply_rule(check, facts.check_type, rule)
     if facts.check_type == "httpchk":
         statuses, text, extras = _parse_expect_rules(facts.check_rules)
-        check.unsupported += extras
+        check.unsupported_features += extras
         host = check.settings.host or (check.tls_name if check.settings.tls else "")
         path = check.settings.path or "/"
         check.settings = replace(check.settings, path=path, host=host, statuses=statuses, text=text)
         if check.settings.tls and check.tls_name not in ("", host):
-            check.unsupported.append(f"uses the name {check.tls_name} for TLS")
+            check.unsupported_features.append(f"uses the name {check.tls_name} for TLS")
         if not any(rule[0] == "httpchk" or rule[1:2] == ("send",) for rule in facts.check_rules):
-            check.unsupported.append("sends no request, because `http-check` rules replace the request of `defaults`,")
+            check.unsupported_features.append(
+                "sends no request, because `http-check` rules replace the request of `defaults`,"
+            )
     else:
         check.settings = WrittenCheck(port=check.settings.port)
         if facts.check_type not in ("", "tcp-check"):
-            check.unsupported.append(f"uses `option {facts.check_type}`")
+            check.unsupported_features.append(f"uses `option {facts.check_type}`")
     return check
 
 
@@ -80,11 +82,11 @@ def _apply_server_options(check: ParsedCheck, options: Mapping[str, str]) -> Non
     check.settings = replace(check.settings, tls=tls)
     check.tls_name = options.get("check-sni", "")
     if "check-send-proxy" in options or (proxied and not separate):
-        check.unsupported.append("uses the PROXY protocol")
+        check.unsupported_features.append("uses the PROXY protocol")
     if (protocol := options.get("check-proto", options.get("proto", "h1"))) != "h1":
-        check.unsupported.append(f"uses the protocol {protocol}")
+        check.unsupported_features.append(f"uses the protocol {protocol}")
     if "check-via-socks4" in options:
-        check.unsupported.append("uses a SOCKS4 proxy")
+        check.unsupported_features.append("uses a SOCKS4 proxy")
 
 
 def _apply_rule(check: ParsedCheck, kind: str, rule: CheckRule) -> None:
@@ -97,21 +99,23 @@ def _apply_rule(check: ParsedCheck, kind: str, rule: CheckRule) -> None:
             _apply_connect(check, words)
         case ["tcp-check", "connect", *words] if kind == "tcp-check":
             _apply_connect(check, words)
-        case ["tcp-check", *_] if kind == "tcp-check" and "compares answers" not in " ".join(check.unsupported):
-            check.unsupported.append("compares answers (`tcp-check`)")
+        case ["tcp-check", *_] if kind == "tcp-check" and "compares answers" not in " ".join(
+            check.unsupported_features
+        ):
+            check.unsupported_features.append("compares answers (`tcp-check`)")
 
 
 def _apply_connect(check: ParsedCheck, words: Sequence[str]) -> None:
     options = dict(pairwise(words))
     if "default" not in words:
         check.settings = replace(check.settings, tls="ssl" in words)
-        check.unsupported = [phrase for phrase in check.unsupported if "PROXY" not in phrase]
+        check.unsupported_features = [phrase for phrase in check.unsupported_features if "PROXY" not in phrase]
     check.tls_name = options.get("sni", check.tls_name)
     check.settings = replace(check.settings, port=parse_digits(options.get("port", "")) or check.settings.port)
     if address := options.get("addr"):
-        check.unsupported.append(f"connects to {address}")
+        check.unsupported_features.append(f"connects to {address}")
     if "send-proxy" in words:
-        check.unsupported.append("uses the PROXY protocol")
+        check.unsupported_features.append("uses the PROXY protocol")
 
 
 def _parse_httpchk(words: Sequence[str]) -> tuple[str, str, str]:
@@ -133,13 +137,13 @@ def _apply_send(check: ParsedCheck, words: Sequence[str]) -> None:
             if name.lower() == "host" and EXPRESSION_PREFIX not in value:
                 host = value
             else:
-                check.unsupported.append(f"sends the header {name}")
+                check.unsupported_features.append(f"sends the header {name}")
         elif word in OPTIONS_WITH_VALUE:
             options[word] = next(rest, "")
     if "uri-lf" in options:
-        check.unsupported.append("computes the path")
+        check.unsupported_features.append("computes the path")
     if options.keys() & {"body", "body-lf"}:
-        check.unsupported.append("sends a body")
+        check.unsupported_features.append("sends a body")
     if token := re.search(r'"token"\s*:\s*"([^"\\]+)"', options.get("body", "")):
         check.settings = replace(check.settings, body_token=token[1])
     _set_request(check, options.get("meth", ""), options.get("uri", ""), host)
@@ -147,17 +151,17 @@ def _apply_send(check: ParsedCheck, words: Sequence[str]) -> None:
 
 def _set_request(check: ParsedCheck, method: str, path: str, host: str) -> None:
     check.settings = replace(check.settings, path=path or check.settings.path, host=host or check.settings.host)
-    if method and method not in SIMPLE_METHODS:
-        check.unsupported.append(f"sends {method}")
+    if method and method not in SUPPORTED_HTTP_METHODS:
+        check.unsupported_features.append(f"sends {method}")
 
 
 @cache
 def _parse_expect_rules(rules: tuple[CheckRule, ...]) -> tuple[tuple[int | str, ...], str, tuple[str, ...]]:
     """The accepted status codes, the text that the answer must contain, and other conditions as phrases."""
-    codes, text, extras = set(ALL_STATUSES), "", []
+    codes, text, extras = set(ALL_HTTP_STATUSES), "", []
     expected = [rule for rule in rules if rule[:2] == ("http-check", "expect")]
     for rule in expected:
-        negated, kind, values = parse_expect(rule[2:])
+        negated, kind, values = parse_expect_rule(rule[2:])
         matching = _parse_statuses(kind, values[0] if values else "")
         if matching is not None:
             codes = codes - matching if negated else codes & matching
@@ -172,7 +176,7 @@ def _parse_statuses(kind: str, values: str) -> set[int] | None:
     """The status codes of `status 200,204-206` or `rstatus ^2`; None for any other match."""
     if kind == "rstatus":
         try:
-            return {code for code in ALL_STATUSES if re.search(values, str(code))}
+            return {code for code in ALL_HTTP_STATUSES if re.search(values, str(code))}
         except (re.error, OverflowError, RecursionError):
             return None
     if kind != "status":
@@ -183,7 +187,7 @@ def _parse_statuses(kind: str, values: str) -> set[int] | None:
         begin, end = parse_digits(first), parse_digits(last or first)
         if begin is None or end is None:
             return None
-        codes.update(code for code in ALL_STATUSES if begin <= code <= end)
+        codes.update(code for code in ALL_HTTP_STATUSES if begin <= code <= end)
     return codes
 
 

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from console.api import Admin, Backend, PoolMember, Refused, Unclear
 from plugins.haproxy.dynamic_servers import needs_experimental_mode
 
-from .runtime import NoAnswerError, NotSentError, RuntimeApi, check_address, check_name, split_options
+from .runtime import CommandNotSentError, NoAnswerError, RuntimeApi, check_address, check_name, split_options
 
 DELETE_TIMEOUT_S = 20.0
 """Seconds to wait for the last connection of a server before deleting it."""
@@ -96,7 +96,7 @@ class ServerCommands:
     async def _send(self, command: str) -> str:
         try:
             output = await self._runtime.send(command, self._runtime.make_deadline())
-        except NotSentError as problem:
+        except CommandNotSentError as problem:
             raise Refused(f"cannot send the command to {self._name}: {problem}") from None
         except NoAnswerError as problem:
             raise Unclear(f"'{command}' was sent to {self._name}: {problem}") from None

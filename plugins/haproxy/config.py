@@ -7,13 +7,13 @@ from pathlib import Path
 from console.api import CONFIG_LIMIT_BYTES, ShellError, decode_text, read_limited
 from plugins._shared.host.output import TRUNCATION_MARK, raise_output_limit
 
-from .facts import BackendFacts
+from .facts import BackendConfig
 from .proxies import Proxy
 from .runtime import RuntimeApi
 from .sections import SECTION_KEYWORDS, Line, parse_lines
 
 
-async def read_config(path: str, runtime: RuntimeApi, deadline_s: float) -> Mapping[str, BackendFacts] | None:
+async def read_config(path: str, runtime: RuntimeApi, deadline_s: float) -> Mapping[str, BackendConfig] | None:
     """The settings by backend; None if the file cannot be read, which is not a fault of the load balancer."""
     try:
         async with asyncio.timeout(deadline_s):
@@ -27,11 +27,11 @@ async def read_config(path: str, runtime: RuntimeApi, deadline_s: float) -> Mapp
         return None
 
 
-def parse_config(text: str) -> dict[str, BackendFacts]:
+def parse_config(text: str) -> dict[str, BackendConfig]:
     return parse_backends(parse_lines(text))
 
 
-def parse_backends(lines: Iterable[Line]) -> dict[str, BackendFacts]:
+def parse_backends(lines: Iterable[Line]) -> dict[str, BackendConfig]:
     """The settings by backend, from the lines of all files."""
     backends: dict[str, Proxy] = {}
     frontends: dict[str, Proxy] = {}
@@ -44,20 +44,22 @@ def parse_backends(lines: Iterable[Line]) -> dict[str, BackendFacts]:
             section.apply_directive(words)
             continue
         name = words[1] if len(words) > 1 else ""
-        section = Proxy(base=named_defaults.get(words[words.index("from") + 1]) if "from" in words[1:-1] else None)
+        section = Proxy(
+            defaults_section=named_defaults.get(words[words.index("from") + 1]) if "from" in words[1:-1] else None
+        )
         if words[0] == "defaults":
             defaults = named_defaults[name] = section
         elif words[0] == "healthcheck":
             healthchecks[name] = section
         elif words[0] in ("frontend", "backend", "listen") and name:
-            section.base = section.base or defaults
+            section.defaults_section = section.defaults_section or defaults
             if words[0] != "frontend":
                 backends[name] = section
             if words[0] != "backend":
                 frontends[name] = section
-    reads_body = {name: check.reads_body() for name, check in healthchecks.items()}
+    reads_body = {name: check.check_reads_body() for name, check in healthchecks.items()}
     routes = {name: frozenset(key for key, proxy in frontends.items() if proxy.can_route_to(name)) for name in backends}
-    return {name: backend.to_backend_facts(reads_body, routes[name]) for name, backend in backends.items()}
+    return {name: backend.to_backend_config(reads_body, routes[name]) for name, backend in backends.items()}
 
 
 def _read(path: Path) -> str:

@@ -149,7 +149,7 @@ class ConfigPersistence:
         lines = self._lines.get(backend.name)
         if lines is None:
             return replace(backend, refuses_lines=self._refusal or "no section for this backend in haproxy.cfg")
-        return replace(backend, refuses_lines=self._refusal or lines.refusal, written=lines.servers)
+        return replace(backend, refuses_lines=self._refusal or lines.read_only_reason, written=lines.servers)
 
 
 def _describe_change(change: LineChange) -> str:

@@ -11,13 +11,13 @@ from console import api
 
 from .checks import parse_check, split_address
 from .config import parse_backends
-from .facts import BackendFacts
+from .facts import BackendConfig
 from .sections import SECTION_KEYWORDS, Line, parse_lines
 from .sockets import Socket, choose_socket
 from .tokenizer import Variables
 
 VARIABLE_PATTERN = re.compile(r"\$\{?\.?\w+(?:\[\*\])?\}?")
-UNIX_PREFIXES = ("unix@", "abns@", "abnsz@", "/")
+UNIX_SOCKET_PREFIXES = ("unix@", "abns@", "abnsz@", "/")
 WILDCARD_HOSTS = frozenset({"", "*", "0.0.0.0", "::"})
 """Addresses that mean the one to which the client connected."""
 CHECK_DIRECTIVES = ("option httpchk", "http-check")
@@ -29,21 +29,21 @@ FORWARDING_DIRECTIVES = frozenset({"default_backend", "use_backend", "server", "
 TCP_PREFIXES = ("ipv4@", "ipv6@", "tcp@", "tcp4@", "tcp6@")
 WEB_PORTS = (80, 443)
 """Ports that are taken for HTTP in `mode tcp`, too."""
-Section = list[list[str]]
+SectionLines = list[list[str]]
 
 
 class BalancerDraft(msgspec.Struct):
     """The values found in a configuration so far."""
 
-    facts: Mapping[str, BackendFacts]
+    backend_configs: Mapping[str, BackendConfig]
     sockets: list[Socket] = msgspec.field(default_factory=list)
     servers: dict[HostPort, api.WrittenServer] = msgspec.field(default_factory=dict)
     pools: dict[HostPort, list[str]] = msgspec.field(default_factory=dict)
-    check_backends: dict[HostPort, str] = msgspec.field(default_factory=dict)
+    check_backend_by_server: dict[HostPort, str] = msgspec.field(default_factory=dict)
     """The backend whose health check a server has."""
     backends: dict[str, None] = msgspec.field(default_factory=dict)
     notes: dict[str, None] = msgspec.field(default_factory=dict)
-    check_notes: set[str] = msgspec.field(default_factory=set)
+    health_check_notes: set[str] = msgspec.field(default_factory=set)
 
     def add_note(self, text: str) -> None:
         """Add a note unless it exists."""
@@ -110,7 +110,7 @@ def _parse_balancer(lines: Sequence[Line], parts: Sequence[str], files: api.File
         servers=tuple(replace(server, backends=tuple(draft.pools[key])) for key, server in draft.servers.items()),
         frontends=tuple(find_frontends(line for line in lines if not line.condition)),
         notes=(*notes, *draft.notes),
-        check_notes=tuple(sorted(draft.check_notes)),
+        check_notes=tuple(sorted(draft.health_check_notes)),
     )
 
 
@@ -132,7 +132,7 @@ def _parse_global_line(draft: BalancerDraft, line: Line, files: api.Files) -> No
 
 
 def _note_defaults(draft: BalancerDraft, line: Line) -> None:
-    for name, value in line.assumed_defaults:
+    for name, value in line.used_variable_defaults:
         draft.add_note(
             f"${{{name}}} was read as {value}, its default value: check that HAProxy does not set another one"
         )
@@ -140,9 +140,13 @@ def _note_defaults(draft: BalancerDraft, line: Line) -> None:
 
 def _parse_backend_line(draft: BalancerDraft, line: Line, backend: str) -> None:
     kind = line.words[0]
-    if kind not in ("server", "server-template", "dispatch") or len(line.words) < 2 or backend not in draft.facts:
+    if (
+        kind not in ("server", "server-template", "dispatch")
+        or len(line.words) < 2
+        or backend not in draft.backend_configs
+    ):
         return
-    if draft.facts[backend].disabled:
+    if draft.backend_configs[backend].disabled:
         draft.add_note(f"skipped backend {backend}, which is disabled")
     elif kind == "dispatch":
         draft.add_note(f"skipped {line.words[1]} in {backend}: an address of `dispatch` cannot be managed")
@@ -160,7 +164,7 @@ def _parse_server_line(draft: BalancerDraft, line: Line, backend: str) -> None:
     if variables := VARIABLE_PATTERN.findall(address):
         names = api.join_names(variables)
         draft.add_note(f"the address of {name} in {backend} depends on {names}: add a [[nodes]] table with it")
-    elif address.startswith(UNIX_PREFIXES):
+    elif address.startswith(UNIX_SOCKET_PREFIXES):
         draft.add_note(f"{name} in {backend} uses a Unix socket, {address}: add a [[nodes]] table for it")
     elif "@" in address and not address.startswith(TCP_PREFIXES):
         draft.add_note(f"skipped {name} in {backend}: {address} is not the address of a host")
@@ -172,7 +176,7 @@ def _parse_server_line(draft: BalancerDraft, line: Line, backend: str) -> None:
 
 
 def _add_server(draft: BalancerDraft, name: str, host: str, port: int | None, backend: str) -> None:
-    check = parse_check(draft.facts, backend, name)
+    check = parse_check(draft.backend_configs, backend, name)
     key = host, port
     draft.pools.setdefault(key, []).append(backend)
     server = api.WrittenServer(name=name, address=host, port=port, check=check.settings)
@@ -181,11 +185,11 @@ def _add_server(draft: BalancerDraft, name: str, host: str, port: int | None, ba
     if not check.enabled:
         draft.servers.setdefault(key, server)
         return
-    for phrase in check.unsupported:
+    for phrase in check.unsupported_features:
         note = f"HAProxy {phrase} to check {backend}, which Watchkeeper does not: adapt `health`"
         draft.add_note(note)
-        draft.check_notes.add(note)
-    first = draft.check_backends.setdefault(key, backend)
+        draft.health_check_notes.add(note)
+    first = draft.check_backend_by_server.setdefault(key, backend)
     if first == backend:
         draft.servers[key] = server
     elif draft.servers[key].check != check.settings:
@@ -208,8 +212,8 @@ def find_frontends(lines: Iterable[Line]) -> Iterator[api.WrittenFrontend]:
                     yield from _read_bind(words[1], ssl="ssl" in words, http=mode == "http")
 
 
-def _split_sections(lines: Iterable[Line]) -> list[Section]:
-    sections: list[Section] = []
+def _split_sections(lines: Iterable[Line]) -> list[SectionLines]:
+    sections: list[SectionLines] = []
     for line in lines:
         if line.words[0] in SECTION_KEYWORDS:
             sections.append([])

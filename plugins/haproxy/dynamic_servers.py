@@ -9,8 +9,8 @@ from itertools import pairwise
 from msgspec.structs import replace
 
 from console.api import Backend, join_names
-from plugins.haproxy.answers import SERVER_TYPE, Row
-from plugins.haproxy.facts import BackendFacts
+from plugins.haproxy.answers import SERVER_TYPE, StatsRow
+from plugins.haproxy.facts import BackendConfig
 from plugins.haproxy.options import (
     RuntimeOptions,
     parse_version,
@@ -19,9 +19,9 @@ from plugins.haproxy.options import (
     to_runtime_options,
 )
 
-DEFAULT_CHECK = ("check", "inter", "2s", "fall", "3", "rise", "2")
+DEFAULT_HEALTH_CHECK_OPTIONS = ("check", "inter", "2s", "fall", "3", "rise", "2")
 """The health check of a server if haproxy.cfg does not define one."""
-DYNAMIC_ALGORITHMS = frozenset({"roundrobin", "leastconn", "first", "random", "unknown"})
+DYNAMIC_BALANCE_ALGORITHMS = frozenset({"roundrobin", "leastconn", "first", "random", "unknown"})
 """Algorithms that allow changes of servers and weights at run time; HAProxy reports `random` as unknown."""
 HASH_ALGORITHMS = frozenset({"source", "uri", "url_param", "hdr", "rdp-cookie", "hash"})
 """Algorithms that allow this only with a consistent hash."""
@@ -32,7 +32,7 @@ def needs_experimental_mode(version: str) -> bool:
     return (2, 4, 0) <= parse_version(version) < (2, 6, 0)
 
 
-def make_backend(name: str, rows: list[Row], config: Mapping[str, BackendFacts], version: str) -> Backend:
+def make_backend(name: str, rows: list[StatsRow], config: Mapping[str, BackendConfig], version: str) -> Backend:
     """The backend of that name, with the options and restrictions for adding a server."""
     own_rows = [row for row in rows if row["pxname"] == name]
     backend_row = next((row for row in own_rows if row["svname"] == "BACKEND"), {})
@@ -58,11 +58,11 @@ def make_backend(name: str, rows: list[Row], config: Mapping[str, BackendFacts],
     )
 
 
-def format_options(row: Row, facts: BackendFacts | None, template: str, version: str) -> str:
+def format_options(row: StatsRow, facts: BackendConfig | None, template: str, version: str) -> str:
     """The parameters for adding an existing server again."""
     words: tuple[str, ...]
     if facts is None:
-        words = DEFAULT_CHECK if row["status"].lower() != "no check" else ()
+        words = DEFAULT_HEALTH_CHECK_OPTIONS if row["status"].lower() != "no check" else ()
     else:
         configured = facts.servers.get(row["svname"], facts.servers.get(template, ()))
         words = to_runtime_options((*facts.default_server, *configured)).arguments
@@ -72,21 +72,21 @@ def format_options(row: Row, facts: BackendFacts | None, template: str, version:
     return " ".join([*words, *(["backup"] if row.get("bck") == "1" else [])])
 
 
-def find_template_server(servers: Iterable[Row], facts: BackendFacts | None) -> str:
+def find_template_server(servers: Iterable[StatsRow], facts: BackendConfig | None) -> str:
     """The server to copy parameters from: the first one in haproxy.cfg that is not a backup; empty: none."""
     configured = facts.servers if facts else {}
     return next((row["svname"] for row in servers if row["svname"] in configured and row.get("bck") != "1"), "")
 
 
-def _make_options(facts: BackendFacts | None, template: Sequence[str]) -> RuntimeOptions:
+def _make_options(facts: BackendConfig | None, template: Sequence[str]) -> RuntimeOptions:
     """The parameters of a new server, always with a health check, so that it is tested before it gets clients."""
-    options = to_runtime_options((*(facts.default_server if facts else DEFAULT_CHECK), *template))
+    options = to_runtime_options((*(facts.default_server if facts else DEFAULT_HEALTH_CHECK_OPTIONS), *template))
     return replace(options, arguments=_with_check(options.arguments))
 
 
 def _with_check(words: tuple[str, ...]) -> tuple[str, ...]:
     """The parameters with a separate health check: HAProxy does not support `track` for servers added at run time."""
-    return words if "check" in words else (*DEFAULT_CHECK, *words)
+    return words if "check" in words else (*DEFAULT_HEALTH_CHECK_OPTIONS, *words)
 
 
 def _make_line_options(template: str, words: Sequence[str]) -> tuple[str, ...]:
@@ -100,17 +100,17 @@ def _make_line_options(template: str, words: Sequence[str]) -> tuple[str, ...]:
 
 
 def _list_notes(
-    facts: BackendFacts | None, template: Sequence[str], options: RuntimeOptions, version: str, *, cookie: bool
+    facts: BackendConfig | None, template: Sequence[str], options: RuntimeOptions, version: str, *, cookie: bool
 ) -> Iterator[str]:
-    check = " ".join(DEFAULT_CHECK)
+    check = " ".join(DEFAULT_HEALTH_CHECK_OPTIONS)
     if facts is None:
         yield f"cannot read haproxy.cfg: this server gets {check}."
     elif "track" in template:
         yield f"the servers track the health checks of others (`track`); until the next reload this one gets {check}."
     elif "check" not in to_runtime_options((*facts.default_server, *template)).arguments:
         yield f"the servers have no health check; this one gets {check}."
-    if options.deferred:
-        deferred = join_names(f"`{parameter}`" for parameter in options.deferred)
+    if options.deferred_until_reload:
+        deferred = join_names(f"`{parameter}`" for parameter in options.deferred_until_reload)
         yield f"the next reload adds {deferred}, which HAProxy accepts in haproxy.cfg only."
     if cookie and not supports_cookie(version):
         yield (
@@ -134,8 +134,10 @@ def _check_version(version: str) -> str:
     return ""
 
 
-def _check_algorithm(algorithm: str, facts: BackendFacts | None) -> str:
-    if algorithm in DYNAMIC_ALGORITHMS or (algorithm in HASH_ALGORITHMS and facts and facts.has_consistent_hash):
+def _check_algorithm(algorithm: str, facts: BackendConfig | None) -> str:
+    if algorithm in DYNAMIC_BALANCE_ALGORITHMS or (
+        algorithm in HASH_ALGORITHMS and facts and facts.has_consistent_hash
+    ):
         return ""
     if algorithm in HASH_ALGORITHMS:
         if facts is None:

@@ -11,7 +11,7 @@ from .options import parse_options
 CheckRule = tuple[str, ...]
 
 
-class BackendFacts(Immutable):
+class BackendConfig(Immutable):
     """The settings in the section of a backend, including those of its defaults."""
 
     check_reads_body: bool | None = None
@@ -22,13 +22,13 @@ class BackendFacts(Immutable):
     disabled: bool = False
     default_server: tuple[str, ...] = ()
     """The parameters of `default-server`, which apply to every server line after it."""
-    earlier_defaults: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    default_options_by_server: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The parameters of `default-server` for servers that have a line before the last `default-server`."""
     servers: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The parameters after the address, by server."""
     addresses: Mapping[str, str] = field(default_factory=dict)
     """The addresses as written, by server."""
-    healthchecks: Mapping[str, bool | None] = field(default_factory=dict)
+    reads_body_by_healthcheck: Mapping[str, bool | None] = field(default_factory=dict)
     """Whether each `healthcheck` section of the file reads the body."""
     check_type: str = ""
     """The kind of health check, such as `httpchk` or `mysql-check`; empty: it only connects."""
@@ -39,12 +39,12 @@ class BackendFacts(Immutable):
 
     def get_parameters(self, server: str) -> tuple[str, ...]:
         """All parameters that apply to a server; own ones are last."""
-        return (*self.earlier_defaults.get(server, self.default_server), *self.servers.get(server, ()))
+        return (*self.default_options_by_server.get(server, self.default_server), *self.servers.get(server, ()))
 
-    def reads_body(self, server: str) -> bool | None:
+    def server_check_reads_body(self, server: str) -> bool | None:
         """Whether the health check of a server checks more than the status code; None: unknown."""
         section = parse_options(self.get_parameters(server)).get("healthcheck")
-        return self.healthchecks.get(section) if section else self.check_reads_body
+        return self.reads_body_by_healthcheck.get(section) if section else self.check_reads_body
 
     def get_configured_weight(self, server: str) -> int | None:
         """The weight of a server after a start; None if it has no line in the section."""

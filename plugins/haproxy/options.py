@@ -9,8 +9,8 @@ from itertools import islice
 
 from console.api import Immutable
 
-STATE_OPTIONS = {"backup": 0, "disabled": 0, "enabled": 0}
-PER_SERVER_OPTIONS = {"id": 1, "guid": 1, "weight": 1, "cookie": 1, "redir": 1, "track": 1, **STATE_OPTIONS}
+SERVER_STATE_OPTIONS = {"backup": 0, "disabled": 0, "enabled": 0}
+PER_SERVER_OPTIONS = {"id": 1, "guid": 1, "weight": 1, "cookie": 1, "redir": 1, "track": 1, **SERVER_STATE_OPTIONS}
 """Parameters that are not copied to another server, with the number of their values."""
 DNS_OPTIONS = {"init-addr": 1, "resolvers": 1, "resolve-opts": 1, "resolve-prefer": 1, "resolve-net": 1}
 """Parameters for resolving a host name; a server added at run time has an IP address."""
@@ -29,7 +29,7 @@ NEGATING_OPTIONS = {
     "stick": "non-stick",
 }
 """Accepted in the configuration only: each disables another parameter, which is then not sent."""
-DEFERRED_OPTIONS = {"cc": 1, "log-bufsize": 1, "log-proto": 1, "max-reuse": 1, "non-stick": 0, "tcp-ut": 1}
+RELOAD_ONLY_OPTIONS = {"cc": 1, "log-bufsize": 1, "log-proto": 1, "max-reuse": 1, "non-stick": 0, "tcp-ut": 1}
 """Not accepted at run time; the server works without them."""
 UNSUPPORTED_OPTIONS = {"namespace": 1, "socks4": 1, "tcp-md5sig": 1}
 """Not accepted at run time; the server cannot be used without them."""
@@ -54,7 +54,7 @@ class RuntimeOptions(Immutable):
     """The parameters for a server that is added at run time."""
 
     arguments: tuple[str, ...]
-    deferred: tuple[str, ...] = ()
+    deferred_until_reload: tuple[str, ...] = ()
     """Parameters that take effect only after the next reload."""
     unsupported: tuple[str, ...] = ()
     """Required parameters that HAProxy does not accept at run time."""
@@ -93,12 +93,12 @@ def to_runtime_options(words: Iterable[str]) -> RuntimeOptions:
     kept: list[Sequence[str]] = []
     deferred: dict[str, None] = {}
     unsupported: dict[str, None] = {}
-    for option in _group_options(words, DEFERRED_OPTIONS | UNSUPPORTED_OPTIONS):
+    for option in _group_options(words, RELOAD_ONLY_OPTIONS | UNSUPPORTED_OPTIONS):
         name = option[0]
         if name in NEGATING_OPTIONS:
             kept = [other for other in kept if other[0] != NEGATING_OPTIONS[name]]
             deferred.pop(NEGATING_OPTIONS[name], None)
-        elif name in DEFERRED_OPTIONS:
+        elif name in RELOAD_ONLY_OPTIONS:
             deferred[" ".join(option)] = None
         elif name in UNSUPPORTED_OPTIONS:
             unsupported[" ".join(option)] = None

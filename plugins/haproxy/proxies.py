@@ -6,13 +6,13 @@ import msgspec
 
 from console.api import parse_digits
 
-from .facts import BackendFacts, CheckRule
+from .facts import BackendConfig, CheckRule
 
 MAX_TEMPLATE_SERVERS = 10_000
 BODY_MATCH_TYPES = frozenset({"string", "rstring", "string-lf"})
 NON_RULE_KEYWORDS = frozenset({"disable-on-404", "send-state"})
 """Keywords of `http-check` that do not override the rules of the defaults."""
-EXPECT_OPTIONS = frozenset(
+HTTP_CHECK_EXPECT_OPTIONS = frozenset(
     {"min-recv", "comment", "ok-status", "error-status", "tout-status", "on-success", "on-error", "status-code"}
 )
 """Options of `http-check expect`, each with a value."""
@@ -21,7 +21,7 @@ EXPECT_OPTIONS = frozenset(
 class Proxy(msgspec.Struct):
     """A `defaults`, `frontend`, `backend`, `listen` or `healthcheck` section."""
 
-    base: "Proxy | None" = None
+    defaults_section: "Proxy | None" = None
     """The `defaults` section that it inherits from."""
     check: str | None = None
     rules: list[CheckRule] | None = None
@@ -30,7 +30,7 @@ class Proxy(msgspec.Struct):
     all_backups: bool | None = None
     disabled: bool | None = None
     default_server: list[str] = msgspec.field(default_factory=list)
-    default_word_counts: dict[str, int] = msgspec.field(default_factory=dict)
+    default_option_count_by_server: dict[str, int] = msgspec.field(default_factory=dict)
     """The number of words in `default_server` at the line of each server."""
     servers: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
     addresses: dict[str, str] = msgspec.field(default_factory=dict)
@@ -42,33 +42,33 @@ class Proxy(msgspec.Struct):
         used = any(name == backend or "%[" in name for name in self.used_backends)
         return used or self._get_setting("default_backend") == backend
 
-    def to_backend_facts(self, healthchecks: Mapping[str, bool | None], frontends: frozenset[str]) -> BackendFacts:
+    def to_backend_config(self, healthchecks: Mapping[str, bool | None], frontends: frozenset[str]) -> BackendConfig:
         """All settings, including inherited ones."""
         words = tuple(word for section in reversed(self._list_bases()) for word in section.default_server)
         inherited = len(words) - len(self.default_server)
-        ends = {name: inherited + count for name, count in self.default_word_counts.items()}
-        return BackendFacts(
-            check_reads_body=self.reads_body(),
+        ends = {name: inherited + count for name, count in self.default_option_count_by_server.items()}
+        return BackendConfig(
+            check_reads_body=self.check_reads_body(),
             has_stick_table=self.has_stick_table,
             has_consistent_hash=bool(self._get_setting("has_consistent_hash")),
             uses_all_backups=bool(self._get_setting("all_backups")),
             disabled=bool(self._get_setting("disabled")),
             default_server=words,
-            earlier_defaults={name: words[:end] for name, end in ends.items() if end < len(words)},
+            default_options_by_server={name: words[:end] for name, end in ends.items() if end < len(words)},
             servers=self.servers,
             addresses=self.addresses,
-            healthchecks=healthchecks,
+            reads_body_by_healthcheck=healthchecks,
             check_type=str(self._get_setting("check") or ""),
             check_rules=self._get_rules(),
             frontends=frontends,
         )
 
-    def reads_body(self) -> bool | None:
+    def check_reads_body(self) -> bool | None:
         """Whether the health check reads the body; None: it is neither HTTP nor a connection alone."""
         check = self._get_setting("check")
         if check != "httpchk":
             return None if check else False
-        match_types = (parse_expect(rule[2:])[1] for rule in self._get_rules() if rule[1:2] == ("expect",))
+        match_types = (parse_expect_rule(rule[2:])[1] for rule in self._get_rules() if rule[1:2] == ("expect",))
         return not BODY_MATCH_TYPES.isdisjoint(match_types)
 
     def apply_directive(self, words: list[str]) -> None:
@@ -104,7 +104,7 @@ class Proxy(msgspec.Struct):
 
     def _add_server(self, name: str, address: str, parameters: tuple[str, ...]) -> None:
         self.servers[name], self.addresses[name] = parameters, address
-        self.default_word_counts[name] = len(self.default_server)
+        self.default_option_count_by_server[name] = len(self.default_server)
 
     def _set_option(self, name: str, rest: Sequence[str], *, on: bool) -> None:
         if name == "allbackups":
@@ -126,16 +126,16 @@ class Proxy(msgspec.Struct):
     def _list_bases(self) -> list["Proxy"]:
         """The section itself, then its defaults, nearest first."""
         chain = [self]
-        while chain[-1].base:
-            chain.append(chain[-1].base)
+        while chain[-1].defaults_section:
+            chain.append(chain[-1].defaults_section)
         return chain
 
 
-def parse_expect(words: Sequence[str]) -> tuple[bool, str, tuple[str, ...]]:
+def parse_expect_rule(words: Sequence[str]) -> tuple[bool, str, tuple[str, ...]]:
     """Of an `http-check expect`: whether its match is negated, the kind of match, and its values."""
     rest, negated = iter(words), False
     for word in rest:
-        if word in EXPECT_OPTIONS:
+        if word in HTTP_CHECK_EXPECT_OPTIONS:
             next(rest, None)
         elif word == "!":
             negated = True

@@ -5,8 +5,8 @@ from functools import partial
 from console.api import RawDocument
 from plugins._shared.text import fetch_document, format_rows
 
-from .answers import ParseError, parse_stat, require_complete
-from .runtime import NoAnswerError, NotSentError, RuntimeApi
+from .answers import ParseError, parse_stat, require_complete_response
+from .runtime import CommandNotSentError, NoAnswerError, RuntimeApi
 
 
 async def fetch_documents(runtime: RuntimeApi) -> tuple[RawDocument, ...]:
@@ -15,7 +15,7 @@ async def fetch_documents(runtime: RuntimeApi) -> tuple[RawDocument, ...]:
     formatters = {"show info": _format_info, "show stat": _format_stat, "show servers state": _format_states}
     for command, formatter in formatters.items():
         fetch = partial(runtime.send, command, runtime.make_deadline())
-        document = await fetch_document(f"{command}  on {runtime.address}", fetch, (NotSentError, NoAnswerError))
+        document = await fetch_document(f"{command}  on {runtime.address}", fetch, (CommandNotSentError, NoAnswerError))
         if document.problem:
             return (*documents, document)
         documents.append(RawDocument(title=document.title, text=formatter(document.text)))
@@ -29,7 +29,9 @@ def _format_info(answer: str) -> str:
 def _format_stat(answer: str) -> str:
     """One block per row; an invalid answer is returned unchanged."""
     try:
-        return format_rows((f"{row['pxname']}/{row['svname']}", row) for row in parse_stat(require_complete(answer)))
+        return format_rows(
+            (f"{row['pxname']}/{row['svname']}", row) for row in parse_stat(require_complete_response(answer))
+        )
     except ParseError:
         return answer
 

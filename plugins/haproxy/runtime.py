@@ -17,7 +17,7 @@ SAFE_NAME_PATTERN = re.compile(r"[A-Za-z0-9_.:-]+")
 SAFE_WORD_PATTERN = re.compile(r"[A-Za-z0-9_.:/@,=%()*+\[\]-]+")
 
 
-class NotSentError(Exception):
+class CommandNotSentError(Exception):
     """The command was not sent; the message has the reason."""
 
     def __init__(self, reason: str, health: api.Health = api.Health.UNKNOWN, *, may_be_stopped: bool = False) -> None:
@@ -91,25 +91,25 @@ class RuntimeApi:
             self.shell = shells.on(parts.netloc)
 
     @property
-    def on_this_machine(self) -> bool:
+    def is_local(self) -> bool:
         """The socket is a local file or a loopback port."""
         is_loopback = self._host in ("localhost", "::1") or self._host.startswith("127.")
         return self.is_local_file or (self.shell is None and is_loopback)
 
     async def wait_for_tunnel(self) -> None:
-        """Its login is no part of a deadline. Raises NotSentError."""
+        """Its login is no part of a deadline. Raises CommandNotSentError."""
         try:
             async with guard_tunnel(self._tunnel, self._host, self._port):
                 return
         except api.TunnelError as error:
-            raise NotSentError(str(error)) from None
+            raise CommandNotSentError(str(error)) from None
 
     def make_deadline(self) -> float:
         """The deadline, by the event loop's clock, for an operation that starts now."""
         return asyncio.get_running_loop().time() + self._deadline_s
 
     async def send(self, command: str, deadline: float) -> str:
-        """The complete answer to one command. Raises NotSentError before the command was sent, NoAnswerError after."""
+        """The complete answer to one command. Raises CommandNotSentError before it was sent, NoAnswerError after."""
         line = f"{command}\n".encode("ascii")
         writer: StreamWriter | None = None
         sent = False
@@ -122,8 +122,8 @@ class RuntimeApi:
                 return await _read_all(reader)
         except TimeoutError:
             reason = api.describe_timeout(self._deadline_s)
-            raise (NoAnswerError(reason) if sent else NotSentError(reason)) from None
-        except (NotSentError, NoAnswerError):
+            raise (NoAnswerError(reason) if sent else CommandNotSentError(reason)) from None
+        except (CommandNotSentError, NoAnswerError):
             raise
         except Exception as error:  # noqa: BLE001 - a stream over SSH raises errors of its library
             if sent:
@@ -140,24 +140,28 @@ class RuntimeApi:
             return await asyncio.open_unix_connection(self.address)
         return await api.open_connection(self._host, self._port, tunnel=self._tunnel)
 
-    def _convert_error(self, error: Exception) -> NotSentError:
+    def _convert_error(self, error: Exception) -> CommandNotSentError:
         match error:
             case api.TunnelError():
-                return NotSentError(str(error))
+                return CommandNotSentError(str(error))
             case api.ShellError():
-                return NotSentError(str(error), may_be_stopped=True)
+                return CommandNotSentError(str(error), may_be_stopped=True)
             case FileNotFoundError():
                 message = f"no such socket {self.address}: compare `socket` with the `stats socket` line in haproxy.cfg"
-                return NotSentError(Reason(message, ReasonCode.NO_SUCH_FILE), may_be_stopped=True)
+                return CommandNotSentError(Reason(message, ReasonCode.NO_SUCH_FILE), may_be_stopped=True)
             case PermissionError():
                 fix = "add this user to the group of the socket, or set `mode` on the `stats socket` line"
-                return NotSentError(Reason(f"permission denied on {self.address}: {fix}", ReasonCode.PERMISSION_DENIED))
+                return CommandNotSentError(
+                    Reason(f"permission denied on {self.address}: {fix}", ReasonCode.PERMISSION_DENIED)
+                )
             case ConnectionRefusedError():
                 reason = Reason(f"connection refused on {self.address}", ReasonCode.CONNECTION_REFUSED)
-                return NotSentError(reason, api.Health.DOWN, may_be_stopped=True)
+                return CommandNotSentError(reason, api.Health.DOWN, may_be_stopped=True)
             case socket.gaierror():
-                return NotSentError(Reason(f"host name {self._host} cannot be resolved", ReasonCode.UNRESOLVED_NAME))
-        return NotSentError(f"cannot open {self.address}: {getattr(error, 'strerror', None) or error}")
+                return CommandNotSentError(
+                    Reason(f"host name {self._host} cannot be resolved", ReasonCode.UNRESOLVED_NAME)
+                )
+        return CommandNotSentError(f"cannot open {self.address}: {getattr(error, 'strerror', None) or error}")
 
 
 async def _read_all(reader: StreamReader) -> str:

@@ -16,7 +16,7 @@ SECTION_KEYWORDS = frozenset(
 )
 """The keywords that start a section, up to HAProxy 3.4."""
 CONDITION_KEYWORDS = frozenset({".if", ".elif", ".else", ".endif"})
-CONSTANT_CONDITION = re.compile(r"\d*")
+CONSTANT_CONDITION_PATTERN = re.compile(r"\d*")
 """A condition that does not depend on the version or the environment of HAProxy."""
 
 
@@ -27,7 +27,7 @@ class Line(Immutable):
     words: list[str]
     condition: str = ""
     """The `.if` or `.elif` line on which it or its section depends; empty: it always applies."""
-    assumed_defaults: tuple[tuple[str, str], ...] = ()
+    used_variable_defaults: tuple[tuple[str, str], ...] = ()
     """Name and value of each variable for which the default was used."""
     has_open_quote: bool = False
     """A quote is not closed: HAProxy refuses the file."""
@@ -39,7 +39,7 @@ def parse_lines(text: str, variables: Variables | None = None) -> Iterator[Line]
     conditions: list[_Condition] = []
     section = section_condition = ""
     for number, line in enumerate(text.split("\n"), 1):
-        variables.assumed = {}
+        variables.used_defaults = {}
         tokens = split_words(line, variables)
         words = line.split() if tokens is None else tokens
         if not words:
@@ -54,7 +54,7 @@ def parse_lines(text: str, variables: Variables | None = None) -> Iterator[Line]
             section, section_condition = words[0], condition
         elif section == "global" and not condition:
             variables.apply_directive(words)
-        assumed = tuple(variables.assumed.items())
+        assumed = tuple(variables.used_defaults.items())
         yield Line(number, words, condition or section_condition, assumed, has_open_quote=tokens is None)
 
 
@@ -85,4 +85,4 @@ def _apply_branch(conditions: list[_Condition], words: list[str]) -> None:
 
 def _evaluate(words: list[str]) -> bool | None:
     text = " ".join(words[1:])
-    return bool(text.strip("0")) if CONSTANT_CONDITION.fullmatch(text) else None
+    return bool(text.strip("0")) if CONSTANT_CONDITION_PATTERN.fullmatch(text) else None

@@ -21,14 +21,14 @@ class Section(msgspec.Struct):
 
     header_line: int
     servers: dict[str, int] = msgspec.field(default_factory=dict)
-    refusal: str = ""
+    read_only_reason: str = ""
     """Why its lines cannot be changed; empty: they can."""
 
 
 class BackendLines(Immutable):
     """The server lines of one backend, and whether they can be changed."""
 
-    refusal: str
+    read_only_reason: str
     servers: tuple[WrittenLine, ...]
 
 
@@ -38,7 +38,7 @@ def read_lines(text: str) -> dict[str, BackendLines]:
     backends = {}
     for backend, section in _parse_sections(lines).items():
         servers = tuple(_make_variants(name, lines[number].strip()) for name, number in section.servers.items())
-        refusal = section.refusal or next(filter(None, map(_check_storable, servers)), "")
+        refusal = section.read_only_reason or next(filter(None, map(_check_storable, servers)), "")
         backends[backend] = BackendLines(refusal, () if refusal else servers)
     return backends
 
@@ -55,8 +55,8 @@ def _apply_change(text: str, change: LineChange) -> str:
     section = _parse_sections(lines).get(change.backend)
     if section is None:
         raise Refused(f"no backend {change.backend} in the configuration")
-    if section.refusal:
-        raise Refused(section.refusal)
+    if section.read_only_reason:
+        raise Refused(section.read_only_reason)
     number = section.servers.get(change.server)
     current = None if number is None else lines[number].strip()
     if current == change.after:
@@ -108,20 +108,22 @@ def _parse_sections(lines: Iterable[str]) -> dict[str, Section]:
             case [condition, *_] if condition in CONDITION_KEYWORDS:
                 depth += {".if": 1, ".endif": -1}.get(condition, 0)
                 if current:
-                    current.refusal = current.refusal or "lines between `.if` and `.endif` must be edited by hand"
+                    current.read_only_reason = (
+                        current.read_only_reason or "lines between `.if` and `.endif` must be edited by hand"
+                    )
             case ["backend" | "listen", name, *_]:
                 refusal = f"backend {name} is defined twice in the configuration" if name in sections else ""
-                current = sections[name] = Section(number, refusal=refusal)
+                current = sections[name] = Section(number, read_only_reason=refusal)
                 if depth:
-                    current.refusal = "lines between `.if` and `.endif` must be edited by hand"
+                    current.read_only_reason = "lines between `.if` and `.endif` must be edited by hand"
             case [section, *_] if section in SECTION_KEYWORDS:
                 current = None
             case ["server", name, _, *_] if current:
                 if name in current.servers:
-                    current.refusal = f"server {name} is defined twice in the configuration"
+                    current.read_only_reason = f"server {name} is defined twice in the configuration"
                 current.servers[name] = number
             case ["server-template", *_] if current:
-                current.refusal = "servers of a `server-template` have no separate lines"
+                current.read_only_reason = "servers of a `server-template` have no separate lines"
     return sections
 
 

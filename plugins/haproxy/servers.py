@@ -5,38 +5,38 @@ from collections.abc import Mapping
 from console.api import Admin, Health, PoolMember
 from plugins.haproxy.dynamic_servers import find_template_server, format_options
 
-from .answers import SERVER_TYPE, Row, ServerState, ServerStates, get_int
-from .facts import BackendFacts
+from .answers import SERVER_TYPE, ServerState, ServerStates, StatsRow, get_int
+from .facts import BackendConfig
 from .traffic import read_counters
 
 # srv_admin_state: forced, inherited, by DNS; drain forced, drain inherited. 0x04 means only that the server is disabled
 # in the configuration: it remains set after the server is made ready.
-MAINT_BITS = 0x01 | 0x02 | 0x20
-DRAIN_BITS = 0x08 | 0x10
+MAINT_STATE_MASK = 0x01 | 0x02 | 0x20
+DRAIN_STATE_MASK = 0x08 | 0x10
 MAX_PORT = 65535
 
 
 def parse_pool_members(
-    balancer: str, rows: list[Row], states: ServerStates, config: Mapping[str, BackendFacts], version: str
+    balancer: str, rows: list[StatsRow], states: ServerStates, config: Mapping[str, BackendConfig], version: str
 ) -> tuple[PoolMember, ...]:
     """Every server of every backend, in HAProxy's order. Raises ParseError."""
     with_cookie = {row["pxname"] for row in rows if row["svname"] == "BACKEND" and row.get("cookie")}
-    unknown = BackendFacts()
-    by_backend: dict[str, list[Row]] = {}
+    unknown = BackendConfig()
+    by_backend: dict[str, list[StatsRow]] = {}
     for row in rows:
         if row["type"] == SERVER_TYPE:
             by_backend.setdefault(row["pxname"], []).append(row)
     trackers = {row["tracked"]: f"{row['pxname']}/{row['svname']}" for row in rows if row.get("tracked")}
     templates = {backend: find_template_server(servers, config.get(backend)) for backend, servers in by_backend.items()}
 
-    def make_member(position: int, row: Row) -> PoolMember:
+    def make_member(position: int, row: StatsRow) -> PoolMember:
         backend, server = row["pxname"], row["svname"]
         state, facts, tracker = states.get((backend, server)), config.get(backend), trackers.get(f"{backend}/{server}")
         check_backend, _, check_server = (row.get("tracked") or f"{backend}/{server}").partition("/")
         # Clients do not stick to a server without a cookie value, whatever the backend sets.
         by_cookie = backend in with_cookie and bool(row.get("cookie"))
         status = row["status"].upper()
-        admin = parse_admin_bits(state.admin_bits) if state else _parse_admin_status(status)
+        admin = parse_admin_state_flags(state.admin_state_flags) if state else _parse_admin_status(status)
         checked = _is_checked(row, state, status)
         return PoolMember(
             balancer=balancer,
@@ -52,7 +52,9 @@ def parse_pool_members(
             address=format_address(row, state, facts.addresses.get(server, "") if facts else ""),
             sticky=by_cookie or config.get(backend, unknown).has_stick_table,
             checked=checked,
-            check_reads_body=config.get(check_backend, unknown).reads_body(check_server) if checked else None,
+            check_reads_body=config.get(check_backend, unknown).server_check_reads_body(check_server)
+            if checked
+            else None,
             limit=get_int(row, "slim"),
             **read_counters(row),
             dynamic=server not in facts.servers if facts else None,
@@ -71,11 +73,11 @@ def parse_pool_members(
     return tuple(make_member(n, row) for servers in by_backend.values() for n, row in enumerate(servers))
 
 
-def parse_admin_bits(bits: int) -> Admin:
+def parse_admin_state_flags(bits: int) -> Admin:
     """The administrative state, which the status hides: a drained server with a failed check is just DOWN."""
-    if bits & MAINT_BITS:
+    if bits & MAINT_STATE_MASK:
         return Admin.MAINT
-    return Admin.DRAIN if bits & DRAIN_BITS else Admin.READY
+    return Admin.DRAIN if bits & DRAIN_STATE_MASK else Admin.READY
 
 
 def parse_health(status: str, check_status: str, *, checked: bool = True) -> Health:
@@ -93,13 +95,13 @@ def _parse_admin_status(status: str) -> Admin:
     return Admin.DRAIN if status.startswith("DRAIN") else Admin.READY
 
 
-def _is_checked(row: Row, state: ServerState | None, status: str) -> bool:
+def _is_checked(row: StatsRow, state: ServerState | None, status: str) -> bool:
     if row.get("tracked"):
         return True
     return state.check_enabled if state else status != "NO CHECK"
 
 
-def _describe_check(row: Row) -> str:
+def _describe_check(row: StatsRow) -> str:
     """The last check result with details from the status: `UP 1/3`, `DOWN (agent)`, `MAINT (via app/app1)`."""
     text = row.get("check_status", "").removeprefix("* ")
     if text:
@@ -111,7 +113,7 @@ def _describe_check(row: Row) -> str:
     return ", ".join(filter(None, (text, status)))
 
 
-def format_address(row: Row, state: ServerState | None, configured: str) -> str:
+def format_address(row: StatsRow, state: ServerState | None, configured: str) -> str:
     """`host:port`, IPv6 in brackets, as HAProxy uses it now; `configured` is the address in haproxy.cfg, if known.
 
     There is no port if HAProxy uses the client's destination port, or one relative to it (`:+10`). An unresolved host

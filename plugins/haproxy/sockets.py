@@ -12,9 +12,9 @@ DEFAULT_SOCKET = "/run/haproxy/admin.sock"
 """The path in Debian's package."""
 LOOPBACK_HOSTS = ("127.0.0.1", "localhost", "[::1]", "::1")
 WILDCARD_HOSTS = ("*", "", "0.0.0.0", "[::]", "::")
-UNUSABLE_PREFIXES = ("abns@", "abnsz@", "fd@", "sockpair@")
+UNUSABLE_SOCKET_PREFIXES = ("abns@", "abnsz@", "fd@", "sockpair@")
 VARIABLE_PATTERN = re.compile(r"\$\{?\w+\}?")
-SOCKET_LEVELS = {Use.READ_ONLY: "user", Use.OPERATOR: "admin", Use.ADMINISTRATOR: "admin"}
+REQUIRED_SOCKET_LEVELS = {Use.READ_ONLY: "user", Use.OPERATOR: "admin", Use.ADMINISTRATOR: "admin"}
 ADMIN_LEVEL_NOTE = "HAProxy changes servers only at level admin; level operator does not allow it."
 SECOND_SOCKET_NOTE = "If others need level admin, add this as a second line with another path or port."
 FIREWALL_NOTE = "This address has no login: allow only this machine to connect, with a firewall."
@@ -28,7 +28,7 @@ class Socket(Immutable):
     """`unix:///path`, `ssh://host/path` for a socket on another host, or `tcp://host:port`."""
     is_admin: bool
     raw_address: str = ""
-    usable: bool = True
+    is_connectable: bool = True
     """Whether other programs can connect to it; not to an abstract or inherited socket."""
 
     @classmethod
@@ -40,7 +40,7 @@ class Socket(Immutable):
     @classmethod
     def _parse(cls, text: str, files: Files, *, is_admin: bool) -> "Socket":
         # The values of variables are set in the environment of HAProxy's service.
-        usable = not text.startswith(UNUSABLE_PREFIXES)
+        usable = not text.startswith(UNUSABLE_SOCKET_PREFIXES)
         address = text if usable and not VARIABLE_PATTERN.search(text) else DEFAULT_SOCKET
         return cls(_to_url(address, files), is_admin, text, usable)
 
@@ -51,13 +51,15 @@ class Socket(Immutable):
 
 def choose_socket(sockets: Iterable[Socket], files: Files) -> tuple[str, tuple[str, ...]]:
     """The reachable socket with the highest level, and notes on what to change first."""
-    ranked = sorted(sockets, key=lambda s: (not s.usable, not s.is_admin, s.address.startswith("tcp"), s.is_loopback))
+    ranked = sorted(
+        sockets, key=lambda s: (not s.is_connectable, not s.is_admin, s.address.startswith("tcp"), s.is_loopback)
+    )
     best = ranked[0] if ranked else None
     return (best.address if best else _to_url(DEFAULT_SOCKET, files)), tuple(_list_notes(best, files))
 
 
 def _list_notes(socket: Socket | None, files: Files) -> Iterator[str]:
-    if socket is None or not socket.usable:
+    if socket is None or not socket.is_connectable:
         missing = "no `stats socket` in the global section"
         problem = f"the stats socket {socket.raw_address} cannot be used" if socket else missing
         yield f"{problem}: add `stats socket {DEFAULT_SOCKET} mode 660 level admin`"
@@ -84,7 +86,7 @@ def _to_url(text: str, files: Files) -> str:
 
 def make_socket_permission(name: str, runtime: RuntimeApi, use: Use) -> Permission:
     """The `stats socket` line."""
-    level = SOCKET_LEVELS[use]
+    level = REQUIRED_SOCKET_LEVELS[use]
     is_file = runtime.is_local_file or runtime.shell is not None
     mode = " mode 660" if is_file else ""
     access_note = FILE_ACCESS_NOTE if is_file else FIREWALL_NOTE
@@ -92,6 +94,6 @@ def make_socket_permission(name: str, runtime: RuntimeApi, use: Use) -> Permissi
     return Permission(
         where=f"haproxy.cfg of {name}, section global",
         text=line,
-        group_text=line + " group {group}" if is_file else "",
+        unix_group_template=line + " group {group}" if is_file else "",
         note=f"{access_note} {ADMIN_LEVEL_NOTE if level == 'admin' else SECOND_SOCKET_NOTE}",
     )

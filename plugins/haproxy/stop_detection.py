@@ -12,14 +12,14 @@ from pathlib import PurePosixPath
 from console.api import Health, Reason, ReasonCode, Shell, ShellError, classify
 from plugins._shared.host.local import LocalShell
 from plugins._shared.host.processes import HostProcess, ProcessListError, list_processes, resolve_paths
-from plugins.haproxy.runtime import NotSentError, RuntimeApi
+from plugins.haproxy.runtime import CommandNotSentError, RuntimeApi
 from plugins.haproxy.workers import PROCESS_PATTERN
 
 CACHE_TTL_S = 3.0
 """How long a result is reused while the socket fails in the same way."""
 MIN_READ_TIMEOUT_S = 6.0
 """The shortest time limit: three commands over SSH take much longer than an answer on the socket."""
-INSPECT_SCRIPT = """
+INSPECT_SOCKET_SCRIPT = """
 [ -S "$1" ] && echo socket
 [ -w "$1" ] && echo writable
 [ -d "${1%/*}" ] && echo directory
@@ -43,13 +43,13 @@ class StopDetector:
         self._config = config
         self._deadline_s = max(deadline_s, MIN_READ_TIMEOUT_S)
         self._has_answered = False
-        self._cached: tuple[str, float, NotSentError] | None = None
+        self._cached: tuple[str, float, CommandNotSentError] | None = None
 
-    def record_answer(self) -> None:
+    def record_response(self) -> None:
         """The socket has answered, so it belongs to this host."""
         self._has_answered, self._cached = True, None
 
-    async def explain(self, failure: NotSentError) -> NotSentError:
+    async def explain_failure(self, failure: CommandNotSentError) -> CommandNotSentError:
         """The failure with its cause and health; unchanged if the host shows nothing more."""
         if self._shell is None or not failure.may_be_stopped:
             return failure
@@ -62,26 +62,28 @@ class StopDetector:
             self._cached = str(failure), time.monotonic(), result
         return self._cached[2]
 
-    async def _read_host(self, shell: Shell, failure: NotSentError) -> NotSentError:
+    async def _read_host(self, shell: Shell, failure: CommandNotSentError) -> CommandNotSentError:
         path, deadline_s = self._runtime.address, self._deadline_s
         processes = await list_processes(shell, PROCESS_PATTERN, deadline_s)
         tables = ["/proc/net/unix", *(f"/proc/{process.pid}/net/unix" for process in processes)]
-        argv = ["sh", "-c", INSPECT_SCRIPT, "sh", path, self._config, *tables]
+        argv = ["sh", "-c", INSPECT_SOCKET_SCRIPT, "sh", path, self._config, *tables]
         output = (await shell.run(argv, timeout_s=deadline_s)).stdout
         facts, listeners = set(output.splitlines()), LISTENER_PATTERN.findall(output)
         configs = [file for process in processes for file in process.get_option("-f")]
         resolved = await resolve_paths(shell, [path, self._config, *listeners, *configs], deadline_s)
         if resolved[path] in map(resolved.get, listeners):
-            return NotSentError(self._describe_listener(facts) or str(failure))
+            return CommandNotSentError(self._describe_listener(facts) or str(failure))
         matches = [_uses_config(process, self._config, resolved) for process in processes]
         if any(matches):
-            return NotSentError(classify(str(failure)).add_context("HAProxy is running, but"))
+            return CommandNotSentError(classify(str(failure)).add_context("HAProxy is running, but"))
         if failure.health is Health.DOWN:
             return failure
         if "socket" in facts and not any(p.in_container for p in processes) and all(n[0] in "/@" for n in listeners):
-            return NotSentError(f"HAProxy is not running: no process listens on {path}", Health.DOWN)
+            return CommandNotSentError(f"HAProxy is not running: no process listens on {path}", Health.DOWN)
         if None not in matches and self._is_expected_host(facts):
-            return NotSentError(f"HAProxy is not running: it has no process, and {path} cannot be opened", Health.DOWN)
+            return CommandNotSentError(
+                f"HAProxy is not running: it has no process, and {path} cannot be opened", Health.DOWN
+            )
         return failure
 
     def _is_expected_host(self, facts: set[str]) -> bool:

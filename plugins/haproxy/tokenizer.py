@@ -23,7 +23,7 @@ class Variables(msgspec.Struct):
     values: dict[str, str] = msgspec.field(default_factory=dict)
     defaults: dict[str, str] = msgspec.field(default_factory=dict)
     """Values that the environment of HAProxy can override."""
-    assumed: dict[str, str] = msgspec.field(default_factory=dict)
+    used_defaults: dict[str, str] = msgspec.field(default_factory=dict)
     """The default values that were used since this was last emptied."""
 
     def apply_directive(self, words: list[str]) -> None:
@@ -45,7 +45,7 @@ class Variables(msgspec.Struct):
             return None
         default = self.defaults.get(name, groups["default"])
         if name not in self.values and default is not None:
-            self.assumed[name] = default
+            self.used_defaults[name] = default
         return self.values.get(name, default)
 
 

@@ -5,11 +5,11 @@ from typing import TypedDict
 
 from console.api import BalancerFacts, BalancerRoute
 
-from .answers import BACKEND_TYPE, FRONTEND_TYPE, SERVER_TYPE, Row, get_int
-from .facts import BackendFacts
+from .answers import BACKEND_TYPE, FRONTEND_TYPE, SERVER_TYPE, StatsRow, get_int
+from .facts import BackendConfig
 
-RESPONSE_COLUMNS = ("hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx", "hrsp_other")
-CLOSED_STATUSES = ("STOP", "PAUSED")
+RESPONSE_COUNT_COLUMNS = ("hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx", "hrsp_other")
+CLOSED_FRONTEND_STATUSES = ("STOP", "PAUSED")
 
 
 class Counters(TypedDict, total=False):
@@ -20,7 +20,7 @@ class Counters(TypedDict, total=False):
     arrivals: int
 
 
-def read_counters(row: Row) -> Counters:
+def read_counters(row: StatsRow) -> Counters:
     """Requests in HTTP mode, connections in TCP mode. Raises ParseError."""
 
     def add(*columns: str) -> int:
@@ -32,17 +32,20 @@ def read_counters(row: Row) -> Counters:
     if not _counts_answers(row):
         return {"requests": add("stot"), "errors": add("econ", "eresp")}
     if row["type"] == FRONTEND_TYPE:
-        return {"requests": add(*RESPONSE_COLUMNS), "errors": add("hrsp_5xx")}
+        return {"requests": add(*RESPONSE_COUNT_COLUMNS), "errors": add("hrsp_5xx")}
     # An answer that breaks off has been counted by its status already.
     truncated = min(add("srv_abrt"), add("eresp"))
     # A backend counts the 502, 503 or 504 that HAProxy sends for these; a server counts no answer.
     unanswered = add("econ", "eresp") - truncated if is_server else 0
     errors = add("hrsp_5xx") + unanswered + truncated
-    return {"requests": add(*RESPONSE_COLUMNS) + unanswered, "errors": errors, "arrivals": arrivals}
+    return {"requests": add(*RESPONSE_COUNT_COLUMNS) + unanswered, "errors": errors, "arrivals": arrivals}
 
 
-def read_balancer_facts(
-    rows: Sequence[Row], managed: Collection[str], config: Mapping[str, BackendFacts], free_connections: int | None
+def read_balancer_traffic(
+    rows: Sequence[StatsRow],
+    managed: Collection[str],
+    config: Mapping[str, BackendConfig],
+    free_connections: int | None,
 ) -> BalancerFacts:
     """The managed backends, and the frontends that lead to them. Raises ParseError."""
     backends = {row["pxname"]: row for row in rows if row["type"] == BACKEND_TYPE}
@@ -64,7 +67,7 @@ def read_balancer_facts(
     )
 
 
-def _read_frontend(row: Row, free_connections: int | None, *, shared: bool) -> BalancerRoute:
+def _read_frontend(row: StatsRow, free_connections: int | None, *, shared: bool) -> BalancerRoute:
     """The errors of a shared frontend may be those of another application, so they are not counted."""
     sessions, limit = get_int(row, "scur") or 0, get_int(row, "slim") or None
     if limit and free_connections is not None:
@@ -72,7 +75,7 @@ def _read_frontend(row: Row, free_connections: int | None, *, shared: bool) -> B
     counters: Counters = {} if shared else read_counters(row)
     return BalancerRoute(
         name=row["pxname"],
-        closed=row["status"] in CLOSED_STATUSES,
+        closed=row["status"] in CLOSED_FRONTEND_STATUSES,
         has_response_counters=_counts_answers(row),
         sessions=sessions,
         limit=limit,
@@ -80,7 +83,7 @@ def _read_frontend(row: Row, free_connections: int | None, *, shared: bool) -> B
     )
 
 
-def _read_backend(row: Row) -> BalancerRoute:
+def _read_backend(row: StatsRow) -> BalancerRoute:
     return BalancerRoute(
         name=row["pxname"],
         has_response_counters=_counts_answers(row),
@@ -90,7 +93,7 @@ def _read_backend(row: Row) -> BalancerRoute:
     )
 
 
-def _counts_answers(row: Row) -> bool:
+def _counts_answers(row: StatsRow) -> bool:
     return bool(row.get("hrsp_5xx"))
 
 

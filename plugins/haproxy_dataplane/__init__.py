@@ -11,7 +11,14 @@ from plugins._shared.http.api import ApiClient, ApiSettings, describe_error
 from plugins._shared.http.settings import RequestError
 from plugins.haproxy.runtime import check_address, check_name
 
-from .model import Document, Section, make_backend, make_balancer_facts, make_pool_member, make_server_body
+from .model import (
+    ApiObject,
+    BackendSection,
+    make_backend,
+    make_balancer_traffic,
+    make_pool_member,
+    make_server_request_body,
+)
 
 BASE_PATH = ("services", "haproxy")
 WAIT_TIMEOUT_S = 20.0
@@ -56,7 +63,7 @@ class DataPlane:
                 process_id=int(info["pid"]),
                 writable=True,  # every user of this API may also write
                 backends=tuple(present),
-                facts=make_balancer_facts(proxies, present, info),
+                facts=make_balancer_traffic(proxies, present, info),
                 pools=tuple(make_backend(name, section) for name, section in sections.items()),
                 servers=tuple(
                     make_pool_member(self._name, backend, name, section)
@@ -111,13 +118,13 @@ class DataPlane:
 
     async def add_server(self, backend: str, server: str, *, address: str, weight: int, options: str) -> None:
         """Add a server in maintenance and without a health check; HAProxy is reloaded if necessary."""
-        body = make_server_body(check_name(server), check_address(address), _check_weight(weight), options)
+        body = make_server_request_body(check_name(server), check_address(address), _check_weight(weight), options)
         async with self._change_lock:
             await self._configure("POST", "backends", check_name(backend), "servers", body=body)
             await self._wait_until(lambda view: bool(_find_entry(view, backend, server)), f"{server} was not added")
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
-        body = make_server_body(check_name(server), check_address(address), _check_weight(weight), options)
+        body = make_server_request_body(check_name(server), check_address(address), _check_weight(weight), options)
         path = (*BASE_PATH, "configuration", "backends", check_name(backend), "servers")
         return self._api.format_request("POST", *path, body=body)
 
@@ -167,11 +174,11 @@ class DataPlane:
     async def close(self) -> None:
         await self._api.close()
 
-    async def _read_section(self, name: str, stats: Mapping[str, Document]) -> Section:
+    async def _read_section(self, name: str, stats: Mapping[str, ApiObject]) -> BackendSection:
         configured = await self._get("configuration", "backends", name, "servers")
         running = await self._get("runtime", "backends", name, "servers")
         config = await self._get("configuration", "backends", name)
-        return Section(config, {s["name"]: s for s in configured}, {s["name"]: s for s in running}, stats)
+        return BackendSection(config, {s["name"]: s for s in configured}, {s["name"]: s for s in running}, stats)
 
     async def _read_entry(self, backend: str, server: str) -> api.PoolMember | None:
         """The server as it is now, or None. Raises Refused."""
@@ -192,7 +199,7 @@ class DataPlane:
             raise api.Refused(f"{self._name}: no server {server} in backend {backend}")
         return None
 
-    async def _write_config(self, backend: str, server: str, before: Document, after: Document) -> None:
+    async def _write_config(self, backend: str, server: str, before: ApiObject, after: ApiObject) -> None:
         """Change the configuration, and return when HAProxy has loaded it. Raises Refused or Unclear."""
         if after == before:
             return
@@ -211,7 +218,7 @@ class DataPlane:
             raise api.Refused(f"{self._name}: {describe_error(answer)}; nothing was changed")
         return answer.status == HTTP_ACCEPTED
 
-    async def _update_runtime(self, backend: str, server: str, body: Document, *, wrote: bool) -> None:
+    async def _update_runtime(self, backend: str, server: str, body: ApiObject, *, wrote: bool) -> None:
         answer = await self._api.send("PUT", *BASE_PATH, "runtime", "backends", backend, "servers", server, body=body)
         if not answer.ok and wrote:
             error = describe_error(answer)
@@ -252,9 +259,9 @@ def _unwrap(answer: Any) -> Any:
     return answer[0] if isinstance(answer, list) else answer
 
 
-def _group_stats(proxies: list[Document]) -> dict[str, dict[str, Document]]:
+def _group_stats(proxies: list[ApiObject]) -> dict[str, dict[str, ApiObject]]:
     """The statistics of servers, by backend and name."""
-    stats: dict[str, dict[str, Document]] = {}
+    stats: dict[str, dict[str, ApiObject]] = {}
     for proxy in proxies:
         if proxy["type"] == "server":
             stats.setdefault(proxy["backend_name"], {})[proxy["name"]] = proxy["stats"]

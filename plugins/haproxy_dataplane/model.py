@@ -4,13 +4,13 @@ from collections.abc import Mapping
 from typing import Any
 
 from console.api import Admin, Backend, BalancerFacts, Health, Immutable, PoolMember, parse_digits
-from plugins.haproxy.answers import BACKEND_TYPE, FRONTEND_TYPE, SERVER_TYPE, Row
-from plugins.haproxy.dynamic_servers import DYNAMIC_ALGORITHMS, HASH_ALGORITHMS
+from plugins.haproxy.answers import BACKEND_TYPE, FRONTEND_TYPE, SERVER_TYPE, StatsRow
+from plugins.haproxy.dynamic_servers import DYNAMIC_BALANCE_ALGORITHMS, HASH_ALGORITHMS
 from plugins.haproxy.runtime import split_options
 from plugins.haproxy.servers import parse_health
-from plugins.haproxy.traffic import read_balancer_facts, read_counters
+from plugins.haproxy.traffic import read_balancer_traffic, read_counters
 
-Document = Mapping[str, Any]
+ApiObject = Mapping[str, Any]
 """An object of the API."""
 
 PER_SERVER_KEYS = frozenset({"name", "address", "port", "weight", "maintenance", "id", "backup", "metadata"})
@@ -21,13 +21,13 @@ RELOAD_NOTE = (
 )
 
 
-class Section(Immutable):
+class BackendSection(Immutable):
     """One backend: its configuration, its servers in it, at run time and in the statistics, each by name."""
 
-    config: Document
-    configured_servers: Mapping[str, Document]
-    runtime_servers: Mapping[str, Document]
-    stats: Mapping[str, Document]
+    config: ApiObject
+    configured_servers: Mapping[str, ApiObject]
+    runtime_servers: Mapping[str, ApiObject]
+    stats: Mapping[str, ApiObject]
 
     @property
     def has_cookie(self) -> bool:
@@ -44,12 +44,12 @@ class Section(Immutable):
         """Why servers and weights cannot be changed at run time; empty: they can."""
         algorithm = str((self.config.get("balance") or {}).get("algorithm", "roundrobin"))
         consistent = (self.config.get("hash_type") or {}).get("method") == "consistent"
-        if algorithm in DYNAMIC_ALGORITHMS or (algorithm in HASH_ALGORITHMS and consistent):
+        if algorithm in DYNAMIC_BALANCE_ALGORITHMS or (algorithm in HASH_ALGORITHMS and consistent):
             return ""
         return f"`balance {algorithm}` does not allow this; roundrobin, leastconn and random do"
 
 
-def make_backend(name: str, section: Section) -> Backend:
+def make_backend(name: str, section: BackendSection) -> Backend:
     """The backend; a new server gets the options of the first regular server."""
     template = next((server for server in section.configured_servers.values() if server.get("backup") != "enabled"), {})
     options = [option for option in format_options(template).split() if not option.startswith("cookie=")]
@@ -67,7 +67,7 @@ def make_backend(name: str, section: Section) -> Backend:
     )
 
 
-def make_pool_member(balancer: str, backend: str, name: str, section: Section) -> PoolMember:
+def make_pool_member(balancer: str, backend: str, name: str, section: BackendSection) -> PoolMember:
     running, stats = section.runtime_servers[name], section.stats.get(name, {})
     config = section.configured_servers.get(name)
     status = str(stats.get("status", "")).upper()
@@ -99,7 +99,7 @@ def make_pool_member(balancer: str, backend: str, name: str, section: Section) -
     )
 
 
-def make_balancer_facts(proxies: list[Document], managed: list[str], info: Document) -> BalancerFacts:
+def make_balancer_traffic(proxies: list[ApiObject], managed: list[str], info: ApiObject) -> BalancerFacts:
     """Frontends and backends, from the statistics."""
     types = {"frontend": FRONTEND_TYPE, "backend": BACKEND_TYPE, "server": SERVER_TYPE}
     rows = [
@@ -108,16 +108,16 @@ def make_balancer_facts(proxies: list[Document], managed: list[str], info: Docum
         if proxy["type"] in types
     ]
     limit, used = _get_int(info, "max_conn"), _get_int(info, "curr_conns")
-    return read_balancer_facts(rows, managed, {}, max(0, limit - used) if limit and used is not None else None)
+    return read_balancer_traffic(rows, managed, {}, max(0, limit - used) if limit and used is not None else None)
 
 
-def _convert_stats(kind: str, proxy: str, stats: Document) -> Row:
+def _convert_stats(kind: str, proxy: str, stats: ApiObject) -> StatsRow:
     """The row of `show stat` that the API made these statistics from."""
     numbers = {column: str(value) for column, value in stats.items() if type(value) is int and value.bit_length() < 60}
     return {**numbers, "type": kind, "pxname": proxy, "status": str(stats.get("status", ""))}
 
 
-def _get_weight(running: Document, config: Document | None, stats: Document) -> int:
+def _get_weight(running: ApiObject, config: ApiObject | None, stats: ApiObject) -> int:
     """The weight of a server; before 3.3.1 the API reports none at run time, the statistics only for a ready server.
 
     A weight is always written to the configuration first.
@@ -129,7 +129,7 @@ def _get_weight(running: Document, config: Document | None, stats: Document) -> 
     return int(stats.get("weight", 1))
 
 
-def format_options(config: Document) -> str:
+def format_options(config: ApiObject) -> str:
     """The other settings of a server, as sorted `key=value` pairs."""
     simple = sorted(
         (key, value) for key, value in config.items() if key not in PER_SERVER_KEYS and isinstance(value, str | int)
@@ -137,7 +137,7 @@ def format_options(config: Document) -> str:
     return " ".join(f"{key}={value}" for key, value in simple if " " not in str(value))
 
 
-def make_server_body(name: str, address: str, weight: int, options: str) -> dict[str, object]:
+def make_server_request_body(name: str, address: str, weight: int, options: str) -> dict[str, object]:
     """A server in maintenance, as the configuration has it. Raises Refused for invalid options.
 
     The health check is left out: the API would write it, but HAProxy would not start it for a server added at run time.
@@ -151,6 +151,6 @@ def make_server_body(name: str, address: str, weight: int, options: str) -> dict
     return {**own, **values, "maintenance": "enabled"}
 
 
-def _get_int(document: Document, column: str) -> int | None:
+def _get_int(document: ApiObject, column: str) -> int | None:
     value = document.get(column)
     return value if isinstance(value, int) else None

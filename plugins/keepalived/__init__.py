@@ -12,15 +12,15 @@ from plugins._shared.host.sudo import SudoCommand
 from plugins.systemd import SERVICE_STATES
 from plugins.systemd.units import STOP_TIMEOUT_S, UnitSettings
 
-from .data_file import LINE_FILTER, parse_addresses, parse_routers
+from .data_file import SAFE_LINE_PATTERN, parse_addresses, parse_routers
 
 CACHE_TTL_S, FAULT_CACHE_TTL_S = 60.0, 10.0
 """How long the routers and the answers of sudo are reused: each read of them adds lines to the host's log."""
-STATE_SCRIPT = (
+READ_STATE_SCRIPT = (
     'systemctl show "$1" --property=LoadState,ActiveState,UnitFileState,MainPID,ExecStart,BindsTo && '
     'PATH="$PATH:/usr/sbin:/sbin" ip -o address show'
 )
-DUMP_SCRIPT = """
+DUMP_DATA_FILE_SCRIPT = """
 identify() {{ stat -c '%i %y' {path} 2>/dev/null; }}
 before=$(identify)
 {signal} || exit
@@ -59,7 +59,7 @@ class Keepalived:
         self._changes = CommandRunner(context, STOP_TIMEOUT_S, sudo=settings.sudo)
         self._read_argvs = (
             ("systemctl", "kill", "--kill-who=main", "--signal=SIGUSR1", settings.unit),
-            ("grep", "-aE", LINE_FILTER, settings.data_file),
+            ("grep", "-aE", SAFE_LINE_PATTERN, settings.data_file),
         )
         self._change_argvs = {
             "stop": ("systemctl", "disable", "--now", settings.unit),
@@ -72,7 +72,7 @@ class Keepalived:
     async def look(self, *, thorough: bool = False) -> api.Failover:
         view = api.Failover(node=self._commands.node, addresses=self._addresses)
         try:
-            output = await self._commands.read(["sh", "-c", STATE_SCRIPT, "sh", self._settings.unit])
+            output = await self._commands.read(["sh", "-c", READ_STATE_SCRIPT, "sh", self._settings.unit])
             properties = dict(re.findall(r"^(\w+)=(.*)", output, re.MULTILINE))
             present = parse_addresses(re.findall(r" inet6? (\S+)", output))
             view = replace(
@@ -123,7 +123,7 @@ class Keepalived:
         if not view.is_running:
             return view
         signal, read = map(self._commands.format, self._read_argvs)
-        script = DUMP_SCRIPT.format(signal=signal, read=read, path=shlex.quote(self._settings.data_file))
+        script = DUMP_DATA_FILE_SCRIPT.format(signal=signal, read=read, path=shlex.quote(self._settings.data_file))
         try:
             routers = parse_routers(await self._commands.read(["sh", "-c", script]))
         except ValueError as problem:

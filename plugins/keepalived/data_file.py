@@ -6,7 +6,7 @@ from ipaddress import ip_interface
 
 from console import api
 
-LINE_FILTER = (
+SAFE_LINE_PATTERN = (
     "^((-+<| VRRP (Instance|Sync Group)"
     "| {3}(State|Sync group|Priority|Advert interval|Preempt|Virtual|Tracked)| {5}.+ (dev|weight)) .)"
 )
@@ -14,14 +14,14 @@ LINE_FILTER = (
 
 sudo compares arguments joined by spaces; because of the outer parentheses, no part of this is a valid pattern.
 """
-LAST_SECTION = "< Interfaces >"
+LAST_SECTION_HEADER = "< Interfaces >"
 MAX_WEIGHT = 253
-ELIGIBLE_STATES = ("MASTER", "BACKUP")
+ELIGIBLE_VRRP_STATES = ("MASTER", "BACKUP")
 
 
 def parse_routers(text: str) -> tuple[api.VirtualRouter, ...]:
     """The VRRP instances in the filtered file. Raises ValueError."""
-    if LAST_SECTION not in text:
+    if LAST_SECTION_HEADER not in text:
         raise ValueError("it is incomplete")
     groups = dict(re.findall(r"^ VRRP Sync Group = (.+), .*\n((?:  .*\n)*)", text, re.MULTILINE))
     instances = re.findall(r"^ VRRP Instance = (.+)\n((?:  .*\n)*)", text, re.MULTILINE)
@@ -49,10 +49,10 @@ def _parse_router(name: str, lines: str, groups: dict[str, str]) -> api.VirtualR
             addresses=parse_addresses(re.findall(r"^ +(\S+)", _join_items(lines, "Virtual IP"), re.MULTILINE)),
             router_id=int(values["Virtual Router ID"]),
             priority=int(values["Priority"]),
-            is_eligible=values["State"] in ELIGIBLE_STATES,
+            is_eligible=values["State"] in ELIGIBLE_VRRP_STATES,
             preempts=values.get("Preempt") != "disabled",
             check_weights=tuple(_list_weights(with_group, "(?:scripts|processes)") or file_weights),
-            interval_s=int(interval[:6]) / (1000 if unit == "milli-sec" else 1),
+            advertisement_interval_s=int(interval[:6]) / (1000 if unit == "milli-sec" else 1),
         )
     except KeyError as missing:
         raise ValueError(f"the instance {name} has no line {missing}") from None

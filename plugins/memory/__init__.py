@@ -3,12 +3,12 @@
 from .balancer import MemoryBalancer, MemoryHealth
 from .disk import MemoryDisk
 from .failover import MemoryFailover
-from .members import MEMBERS, SPARES
-from .nodes import MemoryFacts, MemoryService, MemoryShells, MemorySize
+from .members import MEMBERS, SPARE_MEMBERS
+from .nodes import MemoryHostFacts, MemoryNodeSize, MemoryService, MemoryShells
 from .replica_set import MemoryReplicaSet
-from .world import BALANCERS, SERVERS, SPARE_SERVERS, WORLDS, World, world
+from .world import BALANCERS, SERVERS, SPARE_SERVERS, WORLDS_BY_NAME, World, world
 
-__all__ = ["WORLDS", "MemoryBalancer", "World", "cluster_file", "world"]
+__all__ = ["WORLDS_BY_NAME", "MemoryBalancer", "World", "cluster_file", "world"]
 
 
 def cluster_file(world: str = "default", *, failover: bool = False) -> str:
@@ -26,7 +26,7 @@ def cluster_file(world: str = "default", *, failover: bool = False) -> str:
             tables.append(f"[[nodes]]\n{node}")
     for name in SPARE_SERVERS:
         tables.append(f'[[nodes]]\nname = "{name}"\naddress = "{name}"\nroles = ["app"]\nspare = true')
-    for name in SPARES:
+    for name in SPARE_MEMBERS:
         tables.append(f'[[nodes]]\nname = "{name}"\naddress = "{name}"\nroles = ["member"]\nspare = true')
     return "\n\n".join([f'name = "{world}"\nenvironment = "test"', *tables]) + "\n"
 
@@ -36,9 +36,9 @@ PROVIDES = {
     "balancer": MemoryBalancer,
     "health": MemoryHealth,
     "shell": MemoryShells,
-    "facts": MemoryFacts,
+    "facts": MemoryHostFacts,
     "service": MemoryService,
-    "size": MemorySize,
+    "size": MemoryNodeSize,
     "disk": MemoryDisk,
     "failover": MemoryFailover,
 }

@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 
 from console.api import Admin, BalancerView, HealthView, LineChange, RawDocument, Refused, Unclear
 
-from .views import NO_DRAIN_REASON, make_balancer_view, make_health_view
+from .views import DRAIN_UNSUPPORTED_REASON, make_balancer_view, make_health_view
 from .world import BACKENDS, Balancer, MemoryPort
 
 NAME_PATTERN = re.compile(r"[A-Za-z0-9_.:-]+")
@@ -18,7 +18,7 @@ class MemoryHealth(MemoryPort):
         return make_health_view(self.world, server)
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
-        return self.to_documents(make_health_view(self.world, node))
+        return self.to_raw_documents(make_health_view(self.world, node))
 
 
 class MemoryBalancer(MemoryPort):
@@ -28,7 +28,7 @@ class MemoryBalancer(MemoryPort):
         return make_balancer_view(self.world, self.name)
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
-        return self.to_documents(make_balancer_view(self.world, self.name))
+        return self.to_raw_documents(make_balancer_view(self.world, self.name))
 
     async def check_configuration(self) -> None:
         if error := self.world.balancers[self.name].config_error:
@@ -39,8 +39,8 @@ class MemoryBalancer(MemoryPort):
         self._change(command, backend, server, lambda state: state.admin_states.update({(backend, server): admin}))
 
     def admin_command(self, backend: str, server: str, admin: Admin) -> str:
-        if admin is Admin.DRAIN and self.world.balancers[self.name].maint_only:
-            raise Refused(f"{self.name}: {NO_DRAIN_REASON}")
+        if admin is Admin.DRAIN and self.world.balancers[self.name].supports_only_maint:
+            raise Refused(f"{self.name}: {DRAIN_UNSUPPORTED_REASON}")
         return f"set server {backend}/{server} state {admin}"
 
     async def end_sessions(self, backend: str, server: str) -> None:
@@ -65,7 +65,7 @@ class MemoryBalancer(MemoryPort):
 
     async def enable_check(self, backend: str, server: str) -> None:
         command = self.enable_check_command(backend, server)
-        self._change(command, backend, server, lambda state: state.checked_entries.add((backend, server)))
+        self._change(command, backend, server, lambda state: state.health_checked_servers.add((backend, server)))
 
     def enable_check_command(self, backend: str, server: str) -> str:
         return f"enable health {backend}/{server}"
@@ -122,5 +122,5 @@ class MemoryBalancer(MemoryPort):
             raise Refused(f"{self.name}: {message}")
         if balancer.applies_changes:
             apply(balancer)
-        if balancer.loses_answers:
+        if balancer.drops_responses:
             raise Unclear(f"'{command}' was sent to {self.name}: the connection was lost")

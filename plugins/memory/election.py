@@ -7,8 +7,10 @@ from msgspec.structs import replace
 
 from console.api import VirtualRouter
 
-ADDRESS = "192.0.2.100"
-ROUTER = VirtualRouter(name="front", addresses=(ADDRESS,), router_id=51, priority=100, check_weights=(0,))
+VIRTUAL_ADDRESS = "192.0.2.100"
+DEFAULT_VIRTUAL_ROUTER = VirtualRouter(
+    name="front", addresses=(VIRTUAL_ADDRESS,), router_id=51, priority=100, check_weights=(0,)
+)
 
 
 @dataclass(slots=True)
@@ -16,10 +18,10 @@ class AddressElection:
     """The rules of VRRP, without its delays."""
 
     routers: dict[str, VirtualRouter] = field(
-        default_factory=lambda: {"lb1": replace(ROUTER, priority=150), "lb2": ROUTER}
+        default_factory=lambda: {"lb1": replace(DEFAULT_VIRTUAL_ROUTER, priority=150), "lb2": DEFAULT_VIRTUAL_ROUTER}
     )
-    stopped: set[str] = field(default_factory=set)
-    is_split: bool = False
+    stopped_hosts: set[str] = field(default_factory=set)
+    is_partitioned: bool = False
     """The hosts do not receive each other's announcements."""
     holder: str = "lb1"
 
@@ -28,7 +30,7 @@ class AddressElection:
         self.routers |= {name: replace(self.routers[name], **fields) for name in names or self.routers}
 
     def find_holders(self) -> list[str]:
-        able = [name for name, router in self.routers.items() if router.is_eligible and name not in self.stopped]
+        able = [name for name, router in self.routers.items() if router.is_eligible and name not in self.stopped_hosts]
         rivals = [self.holder, *(name for name in able if self.routers[name].preempts)] if self.holder in able else able
         self.holder = max(rivals, key=lambda name: self.routers[name].priority, default="")
-        return [name for name in able if self.is_split or name == self.holder]
+        return [name for name in able if self.is_partitioned or name == self.holder]

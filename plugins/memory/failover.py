@@ -2,7 +2,7 @@
 
 from console import api
 
-from .election import ADDRESS
+from .election import VIRTUAL_ADDRESS
 from .world import MemoryPort
 
 
@@ -11,20 +11,20 @@ class MemoryFailover(MemoryPort):
 
     async def look(self, *, thorough: bool = False) -> api.Failover:
         election = self.world.address
-        runs = self.name not in election.stopped
+        runs = self.name not in election.stopped_hosts
         return api.Failover(
             node=self.name,
             state=api.ServiceState.RUNNING if runs else api.ServiceState.STOPPED,
             starts_at_boot=runs,
-            addresses=(ADDRESS,),
-            held_addresses=(ADDRESS,) if self.name in election.find_holders() else (),
+            addresses=(VIRTUAL_ADDRESS,),
+            held_addresses=(VIRTUAL_ADDRESS,) if self.name in election.find_holders() else (),
             routers=(election.routers[self.name],) if runs else (),
         )
 
     async def turn(self, verb: api.Verb) -> None:
         election = self.world.address
         self.world.commands.append(f"{self.name}: {self.command(verb)}")
-        (election.stopped.add if verb == "stop" else election.stopped.discard)(self.name)
+        (election.stopped_hosts.add if verb == "stop" else election.stopped_hosts.discard)(self.name)
         election.find_holders()
 
     def command(self, verb: api.Verb) -> str:

@@ -22,7 +22,7 @@ class LeaseStore:
     """Each with the time of its last write."""
     refusal_reason: str = ""
     """The error for all requests, although there is a Primary; empty: none."""
-    loses_answers: bool = False
+    drops_responses: bool = False
     applies_changes: bool = True
     """Whether a request is carried out although its answer is lost; it cannot be read back."""
 
@@ -142,7 +142,7 @@ class MemoryLease:
         if self._store.applies_changes:
             content = old.content if old and document.content is None else document.content
             self._store.documents[document.key] = replace(document, content=content), datetime.now(UTC)
-        if self._store.loses_answers:
+        if self._store.drops_responses:
             raise api.Unclear("the Primary did not acknowledge the write: timed out")
         return True
 
@@ -167,5 +167,5 @@ class MemoryLease:
         if self._store.applies_changes:
             self._store.state = state
             self._store.expires_at = datetime.now(UTC) + timedelta(seconds=ttl_s)
-        if self._store.loses_answers:
+        if self._store.drops_responses:
             raise api.Unclear("the Primary did not acknowledge the write: timed out")

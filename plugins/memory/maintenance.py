@@ -14,10 +14,10 @@ class MemoryMaintenance(MemoryPort):
         answers = request.member in self.world.members and self.world.is_up(request.member)
         if request.member and not request.path and not answers:
             raise api.Refused(f"{request.member} cannot be read")
-        if request.topic is api.Topic.OPERATION:
+        if request.topic is api.InspectionTopic.OPERATION:
             found = (replace(o, query="") for o in self.world.operations[request.member] if o.id == request.operation)
             return api.Inspection(request=request, operation=next(found, None))
-        if request.topic is api.Topic.BACKUP_LOCK:
+        if request.topic is api.InspectionTopic.BACKUP_LOCK:
             return api.Inspection(request=request, backup_lock=self._get_lock(request.member))
         files = self.world.files[request.member]
         return api.Inspection(
@@ -26,12 +26,12 @@ class MemoryMaintenance(MemoryPort):
 
     async def move_data(self, member: str, directory: api.DataDirectory, *, back: bool) -> None:
         self.world.commands.append(self.move_data_command(member, directory, back=back))
-        files, state = self.world.files[member], api.OldData.NONE if back else api.OldData.MOVED
+        files, state = self.world.files[member], api.OldDataState.NONE if back else api.OldDataState.MOVED
         if directory != files.data.directory:
             raise api.Refused(f"{directory.path} is on another host or file system than in the plan")
         if files.data.old_data is state:
             return
-        if member not in self.world.stopped or (back and not files.is_empty):
+        if member not in self.world.stopped_nodes or (back and not files.is_empty):
             raise api.Refused(f"{directory.path} is in use, or already has new data")
         files.data, files.is_empty = replace(files.data, old_data=state), not back
 
@@ -41,7 +41,7 @@ class MemoryMaintenance(MemoryPort):
     async def delete_old_data(self, member: str, directory: api.DataDirectory, moved_at_s: int) -> None:
         self.world.commands.append(self.delete_old_data_command(member, directory))
         files = self.world.files[member]
-        files.data = replace(files.data, old_data=api.OldData.NONE)
+        files.data = replace(files.data, old_data=api.OldDataState.NONE)
 
     def delete_old_data_command(self, member: str, directory: api.DataDirectory) -> str:
         return f"{member}: delete the old files of {directory.path}"
@@ -58,7 +58,7 @@ class MemoryMaintenance(MemoryPort):
     async def store_retention(self, member: str, path: str, hours: float | None) -> None:
         self.world.commands.append(self.store_retention_command(member, path, hours))
         files = self.world.files[member]
-        files.oplog = replace(files.oplog, stored_hours=hours)
+        files.oplog = replace(files.oplog, configured_retention_hours=hours)
 
     def store_retention_command(self, member: str, path: str, hours: float | None) -> str:
         return f"{member}: write {hours or 0:g} hours to {path}"
@@ -92,9 +92,9 @@ class MemoryMaintenance(MemoryPort):
     async def rotate_certificates(self, member: str, fingerprint: str) -> None:
         self.world.commands.append(self.rotate_certificates_command(member))
         files = self.world.files[member]
-        if files.certificate.stored.fingerprint != fingerprint:
+        if files.certificate.on_disk.fingerprint != fingerprint:
             raise api.Refused(f"{files.certificate.path} on {member} has changed since it was checked")
-        files.certificate = replace(files.certificate, served=files.certificate.stored)
+        files.certificate = replace(files.certificate, in_use=files.certificate.on_disk)
 
     def rotate_certificates_command(self, member: str) -> str:
         return f"{member}: rotateCertificates"

@@ -6,30 +6,30 @@ from datetime import UTC, datetime
 from console import api
 
 GIB = 2**30
-DATA = api.DataFacts(
+DEFAULT_DATA_DIRECTORY = api.DataDirectoryInfo(
     directory=api.DataDirectory("/var/lib/mongodb", "first disk"),
-    old_path="/var/lib/mongodb/.watchkeeper-old-data",
-    old_bytes=2 * GIB,
+    old_data_path="/var/lib/mongodb/.watchkeeper-old-data",
+    old_data_bytes=2 * GIB,
     moved_at_s=1_795_400_000,
     free_bytes=80 * GIB,
-    source_bytes=2 * GIB,
+    primary_data_bytes=2 * GIB,
 )
-OPLOG = api.OplogFacts(size_bytes=2 * GIB, used_bytes=2 * GIB, config_path="/etc/mongod.conf")
+DEFAULT_OPLOG = api.OplogInfo(size_bytes=2 * GIB, used_bytes=2 * GIB, config_path="/etc/mongod.conf")
 CACHE = api.CacheFacts(size_bytes=GIB, used_bytes=GIB, is_fixed=True, config_path="/etc/mongod.conf", stored_bytes=GIB)
 DISK = api.DiskFacts(
-    path=DATA.directory.path,
+    path=DEFAULT_DATA_DIRECTORY.directory.path,
     layers=(
         api.LayerSize(api.Layer(api.LayerKind.DISK, "/dev/vdb"), 100 * GIB),
         api.LayerSize(api.Layer(api.LayerKind.PARTITION, "/dev/vdb1", "/dev/vdb"), 100 * GIB),
-        api.LayerSize(api.Layer(api.LayerKind.XFS, DATA.directory.path, "/dev/vdb1"), 100 * GIB),
+        api.LayerSize(api.Layer(api.LayerKind.XFS, DEFAULT_DATA_DIRECTORY.directory.path, "/dev/vdb1"), 100 * GIB),
     ),
     usable_bytes=100 * GIB,
     used_bytes=10 * GIB,
 )
-RENEWED_CERTIFICATE = api.CertificateFacts(
+RENEWED_CERTIFICATE = api.CertificateInfo(
     path="/etc/mongod.pem",
-    served=api.Certificate(fingerprint="1a" * 32, issuer="CN=memory", expires_at=datetime(2040, 1, 1, tzinfo=UTC)),
-    stored=api.Certificate(fingerprint="2b" * 32, issuer="CN=memory", expires_at=datetime(2041, 1, 1, tzinfo=UTC)),
+    in_use=api.Certificate(fingerprint="1a" * 32, issuer="CN=memory", expires_at=datetime(2040, 1, 1, tzinfo=UTC)),
+    on_disk=api.Certificate(fingerprint="2b" * 32, issuer="CN=memory", expires_at=datetime(2041, 1, 1, tzinfo=UTC)),
 )
 
 
@@ -38,11 +38,11 @@ class MemberFiles:
     """At first, the member has a new certificate that it has not loaded yet."""
 
     version: str = "memory"
-    data: api.DataFacts = DATA
+    data: api.DataDirectoryInfo = DEFAULT_DATA_DIRECTORY
     is_empty: bool = False
     """Its next start begins an initial sync."""
-    oplog: api.OplogFacts = OPLOG
+    oplog: api.OplogInfo = DEFAULT_OPLOG
     cache: api.CacheFacts | None = None
     """None: its size plugin sets the cache."""
     disk: api.DiskFacts = DISK
-    certificate: api.CertificateFacts = RENEWED_CERTIFICATE
+    certificate: api.CertificateInfo = RENEWED_CERTIFICATE

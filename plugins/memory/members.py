@@ -13,15 +13,15 @@ from console.api import Health, MemberConfig, RunningOperation, SpareMember
 from .member_files import MemberFiles
 
 MEMBERS = ("db1", "db2", "db3")
-SPARES = ("db4",)
+SPARE_MEMBERS = ("db4",)
 
 
-def to_address(member: str) -> str:
+def to_member_address(member: str) -> str:
     """The address of a member in the replica set configuration."""
     return f"{member}:27017"
 
 
-def to_name(address: str) -> str:
+def to_member_name(address: str) -> str:
     return address.partition(":")[0]
 
 
@@ -29,7 +29,7 @@ def make_empty_spare(name: str) -> SpareMember:
     """A spare member without problems: empty, of the right version, and reachable from all members."""
     return SpareMember(
         name=name,
-        address=to_address(name),
+        address=to_member_address(name),
         health=Health.UP,
         awaits_config=True,
         version="memory",
@@ -51,15 +51,17 @@ class ReplicaSetState:
     boot_ids: dict[str, str] = field(default_factory=dict)
     """The boot IDs of hosts that were rebooted."""
     lag_s: dict[str, float] = field(default_factory=dict)
-    config: tuple[MemberConfig, ...] = tuple(MemberConfig(address=to_address(name)) for name in MEMBERS)
+    config: tuple[MemberConfig, ...] = tuple(MemberConfig(address=to_member_address(name)) for name in MEMBERS)
     config_version: int = 1
-    spares: dict[str, SpareMember] = field(default_factory=lambda: {name: make_empty_spare(name) for name in SPARES})
+    spares: dict[str, SpareMember] = field(
+        default_factory=lambda: {name: make_empty_spare(name) for name in SPARE_MEMBERS}
+    )
     files: defaultdict[str, MemberFiles] = field(default_factory=lambda: defaultdict(MemberFiles))
     compatibility: str = "memory"
     sync_duration_s: float = 0.05
     """Duration of an initial sync in seconds; if infinite, it never ends."""
-    syncing: set[str] = field(default_factory=set)
-    stale: set[str] = field(default_factory=set)
+    syncing_members: set[str] = field(default_factory=set)
+    stale_members: set[str] = field(default_factory=set)
     """Members too stale for any oplog: they vote, but never catch up."""
     locked: set[str] = field(default_factory=set)
     """Members that are locked for a backup."""
@@ -71,11 +73,11 @@ class ReplicaSetState:
     """The collections on which all members are building an index."""
     write_concern: int | str = ""
     """The default write concern set by an administrator; empty: MongoDB derives it from the configuration."""
-    frozen: dict[str, int] = field(default_factory=dict)
+    freeze_seconds_by_member: dict[str, int] = field(default_factory=dict)
     """The seconds for which each member was frozen."""
     reconfig_refusal: str = ""
     """The error for every reconfiguration; empty: none."""
-    loses_reconfig_answers: bool = False
+    drops_reconfig_responses: bool = False
     applies_reconfig: bool = True
     """Whether a reconfiguration is carried out although its answer is lost."""
     primary: str | None = "db1"
@@ -85,7 +87,7 @@ class ReplicaSetState:
     takeover_delay_s: float = 10.0
     """Seconds after which a member of higher priority than the Primary takes over."""
     applies_step_down: bool = True
-    answers_step_down: bool = True
+    responds_to_step_down: bool = True
     _subscribers: set[asyncio.Event] = field(default_factory=set)
 
     def kill(self, name: str) -> None:
@@ -100,7 +102,7 @@ class ReplicaSetState:
         """Let a node answer again; a member returns as a secondary."""
         if name in self.files and self.files[name].is_empty:
             self.files[name].is_empty = False
-            self.stale.discard(name)
+            self.stale_members.discard(name)
             self._start_sync(name)
         self._set_health(name, Health.UP)
 
@@ -110,27 +112,29 @@ class ReplicaSetState:
 
     def make_stale(self, member: str) -> None:
         """Simulate a member that was down for longer than any oplog window."""
-        self.stale.add(member)
+        self.stale_members.add(member)
         self._notify()
 
-    def lose_step_down_answer(self, *, applied: bool) -> None:
+    def drop_step_down_response(self, *, applied: bool) -> None:
         """Lose all answers to step-downs from now on, whether they are carried out or not."""
-        self.answers_step_down = False
+        self.responds_to_step_down = False
         self.applies_step_down = applied
 
     @property
     def members(self) -> tuple[str, ...]:
         """The members in the configuration."""
-        return tuple(to_name(member.address) for member in self.config)
+        return tuple(to_member_name(member.address) for member in self.config)
 
     def find_config(self, name: str | None) -> MemberConfig | None:
-        return next((member for member in self.config if name and member.address == to_address(name)), None)
+        return next((member for member in self.config if name and member.address == to_member_address(name)), None)
 
     def configure(self, members: Iterable[MemberConfig]) -> None:
         """Install this configuration; new members count only after their initial sync."""
         previous = self.members
         self.config = tuple(
-            replace(member, newly_added=True) if member.votes and to_name(member.address) not in previous else member
+            replace(member, newly_added=True)
+            if member.votes and to_member_name(member.address) not in previous
+            else member
             for member in members
         )
         self.config_version += 1
@@ -145,15 +149,15 @@ class ReplicaSetState:
             asyncio.get_running_loop().call_later(after_s, self._elect_by_priority)
         self._notify()
 
-    def lose_reconfig_answers(self, *, applied: bool) -> None:
+    def drop_reconfig_responses(self, *, applied: bool) -> None:
         """Lose all answers to reconfigurations and freezes from now on, whether they are carried out or not."""
-        self.loses_reconfig_answers, self.applies_reconfig = True, applied
+        self.drops_reconfig_responses, self.applies_reconfig = True, applied
 
     @property
     def has_majority(self) -> bool:
         """Whether enough voting members are up for an election."""
         voters = [member for member in self.config if member.votes and not member.newly_added]
-        return 2 * sum(self.is_up(to_name(member.address)) for member in voters) > len(voters)
+        return 2 * sum(self.is_up(to_member_name(member.address)) for member in voters) > len(voters)
 
     def is_up(self, name: str) -> bool:
         return self.health.get(name, Health.UP) is Health.UP
@@ -165,11 +169,13 @@ class ReplicaSetState:
         """
         if not self.has_majority:
             return None
-        priorities = {to_name(member.address): member.priority for member in self.config if self._is_electable(member)}
+        priorities = {
+            to_member_name(member.address): member.priority for member in self.config if self._is_electable(member)
+        }
         caught_up = [m for m in priorities if m != old and self.lag_s.get(m, 0.0) <= catch_up_s]
         return min(caught_up, key=lambda m: (self.lag_s.get(m, 0.0), -priorities[m]), default=None)
 
-    async def hand_over(self, successor: str) -> None:
+    async def hand_over_primary(self, successor: str) -> None:
         """Elect: there is no Primary for the duration of the election, then one in the next term."""
         self.primary = None
         self._notify()
@@ -199,19 +205,23 @@ class ReplicaSetState:
             self._elect(successor)
 
     def _is_electable(self, member: MemberConfig) -> bool:
-        name = to_name(member.address)
-        ready = name not in self.syncing | self.stale | self.frozen.keys() and not member.newly_added
+        name = to_member_name(member.address)
+        ready = (
+            name not in self.syncing_members | self.stale_members | self.freeze_seconds_by_member.keys()
+            and not member.newly_added
+        )
         return member.votes > 0 and member.priority > 0 and ready and self.is_up(name)
 
     def _start_sync(self, name: str) -> None:
-        self.syncing.add(name)
+        self.syncing_members.add(name)
         if self.sync_duration_s != float("inf"):
             asyncio.get_running_loop().call_later(self.sync_duration_s, self._finish_sync, name)
 
     def _finish_sync(self, name: str) -> None:
-        self.syncing.discard(name)
+        self.syncing_members.discard(name)
         self.config = tuple(
-            replace(member, newly_added=False) if to_name(member.address) == name else member for member in self.config
+            replace(member, newly_added=False) if to_member_name(member.address) == name else member
+            for member in self.config
         )
         self.config_version += 1
         self._notify()

@@ -18,7 +18,7 @@ class MemoryService(MemoryPort):
     """The service of one node; a stopped node refuses connections."""
 
     async def look(self) -> api.ServiceView:
-        stopped = self.name in self.world.stopped
+        stopped = self.name in self.world.stopped_nodes
         return api.ServiceView(node=self.name, state=api.ServiceState.STOPPED if stopped else api.ServiceState.RUNNING)
 
     async def turn(self, verb: api.Verb) -> None:
@@ -26,11 +26,11 @@ class MemoryService(MemoryPort):
         await asyncio.sleep(self.world.service_delay_s)
         if verb == "start" and self.name in self.world.unstartable_nodes:
             raise api.Refused(f"{self.name}: job failed, see its log")
-        if verb == "stop" and self.name not in self.world.stopped:
-            self.world.stopped.add(self.name)
+        if verb == "stop" and self.name not in self.world.stopped_nodes:
+            self.world.stopped_nodes.add(self.name)
             self.world.kill(self.name)
-        elif verb == "start" and self.name in self.world.stopped:
-            self.world.stopped.discard(self.name)
+        elif verb == "start" and self.name in self.world.stopped_nodes:
+            self.world.stopped_nodes.discard(self.name)
             files = self.world.files[self.name]
             if files.cache and files.cache.stored_bytes:
                 files.cache = replace(files.cache, size_bytes=files.cache.stored_bytes)
@@ -59,12 +59,12 @@ class MemoryService(MemoryPort):
         return f"systemctl {verb} {self.name}"
 
 
-class MemorySize(MemoryPort):
+class MemoryNodeSize(MemoryPort):
     """The size of one node."""
 
     async def look(self) -> api.SizeView:
         return api.SizeView(
-            node=self.name, size=self._size, in_use_bytes=self.world.in_use_bytes, live=self.world.resizes_live
+            node=self.name, size=self._size, in_use_bytes=self.world.used_memory_bytes, live=self.world.resizes_live
         )
 
     async def resize(self, size: api.Size) -> None:
@@ -100,11 +100,11 @@ class MemoryShells(MemoryPort):
         return MemoryShell()
 
 
-class MemoryFacts(MemoryPort):
+class MemoryHostFacts(MemoryPort):
     """Reports CPUs, memory and load of simulated hosts."""
 
     async def look(self, node: str, shell: api.Shell) -> api.HostView:
         return make_host_view(node, self.world.boot_ids.get(node, "first"))
 
     async def raw(self, node: str) -> tuple[api.RawDocument, ...]:
-        return self.to_documents(await self.look(node, MemoryShell()))
+        return self.to_raw_documents(await self.look(node, MemoryShell()))

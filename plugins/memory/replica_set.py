@@ -7,7 +7,7 @@ from console.api import Context, MemberConfig, MemberView, RawDocument, Refused,
 
 from .lease import MemoryLease
 from .maintenance import MemoryMaintenance
-from .members import MEMBERS, SPARES, to_address, to_name
+from .members import MEMBERS, SPARE_MEMBERS, to_member_address, to_member_name
 from .views import make_member_view, make_spare_view
 from .world import MemoryPort
 
@@ -15,7 +15,7 @@ MemberConfigs = Sequence[MemberConfig]
 
 POLL_INTERVAL_S = 0.5
 """Seconds between observations while nothing changes."""
-PSA_DATA_MEMBERS = 2
+DATA_MEMBER_COUNT_WITH_ARBITER = 2
 
 
 class MemoryReplicaSet(MemoryMaintenance):
@@ -46,10 +46,10 @@ class MemoryReplicaSet(MemoryMaintenance):
 
     @property
     def spares(self) -> tuple[str, ...]:
-        return SPARES
+        return SPARE_MEMBERS
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
-        return self.to_documents(make_member_view(self.world, to_name(node) if ":" in node else node))
+        return self.to_raw_documents(make_member_view(self.world, to_member_name(node) if ":" in node else node))
 
     async def look_at_spare(self, name: str) -> SpareView:
         return make_spare_view(self.world, name)
@@ -60,15 +60,15 @@ class MemoryReplicaSet(MemoryMaintenance):
         """Step down as MongoDB does: refused without a caught-up candidate, else a new Primary in the next term."""
         world = self.world
         world.commands.append(self.step_down_command(address, period_s=period_s, catch_up_s=catch_up_s))
-        if world.primary is None or (to_address(world.primary), world.term) != (address, term):
+        if world.primary is None or (to_member_address(world.primary), world.term) != (address, term):
             raise Refused(f"{address} is no longer Primary")
         successor = world.find_successor(world.primary, catch_up_s)
         if successor is None:
             raise Refused("MongoDB refused: No electable secondaries caught up")
         if world.applies_step_down:
-            world.frozen[world.primary] = period_s
-            await world.hand_over(successor)
-        if not world.answers_step_down:
+            world.freeze_seconds_by_member[world.primary] = period_s
+            await world.hand_over_primary(successor)
+        if not world.responds_to_step_down:
             raise Unclear(f"the connection to {address} was lost after the command was sent")
 
     def step_down_command(
@@ -90,11 +90,11 @@ class MemoryReplicaSet(MemoryMaintenance):
         if world.primary is None:
             raise Refused("the replica set has no Primary, and only a Primary can change the configuration")
         if term not in (None, world.term):
-            raise Refused(f"{to_address(world.primary)} is now Primary in term {world.term}, not in term {term}")
+            raise Refused(f"{to_member_address(world.primary)} is now Primary in term {world.term}, not in term {term}")
         target = self._compute_target(before, after, thorough=thorough)
         if not target:
             return
-        primary = next((member for member in target if member.address == to_address(world.primary or "")), None)
+        primary = next((member for member in target if member.address == to_member_address(world.primary or "")), None)
         if primary is None or not world.has_majority:
             raise Refused(
                 "no majority of the members in the new configuration answered the Primary; nothing was changed"
@@ -111,11 +111,11 @@ class MemoryReplicaSet(MemoryMaintenance):
     async def force_reconfigure(self, address: str, before: MemberConfigs, after: MemberConfigs) -> None:
         world = self.world
         world.commands.append(self.force_reconfigure_command(address, before, after))
-        if not world.is_up(to_name(address)):
+        if not world.is_up(to_member_name(address)):
             raise Refused(f"cannot read the configuration from {address}")
         if world.primary:
             fix = "use a normal reconfiguration instead of a forced one"
-            raise Refused(f"{address} follows a Primary, {to_address(world.primary)}: {fix}")
+            raise Refused(f"{address} follows a Primary, {to_member_address(world.primary)}: {fix}")
         if target := self._compute_target(before, after):
             self._configure(target)
 
@@ -124,15 +124,15 @@ class MemoryReplicaSet(MemoryMaintenance):
 
     async def freeze(self, address: str, seconds: int) -> None:
         """Freeze a member; a simulated freeze never expires."""
-        world, name = self.world, to_name(address)
+        world, name = self.world, to_member_name(address)
         world.commands.append(self.freeze_command(address, seconds))
         if name == world.primary:
             raise Refused(f"{address} is Primary or a candidate in an election")
         if not world.is_up(name):
             raise Unclear(f"the connection to {address} was lost after the command was sent")
         if world.applies_reconfig:
-            world.frozen.pop(name, None)
-            world.frozen |= {name: seconds} if seconds else {}
+            world.freeze_seconds_by_member.pop(name, None)
+            world.freeze_seconds_by_member |= {name: seconds} if seconds else {}
         self._raise_if_answer_lost(address)
 
     def freeze_command(self, address: str, seconds: int) -> str:
@@ -149,7 +149,7 @@ class MemoryReplicaSet(MemoryMaintenance):
         self._raise_if_answer_lost("the Primary")
 
     def _raise_if_answer_lost(self, peer: str) -> None:
-        if self.world.loses_reconfig_answers:
+        if self.world.drops_reconfig_responses:
             raise Unclear(f"the connection to {peer} was lost after it was sent")
 
 
@@ -161,7 +161,10 @@ def check_reconfig(current: Sequence[MemberConfig], target: Sequence[MemberConfi
     if not explicit and _defaults_to_majority(current) != _defaults_to_majority(counted):
         return "the new configuration would change the implicit default write concern"
     electable = sum(member.priority > 0 for member in target)
-    psa = len(target) == PSA_DATA_MEMBERS + 1 and sum(not member.arbiter for member in target) == PSA_DATA_MEMBERS
+    psa = (
+        len(target) == DATA_MEMBER_COUNT_WITH_ARBITER + 1
+        and sum(not member.arbiter for member in target) == DATA_MEMBER_COUNT_WITH_ARBITER
+    )
     with_data, votes = _count_voters(current)
     if psa and electable > 1 and with_data <= votes // 2:
         return "the secondary of a PSA set must have its vote before it can be elected"

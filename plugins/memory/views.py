@@ -4,11 +4,11 @@ from msgspec.structs import replace
 
 from console import api
 
-from .members import to_address
-from .world import BACKENDS, SERVER_OPTIONS, Balancer, EntryKey, World, parse_weight
+from .members import to_member_address
+from .world import BACKENDS, SERVER_OPTIONS, BackendServerKey, Balancer, World, parse_weight
 
 GIB = 2**30
-NO_DRAIN_REASON = "drain is not supported"
+DRAIN_UNSUPPORTED_REASON = "drain is not supported"
 HEALTH_REASONS = {
     api.Health.UP: "",
     api.Health.DOWN: api.Reason("connection refused", api.ReasonCode.CONNECTION_REFUSED),
@@ -52,7 +52,7 @@ def make_balancer_view(world: World, name: str) -> api.BalancerView:
 
 def make_member_view(world: World, name: str) -> api.MemberView:
     """How one member sees itself and the others."""
-    address = to_address(name)
+    address = to_member_address(name)
     health, reason = _get_health(world, name)
     if health is not api.Health.UP:
         unreachable = api.Member(name="", address=address, health=health, reason=reason)
@@ -60,7 +60,7 @@ def make_member_view(world: World, name: str) -> api.MemberView:
     if name not in world.members:
         removed = api.Member(name="", address=address, health=health, state=api.MemberState.REMOVED, process_id=name)
         return api.MemberView(address=address, itself=removed)
-    is_primary, primary = name == world.primary, to_address(world.primary) if world.primary else None
+    is_primary, primary = name == world.primary, to_member_address(world.primary) if world.primary else None
     return api.MemberView(
         address=address,
         itself=api.Member(
@@ -74,7 +74,7 @@ def make_member_view(world: World, name: str) -> api.MemberView:
             version=world.files[name].version,
             compatibility=world.compatibility,
             config_version=world.config_version,
-            progress=api.SyncProgress(copied_bytes=GIB, total_bytes=2 * GIB) if name in world.syncing else None,
+            progress=api.SyncProgress(copied_bytes=GIB, total_bytes=2 * GIB) if name in world.syncing_members else None,
             oplog_window_s=86_400.0,
             oplog_full_s=86_400.0,
             data_bytes=2 * GIB,
@@ -85,7 +85,7 @@ def make_member_view(world: World, name: str) -> api.MemberView:
             sync_source=None if is_primary else primary,
             election_at=world.elected_at if is_primary else None,
             process_id=name,
-            too_stale=name in world.stale,
+            too_stale=name in world.stale_members,
             backup_lock=name in world.locked,
             index_builds=world.index_builds,
         ),
@@ -95,7 +95,7 @@ def make_member_view(world: World, name: str) -> api.MemberView:
         config_version=world.config_version,
         operable=True,
         access_control=True,
-        facts=api.SetFacts(commit_wait_s=world.commit_wait_s if is_primary else None),
+        facts=api.ReplicaSetFacts(commit_wait_s=world.commit_wait_s if is_primary else None),
         write_concern=api.WriteConcern(w=world.write_concern or "majority", explicit=bool(world.write_concern)),
     )
 
@@ -130,19 +130,21 @@ def _get_health(world: World, name: str) -> tuple[api.Health, str]:
 def _make_backend(balancer: Balancer, backend: str) -> api.Backend:
     lines = {server: line for (name, server), line in balancer.config_lines.items() if name == backend}
     missing = tuple(server for server in lines if (backend, server) not in balancer.admin_states)
-    refusal = "changes are always written to the configuration" if balancer.maint_only else balancer.config_refusal
+    refusal = (
+        "changes are always written to the configuration" if balancer.supports_only_maint else balancer.config_refusal
+    )
     return api.Backend(
         name=backend,
         refuses_servers=balancer.backend_refusals.get(backend, ""),
         refuses_weights=balancer.backend_refusals.get(backend, ""),
-        refuses_drain=NO_DRAIN_REASON if balancer.maint_only else "",
-        checks=not balancer.maint_only,
-        lasts=balancer.maint_only,
+        refuses_drain=DRAIN_UNSUPPORTED_REASON if balancer.supports_only_maint else "",
+        checks=not balancer.supports_only_maint,
+        lasts=balancer.supports_only_maint,
         options=SERVER_OPTIONS,
         line=f"server {{server}} {{address}} {SERVER_OPTIONS} weight {{weight}}",
         refuses_lines=refusal,
         written=tuple(_make_variants(server, line) for server, line in lines.items()),
-        missing=() if balancer.maint_only else missing,
+        missing=() if balancer.supports_only_maint else missing,
     )
 
 
@@ -152,12 +154,15 @@ def _make_variants(server: str, line: str) -> api.WrittenLine:
     return api.WrittenLine(server=server, line=line, ready=ready, maint=f"{ready} disabled", weighed=template)
 
 
-def _make_pool_member(world: World, name: str, balancer: Balancer, entry: EntryKey) -> api.PoolMember:
+def _make_pool_member(world: World, name: str, balancer: Balancer, entry: BackendServerKey) -> api.PoolMember:
     backend, server = entry
     health, admin = world.health.get(server, api.Health.UP), balancer.admin_states[entry]
     # A server in maintenance is not checked, and a check has no third result.
     line = balancer.config_lines.get(entry)
-    maint_only, checked = balancer.maint_only, entry in balancer.checked_entries and not balancer.maint_only
+    maint_only, checked = (
+        balancer.supports_only_maint,
+        entry in balancer.health_checked_servers and not balancer.supports_only_maint,
+    )
     check = api.Health.UP if health is api.Health.UP else api.Health.DOWN
     failed = 7 if server in balancer.failing_servers and admin is api.Admin.READY else 0
     pool_member = api.PoolMember(
@@ -180,13 +185,13 @@ def _make_pool_member(world: World, name: str, balancer: Balancer, entry: EntryK
         written_weight=balancer.weights[entry] if maint_only else parse_weight(line) if line else None,
         options=SERVER_OPTIONS,
     )
-    return replace(pool_member, **balancer.entry_fields.get(entry, {}))
+    return replace(pool_member, **balancer.pool_member_overrides.get(entry, {}))
 
 
 def _make_peer_view(world: World, name: str) -> api.PeerView:
     up = world.is_up(name)
     return api.PeerView(
-        address=to_address(name),
+        address=to_member_address(name),
         state=_get_state(world, name),
         health=api.Health.UP if up else api.Health.DOWN,
         heartbeat_age_s=0.5,
@@ -197,9 +202,9 @@ def _make_peer_view(world: World, name: str) -> api.PeerView:
 def _get_state(world: World, name: str) -> api.MemberState:
     if not world.is_up(name):
         return api.MemberState.DOWN
-    if name in world.syncing:
+    if name in world.syncing_members:
         return api.MemberState.STARTUP2
-    if name in world.stale:
+    if name in world.stale_members:
         return api.MemberState.RECOVERING
     config = world.find_config(name)
     if config and config.arbiter:

@@ -22,24 +22,30 @@ DEFAULT_WEIGHT = 100
 BALANCERS = ("lb1", "lb2")
 SERVER_OPTIONS = "check inter 500ms fall 2 rise 2"
 
-EntryKey = tuple[str, str]
+BackendServerKey = tuple[str, str]
 """(backend, server)."""
-ENTRIES = tuple((backend, server) for backend in BACKENDS for server in SERVERS)
+BACKEND_SERVER_KEYS = tuple((backend, server) for backend in BACKENDS for server in SERVERS)
 
 
 @dataclass(slots=True)
 class Balancer:
     """One load balancer: its state, and its faults."""
 
-    admin_states: dict[EntryKey, Admin] = field(default_factory=lambda: dict.fromkeys(ENTRIES, Admin.READY))
-    sessions: dict[EntryKey, int] = field(default_factory=lambda: dict.fromkeys(ENTRIES, 0))
-    weights: dict[EntryKey, int] = field(default_factory=lambda: dict.fromkeys(ENTRIES, DEFAULT_WEIGHT))
-    addresses: dict[EntryKey, str] = field(default_factory=lambda: {key: to_pool_address(key[1]) for key in ENTRIES})
-    requests: dict[EntryKey, int] = field(default_factory=lambda: dict.fromkeys(ENTRIES, 0))
-    errors: dict[EntryKey, int] = field(default_factory=lambda: dict.fromkeys(ENTRIES, 0))
-    entry_fields: dict[EntryKey, dict[str, Any]] = field(default_factory=dict)
+    admin_states: dict[BackendServerKey, Admin] = field(
+        default_factory=lambda: dict.fromkeys(BACKEND_SERVER_KEYS, Admin.READY)
+    )
+    sessions: dict[BackendServerKey, int] = field(default_factory=lambda: dict.fromkeys(BACKEND_SERVER_KEYS, 0))
+    weights: dict[BackendServerKey, int] = field(
+        default_factory=lambda: dict.fromkeys(BACKEND_SERVER_KEYS, DEFAULT_WEIGHT)
+    )
+    addresses: dict[BackendServerKey, str] = field(
+        default_factory=lambda: {key: to_pool_address(key[1]) for key in BACKEND_SERVER_KEYS}
+    )
+    requests: dict[BackendServerKey, int] = field(default_factory=lambda: dict.fromkeys(BACKEND_SERVER_KEYS, 0))
+    errors: dict[BackendServerKey, int] = field(default_factory=lambda: dict.fromkeys(BACKEND_SERVER_KEYS, 0))
+    pool_member_overrides: dict[BackendServerKey, dict[str, Any]] = field(default_factory=dict)
     """Values for any other fields of a server's `PoolMember`, such as `limit`."""
-    checked_entries: set[EntryKey] = field(default_factory=lambda: set(ENTRIES))
+    health_checked_servers: set[BackendServerKey] = field(default_factory=lambda: set(BACKEND_SERVER_KEYS))
     """The servers with a health check."""
     failing_servers: set[str] = field(default_factory=set)
     """Servers that fail requests although their health checks pass."""
@@ -47,9 +53,11 @@ class Balancer:
     """Called with every command before it runs; may refuse it, or cause a fault at that moment."""
     backend_refusals: dict[str, str] = field(default_factory=dict)
     """Why a backend accepts no changes of servers and weights."""
-    maint_only: bool = False
+    supports_only_maint: bool = False
     """It supports only maintenance: no drain, no health checks, no counters for sessions and requests."""
-    config_lines: dict[EntryKey, str] = field(default_factory=lambda: {key: _format_line(key) for key in ENTRIES})
+    config_lines: dict[BackendServerKey, str] = field(
+        default_factory=lambda: {key: _format_line(key) for key in BACKEND_SERVER_KEYS}
+    )
     """The lines in its configuration, which apply after a reload."""
     config_refusal: str = ""
     """Why its configuration cannot be changed; empty: it can."""
@@ -58,21 +66,21 @@ class Balancer:
     process_id: int = 100
     refusal_reason: str = ""
     """The error for every change; empty: none."""
-    loses_answers: bool = False
+    drops_responses: bool = False
     applies_changes: bool = True
     """Whether a change is carried out although its answer is lost."""
 
-    def add(self, entry: EntryKey, address: str, weight: int) -> None:
+    def add(self, entry: BackendServerKey, address: str, weight: int) -> None:
         """Add a server in maintenance and without a health check."""
         self.admin_states[entry] = Admin.MAINT
         self.sessions[entry] = self.requests[entry] = self.errors[entry] = 0
         self.weights[entry], self.addresses[entry] = weight, address
 
-    def delete(self, entry: EntryKey) -> None:
+    def delete(self, entry: BackendServerKey) -> None:
         for table in (self.admin_states, self.sessions, self.weights, self.addresses, self.requests, self.errors):
             table.pop(entry, None)
-        self.entry_fields.pop(entry, None)
-        self.checked_entries.discard(entry)
+        self.pool_member_overrides.pop(entry, None)
+        self.health_checked_servers.discard(entry)
 
 
 @dataclass(slots=True)
@@ -83,7 +91,7 @@ class World(ReplicaSetState):
     address: AddressElection = field(default_factory=AddressElection)
     latency_ms: dict[str, float] = field(default_factory=dict)
     """Latency of the health checks of a server in ms, if not 3 ms."""
-    stopped: set[str] = field(default_factory=set)
+    stopped_nodes: set[str] = field(default_factory=set)
     """Nodes with a stopped service."""
     unstartable_nodes: set[str] = field(default_factory=set)
     service_delay_s: float = 0.0
@@ -92,7 +100,7 @@ class World(ReplicaSetState):
     nodes_ignoring_resize: set[str] = field(default_factory=set)
     """Nodes that report success for a new size but keep the old one."""
     resizes_live: bool = False
-    in_use_bytes: int = 2**30
+    used_memory_bytes: int = 2**30
     lease_store: LeaseStore = field(default_factory=LeaseStore)
     commands: list[str] = field(default_factory=list)
     """All requested changes, in order."""
@@ -114,9 +122,9 @@ class World(ReplicaSetState):
         """Refuse every change with this error from now on; empty: accept changes again."""
         self.balancers[balancer].refusal_reason = message
 
-    def lose_answers(self, balancer: str, *, applied: bool) -> None:
+    def drop_responses(self, balancer: str, *, applied: bool) -> None:
         """Lose all answers to changes from now on, whether they are carried out or not."""
-        self.balancers[balancer].loses_answers = True
+        self.balancers[balancer].drops_responses = True
         self.balancers[balancer].applies_changes = applied
 
     def reload(self, balancer: str) -> None:
@@ -125,7 +133,7 @@ class World(ReplicaSetState):
         after = Balancer(
             process_id=before.process_id + 1,
             backend_refusals=before.backend_refusals,
-            maint_only=before.maint_only,
+            supports_only_maint=before.supports_only_maint,
             config_refusal=before.config_refusal,
             config_lines=before.config_lines,
         )
@@ -134,7 +142,7 @@ class World(ReplicaSetState):
         for entry, line in after.config_lines.items():
             after.add(entry, line.split()[2], parse_weight(line))
             after.admin_states[entry] = Admin.MAINT if line.endswith(" disabled") else Admin.READY
-            after.checked_entries.add(entry)
+            after.health_checked_servers.add(entry)
         self.balancers[balancer] = after
 
     def fail_requests(self, server: str) -> None:
@@ -145,7 +153,7 @@ class World(ReplicaSetState):
     def get_weights(self, server: str) -> set[int]:
         return {w for b in self.balancers.values() for (_, name), w in b.weights.items() if name == server}
 
-    def get_entries(self, server: str) -> set[tuple[str, str]]:
+    def get_pool_entries(self, server: str) -> set[tuple[str, str]]:
         """Load balancer and backend for each entry of the server."""
         return {(n, be) for n, b in self.balancers.items() for be, name in b.admin_states if name == server}
 
@@ -157,7 +165,7 @@ def parse_weight(line: str) -> int:
     return int(line.partition(" weight ")[2].split()[0])
 
 
-def _format_line(entry: EntryKey) -> str:
+def _format_line(entry: BackendServerKey) -> str:
     return f"server {entry[1]} {to_pool_address(entry[1])} {SERVER_OPTIONS} weight {DEFAULT_WEIGHT}"
 
 
@@ -166,13 +174,13 @@ def to_pool_address(server: str) -> str:
     return f"{server}:8080"
 
 
-WORLDS: dict[str, World] = {}
+WORLDS_BY_NAME: dict[str, World] = {}
 """The worlds by name, as in cluster files."""
 
 
 def world(name: str) -> World:
     """The world of that name, created on first use."""
-    return WORLDS.setdefault(name, World())
+    return WORLDS_BY_NAME.setdefault(name, World())
 
 
 class MemoryPort:
@@ -187,7 +195,7 @@ class MemoryPort:
         self.world = world(settings.world)
         self.name = context.name
 
-    def to_documents(self, view: object) -> tuple[RawDocument, ...]:
+    def to_raw_documents(self, view: object) -> tuple[RawDocument, ...]:
         """The observation as a raw document, because a world in memory has no raw answers."""
         text = format_json(msgspec.to_builtins(view, enc_hook=str.__str__))
         return (RawDocument(title=f"state of {self.name}", text=text),)

@@ -22,17 +22,17 @@ from .log import parse_log_line
 from .maintenance.access import MemberAccess
 from .maintenance.permissions import list_host_permissions
 from .maintenance.port import MaintenanceMixin
-from .member import MemberWatch
+from .member import MemberWatcher
 from .member_logs import MemberLogs
 from .raw import read_raw_documents
 from .reconfigure import ReconfigureMixin
 from .rights import AllowedChanges
-from .roles import format_write_grant, make_set_permission
+from .roles import format_write_grant, make_replica_set_permission
 from .settings import ReplicaSetSettings
-from .spare import SpareReader, get_node_address
+from .spare import SpareMemberReader, get_node_address
 from .tunnel import add_tunnel, wait_for_tunnel
 from .uri import MongoUri
-from .users import Users
+from .users import DatabaseUsers
 from .write_probe import SOCKET_TIMEOUT_S, WriteProber
 
 RIGHTS_POLL_INTERVAL_S = 30.0
@@ -52,29 +52,29 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         self._uri = replace(uri, options=add_tunnel(uri.options, self._tunnel))
         self._addresses = list(dict.fromkeys([*self._uri.addresses, *self._list_missing_addresses(nodes)]))
         self._known_hosts = set(context.nodes.values())
-        self._watches: dict[str, MemberWatch] = {}
+        self._watches: dict[str, MemberWatcher] = {}
         self._queues: set[asyncio.Queue[api.MemberView]] = set()
         self._tasks: list[asyncio.Task[None]] = []
         self._closing = asyncio.Event()
         self._rights_read = asyncio.Event()
-        self._users = Users(settings, self._uri, self._addresses, self._watches)
+        self._users = DatabaseUsers(settings, self._uri, self._addresses, self._watches)
         self._access = MemberAccess(context, self._uri.options, self._users, self._watches, self._find_node)
         self._allowed: AllowedChanges | None = None
         """The changes that the operator's user may make, as last read."""
         self._prober: WriteProber | None = None
-        self._spares = SpareReader(
-            context, self._watches, self._users.connect_monitor, self._uri.port, settings.deadline_s
+        self._spares = SpareMemberReader(
+            context, self._watches, self._users.connect_as_monitor, self._uri.port, settings.deadline_s
         )
-        self._logs = MemberLogs(context, self._uri.port, self._users.connect_monitor)
+        self._logs = MemberLogs(context, self._uri.port, self._users.connect_as_monitor)
         operator = settings.operator.login if settings.operator else Login()
         self.lease = MongoLease(
             self._find_primary,
-            partial(self._users.connect_operator, connect_s=LEASE_TIMEOUT_S, timeoutMS=int(LEASE_TIMEOUT_S * 1000)),
+            partial(self._users.connect_as_operator, connect_s=LEASE_TIMEOUT_S, timeoutMS=int(LEASE_TIMEOUT_S * 1000)),
             operator.format_user(self._uri.options),
             partial(format_write_grant, self._users.operator_login, self._uri.options),
         )
         if settings.operator is None:
-            self.lease.read_as_monitor(partial(self._users.connect_monitor, login=True))
+            self.lease.read_as_monitoring_user(partial(self._users.connect_as_monitor, login=True))
 
     async def follow(self) -> AsyncIterator[api.MemberView]:
         queue: asyncio.Queue[api.MemberView] = asyncio.Queue()
@@ -99,25 +99,25 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
             await self._prober.wait_for_first_result()
         return tuple(self._watches[address].view for address in views)  # the answers of others may explain a failure
 
-    async def read_history(self) -> api.SetHistory:
+    async def read_history(self) -> api.ReplicaSetHistory:
         await self.look()
-        return await read_history(self._watches.values(), partial(self._users.connect_monitor, login=True))
+        return await read_history(self._watches.values(), partial(self._users.connect_as_monitor, login=True))
 
     def start_write_probe(self) -> None:
         if self._settings.write_probe and self._prober is None:
             timeout_ms = int(SOCKET_TIMEOUT_S * 1000)
             self._prober = WriteProber(
                 self._find_writable,
-                partial(self._users.connect_operator, connect_s=LEASE_TIMEOUT_S, socketTimeoutMS=timeout_ms),
+                partial(self._users.connect_as_operator, connect_s=LEASE_TIMEOUT_S, socketTimeoutMS=timeout_ms),
                 partial(format_write_grant, self._users.operator_login, self._uri.options),
             )
 
     async def write_once(self) -> bool:
         return self._prober is not None and await self._prober.write_once()
 
-    def _find_writable(self) -> MemberWatch | None:
-        primaries = (watch for watch in self._watches.values() if watch.writable_term is not None)
-        return max(primaries, key=lambda watch: watch.writable_term or 0, default=None)
+    def _find_writable(self) -> MemberWatcher | None:
+        primaries = (watch for watch in self._watches.values() if watch.primary_term is not None)
+        return max(primaries, key=lambda watch: watch.primary_term or 0, default=None)
 
     @property
     def spares(self) -> tuple[str, ...]:
@@ -135,7 +135,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         if address is None:
             known = ", ".join(self._watches or self._addresses)
             return (api.RawDocument(title=node, problem=f"not a known member; known members: {known}"),)
-        connect = partial(self._users.connect_monitor, address)
+        connect = partial(self._users.connect_as_monitor, address)
         user = self._settings.login.format_user(self._uri.options)
         await wait_for_tunnel(self._tunnel, [address])
         return await read_raw_documents(address, connect, user, self._settings.deadline_s)
@@ -196,7 +196,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         if address in self._watches:
             return
         settings = self._settings
-        watch = MemberWatch(
+        watch = MemberWatcher(
             address,
             self._uri.options,
             self._users.monitor_login,
@@ -257,7 +257,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         await wait_for_tunnel(self._tunnel, self._addresses)
         logins = self._users.monitor_login, self._users.operator_login
         await asyncio.gather(*map(self._users.find_database, logins))
-        roles = make_set_permission(use, *logins, self._uri.options, await self._users.has_access_control())
+        roles = make_replica_set_permission(use, *logins, self._uri.options, await self._users.has_access_control())
         maintenance = await list_host_permissions(self._access.context) if use is api.Use.ADMINISTRATOR else []
         return (roles, *await self._logs.list_permissions(), *maintenance)
 
@@ -278,7 +278,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         return self._spares.get_address(node)
 
     def _open_operator(self, address: str, timeout_s: float) -> AbstractAsyncContextManager[Client]:
-        return self._users.open_operator(address, timeout_s)
+        return self._users.open_operator_client(address, timeout_s)
 
 
 def _resolve_uri(uri: str, *, required: bool) -> MongoUri:

@@ -13,7 +13,7 @@ from pymongo.errors import PyMongoError
 
 from console.api import Immutable, Secret
 
-from .errors import AUTHENTICATION_FAILED, CALL_ERRORS, get_error_code
+from .errors import AUTHENTICATION_FAILED_CODE, DRIVER_ERRORS, get_error_code
 from .uri import FILE_OPTIONS
 
 logging.getLogger("pymongo").setLevel(logging.WARNING)  # its lower log levels contain commands and addresses
@@ -26,7 +26,7 @@ After a refused login, PyMongo sends no command before the next answer, so the i
 """
 POLLING_OPTIONS = {"heartbeatFrequencyMS": 60_000, "serverMonitoringMode": "poll"}
 """For all other clients: they notice a change with their next command."""
-T = TypeVar("T")
+ResultT = TypeVar("ResultT")
 
 
 async def wait_for_event(event: asyncio.Event, timeout_s: float) -> None:
@@ -36,13 +36,13 @@ async def wait_for_event(event: asyncio.Event, timeout_s: float) -> None:
             await event.wait()
 
 
-class ShieldedCalls:
+class CancellationShield:
     """The calls to one member. Each has its own deadline; if the caller is cancelled, its call still ends by itself."""
 
     def __init__(self) -> None:
         self._running: set[asyncio.Task[Any]] = set()
 
-    async def run(self, call: Coroutine[Any, Any, T], timeout_s: float | None = None) -> T:
+    async def run(self, call: Coroutine[Any, Any, ResultT], timeout_s: float | None = None) -> ResultT:
         """The result of a call. Raises its error, or TimeoutError if it takes longer."""
         task = asyncio.get_running_loop().create_task(call)
         self._running.add(task)
@@ -77,10 +77,10 @@ class Client(AsyncMongoClient[dict[str, Any]]):
                     return await super().close()
 
 
-Options = Mapping[str, Any]
+ClientOptions = Mapping[str, Any]
 
-X509 = "MONGODB-X509"
-NO_USERNAME_MECHANISMS = (X509, "MONGODB-AWS", "MONGODB-OIDC")
+X509_MECHANISM = "MONGODB-X509"
+NO_USERNAME_MECHANISMS = (X509_MECHANISM, "MONGODB-AWS", "MONGODB-OIDC")
 EXTERNAL_MECHANISMS = (*NO_USERNAME_MECHANISMS, "GSSAPI")
 """Mechanisms whose users are in the database `$external`."""
 
@@ -92,72 +92,72 @@ class Login(Immutable, kw_only=True):
     password: Secret | None = None
     certificate_key_file: str = ""
     """The certificate and key of this user, instead of those in the URI."""
-    databases: list[str] | None = None
+    auth_databases: list[str] | None = None
     """Where the user may be, if the URI leaves that open. The first is used; `find_database` removes the wrong ones."""
 
-    def with_fallback_db(self, database: str, options: Options) -> "Login":
+    def with_fallback_db(self, database: str, options: ClientOptions) -> "Login":
         """The login whose user may be in the database of the URI's path, if it is not in `admin`."""
-        merged = self.apply_to(options)
+        merged = self.apply_to_options(options)
         uses_scram = self.password and merged.get("authmechanism", "SCRAM").startswith("SCRAM")
         if database in ("", "admin") or "authsource" in merged or not uses_scram:
             return self
-        return replace(self, databases=["admin", database])
+        return replace(self, auth_databases=["admin", database])
 
-    async def find_database(self, address: str, options: Options, timeout_s: float) -> None:
+    async def find_database(self, address: str, options: ClientOptions, timeout_s: float) -> None:
         """Try the possible databases on a member, unless the right one is known."""
-        with suppress(*CALL_ERRORS):
-            await self.try_databases(lambda login: make_read_client(address, options, login, timeout_s))
+        with suppress(*DRIVER_ERRORS):
+            await self.try_auth_databases(lambda login: make_read_client(address, options, login, timeout_s))
 
-    async def try_databases(self, connect: Callable[["Login"], Client]) -> None:
-        """Keep the first of several possible databases that accepts this login. Raises one of CALL_ERRORS."""
-        if not self.databases or len(self.databases) == 1:
+    async def try_auth_databases(self, connect: Callable[["Login"], Client]) -> None:
+        """Keep the first of several possible databases that accepts this login. Raises one of DRIVER_ERRORS."""
+        if not self.auth_databases or len(self.auth_databases) == 1:
             return
-        for database in (candidates := tuple(self.databases)):
+        for database in (candidates := tuple(self.auth_databases)):
             try:
-                async with connect(replace(self, databases=[database])) as client:
+                async with connect(replace(self, auth_databases=[database])) as client:
                     await client.admin.command("ping")
-            except CALL_ERRORS as error:
-                if get_error_code(error) != AUTHENTICATION_FAILED or database == candidates[-1]:
+            except DRIVER_ERRORS as error:
+                if get_error_code(error) != AUTHENTICATION_FAILED_CODE or database == candidates[-1]:
                     raise
             else:
-                self.databases[:] = [database]
+                self.auth_databases[:] = [database]
                 return
 
-    def format_user(self, options: Options) -> str:
+    def format_user(self, options: ClientOptions) -> str:
         """The username to show; empty without a login."""
         file = self.certificate_key_file or options.get("tlscertificatekeyfile", "")
         return (self.username or str(file) or "unnamed") if self.is_configured(options) else ""
 
-    def apply_to(self, options: Options) -> dict[str, Any]:
+    def apply_to_options(self, options: ClientOptions) -> dict[str, Any]:
         """The options of the URI with this login; the password is left out for mechanisms that use none."""
         merged = dict(options)
         if self.certificate_key_file:
-            merged |= {"tlscertificatekeyfile": self.certificate_key_file, "authmechanism": X509}
+            merged |= {"tlscertificatekeyfile": self.certificate_key_file, "authmechanism": X509_MECHANISM}
             merged.pop("authsource", None)
-        elif self.password and merged.get("authmechanism") == X509:
+        elif self.password and merged.get("authmechanism") == X509_MECHANISM:
             merged.pop("authmechanism")
             if merged.get("authsource") == "$external":
                 merged.pop("authsource")
-        if self.databases:
-            merged["authsource"] = self.databases[0]
+        if self.auth_databases:
+            merged["authsource"] = self.auth_databases[0]
         if self.username:
             merged["username"] = self.username
         if self.password:
             merged["password"] = self.password.reveal()
         return merged
 
-    def get_database(self, options: Options) -> str:
-        merged = self.apply_to(options)
+    def get_database(self, options: ClientOptions) -> str:
+        merged = self.apply_to_options(options)
         is_external = merged.get("authmechanism") in EXTERNAL_MECHANISMS
         return "$external" if is_external else str(merged.get("authsource", "admin"))
 
-    def is_configured(self, options: Options) -> bool:
+    def is_configured(self, options: ClientOptions) -> bool:
         needs_no_name = options.get("authmechanism") in NO_USERNAME_MECHANISMS
         return bool(self.username or self.certificate_key_file or needs_no_name)
 
-    def validate(self, options: Options) -> None:
+    def validate(self, options: ClientOptions) -> None:
         """Raises ValueError if a file or password for the login is missing or invalid."""
-        merged = self.apply_to(options) if self.is_configured(options) else strip_login(options)
+        merged = self.apply_to_options(options) if self.is_configured(options) else strip_login(options)
         try:
             MongoClient("mongodb://localhost/", connect=False, **merged).close()
         except ssl.SSLError:
@@ -174,19 +174,21 @@ class Login(Immutable, kw_only=True):
             raise ValueError(str(error)) from None
 
 
-def strip_login(options: Options) -> dict[str, Any]:
+def strip_login(options: ClientOptions) -> dict[str, Any]:
     return {name: value for name, value in options.items() if not name.startswith("auth")}
 
 
-def make_client(address: str, options: Options, login: Login | None, timeout_s: float, **extra: Any) -> Client:
+def make_client(address: str, options: ClientOptions, login: Login | None, timeout_s: float, **extra: Any) -> Client:
     """A client for this member only, whatever its state; with `login=None` it does not authenticate."""
-    merged = login.apply_to(options) if login and login.is_configured(options) else strip_login(options)
+    merged = login.apply_to_options(options) if login and login.is_configured(options) else strip_login(options)
     timeouts = dict.fromkeys(("connectTimeoutMS", "serverSelectionTimeoutMS"), int(timeout_s * 1000))
     fixed = {"directConnection": True, **POLLING_OPTIONS, **timeouts}
     return Client(f"mongodb://{address}/", **{"appname": "watchkeeper", **merged, **fixed, **extra})
 
 
-def make_read_client(address: str, options: Options, login: Login | None, timeout_s: float, **extra: Any) -> Client:
+def make_read_client(
+    address: str, options: ClientOptions, login: Login | None, timeout_s: float, **extra: Any
+) -> Client:
     """A client whose commands have the same time limit as its connection."""
     return make_client(address, options, login, timeout_s, timeoutMS=int(timeout_s * 1000), **extra)
 

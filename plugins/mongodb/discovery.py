@@ -14,8 +14,8 @@ from . import uri as uris
 from .client import Login, make_read_client
 from .configuration import Document
 from .errors import classify_connection_error
-from .release import describe_unsupported
-from .tunnel import add_tunnel, guard_member
+from .release import describe_unsupported_version
+from .tunnel import add_tunnel, guard_member_connection
 from .uri import DEFAULT_PORT, MongoUri
 
 DISCOVERY_TIMEOUT_S = 3.0
@@ -29,10 +29,10 @@ class ReplicaSetDiscovery:
     def read(uri: str) -> WrittenSet:
         """The members as the replica set reports them, otherwise those in the URI. Raises ValueError."""
         with ThreadPoolExecutor(1) as thread:  # the caller may have an event loop
-            return thread.submit(asyncio.run, ReplicaSetDiscovery.read_through(uri, None)).result()
+            return thread.submit(asyncio.run, ReplicaSetDiscovery.read_through_tunnel(uri, None)).result()
 
     @staticmethod
-    async def read_through(uri: str, tunnel: Tunnel | None) -> WrittenSet:
+    async def read_through_tunnel(uri: str, tunnel: Tunnel | None) -> WrittenSet:
         def can_resolve(host: str) -> bool:
             return tunnel is not None or _can_resolve(host)  # the hosts of the site resolve the members' names
 
@@ -74,13 +74,16 @@ async def _ask_hosts(
     for address in uri.addresses:
         timeout_s = DISCOVERY_TIMEOUT_S / (1 if tunnel else len(uri.hosts))
         try:
-            async with guard_member(tunnel, address), make_read_client(address, options, None, timeout_s) as client:
+            async with (
+                guard_member_connection(tunnel, address),
+                make_read_client(address, options, None, timeout_s) as client,
+            ):
                 try:
                     hello = await client.admin.command("hello")
                     return str(hello.get("setName") or ""), _list_members(hello, split(address)[0], can_resolve), []
                 except ConfigurationError as error:
                     [server] = client.topology_description.server_descriptions().values()
-                    problem = describe_unsupported(server.max_wire_version) or str(error)
+                    problem = describe_unsupported_version(server.max_wire_version) or str(error)
         except (PyMongoError, OSError, ValueError) as error:
             problem = classify_connection_error(error, timeout_s)[1]
         except (BSONError, *MALFORMED) as error:

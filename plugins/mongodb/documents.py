@@ -20,20 +20,20 @@ NON_MEMBER_REASONS = {
 MIN_OPLOG_ENTRY_BYTES = 100
 
 
-class MemberFacts(api.Immutable, kw_only=True):
+class MemberReadings(api.Immutable, kw_only=True):
     """The newest answer of each kind from one member."""
 
     address: str
-    hello: Document
+    hello_response: Document
     status: Document | None = None
     config: Document | None = None
     ping_ms: float | None = None
     version: str = ""
     measurements: api.Member = api.Member(name="", address="")
     """The member with only the values from `measurements`."""
-    replica_set: api.SetFacts = api.SetFacts()
+    replica_set: api.ReplicaSetFacts = api.ReplicaSetFacts()
     write_concern: api.WriteConcern | None = None
-    may_change: bool | None = None
+    may_change_replica_set: bool | None = None
     """Whether the operator's user may change the replica set."""
     may_reconfigure: bool = True
     """False if that user may not change the configuration."""
@@ -42,7 +42,7 @@ class MemberFacts(api.Immutable, kw_only=True):
     """It has never had a configuration, as its error to replSetGetStatus shows."""
 
 
-def make_member_view(facts: MemberFacts) -> api.MemberView:
+def make_member_view(facts: MemberReadings) -> api.MemberView:
     """The observation of a member that answers."""
     status, config = facts.status or {}, facts.config or {}
     settings = config.get("settings", {})
@@ -50,7 +50,7 @@ def make_member_view(facts: MemberFacts) -> api.MemberView:
     return api.MemberView(
         address=facts.address,
         itself=_make_member(facts, status, members),
-        set_name=str(facts.hello.get("setName", "")),
+        set_name=str(facts.hello_response.get("setName", "")),
         peers=members,
         config=parse_members(config),
         config_version=_to_int(config.get("version")),
@@ -60,13 +60,15 @@ def make_member_view(facts: MemberFacts) -> api.MemberView:
         configurable=facts.access_control is False or facts.may_reconfigure,
         access_control=facts.access_control,
         write_concern=_with_mode(facts.write_concern, settings),
-        facts=replace(facts.replica_set, chaining=bool(settings.get("chainingAllowed", True)) if config else None),
+        facts=replace(
+            facts.replica_set, is_chaining_allowed=bool(settings.get("chainingAllowed", True)) if config else None
+        ),
         names=_list_aliases(facts, status, config),
     )
 
 
 def make_failed_view(
-    address: str, health: api.Health, reason: str, before: MemberFacts | None = None
+    address: str, health: api.Health, reason: str, before: MemberReadings | None = None
 ) -> api.MemberView:
     """The observation of a member that does not answer, with the reason and the names that it reported before."""
     status, config = (before.status or {}, before.config or {}) if before else ({}, {})
@@ -78,7 +80,7 @@ def make_failed_view(
     )
 
 
-def with_problem(view: api.MemberView, reason: str) -> api.MemberView:
+def add_problem_to_view(view: api.MemberView, reason: str) -> api.MemberView:
     """The observation of a member that answers only hello: its state is known, its health is not."""
     return replace(view, itself=replace(view.itself, health=api.Health.UNKNOWN, reason=reason))
 
@@ -150,15 +152,15 @@ def _with_mode(default: api.WriteConcern | None, settings: Document) -> api.Writ
     return replace(default, mode=_parse_mode(mode))
 
 
-def _may_change(facts: MemberFacts) -> bool | None:
+def _may_change(facts: MemberReadings) -> bool | None:
     """Whether this console can change the replica set: it has no access control, or the operator's user may do it."""
     if facts.access_control is False:
         return True
-    return None if facts.access_control is None and not facts.may_change else facts.may_change
+    return None if facts.access_control is None and not facts.may_change_replica_set else facts.may_change_replica_set
 
 
-def _make_member(facts: MemberFacts, status: Document, members: tuple[api.PeerView, ...]) -> api.Member:
-    hello, own = facts.hello, _find_own_entry(status)
+def _make_member(facts: MemberReadings, status: Document, members: tuple[api.PeerView, ...]) -> api.Member:
+    hello, own = facts.hello_response, _find_own_entry(status)
     terms = [term for term in (_to_int(status.get("term")), get_term(hello)) if term is not None]
     state = _parse_state(hello, own, facts.awaits_config)
     return replace(
@@ -187,19 +189,19 @@ def _find_own_entry(status: Document) -> Document:
     return next((member for member in status.get("members", ()) if member.get("self")), {})
 
 
-def _get_own_address(facts: MemberFacts, status: Document) -> str:
+def _get_own_address(facts: MemberReadings, status: Document) -> str:
     """Its host in the configuration as it reports it, otherwise the address of the connection."""
-    return str(_find_own_entry(status).get("name") or facts.hello.get("me") or facts.address)
+    return str(_find_own_entry(status).get("name") or facts.hello_response.get("me") or facts.address)
 
 
-def _list_aliases(facts: MemberFacts, status: Document, config: Document) -> tuple[tuple[str, str], ...]:
+def _list_aliases(facts: MemberReadings, status: Document, config: Document) -> tuple[tuple[str, str], ...]:
     """Pairs of host in the configuration and other name of that member, from split horizons and hello."""
     pairs = [
         (str(member["host"]), str(name))
         for member in config.get("members", ())
         for name in (member.get("horizons") or {}).values()
     ]
-    own_name, me = _find_own_entry(status).get("name"), facts.hello.get("me")
+    own_name, me = _find_own_entry(status).get("name"), facts.hello_response.get("me")
     if own_name and me:
         pairs.append((str(own_name), str(me)))
     return tuple(sorted({(host, name) for host, name in pairs if host != name}))

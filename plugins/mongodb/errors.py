@@ -15,17 +15,17 @@ from pymongo.errors import (
 
 from console.api import Health, Reason, ReasonCode, Refused, TunnelError, Unclear, describe_timeout
 
-BAD_VALUE = 2
-LOCK_TIMEOUT = 24
-AUTHENTICATION_FAILED = 18
-UNAUTHORIZED = 13
-INVALID_CONFIG = 93
-NOT_YET_INITIALIZED = 94
-EXCEEDED_TIME_LIMIT = 262
-OPERATION_IN_PROGRESS = 117
-NOT_SECONDARY = 95
+BAD_VALUE_CODE = 2
+LOCK_TIMEOUT_CODE = 24
+AUTHENTICATION_FAILED_CODE = 18
+UNAUTHORIZED_CODE = 13
+INVALID_CONFIG_CODE = 93
+NOT_YET_INITIALIZED_CODE = 94
+EXCEEDED_TIME_LIMIT_CODE = 262
+OPERATION_IN_PROGRESS_CODE = 117
+NOT_SECONDARY_CODE = 95
 NOT_PRIMARY_CODES = (10107, 13435, 10058)
-CALL_ERRORS = (PyMongoError, OSError, RuntimeError)
+DRIVER_ERRORS = (PyMongoError, OSError, RuntimeError)
 """The errors of a call; RuntimeError: PyMongo's pool timed out on an overloaded machine."""
 DNS_ERROR_TEXTS = ("[errno -", "nodename nor servname", "name resolution")
 """Parts of getaddrinfo's messages; its error numbers are negative on Linux."""
@@ -33,11 +33,11 @@ ADDRESS_PATTERN = re.compile(r"(?<![\w.-])(?!_ssl\.c:)[\w.-]+:\d+\b|\('[^']*', \
 """`host:port` or `('host', port)` in a message; a name may contain any word, such as "ssl" in "expresslane"."""
 TUNNEL_ERROR_PATTERN = re.compile(rf"\[Errno {ENOLINK}\] (.*?)(?: \(configured timeouts|, Timeout: |$)")
 RECONFIGURE_REFUSALS = {
-    UNAUTHORIZED: "MongoDB refused the operator's credentials",
-    AUTHENTICATION_FAILED: "MongoDB refused the operator's credentials",
-    BAD_VALUE: "MongoDB refused the configuration",
+    UNAUTHORIZED_CODE: "MongoDB refused the operator's credentials",
+    AUTHENTICATION_FAILED_CODE: "MongoDB refused the operator's credentials",
+    BAD_VALUE_CODE: "MongoDB refused the configuration",
     74: "no majority of the members in the new configuration answered the Primary; nothing was changed",
-    INVALID_CONFIG: "MongoDB refused the configuration",
+    INVALID_CONFIG_CODE: "MongoDB refused the configuration",
     103: "the configuration was changed at the same time by another client, or MongoDB does not allow this change",
     104: "the current Primary is not electable in the new configuration",
     109: "another reconfiguration is in progress; try again when it has finished",
@@ -86,17 +86,17 @@ def describe_command_error(error: PyMongoError, user: str) -> str:
     if isinstance(error, ConfigurationError):
         return f"{error}"
     code = get_error_code(error)
-    if code == UNAUTHORIZED and not user:
+    if code == UNAUTHORIZED_CODE and not user:
         return Reason("MongoDB requires a login: add username and password to [replica_set]", ReasonCode.LOGIN_REQUIRED)
-    if code == AUTHENTICATION_FAILED:
+    if code == AUTHENTICATION_FAILED_CODE:
         return describe_login_error(error, user)
-    if code == UNAUTHORIZED:
+    if code == UNAUTHORIZED_CODE:
         problem = f"the user '{user}' may not read the status: grant it the role clusterMonitor"
         return Reason(problem, ReasonCode.MISSING_ROLE)
     return get_error_message(error)
 
 
-def format_grant(user: str, user_db: str, role: str, database: str) -> str:
+def format_grant_command(user: str, user_db: str, role: str, database: str) -> str:
     """The MongoDB shell command that grants a role to a user."""
     return f'db.getSiblingDB("{user_db}").grantRolesToUser("{user}", [{{role: "{role}", db: "{database}"}}])'
 
@@ -127,11 +127,11 @@ def convert_step_down_error(error: BaseException, member: str) -> Refused | Uncl
         return Refused(f"{member} is no longer Primary")
     if isinstance(error, OperationFailure):
         message = get_error_message(error)
-        if error.code == OPERATION_IN_PROGRESS:
+        if error.code == OPERATION_IN_PROGRESS_CODE:
             return Unclear(f"another client is already stepping down {member}: {message}")
-        if error.code in (UNAUTHORIZED, AUTHENTICATION_FAILED):
+        if error.code in (UNAUTHORIZED_CODE, AUTHENTICATION_FAILED_CODE):
             return Refused(f"MongoDB refused the operator's credentials: {message}")
-        if error.code in (EXCEEDED_TIME_LIMIT, BAD_VALUE, LOCK_TIMEOUT):
+        if error.code in (EXCEEDED_TIME_LIMIT_CODE, BAD_VALUE_CODE, LOCK_TIMEOUT_CODE):
             return Refused(f"MongoDB refused: {message}")
         return Unclear(message)
     if isinstance(error, AutoReconnect):
@@ -153,9 +153,9 @@ def convert_reconfigure_error(error: BaseException, member: str) -> Refused | Un
 
 def convert_freeze_error(error: BaseException, member: str) -> Refused | Unclear:
     code, message = get_error_code(error), get_error_message(error)
-    if code == NOT_SECONDARY:
+    if code == NOT_SECONDARY_CODE:
         return Refused(f"{member} is Primary or a candidate in an election: {message}")
-    if code in (UNAUTHORIZED, AUTHENTICATION_FAILED):
+    if code in (UNAUTHORIZED_CODE, AUTHENTICATION_FAILED_CODE):
         return Refused(f"MongoDB refused the operator's credentials: {message}")
     if isinstance(error, AutoReconnect):
         return Unclear(f"the connection to {member} was lost after the command was sent")

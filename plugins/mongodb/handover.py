@@ -22,7 +22,7 @@ from console.api import Refused
 from .client import Client
 from .configuration import Document
 from .documents import get_term, is_writable
-from .errors import CALL_ERRORS, convert_step_down_error
+from .errors import DRIVER_ERRORS, convert_step_down_error
 
 PREPARE_TIMEOUT_S = 6.0
 """Seconds for preparing all members; after that the step-down is sent in any case."""
@@ -39,7 +39,7 @@ CATCH_UP_WAIT_S = 0.15
 """Seconds within which a member that replicates has applied the Primary's last write."""
 STEP_DOWN_DELAY_S = 0.75
 """Seconds into the pause of waiting members at which the Primary steps down, so that it ends after the election."""
-OPLOG_NOTE = "before a step-down"
+OPLOG_NOOP_MESSAGE = "before a step-down"
 """The text of the oplog entry that makes the waiting members check their sync source."""
 
 
@@ -47,7 +47,7 @@ class Follower(msgspec.Struct):
     """A member that should replicate from `source` when the Primary steps down."""
 
     address: str
-    source: str
+    wanted_sync_source: str
     client: Client
     attempts_left: int = MAX_ATTEMPTS
     current_source: str = ""
@@ -57,7 +57,7 @@ class Follower(msgspec.Struct):
         """Read its sync source and last applied write; after an error it is not queried again."""
         try:
             status = await self.client.admin.command("replSetGetStatus")
-        except CALL_ERRORS:
+        except DRIVER_ERRORS:
             self.current_source, self.attempts_left = "", 0
             return "", None
         self.current_source = status.get("syncSourceHost") or ""
@@ -67,16 +67,16 @@ class Follower(msgspec.Struct):
         """Send the command once, and wait until the member reports a different source."""
         before = self.current_source
         self.attempts_left -= 1
-        deadline_s = min(deadline_s, time.monotonic() + RETRY_DELAY_S) if await self.send_sync_from() else 0.0
+        deadline_s = min(deadline_s, time.monotonic() + RETRY_DELAY_S) if await self.send_sync_from_command() else 0.0
         while time.monotonic() < deadline_s and self.current_source == before:
             await asyncio.sleep(POLL_INTERVAL_S)
             await self.read_status()
 
-    async def send_sync_from(self) -> bool:
+    async def send_sync_from_command(self) -> bool:
         """Send replSetSyncFrom; after a refusal it is not sent again."""
         try:
-            await self.client.admin.command("replSetSyncFrom", self.source)
-        except CALL_ERRORS:
+            await self.client.admin.command("replSetSyncFrom", self.wanted_sync_source)
+        except DRIVER_ERRORS:
             self.attempts_left = 0
             return False
         return True
@@ -89,7 +89,7 @@ async def prepare_sync_sources(primary: Client, followers: Sequence[Follower]) -
     """
     start_s = time.monotonic()
     deadline_s = start_s + PREPARE_TIMEOUT_S
-    with suppress(*CALL_ERRORS):
+    with suppress(*DRIVER_ERRORS):
         needed = min(len(followers), await _read_write_majority(primary))
         while needed and time.monotonic() < deadline_s:
             unready = await _list_unready(primary, followers)
@@ -101,20 +101,20 @@ async def prepare_sync_sources(primary: Client, followers: Sequence[Follower]) -
             # One at a time: a member may pause for a second, and the majority must continue to replicate.
             if chosen is not None:
                 await chosen.switch_source(deadline_s)
-            elif not any(follower.current_source == follower.source for follower in unready):
+            elif not any(follower.current_source == follower.wanted_sync_source for follower in unready):
                 return
 
 
 async def _pause_chained(primary: Client, ready: Sequence[Follower], majority: int) -> None:
     """Pause members that replicate through another secondary, if the Primary has a majority without them."""
-    chained = [follower for follower in ready if any(other.address == follower.source for other in ready)]
+    chained = [follower for follower in ready if any(other.address == follower.wanted_sync_source for other in ready)]
     to_pause = chained[: max(0, 1 + len(ready) - majority)]
     if not to_pause:
         return
     start_s = time.monotonic()
-    await asyncio.gather(*(follower.send_sync_from() for follower in to_pause))
+    await asyncio.gather(*(follower.send_sync_from_command() for follower in to_pause))
     # They check their source at the next oplog entry, so write one now in case there are few writes.
-    await primary.admin.command("appendOplogNote", 1, data={"watchkeeper": OPLOG_NOTE})
+    await primary.admin.command("appendOplogNote", 1, data={"watchkeeper": OPLOG_NOOP_MESSAGE})
     await asyncio.sleep(start_s + STEP_DOWN_DELAY_S - time.monotonic())
 
 
@@ -152,7 +152,9 @@ def format_step_down(address: str, period_s: int, catch_up_s: int, follow: Seque
         for member, source in follow
     ]
     if follow:
-        first.append(f'db.adminCommand({{appendOplogNote: 1, data: {{watchkeeper: "{OPLOG_NOTE}"}}}})  on {address}')
+        first.append(
+            f'db.adminCommand({{appendOplogNote: 1, data: {{watchkeeper: "{OPLOG_NOOP_MESSAGE}"}}}})  on {address}'
+        )
     last = f"{{replSetStepDown: {period_s}, secondaryCatchUpPeriodSecs: {catch_up_s}}}"
     return "\n".join([*first, f"db.adminCommand({last})  on {address}"])
 
@@ -176,7 +178,7 @@ async def _list_unready(primary: Client, followers: Sequence[Follower]) -> list[
     return [
         follower
         for follower, (first, _), (second, applied) in zip(followers, before, after, strict=True)
-        if not (first == second == follower.source and applied is not None and applied >= last_write)
+        if not (first == second == follower.wanted_sync_source and applied is not None and applied >= last_write)
     ]
 
 
@@ -184,7 +186,11 @@ def _choose_next(followers: Sequence[Follower], unready: Sequence[Follower]) -> 
     """The member to prepare next: not one that is ready (it would pause), and not one whose source is not ready."""
     switching = {follower.address for follower in unready}
     sources = {follower.current_source for follower in followers}
-    candidates = [f for f in unready if f.attempts_left and f.current_source != f.source and f.source not in switching]
+    candidates = [
+        f
+        for f in unready
+        if f.attempts_left and f.current_source != f.wanted_sync_source and f.wanted_sync_source not in switching
+    ]
     # First the members that are already paused, last those that others replicate from.
     return min(candidates, key=lambda f: (bool(f.current_source), f.address in sources), default=None)
 

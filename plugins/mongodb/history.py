@@ -6,44 +6,44 @@ from datetime import timedelta
 from bson.errors import BSONError
 from msgspec.structs import replace
 
-from console.api import MALFORMED, Health, MemberHistory, PastElection, SetHistory
+from console.api import MALFORMED, Health, MemberHistory, PastElection, ReplicaSetHistory
 
 from .client import Client
 from .configuration import Document
-from .errors import CALL_ERRORS, get_error_message
+from .errors import DRIVER_ERRORS, get_error_message
 from .first_write import get_slow_commit_time, read_first_write
-from .member import MemberWatch
+from .member import MemberWatcher
 from .oplog_terms import OplogEntry, find_term_changes, read_entry
 from .status_times import TimedStatus
 
-FIRST_CONTACT_S = 10
+STARTUP_CONTACT_WINDOW_S = 10
 """A member that starts reaches the others within this time, so they have not been away."""
-HANDOVER_REASONS = ("stepUpRequest", "stepUpRequestSkipDryRun", "priorityTakeover")
-TIMEOUT_REASON = "electionTimeout"
+PLANNED_ELECTION_REASONS = ("stepUpRequest", "stepUpRequestSkipDryRun", "priorityTakeover")
+ELECTION_TIMEOUT_REASON = "electionTimeout"
 
 
-async def read_history(watches: Iterable[MemberWatch], connect: Callable[[str], Client]) -> SetHistory:
+async def read_history(watches: Iterable[MemberWatcher], connect: Callable[[str], Client]) -> ReplicaSetHistory:
     """Uses the latest status of each member, and the oplog of the Primary or of another member."""
     readable = [(w.view, w.timed_status) for w in watches if w.timed_status and w.view.itself.health is Health.UP]
     if not readable:
-        return SetHistory(problem="no member answers")
+        return ReplicaSetHistory(problem="no member answers")
     view, source = max(readable, key=lambda pair: (pair[0].itself.term or 0, pair[0].itself.writable))
     statuses = [status for _, status in readable]
     members: tuple[MemberHistory, ...] = ()
     elections: list[PastElection] = []
     try:
-        members = tuple(recall_members(statuses))
+        members = tuple(reconstruct_member_histories(statuses))
         async with connect(view.address) as client:
             async for last, first in find_term_changes(client):
                 if not view.write_concern or view.write_concern.w != 1:
                     last = await _read_last_committed(client, source.document, first.term) or last
                 next_term = elections[0].term if elections else None
-                election = recall_election(last, first, next_term, source, statuses)
+                election = reconstruct_election(last, first, next_term, source, statuses)
                 elections.insert(0, await _extend_to_first_write(client, election, source))
-    except (BSONError, *CALL_ERRORS, *MALFORMED) as error:
+    except (BSONError, *DRIVER_ERRORS, *MALFORMED) as error:
         problem = f"the oplog of {view.address} cannot be read: {get_error_message(error)}"
-        return SetHistory(elections=tuple(elections), members=members, problem=problem)
-    return SetHistory(elections=tuple(elections), members=members)
+        return ReplicaSetHistory(elections=tuple(elections), members=members, problem=problem)
+    return ReplicaSetHistory(elections=tuple(elections), members=members)
 
 
 def _get_metrics(status: Document, term: int | None, role: str = "Candidate") -> Document:
@@ -61,19 +61,21 @@ async def _read_last_committed(client: Client, status: Document, term: int) -> O
 async def _extend_to_first_write(client: Client, election: PastElection, source: TimedStatus) -> PastElection:
     metrics = _get_metrics(source.document, election.term)
     if (commit := get_slow_commit_time(metrics)) and (write := await read_first_write(client, metrics, commit)):
-        return replace(election, resumed_at=election.resumed_at + max(timedelta(), write["wall"] - commit))
+        return replace(
+            election, writes_resumed_at=election.writes_resumed_at + max(timedelta(), write["wall"] - commit)
+        )
     return election
 
 
-def recall_election(
+def reconstruct_election(
     last: OplogEntry, first: OplogEntry, next_term: int | None, source: TimedStatus, statuses: Sequence[TimedStatus]
 ) -> PastElection:
     """The election between two entries of the oplog of `source`."""
     metrics = _get_metrics(source.document, first.term)
     reason, stopped_at = metrics.get("lastElectionReason"), last.at
-    if last.is_noop and reason in (*HANDOVER_REASONS, TIMEOUT_REASON):
+    if last.is_noop and reason in (*PLANNED_ELECTION_REASONS, ELECTION_TIMEOUT_REASON):
         # Nobody wrote: the Primary may have worked until its next periodic entry was due.
-        wait = timedelta(milliseconds=metrics["electionTimeoutMillis"] if reason == TIMEOUT_REASON else 0)
+        wait = timedelta(milliseconds=metrics["electionTimeoutMillis"] if reason == ELECTION_TIMEOUT_REASON else 0)
         stopped_at = min(max(last.at, metrics["lastElectionDate"] - wait), last.at + timedelta(seconds=10))
     resumed_at = metrics.get("wMajorityWriteAvailabilityDate", first.at)
     votes = {_find_self(s.document)["name"]: _get_metrics(s.document, first.term, "Participant") for s in statuses}
@@ -83,20 +85,24 @@ def recall_election(
         _get_metrics(source.document, next_term).get("priorPrimaryMemberId"),
     ]
     names = {member["_id"]: str(member["name"]) for member in source.document["members"]}
-    start, end = source.to_local(min(stopped_at, resumed_at)), source.to_local(resumed_at)
+    start, end = source.to_local_clock(min(stopped_at, resumed_at)), source.to_local_clock(resumed_at)
     if start is None or end is None:
         raise ValueError("an entry has no time")
     return PastElection(
         term=first.term,
-        stopped_at=start,
-        resumed_at=end,
+        writes_stopped_at=start,
+        writes_resumed_at=end,
         winner=next((names[number] for number in winner_ids if number in names), ""),
         voters=tuple(str(name) for name, vote in votes.items() if vote),
-        is_handover=True if reason in HANDOVER_REASONS else False if reason == TIMEOUT_REASON else None,
+        is_handover=True
+        if reason in PLANNED_ELECTION_REASONS
+        else False
+        if reason == ELECTION_TIMEOUT_REASON
+        else None,
     )
 
 
-def recall_members(statuses: Sequence[TimedStatus]) -> Iterator[MemberHistory]:
+def reconstruct_member_histories(statuses: Sequence[TimedStatus]) -> Iterator[MemberHistory]:
     """`uptime` is the age of the process in a member's own entry, and the age of the contact in the others."""
     reports: dict[str, list[tuple[TimedStatus, Document]]] = {}
     for status in statuses:
@@ -108,11 +114,13 @@ def recall_members(statuses: Sequence[TimedStatus]) -> Iterator[MemberHistory]:
         returned_at = lost_at = None
         if contacts:
             status, contact_s = max(contacts, key=lambda contact: contact[1])
-            if _find_self(status.document)["uptime"] - contact_s > FIRST_CONTACT_S:
+            if _find_self(status.document)["uptime"] - contact_s > STARTUP_CONTACT_WINDOW_S:
                 returned_at = status.subtract(contact_s)
         elif started_at is None:
-            lost_at = max(filter(None, (s.to_local(entry.get("lastHeartbeatRecv")) for s, entry in seen)), default=None)
-        yield MemberHistory(address=address, started_at=started_at, returned_at=returned_at, lost_at=lost_at)
+            lost_at = max(
+                filter(None, (s.to_local_clock(entry.get("lastHeartbeatRecv")) for s, entry in seen)), default=None
+            )
+        yield MemberHistory(address=address, started_at=started_at, reconnected_at=returned_at, contact_lost_at=lost_at)
 
 
 def _find_self(status: Document) -> Document:

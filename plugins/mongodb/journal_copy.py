@@ -66,7 +66,7 @@ class MongoJournalCopy:
                     stored = await collection.find_one({"_id": record.id}) or {}
                     if stored.get("hash") != record.hash:
                         raise Forked(f"record {record.id} has a different hash in {collection.full_name}") from None
-        except errors.CALL_ERRORS as error:
+        except errors.DRIVER_ERRORS as error:
             raise NotKept(_describe_error(error, self._settings)) from None
 
     async def head(self, journal_id: str) -> tuple[int, str] | None:
@@ -74,15 +74,15 @@ class MongoJournalCopy:
         try:
             collection = await self._open_collection()
             newest = await collection.find_one(query, sort=[("seq", -1)])
-        except errors.CALL_ERRORS as error:
+        except errors.DRIVER_ERRORS as error:
             raise NotKept(_describe_error(error, self._settings)) from None
         return (int(newest["seq"]), str(newest["hash"])) if newest else None
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
         if use is Use.READ_ONLY or not self._login.is_configured(self._options):
             return ()
-        with suppress(*errors.CALL_ERRORS):  # a user that does not exist yet is created in `admin`
-            await self._login.try_databases(self._connect)
+        with suppress(*errors.DRIVER_ERRORS):  # a user that does not exist yet is created in `admin`
+            await self._login.try_auth_databases(self._connect)
         settings = self._settings
         return (make_journal_permission(self._login, self._options, settings.database, settings.collection),)
 
@@ -91,7 +91,7 @@ class MongoJournalCopy:
             await self._client.close()
 
     async def _open_collection(self) -> AsyncCollection[Document]:
-        await self._login.try_databases(self._connect)
+        await self._login.try_auth_databases(self._connect)
         self._client = self._client or self._connect(self._login)
         concern = WriteConcern("majority", wtimeout=int(self._settings.deadline_s * 1000))
         database = self._client[self._settings.database]
@@ -124,9 +124,9 @@ def _to_document(record: CopiedRecord) -> Document:
 
 def _describe_error(error: BaseException, settings: MongoJournalCopy.Settings) -> str:
     code = errors.get_error_code(error)
-    if code == errors.AUTHENTICATION_FAILED:
+    if code == errors.AUTHENTICATION_FAILED_CODE:
         return errors.describe_login_error(error, settings.username)
-    if code == errors.UNAUTHORIZED:
+    if code == errors.UNAUTHORIZED_CODE:
         namespace = f"{settings.database}.{settings.collection}"
         return f"user '{settings.username}' is not authorized to write: grant it find and insert on {namespace}"
     if errors.is_connection_error(error):

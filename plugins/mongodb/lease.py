@@ -35,7 +35,14 @@ from console.api import (
 
 from . import errors, shared_documents
 from .client import Client
-from .lease_documents import APPROVAL_FIELDS, HOLDER_FIELDS, LEASE_FILTER, READ_ALL_PIPELINE, parse_state, parse_view
+from .lease_documents import (
+    APPROVAL_FIELDS,
+    HOLDER_FIELDS,
+    LEASE_FILTER,
+    READ_ALL_PIPELINE,
+    parse_lease_view,
+    parse_state,
+)
 
 DATABASE = "watchkeeper"
 CALL_TIMEOUT_S = 4.0
@@ -43,11 +50,11 @@ CALL_TIMEOUT_S = 4.0
 READ_BACK_TIMEOUT_S = 3.0
 """Seconds to read back the result after a lost answer; a planned election takes about 1 s."""
 RETRY_DELAY_S = 0.1
-REFUSAL_PAUSE_S = 60.0
+PAUSE_AFTER_REFUSAL_S = 60.0
 """Each refusal is a line in the server's log."""
 
 Document = dict[str, Any]
-Result = TypeVar("Result")
+ResultT = TypeVar("ResultT")
 Collection = AsyncCollection[Document]
 
 NO_OWNER_EXPR = {"$eq": [{"$ifNull": ["$owner", None]}, None]}
@@ -76,7 +83,7 @@ class MongoLease:
         self._own_rid = ""
         """The request ID of the newest lease granted to this console."""
 
-    def read_as_monitor(self, connect: Callable[[str], Client]) -> None:
+    def read_as_monitoring_user(self, connect: Callable[[str], Client]) -> None:
         """Without an operator's user, the monitoring user can still show what other consoles do."""
 
         async def connect_reader(address: str) -> Client:
@@ -95,7 +102,7 @@ class MongoLease:
     async def _read_view(self) -> LeaseView:
         try:
             async with self._open_collection("lease") as leases:
-                return parse_view([row async for row in await leases.aggregate(READ_ALL_PIPELINE)], self._own_rid)
+                return parse_lease_view([row async for row in await leases.aggregate(READ_ALL_PIPELINE)], self._own_rid)
         except (Refused, Unclear) as error:
             reason = str(error)
         if self._reader and time.monotonic() >= self._reader_paused_until_s:
@@ -103,7 +110,7 @@ class MongoLease:
             if view.health is Health.UP:
                 return replace(view, health=Health.UNKNOWN, reason=reason, is_read_only=True)
             if classify(view.reason).code in (ReasonCode.MISSING_ROLE, ReasonCode.LOGIN_REFUSED):
-                self._reader_paused_until_s = time.monotonic() + REFUSAL_PAUSE_S
+                self._reader_paused_until_s = time.monotonic() + PAUSE_AFTER_REFUSAL_S
         return LeaseView(health=Health.UNKNOWN, reason=reason)
 
     async def acquire(self, claim: Claim) -> LeaseState:
@@ -199,7 +206,7 @@ class MongoLease:
         if self._client:
             await self._client[1].close()
 
-    async def _read_documents(self, read: Callable[[Collection], Awaitable[Result]]) -> Result:
+    async def _read_documents(self, read: Callable[[Collection], Awaitable[ResultT]]) -> ResultT:
         try:
             async with self._open_collection("lease") as leases:
                 return await read(leases)
@@ -261,9 +268,9 @@ class MongoLease:
 
     def _convert_error(self, error: PyMongoError | RuntimeError, address: str) -> Refused | Unclear:
         code = errors.get_error_code(error)
-        if code == errors.AUTHENTICATION_FAILED:
+        if code == errors.AUTHENTICATION_FAILED_CODE:
             return Refused(errors.describe_login_error(error, self._user))
-        if code == errors.UNAUTHORIZED:
+        if code == errors.UNAUTHORIZED_CODE:
             grant = self._build_grant()
             problem = f"user '{self._user}' may not write the lease; run on the Primary, as an administrator"
             return Refused(Reason(problem, ReasonCode.MISSING_ROLE, fix=grant, separator=": "))

@@ -12,7 +12,7 @@ HOLDER_FIELDS = ("owner", "run", "says", "reason", "since")
 
 LEASE_FILTER = {"_id": "cluster"}
 """The lease is one document."""
-OTHER_COLLECTIONS = ("holds", "bars", "approvals")
+NON_LEASE_COLLECTIONS = ("holds", "bars", "approvals")
 READ_ALL_PIPELINE: Sequence[Document] = [
     {"$match": LEASE_FILTER},
     {"$set": {"at": "$$NOW"}},
@@ -24,15 +24,17 @@ READ_ALL_PIPELINE: Sequence[Document] = [
                 "pipeline": [{"$sort": {"_id": 1}}, {"$replaceWith": {"of": name, "document": "$$ROOT"}}],
             }
         }
-        for name in OTHER_COLLECTIONS
+        for name in NON_LEASE_COLLECTIONS
     ),
 ]
 """Reads all collections with one command."""
 
 
-def parse_view(rows: Sequence[Document], own_rid: str) -> api.LeaseView:
+def parse_lease_view(rows: Sequence[Document], own_rid: str) -> api.LeaseView:
     """The view from the rows that READ_ALL_PIPELINE returns."""
-    stored = {name: [row["document"] for row in rows if row["of"] == name] for name in ("lease", *OTHER_COLLECTIONS)}
+    stored = {
+        name: [row["document"] for row in rows if row["of"] == name] for name in ("lease", *NON_LEASE_COLLECTIONS)
+    }
     document: Document = next(iter(stored["lease"]), {})
     state, lease = parse_state(document), parse_lease(document, own_rid)
     return api.LeaseView(
@@ -119,5 +121,5 @@ def parse_hold(document: Document) -> api.Hold:
         since=document["since"],
         until=document["until"],
         stopped=bool(document.get("stopped")),  # absent in documents of older consoles
-        later_stop=api.Stop(owner=stop["owner"], reason=stop["reason"], since=stop["since"]) if stop else None,
+        later_stop=api.PlannedStop(owner=stop["owner"], reason=stop["reason"], since=stop["since"]) if stop else None,
     )

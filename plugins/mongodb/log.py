@@ -13,7 +13,7 @@ from console.api import MALFORMED, Level, LogRecord, Rollback
 
 LEVEL_BY_SEVERITY: Mapping[str, Level] = {"F": "fatal", "E": "error", "W": "warning", "I": "info"}
 """By MongoDB's severity; all others, D and D1 to D5, are for debugging."""
-KEY_ATTRIBUTES = (
+IMPORTANT_ATTRIBUTES = (
     *("durationMillis", "error", "errmsg", "codeName", "reason", "ns", "command", "planSummary"),
     *("docsExamined", "nreturned", "newState", "oldState", "primary", "term", "target", "syncSource", "remote"),
     *("hostAndPort", "host", "user", "db", "client", "namespace", "index", "connectionCount", "address", "port"),
@@ -33,9 +33,9 @@ CONNECTION_RECORD_IDS = (
     *(6723801, 6723802, 6723804),  # successful TLS handshakes
     *(22576, 6496702, 4333218, 4333227),  # attempts to reach other members; their failures are shown
 )
-CONNECTION_PATTERN = re.compile(f'"s":"I", *"c":"[^"]*", *"id":({"|".join(map(str, CONNECTION_RECORD_IDS))}),')
+CONNECTION_RECORD_PATTERN = re.compile(f'"s":"I", *"c":"[^"]*", *"id":({"|".join(map(str, CONNECTION_RECORD_IDS))}),')
 """The records that every client causes, also for `grep -E`. Failed logins and refused connections are not included."""
-MAX_ATTRIBUTES = 6
+MAX_SHOWN_ATTRIBUTES = 6
 MAX_VALUE_LENGTH = 120
 ROLLBACK_SUMMARY_MARKER = '"id":21612,'
 
@@ -72,11 +72,11 @@ def parse_log_line(text: str) -> LogRecord | None:
 
 def _format_details(attributes: Mapping[str, Any]) -> Iterator[str]:
     """`NAME=VALUE` of the most useful attributes."""
-    known = [name for name in KEY_ATTRIBUTES if name in attributes]
-    others = [name for name in attributes if name not in KEY_ATTRIBUTES and name not in HIDDEN_ATTRIBUTES]
+    known = [name for name in IMPORTANT_ATTRIBUTES if name in attributes]
+    others = [name for name in attributes if name not in IMPORTANT_ATTRIBUTES and name not in HIDDEN_ATTRIBUTES]
     pairs = ((name, _format_value(name, attributes[name])) for name in (*known, *others))
     shown = [(name, value[:MAX_VALUE_LENGTH]) for name, value in pairs if value]
-    for name, value in shown[:MAX_ATTRIBUTES]:
+    for name, value in shown[:MAX_SHOWN_ATTRIBUTES]:
         yield f"{value} ms" if name == "durationMillis" else f"{name}={value}"
 
 

@@ -8,19 +8,19 @@ from console.api import Permission, Shell, ShellError
 from plugins._shared.host.output import get_message
 from plugins._shared.host.processes import ProcessListError, list_processes
 from plugins._shared.host.sudo import SudoCommand, list_sudo_permissions
-from plugins._shared.mongod_options import DEFAULT_CONFIG, parse_arguments, parse_config
+from plugins._shared.mongod_options import DEFAULT_CONFIG_PATH, parse_arguments, parse_config
 
-from .log import CONNECTION_PATTERN
+from .log import CONNECTION_RECORD_PATTERN
 from .uri import DEFAULT_PORT
 
 COMMAND_TIMEOUT_S = 8.0
-SEARCHED_LINES = 20_000
+MAX_SEARCHED_LINES = 20_000
 """Part of the rule for sudo, so it must not change. A short client writes about 20 lines."""
-PACKAGE_ARGUMENTS = ("--config", DEFAULT_CONFIG)
-EXIT_DENIED = 77
-READ_SCRIPT = f"""path=$1 hidden=$2 lines=$3; shift 3
+DEFAULT_MONGOD_ARGUMENTS = ("--config", DEFAULT_CONFIG_PATH)
+EXIT_PERMISSION_DENIED = 77
+READ_LOG_SCRIPT = f"""path=$1 hidden=$2 lines=$3; shift 3
 if [ ! -r "$path" ] && {{ [ -e "$path" ] || [ ! -x "${{path%/*}}" ]; }}; then
-    sudo -n -l "$@" >/dev/null 2>&1 || exit {EXIT_DENIED}
+    sudo -n -l "$@" >/dev/null 2>&1 || exit {EXIT_PERMISSION_DENIED}
     set -- sudo -n "$@"
 fi
 "$@" | grep -avE "$hidden" | tail -n "$lines"
@@ -44,15 +44,15 @@ class LogFile:
             processes = await list_processes(self._shell, "^mongod$", COMMAND_TIMEOUT_S)
         except ProcessListError:
             processes = []
-        commands = [p.arguments for p in processes if not p.in_container] if processes else [PACKAGE_ARGUMENTS]
+        commands = [p.arguments for p in processes if not p.in_container] if processes else [DEFAULT_MONGOD_ARGUMENTS]
         paths = [path for arguments in commands if (path := await self._read_path_option(arguments)) is not None]
         return paths[0] if len(paths) == 1 and paths[0].startswith("/") else ""
 
     async def read(self, path: str, lines: int, *, connections: bool) -> list[str]:
         """Raises ShellError with the fix."""
-        hidden = "^$" if connections else CONNECTION_PATTERN.pattern
-        result = await self._run(["sh", "-c", READ_SCRIPT, "sh", path, hidden, str(lines), *make_tail_argv(path)])
-        if result.status == EXIT_DENIED:
+        hidden = "^$" if connections else CONNECTION_RECORD_PATTERN.pattern
+        result = await self._run(["sh", "-c", READ_LOG_SCRIPT, "sh", path, hidden, str(lines), *make_tail_argv(path)])
+        if result.status == EXIT_PERMISSION_DENIED:
             raise ShellError(f"this user may not read {path}: `watchkeeper config roles` prints the rule for sudo")
         if result.status or (result.stderr and not result.stdout):
             raise ShellError(f"{self._host}: {get_message(result)}")
@@ -75,4 +75,4 @@ class LogFile:
 
 
 def make_tail_argv(path: str) -> tuple[str, ...]:
-    return "tail", "-n", str(SEARCHED_LINES), path
+    return "tail", "-n", str(MAX_SEARCHED_LINES), path

@@ -5,21 +5,21 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-MASK = "?"
-QUERY_PARTS = ("filter", "query", "q", "pipeline", "sort")
+VALUE_MASK = "?"
+QUERY_FIELDS = ("filter", "query", "q", "pipeline", "sort")
 NESTING_OPERATORS = frozenset({"$and", "$or", "$nor", "$not", "$elemMatch", "$match", "$sort"})
 """They contain conditions. Below other operators, even the keys may be data."""
 NAME_PATTERN = re.compile(r"\$?[A-Za-z_][A-Za-z0-9_.]{0,63}")
 MAX_DEPTH = 12
 COLLECTION_COMMANDS = ("find", "aggregate", "count", "distinct", "insert", "update", "delete", "findAndModify")
 """Their first value is the name of a collection."""
-LOGGED_COMMANDS = ("command", "originatingCommand", "cmd", "cmdObj", "commandArgs")
-LOGGED_DATA = ("query", "filter", "pipeline", "stats", "CRUD", "oplogEntry", "keyValue")
-LOGGED_ERRORS = ("errMsg", "errmsg", "error")
+LOG_COMMAND_FIELDS = ("command", "originatingCommand", "cmd", "cmdObj", "commandArgs")
+LOG_DATA_FIELDS = ("query", "filter", "pipeline", "stats", "CRUD", "oplogEntry", "keyValue")
+LOG_ERROR_FIELDS = ("errMsg", "errmsg", "error")
 """Errors quote values, such as a duplicate key."""
 DUPLICATE_KEY_PATTERN = re.compile("keyValue: |dup key: ")
 LOGGED_QUERY_PATTERN = re.compile(
-    f'"({"|".join(LOGGED_COMMANDS + LOGGED_DATA)})": ?[\\[{{"]|{DUPLICATE_KEY_PATTERN.pattern}'
+    f'"({"|".join(LOG_COMMAND_FIELDS + LOG_DATA_FIELDS)})": ?[\\[{{"]|{DUPLICATE_KEY_PATTERN.pattern}'
 )
 
 
@@ -39,7 +39,7 @@ def mask_log_line(line: str) -> str:
         record = json.loads(brace + rest)
         attributes = {name: _mask_attribute(name, value) for name, value in record["attr"].items()}
     except (ValueError, KeyError, AttributeError, RecursionError):  # a line that was cut
-        return line[: found.end()] + MASK
+        return line[: found.end()] + VALUE_MASK
     if attributes == record["attr"]:
         return line
     record.pop("truncated", None)  # it repeats keys of the command
@@ -47,28 +47,30 @@ def mask_log_line(line: str) -> str:
 
 
 def _mask_attribute(name: str, value: Any) -> Any:
-    if name in LOGGED_COMMANDS and isinstance(value, dict) and value:
+    if name in LOG_COMMAND_FIELDS and isinstance(value, dict) and value:
         verb, target = next(iter(value.items()))
-        return {verb: target if verb in COLLECTION_COMMANDS else MASK, **_mask_parts(value)}
-    if name in LOGGED_COMMANDS:
-        return value if isinstance(value, str) and value.isalpha() else MASK
-    if name in LOGGED_ERRORS:
-        return value.get("codeName", MASK) if isinstance(value, dict) else MASK
-    return MASK if name in LOGGED_DATA or DUPLICATE_KEY_PATTERN.search(str(value)) else value
+        return {verb: target if verb in COLLECTION_COMMANDS else VALUE_MASK, **_mask_parts(value)}
+    if name in LOG_COMMAND_FIELDS:
+        return value if isinstance(value, str) and value.isalpha() else VALUE_MASK
+    if name in LOG_ERROR_FIELDS:
+        return value.get("codeName", VALUE_MASK) if isinstance(value, dict) else VALUE_MASK
+    return VALUE_MASK if name in LOG_DATA_FIELDS or DUPLICATE_KEY_PATTERN.search(str(value)) else value
 
 
 def _mask_parts(command: Mapping[str, Any]) -> dict[str, Any]:
-    return {part: _mask_conditions(command[part], MAX_DEPTH) for part in QUERY_PARTS if part in command}
+    return {part: _mask_conditions(command[part], MAX_DEPTH) for part in QUERY_FIELDS if part in command}
 
 
 def _mask_conditions(conditions: object, depth: int) -> Any:
     if depth and isinstance(conditions, list):
         return [_mask_conditions(condition, depth - 1) for condition in conditions]
     if not depth or not isinstance(conditions, Mapping):
-        return MASK
+        return VALUE_MASK
     masked = {}
     for key, value in conditions.items():
         has_operators = isinstance(value, Mapping) and value and all(name.startswith("$") for name in value)
         is_nested = key in NESTING_OPERATORS if key.startswith("$") else has_operators
-        masked[key if NAME_PATTERN.fullmatch(key) else MASK] = _mask_conditions(value, depth - 1) if is_nested else MASK
+        masked[key if NAME_PATTERN.fullmatch(key) else VALUE_MASK] = (
+            _mask_conditions(value, depth - 1) if is_nested else VALUE_MASK
+        )
     return masked

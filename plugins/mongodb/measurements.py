@@ -14,21 +14,21 @@ from .documents import compute_oplog_window_s, estimate_full_oplog_window_s, is_
 from .first_write import measure_client_delay
 from .log import find_last_rollback
 from .peers import parse_peers
-from .scheduler import URGENT_INTERVAL_S, Measurement, Results
+from .scheduler import URGENT_INTERVAL_S, Measurement, MeasurementResults
 
-MeasureFunction = Callable[[Client, Results], Awaitable[None]]
+MeasureFunction = Callable[[Client, MeasurementResults], Awaitable[None]]
 
 OLDEST_FIRST, NEWEST_FIRST = 1, -1
 SECONDARY_STATE = 2
 FIRST_ROLLBACK_ID = 1
 NORMAL_COMMIT_WAIT_S = 1.0
 """A shorter wait for a majority is reported as none."""
-MAX_COMMIT_STALL = timedelta(seconds=2.5)
-EXCLUDED_SECTIONS = dict.fromkeys(
+MAX_COMMIT_POINT_STALL = timedelta(seconds=2.5)
+EXCLUDED_STATUS_SECTIONS = dict.fromkeys(
     ("locks", "opLatencies", "tcmalloc", "network", "opcounters", "transactions", "queues"), 0
 )
 EXCLUDED_METRICS = dict.fromkeys(("commands", "aggStageCounters", "operatorCounters", "query"), False)
-SECTIONS_WITH_LIMITS = ("connections", "security", "defaultRWConcern", "$clusterTime")
+STATUS_SECTIONS_WITH_LIMITS = ("connections", "security", "defaultRWConcern", "$clusterTime")
 
 MEASUREMENTS: list[Measurement] = []
 """In the order in which they are taken: those that a locked member may not answer come last."""
@@ -38,7 +38,7 @@ def measurement(
     subject: str,
     *,
     max_age_s: float = 10.0,
-    is_urgent: Callable[[Results], bool] | None = None,
+    is_urgent: Callable[[MeasurementResults], bool] | None = None,
     urgent_interval_s: float = URGENT_INTERVAL_S,
 ) -> Callable[[MeasureFunction], MeasureFunction]:
     """Declare a measurement: it is taken once a minute, and every `urgent_interval_s` while `is_urgent` is true."""
@@ -54,7 +54,7 @@ def _get_optime(status: Document, name: str) -> object:
     return status.get("optimes", {}).get(name)
 
 
-def _may_be_locked(results: Results) -> bool:
+def _may_be_locked(results: MeasurementResults) -> bool:
     """A member that applies writes is not locked, and the lock of a secondary matters once it is behind."""
     if results.member.backup_lock:
         return True
@@ -66,32 +66,32 @@ def _may_be_locked(results: Results) -> bool:
 
 
 @measurement("backup lock", max_age_s=0.0, is_urgent=_may_be_locked)
-async def read_backup_lock(client: Client, results: Results) -> None:
+async def read_backup_lock(client: Client, results: MeasurementResults) -> None:
     """With `$ownOps` the command needs no privilege, and still reports the lock."""
     answer = await client.admin.command({"currentOp": 1, "$ownOps": True, "opid": -1})
     results.update(backup_lock=bool(answer.get("fsyncLock")))
 
 
 @measurement("cache size")
-async def read_server_status(client: Client, results: Results) -> None:
+async def read_server_status(client: Client, results: MeasurementResults) -> None:
     """The large answer, parts of which later measurements use."""
-    status = await client.admin.command({"serverStatus": 1, **EXCLUDED_SECTIONS, "metrics": EXCLUDED_METRICS})
+    status = await client.admin.command({"serverStatus": 1, **EXCLUDED_STATUS_SECTIONS, "metrics": EXCLUDED_METRICS})
     results.server_status = status
     results.update(cache_bytes=int(status["wiredTiger"]["cache"]["maximum bytes configured"]))
 
 
-def _are_limits_urgent(results: Results) -> bool:
+def _are_limits_urgent(results: MeasurementResults) -> bool:
     connections, expiry = results.member.connections, results.member.certificate_expires_at
     expires = expiry is not None and expiry - datetime.now(UTC) < timedelta(minutes=2)
     return is_writable(results.hello) or expires or (connections is not None and connections.is_near_limit)
 
 
 @measurement("connections and certificate", max_age_s=1.0, is_urgent=_are_limits_urgent)
-async def read_limits(client: Client, results: Results) -> None:
+async def read_connection_limits(client: Client, results: MeasurementResults) -> None:
     """What keeps new clients out. Other sections can only be left out by name; they are 100 kB."""
     sections = (name for name, value in results.server_status.items() if isinstance(value, dict))
-    unwanted = {name: 0 for name in sections if name not in SECTIONS_WITH_LIMITS}
-    status = await client.admin.command({"serverStatus": 1, **EXCLUDED_SECTIONS, **unwanted})
+    unwanted = {name: 0 for name in sections if name not in STATUS_SECTIONS_WITH_LIMITS}
+    status = await client.admin.command({"serverStatus": 1, **EXCLUDED_STATUS_SECTIONS, **unwanted})
     used, available = int(status["connections"]["current"]), int(status["connections"]["available"])
     rejected = status["connections"].get("rejected", 0)
     rejects, results.previous["rejected"] = rejected > results.previous.get("rejected", rejected), rejected
@@ -105,7 +105,7 @@ async def read_limits(client: Client, results: Results) -> None:
         results.write_concern = parse_write_concern(default)
 
 
-def _find_commit_point(results: Results) -> tuple[Timestamp, datetime, float]:
+def _find_commit_point(results: MeasurementResults) -> tuple[Timestamp, datetime, float]:
     """The newest write that enough members have, its time, and the wait in seconds that is normal for the next one."""
     status, w = results.status, results.write_concern and results.write_concern.w
     copies = sorted((m["optime"]["ts"], m["optimeDate"]) for m in status["members"] if "optime" in m and m["health"])
@@ -117,7 +117,7 @@ def _find_commit_point(results: Results) -> tuple[Timestamp, datetime, float]:
 
 
 @measurement("commit point", max_age_s=0.0, is_urgent=lambda results: is_writable(results.hello), urgent_interval_s=0.0)
-async def read_commit_point(client: Client, results: Results) -> None:
+async def read_commit_point(client: Client, results: MeasurementResults) -> None:
     """How long the oldest write has waited for other members, by the Primary's clock and within its term."""
     status = results.status
     term_start = status.get("electionCandidateMetrics", {}).get("newTermStartDate")
@@ -140,14 +140,14 @@ async def read_commit_point(client: Client, results: Results) -> None:
         # Until the first write of a term is acknowledged, a short wait is no sign of success.
         wait_s = wait_s if wait_s >= normal_s or unproved else 0.0
         moved_at = results.previous.get("point moved", term_start)
-        advances = not wait_s or (not unproved and now - moved_at < MAX_COMMIT_STALL)
+        advances = not wait_s or (not unproved and now - moved_at < MAX_COMMIT_POINT_STALL)
         results.replica_set = replace(results.replica_set, commit_wait_s=wait_s, is_commit_point_advancing=advances)
     if results.first_write_delay is None:
         results.first_write_delay = await measure_client_delay(client, status, results.previous_status)
 
 
 @measurement("index builds", max_age_s=1.0, is_urgent=lambda results: bool(results.member.index_builds))
-async def read_index_builds(client: Client, results: Results) -> None:
+async def read_index_builds(client: Client, results: MeasurementResults) -> None:
     """Builds are operations of the server itself, so listing them needs the privilege inprog."""
     query = {"$or": [{"command.createIndexes": {"$exists": True}}, {"desc": {"$regex": "^IndexBuildsCoordinator"}}]}
     answer = await client.admin.command({"currentOp": 1, **query})
@@ -156,7 +156,7 @@ async def read_index_builds(client: Client, results: Results) -> None:
 
 
 @measurement("details of rollbacks")
-async def read_rollback(client: Client, results: Results) -> None:
+async def read_rollback(client: Client, results: MeasurementResults) -> None:
     """The rollback ID also rises after a crash, so the evidence is the last change of state, and the log."""
     status, previous = results.server_status, results.previous
     before, current = previous.get("rbid"), status["repl"]["rbid"]
@@ -166,7 +166,7 @@ async def read_rollback(client: Client, results: Results) -> None:
     if before != current and status["metrics"]["repl"]["stateTransition"]["lastStateTransition"] == "rollback":
         now = status["localTime"].replace(tzinfo=UTC)
         at = now - timedelta(seconds=status["uptime"]) if before is None else now
-        results.update(rollback=Rollback(at=at, time_known=before is not None))
+        results.update(rollback=Rollback(at=at, is_time_known=before is not None))
     if current != previous.get("rbid of the log", FIRST_ROLLBACK_ID):
         logged = find_last_rollback((await client.admin.command("getLog", "global"))["log"])
         previous["rbid of the log"] = current
@@ -174,14 +174,14 @@ async def read_rollback(client: Client, results: Results) -> None:
 
 
 @measurement("feature compatibility version")
-async def read_compatibility(client: Client, results: Results) -> None:
+async def read_compatibility_version(client: Client, results: MeasurementResults) -> None:
     """The version whose data format the member writes."""
     answer = await client.admin.command({"getParameter": 1, "featureCompatibilityVersion": 1})
     results.update(compatibility=str(answer["featureCompatibilityVersion"]["version"]))
 
 
 @measurement("oplog window")
-async def read_oplog(client: Client, results: Results) -> None:
+async def read_oplog(client: Client, results: MeasurementResults) -> None:
     """The time that the oplog covers now, and once it is full."""
     local = client["local"]
     first = await local["oplog.rs"].find_one({}, {"ts": 1}, sort=[("$natural", OLDEST_FIRST)])
@@ -196,7 +196,7 @@ async def read_oplog(client: Client, results: Results) -> None:
 
 
 @measurement("data size and disk")
-async def read_storage(client: Client, results: Results) -> None:
+async def read_storage(client: Client, results: MeasurementResults) -> None:
     """The size of the replicated databases without indexes, and the fullest file system that holds one of them."""
     listed = await client.admin.command("listDatabases", nameOnly=True)
     names = [str(database["name"]) for database in listed["databases"]]

@@ -23,38 +23,38 @@ from console.api import (
     strip_measurements,
 )
 
-from .client import Client, Login, Options, ShieldedCalls, T, get_ping_ms, wait_for_event
+from .client import CancellationShield, Client, ClientOptions, Login, ResultT, get_ping_ms, wait_for_event
 from .configuration import Document
 from .documents import (
-    MemberFacts,
+    MemberReadings,
+    add_problem_to_view,
     get_process_id,
     get_term,
     is_writable,
     make_failed_view,
     make_member_view,
-    with_problem,
 )
-from .errors import CALL_ERRORS, classify_connection_error, describe_command_error, is_connection_error
+from .errors import DRIVER_ERRORS, classify_connection_error, describe_command_error, is_connection_error
 from .measurements import MEASUREMENTS
 from .member_reader import MemberReader
-from .release import describe_unsupported
+from .release import describe_unsupported_version
 from .rights import AllowedChanges
 from .roles import format_monitor_grant
 from .scheduler import MeasurementScheduler
 from .status_times import add_write_times
-from .tunnel import get_tunnel, get_tunnel_failure, guard_member
+from .tunnel import get_tunnel, get_tunnel_failure, guard_member_connection
 
 BACKOFF_FACTOR = 2.0
 """While nothing changes, the status is read this many times less often; it stays younger than FRESH_S."""
 
 
-class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
+class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
     """The newest observation of one member; calls `publish` whenever it changes."""
 
     def __init__(
         self,
         address: str,
-        options: Options,
+        options: ClientOptions,
         login: Login,
         timeout_s: float,
         publish: Callable[[MemberView], None],
@@ -66,11 +66,11 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
         """Whether any member has answered: then the TLS options, which are the same for all, are right."""
         self.allowed_changes: AllowedChanges | None = None
         """The changes that the operator's user may make; ignored for a member without access control."""
-        self.all_watches: Collection[MemberWatch] = ()
+        self.all_watches: Collection[MemberWatcher] = ()
         """Including this one."""
         self._publish = publish
         self._tunnel = get_tunnel(options)
-        self._calls = ShieldedCalls()
+        self._calls = CancellationShield()
         self._pace = AdaptiveInterval(interval_s, interval_s * BACKOFF_FACTOR)
         self._wake = asyncio.Event()
         """Set by a pushed change, and by `stop`."""
@@ -92,14 +92,14 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
         self._scheduler.expire()
 
     @property
-    def writable_term(self) -> int | None:
+    def primary_term(self) -> int | None:
         """Its term while it is a Primary that answers, and is not known to be locked."""
         hello, locked = self._hello or {}, self._scheduler.results.member.backup_lock
-        usable = not (self._unreachable or self._status_error or locked or self.in_other_set)
+        usable = not (self._unreachable or self._status_error or locked or self.is_in_other_replica_set)
         return get_term(hello) if is_writable(hello) and usable else None
 
     @property
-    def in_other_set(self) -> bool:
+    def is_in_other_replica_set(self) -> bool:
         """Whether more members have another replica set ID; in a tie, the larger configuration decides."""
         others = (watch for watch in self.all_watches if watch.set_id and watch.set_id != self.set_id)
         return bool(self.set_id and self._status) and any(watch._rank_set() > self._rank_set() for watch in others)
@@ -111,13 +111,13 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
     @property
     def write_probe(self) -> WriteProbe | None:
         """The latest result in its present term as Primary."""
-        if self._last_probe is None or self._last_probe[0] != self.writable_term:
+        if self._last_probe is None or self._last_probe[0] != self.primary_term:
             return None
         return replace(self._last_probe[2], age_s=time.monotonic() - self._last_probe[1])
 
-    def note_write_probe(self, result: WriteProbe) -> None:
+    def record_write_probe(self, result: WriteProbe) -> None:
         """Keep a result; one that differs only in its latency is published with the next read."""
-        before, self._last_probe = self.write_probe, (self.writable_term, time.monotonic(), result)
+        before, self._last_probe = self.write_probe, (self.primary_term, time.monotonic(), result)
         if result != before:
             self._publish(self.view)
 
@@ -139,9 +139,9 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
             return self._with_cause(make_failed_view(self.address, *self._explain_no_answer()))
         results = self._scheduler.results
         set_facts = add_write_times(results, self.timed_status)
-        facts = MemberFacts(
+        facts = MemberReadings(
             address=self.address,
-            hello=self._hello,
+            hello_response=self._hello,
             status=self._status,
             config=self._config,
             ping_ms=self._ping_ms,
@@ -149,18 +149,18 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
             measurements=results.member,
             replica_set=replace(set_facts, write_probe=self.write_probe),
             write_concern=results.write_concern,
-            may_change=self.allowed_changes.step_down if self.allowed_changes else None,
+            may_change_replica_set=self.allowed_changes.step_down if self.allowed_changes else None,
             may_reconfigure=self.allowed_changes is None or self.allowed_changes.reconfigure,
             access_control=self.access_control,
             awaits_config=self._awaits_config,
         )
         if self._unreachable:
             return self._with_cause(make_failed_view(self.address, *self._unreachable, facts))
-        if self.in_other_set:
+        if self.is_in_other_replica_set:
             reason = f"it belongs to another replica set (replicaSetId {self.set_id}): check its address and its data"
             return make_failed_view(self.address, Health.UNKNOWN, reason)
         view = make_member_view(facts)
-        return with_problem(view, self._status_error) if self._status_error else view
+        return add_problem_to_view(view, self._status_error) if self._status_error else view
 
     def _with_cause(self, view: MemberView) -> MemberView:
         """The view of a member that cannot be read, with what keeps other clients out as well."""
@@ -205,7 +205,7 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
             now = strip_measurements(await self._calls.run(self._read_and_publish(self._current_hello)))
             if now != before:
                 before = now
-                self._pace.note_change()
+                self._pace.record_change()
 
     async def _wait_until_due(self) -> bool:
         """Wait until the next read; False at the end."""
@@ -213,7 +213,7 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
         self._wake.clear()
         return not self._closing
 
-    async def query(self, read: Callable[[Client], Coroutine[Any, Any, T]]) -> T:
+    async def query(self, read: Callable[[Client], Coroutine[Any, Any, ResultT]]) -> ResultT:
         """Read something else with the client of this watch. Raises what `read` raises."""
         return await self._calls.run(read(self._choose_client(self._hello or {})))
 
@@ -248,7 +248,7 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
         self._was_read = True
         self._publish(view := self.view)
         if hello is not None and (self._version is None or get_process_id(hello) != self._process_id):
-            with suppress(*CALL_ERRORS):  # retried with the next read
+            with suppress(*DRIVER_ERRORS):  # retried with the next read
                 await self._identify_process(hello)
             self._publish(view := self.view)
         if not hello or not self._status or self._unreachable or self._status_error:
@@ -261,7 +261,7 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
         """The answer to hello, if any; an error is kept for the observation."""
         hello = current
         try:
-            async with guard_member(self._tunnel, self.address):
+            async with guard_member_connection(self._tunnel, self.address):
                 deadline_s = time.monotonic() + 2 * self._timeout_s  # for all calls together; each also has its own
                 if hello is None:
                     hello = await self._calls.run(self._read_hello(), 2 * self._timeout_s)
@@ -270,7 +270,7 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
                     self._ping_ms = ping_ms
                 await self._calls.run(self._read_state(hello, reread=current is None), deadline_s - time.monotonic())
             self._status_error = ""
-        except CALL_ERRORS as error:
+        except DRIVER_ERRORS as error:
             health, reason = classify_connection_error(error, self._timeout_s)
             if classify(reason).code is ReasonCode.TUNNEL_LOST:
                 self._unreachable = health, reason
@@ -308,7 +308,7 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
         return Health.UNKNOWN, Reason(f"{reason} before any answer: the member may {hint} in `uri`", ReasonCode.TLS)
 
     def _describe_refusal(self, error: BaseException) -> str:
-        if unsupported := describe_unsupported((self._hello or {}).get("maxWireVersion")):
+        if unsupported := describe_unsupported_version((self._hello or {}).get("maxWireVersion")):
             return unsupported
         user = self._login.format_user(self._options)
         return describe_command_error(error, user) if isinstance(error, PyMongoError) else str(error)

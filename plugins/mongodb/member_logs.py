@@ -11,16 +11,16 @@ from console import api
 from plugins._shared.host.output import raise_output_limit
 
 from .client import Client
-from .errors import CALL_ERRORS
-from .log import CONNECTION_PATTERN, parse_log_line
+from .errors import DRIVER_ERRORS
+from .log import CONNECTION_RECORD_PATTERN, parse_log_line
 from .log_file import LogFile, make_tail_argv
 from .masking import mask_log_line
 from .spare import get_node_address
-from .tunnel import guard_member
+from .tunnel import guard_member_connection
 
-SEARCHED_SERVICE_LINES = 3000
+MAX_SEARCHED_SERVICE_LOG_LINES = 3000
 MAX_OUTPUT_BYTES = 4 * 2**20
-NOT_FOUND_PROBLEM = "its log file was not found: set `log_path` of the node, which also needs [shell]"
+LOG_NOT_FOUND_MESSAGE = "its log file was not found: set `log_path` of the node, which also needs [shell]"
 
 
 class MemberLogs:
@@ -37,7 +37,7 @@ class MemberLogs:
             return None
         with raise_output_limit(MAX_OUTPUT_BYTES):
             found, command, note = await self._find_lines(node, service, lines, connections)
-        shown = [line for line in found if connections or not CONNECTION_PATTERN.search(line)]
+        shown = [line for line in found if connections or not CONNECTION_RECORD_PATTERN.search(line)]
         return api.MemberLog(lines=tuple(map(mask_log_line, shown[-lines:])), command=command, note=note)
 
     async def list_permissions(self) -> list[api.Permission]:
@@ -48,8 +48,8 @@ class MemberLogs:
         self, node: str, service: api.TellsLog | None, lines: int, connections: bool
     ) -> tuple[list[str], str, str]:
         """The lines, the command that reads them, and what is missing. Raises ShellError if there are none."""
-        file, problem = self._get_file(node), NOT_FOUND_PROBLEM
-        count = lines if connections else SEARCHED_SERVICE_LINES
+        file, problem = self._get_file(node), LOG_NOT_FOUND_MESSAGE
+        count = lines if connections else MAX_SEARCHED_SERVICE_LOG_LINES
         service_lines, command, service_problem = await _read_service(service, count, lines)
         if _is_mongod_log(service_lines) and not (file and file.configured_path):
             return service_lines, command, ""
@@ -59,7 +59,7 @@ class MemberLogs:
                 return _merge_by_time(records, service_lines), shlex.join(make_tail_argv(path)), ""
         except api.ShellError as error:
             problem = str(error)
-        problem = service_problem if service_problem and problem is NOT_FOUND_PROBLEM else problem
+        problem = service_problem if service_problem and problem is LOG_NOT_FOUND_MESSAGE else problem
         if not _is_mongod_log(service_lines) and (records := await self._read_memory(node)):
             note = f"only the lines that mongod keeps in memory; {problem}"
             return _merge_by_time(records, service_lines), 'db.adminCommand({getLog: "global"})', note
@@ -75,8 +75,8 @@ class MemberLogs:
 
     async def _read_memory(self, node: str) -> list[str]:
         address = get_node_address(self._nodes[node], self._default_port)
-        with suppress(*CALL_ERRORS, *api.MALFORMED):
-            async with guard_member(self._context.tunnel, address), self._connect(address, True) as client:
+        with suppress(*DRIVER_ERRORS, *api.MALFORMED):
+            async with guard_member_connection(self._context.tunnel, address), self._connect(address, True) as client:
                 return [line.rstrip() for line in (await client.admin.command("getLog", "global"))["log"]]
         return []
 

@@ -7,10 +7,10 @@ from datetime import UTC, datetime, timedelta
 from pymongo.errors import OperationFailure
 from pymongo.monitoring import ServerHeartbeatListener
 
-from .client import STREAMING_OPTIONS, Client, Login, Options, make_read_client
+from .client import STREAMING_OPTIONS, Client, ClientOptions, Login, make_read_client
 from .configuration import Document
 from .documents import compute_clock_skew_s, get_config_version, get_process_id
-from .errors import AUTHENTICATION_FAILED, INVALID_CONFIG, NOT_YET_INITIALIZED, UNAUTHORIZED
+from .errors import AUTHENTICATION_FAILED_CODE, INVALID_CONFIG_CODE, NOT_YET_INITIALIZED_CODE, UNAUTHORIZED_CODE
 from .status_times import TimedStatus
 
 
@@ -22,7 +22,7 @@ class MemberReader:
     """
 
     def __init__(
-        self, address: str, options: Options, login: Login, timeout_s: float, listener: ServerHeartbeatListener
+        self, address: str, options: ClientOptions, login: Login, timeout_s: float, listener: ServerHeartbeatListener
     ) -> None:
         self.address = address
         self.access_control: bool | None = None
@@ -61,13 +61,13 @@ class MemberReader:
         try:
             hello = await client.admin.command("hello")
         except OperationFailure as error:
-            if error.code == AUTHENTICATION_FAILED and await self._switch_database(client):
+            if error.code == AUTHENTICATION_FAILED_CODE and await self._switch_database(client):
                 return await self._read_hello()
             last = self._hello or {}
             if error.timeout or (last.get("setName") and self._is_right_client(last, client)):
                 raise
             hello = await self._get_anonymous().admin.command("hello")  # it may have no users, or need no login
-            self._login_error = error if error.code == AUTHENTICATION_FAILED else None
+            self._login_error = error if error.code == AUTHENTICATION_FAILED_CODE else None
         elapsed_s = time.monotonic() - start_s
         self._hello, self._ping_ms = hello, 1000 * elapsed_s
         self.clock_ahead_s = compute_clock_skew_s(hello, at + timedelta(seconds=elapsed_s / 2))
@@ -127,8 +127,8 @@ class MemberReader:
                 raise
             # hello shows that it is in no replica set; a member that never was in one has no users either.
             self._status = self.timed_status = None
-            self._awaits_config = error.code == NOT_YET_INITIALIZED
-            if error.code != INVALID_CONFIG:
+            self._awaits_config = error.code == NOT_YET_INITIALIZED_CODE
+            if error.code != INVALID_CONFIG_CODE:
                 return
         version = get_config_version(self._status or {})
         if reread or version is None or version != self._config_version:
@@ -169,5 +169,5 @@ async def detect_access_control(client: Client) -> bool | None:
     try:
         await client.admin.command("getLog", "*")
     except OperationFailure as error:
-        return True if error.code == UNAUTHORIZED else None
+        return True if error.code == UNAUTHORIZED_CODE else None
     return False

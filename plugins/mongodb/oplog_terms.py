@@ -11,8 +11,8 @@ from .client import Client
 from .configuration import Document
 
 MAX_AGE_S = 7 * 86400
-MAX_TERMS = 10
-FIELDS = {"_id": 0, "ts": 1, "t": 1, "wall": 1, "op": 1}
+MAX_ELECTION_TERMS = 10
+OPLOG_PROJECTION = {"_id": 0, "ts": 1, "t": 1, "wall": 1, "op": 1}
 """No data of the application is read."""
 
 
@@ -27,18 +27,18 @@ class OplogEntry(Immutable):
 
 async def read_entry(client: Client, position: Timestamp) -> OplogEntry | None:
     """The first entry at or after a position; the server seeks to it."""
-    document = await client["local"]["oplog.rs"].find_one({"ts": {"$gte": position}}, FIELDS)
+    document = await client["local"]["oplog.rs"].find_one({"ts": {"$gte": position}}, OPLOG_PROJECTION)
     return _parse_entry(document) if document else None
 
 
 async def find_term_changes(client: Client) -> AsyncIterator[tuple[OplogEntry, OplogEntry]]:
     """The last entry of a term and the first of the next, the newest pair first."""
-    document = await client["local"]["oplog.rs"].find_one({}, FIELDS, sort=[("$natural", -1)])
+    document = await client["local"]["oplog.rs"].find_one({}, OPLOG_PROJECTION, sort=[("$natural", -1)])
     if document is None:
         return
     newest = _parse_entry(document)
     oldest = await read_entry(client, Timestamp(max(1, newest.position.time - MAX_AGE_S), 0))
-    for _ in range(MAX_TERMS):
+    for _ in range(MAX_ELECTION_TERMS):
         if oldest is None or newest.term <= max(1, oldest.term):
             return
         newest, first = await _find_term_start(client, oldest, newest)
@@ -58,7 +58,7 @@ async def _find_term_start(client: Client, low: OplogEntry, high: OplogEntry) ->
     # At most the entries of two seconds are left.
     pipeline: list[Document] = [
         {"$match": {"ts": {"$gte": low.position, "$lte": high.position}}},
-        {"$project": FIELDS},
+        {"$project": OPLOG_PROJECTION},
         {"$group": {"_id": {"$gte": ["$t", high.term]}, "first": {"$first": "$$ROOT"}, "last": {"$last": "$$ROOT"}}},
     ]
     groups = {group["_id"]: group async for group in await client["local"]["oplog.rs"].aggregate(pipeline)}

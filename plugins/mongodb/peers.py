@@ -34,7 +34,7 @@ def _parse_peer(member: Document, date: datetime | None, newest: datetime | None
         says=str(member.get("lastHeartbeatMessage", "")),
         heartbeat_age_s=max(0.0, (date - heartbeat).total_seconds()) if date and heartbeat else None,
         lag_s=lag_s,
-        up_s=float(member["uptime"]) if "uptime" in member else None,
+        uptime_s=float(member["uptime"]) if "uptime" in member else None,
     )
 
 

@@ -10,7 +10,7 @@ from pymongo.errors import PyMongoError
 from console.api import RawDocument
 
 from .client import Client
-from .errors import CALL_ERRORS, classify_connection_error, describe_command_error, is_connection_error
+from .errors import DRIVER_ERRORS, classify_connection_error, describe_command_error, is_connection_error
 
 STATUS_SECTIONS = (
     *("host", "version", "process", "pid", "uptime", "localTime", "asserts", "connections", "electionMetrics"),
@@ -49,7 +49,7 @@ async def _run_commands(
             title, start_s = f"{command} on {address}", time.monotonic()
             try:
                 answer = await client.admin.command(command)
-            except CALL_ERRORS as error:
+            except DRIVER_ERRORS as error:
                 if is_connection_error(error) or not isinstance(error, PyMongoError):
                     problem = classify_connection_error(error, timeout_s)[1]
                     return [*documents, RawDocument(title=title, problem=problem)], None

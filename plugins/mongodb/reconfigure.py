@@ -14,7 +14,7 @@ from .configuration import RECONFIG_TIMEOUT_MS, format_edits, make_next_config, 
 from .errors import convert_freeze_error, convert_reconfigure_error
 from .handover import check_primary
 
-Members = Sequence[MemberConfig]
+MemberConfigs = Sequence[MemberConfig]
 
 TIMEOUT_MARGIN_S = 12.0
 """Extra seconds for a Primary without a majority: one was measured to answer after 10 s instead of 4 s."""
@@ -32,7 +32,7 @@ class ReconfigureMixin(ABC):
         """The address of the Primary; None if there is none."""
 
     async def reconfigure(
-        self, before: Members, after: Members, *, term: int | None = None, thorough: bool = False
+        self, before: MemberConfigs, after: MemberConfigs, *, term: int | None = None, thorough: bool = False
     ) -> None:
         address = await self._find_primary()
         if address is None:
@@ -44,10 +44,10 @@ class ReconfigureMixin(ABC):
                 command = {"replSetReconfig": make_next_config(config, wanted), "maxTimeMS": RECONFIG_TIMEOUT_MS}
                 await _send(client, address, command)
 
-    def reconfigure_command(self, before: Members, after: Members) -> str:
+    def reconfigure_command(self, before: MemberConfigs, after: MemberConfigs) -> str:
         return _format_commands(before, after, f"maxTimeMS: {RECONFIG_TIMEOUT_MS}", "the Primary")
 
-    async def force_reconfigure(self, address: str, before: Members, after: Members) -> None:
+    async def force_reconfigure(self, address: str, before: MemberConfigs, after: MemberConfigs) -> None:
         """Force a configuration on one member; the only use of force. Refused if the member is or follows a Primary."""
         async with self._open_operator(address, RECONFIG_TIMEOUT_MS / 1000 + TIMEOUT_MARGIN_S) as client:
             hello, config = await _read_config(client, address)
@@ -57,7 +57,7 @@ class ReconfigureMixin(ABC):
             if wanted := to_do(before, after, parse_members(config)):
                 await _send(client, address, {"replSetReconfig": make_next_config(config, wanted), "force": True})
 
-    def force_reconfigure_command(self, address: str, before: Members, after: Members) -> str:
+    def force_reconfigure_command(self, address: str, before: MemberConfigs, after: MemberConfigs) -> str:
         return _format_commands(before, after, "force: true", address)
 
     async def freeze(self, address: str, seconds: int) -> None:
@@ -88,7 +88,7 @@ async def _send(client: Client, address: str, command: dict[str, Any]) -> None:
         raise convert_reconfigure_error(error, address) from None
 
 
-def _format_commands(before: Members, after: Members, options: str, target: str) -> str:
+def _format_commands(before: MemberConfigs, after: MemberConfigs, options: str, target: str) -> str:
     read = f"config = db.adminCommand({{replSetGetConfig: 1}}).config  on {target}"
     write = f"config.version += 1; db.adminCommand({{replSetReconfig: config, {options}}})"
     return "\n".join((read, *format_edits(before, after), write))

@@ -8,7 +8,7 @@ from .configuration import Document
 
 WIRE_VERSIONS = {"4.4": 9, "5.0": 13, "6.0": 17, "7.0": 21, "8.0": 25, "9.0": 29}
 """`maxWireVersion` of the first release in each series; it increases by one with each release."""
-OLD_RELEASES = {6: "3.6", 7: "4.0", 8: "4.2"}
+OLD_RELEASE_BY_WIRE_VERSION = {6: "3.6", 7: "4.0", 8: "4.2"}
 """By `maxWireVersion`."""
 END_OF_LIFE_DATES = {
     "4.2": date(2023, 4, 30),
@@ -31,11 +31,11 @@ def infer_release(hello: Document) -> str:
     return f"{series.partition('.')[0]}.{wire - first}" if wire > WIRE_VERSIONS["5.0"] - 1 else "4.4"
 
 
-def describe_unsupported(wire_version: int | None) -> str:
+def describe_unsupported_version(wire_version: int | None) -> str:
     """Why a server with this `maxWireVersion` cannot be read; empty if it is new enough, or has not answered."""
     if not wire_version or wire_version >= MIN_SUPPORTED_WIRE_VERSION:
         return ""
-    version = OLD_RELEASES.get(wire_version, f"before {MIN_SUPPORTED_SERVER_VERSION}")
+    version = OLD_RELEASE_BY_WIRE_VERSION.get(wire_version, f"before {MIN_SUPPORTED_SERVER_VERSION}")
     return f"MongoDB {version} is not supported: upgrade it to {MIN_SUPPORTED_SERVER_VERSION} or newer"
 
 

@@ -8,7 +8,7 @@ from pymongo.errors import PyMongoError
 from console.api import MALFORMED, Immutable, Right
 
 from .client import Client
-from .errors import CALL_ERRORS, format_grant, get_error_message
+from .errors import DRIVER_ERRORS, format_grant_command, get_error_message
 from .lease import DATABASE
 
 STEP_DOWN_PRIVILEGE = "replSetStateChange"
@@ -18,8 +18,8 @@ RECONFIGURE_PRIVILEGE = "replSetConfigure"
 MONITOR_PRIVILEGES = frozenset({"replSetGetStatus", "serverStatus"})
 """Privileges of clusterMonitor that monitoring needs."""
 LEASE_PRIVILEGES = frozenset({"find", "insert", "update", "remove"})
-NO_LOGIN_TEXT = "MongoDB requires a login, and [replica_set] has no username"
-NO_OPERATOR_TEXT = "no [replica_set.operator] in the cluster file: the replica set is read-only"
+LOGIN_REQUIRED_MESSAGE = "MongoDB requires a login, and [replica_set] has no username"
+NO_OPERATOR_USER_MESSAGE = "no [replica_set.operator] in the cluster file: the replica set is read-only"
 
 
 class UserGrants(Immutable, kw_only=True):
@@ -46,7 +46,7 @@ async def read_grants(connect: Callable[[str], Client], addresses: Sequence[str]
             )
         except PyMongoError as error:
             problem = error
-        except (*CALL_ERRORS, *MALFORMED) as error:
+        except (*DRIVER_ERRORS, *MALFORMED) as error:
             problem = PyMongoError(f"{type(error).__name__}: {error}")
         finally:
             await client.close()
@@ -72,18 +72,18 @@ def list_unrestricted_rights() -> tuple[Right, ...]:
     return tuple(Right(what=name, granted=True, says=message) for name in ("monitoring", "changes", "lease use"))
 
 
-def check_monitor_right(user: str, grants: UserGrants | PyMongoError | None) -> Right:
+def check_monitoring_rights(user: str, grants: UserGrants | PyMongoError | None) -> Right:
     """The right of the monitoring user; `grants=None` if none is configured."""
     if grants is None:
         fix = "add username and password to [replica_set]"
-        return Right(what="monitoring", granted=False, says=NO_LOGIN_TEXT, mend=fix)
+        return Right(what="monitoring", granted=False, says=LOGIN_REQUIRED_MESSAGE, mend=fix)
     return _check_right("monitoring", user, grants, _may_monitor, "clusterMonitor", "admin")
 
 
 def check_operator_rights(user: str, grants: UserGrants | PyMongoError | None) -> tuple[Right, ...]:
     """The rights of the operator's user; `grants=None` if none is configured."""
     if grants is None:
-        return tuple(Right(what=name, granted=None, says=NO_OPERATOR_TEXT) for name in ("changes", "lease use"))
+        return tuple(Right(what=name, granted=None, says=NO_OPERATOR_USER_MESSAGE) for name in ("changes", "lease use"))
     lease = _check_right("lease use", user, grants, _may_keep_lease, "readWrite", DATABASE)
     return _check_change_right(user, grants), lease
 
@@ -109,7 +109,7 @@ def _check_right(
         return Right(what=name, granted=False, says=message, mend="see the checks of the members")
     if is_granted(grants):
         return Right(what=name, granted=True, says=f"user '{grants.user}' has the privileges of {role} on {database}")
-    fix = format_grant(grants.user, grants.database, role, database)
+    fix = format_grant_command(grants.user, grants.database, role, database)
     return Right(what=name, granted=False, says=f"user '{grants.user}' lacks the role {role} on {database}", mend=fix)
 
 

@@ -6,11 +6,11 @@ from pathlib import Path
 
 from console.api import Immutable, Permission, Use
 
-from .client import EXTERNAL_MECHANISMS, Login, Options
-from .errors import format_grant
+from .client import EXTERNAL_MECHANISMS, ClientOptions, Login
+from .errors import format_grant_command
 from .lease import DATABASE
 
-WHERE_TO_RUN = "mongosh, connected to the Primary as an administrator"
+WHERE_TO_RUN_HINT = "mongosh, connected to the Primary as an administrator"
 NO_ACCESS_CONTROL_NOTE = (
     "This replica set has no access control: anyone who can connect can change everything, and no user is needed yet. "
     "Before you turn access control on, create these users, those of your applications, and an administrator with the "
@@ -104,11 +104,11 @@ class User(Immutable):
     has_password: bool = True
 
     @classmethod
-    def from_login(cls, login: Login | None, options: Options, default: str) -> "User":
+    def from_login(cls, login: Login | None, options: ClientOptions, default: str) -> "User":
         """The user of a login in the cluster file; `default` if there is none."""
         if login is None or not login.is_configured(options):
             return cls(default, str(options.get("authsource", "admin")))
-        merged = login.apply_to(options)
+        merged = login.apply_to_options(options)
         name = login.username or _read_subject(str(merged.get("tlscertificatekeyfile", ""))) or default
         return cls(name, login.get_database(options), merged.get("authmechanism") not in EXTERNAL_MECHANISMS)
 
@@ -123,8 +123,8 @@ class User(Immutable):
         )
 
 
-def make_set_permission(
-    use: Use, monitor: Login, operator: Login | None, options: Options, access_control: bool | None
+def make_replica_set_permission(
+    use: Use, monitor: Login, operator: Login | None, options: ClientOptions, access_control: bool | None
 ) -> Permission:
     """The roles and users for this use."""
     users: dict[User, list[Role]] = {User.from_login(monitor, options, MONITOR_USER): [READ_ONLY_ROLE]}
@@ -133,22 +133,22 @@ def make_set_permission(
     roles = [role for granted in users.values() for role in granted]
     text = "\n".join([*map(str, roles), *(user.format_commands(granted) for user, granted in users.items())])
     notes = [ACCESS_CONTROL_NOTES[access_control], *_describe_missing_users(use, monitor, operator, options)]
-    return Permission(where=WHERE_TO_RUN, text=text, note=" ".join(note for note in notes if note), comment="//")
+    return Permission(where=WHERE_TO_RUN_HINT, text=text, note=" ".join(note for note in notes if note), comment="//")
 
 
-def format_monitor_grant(login: Login, options: Options) -> str:
+def format_monitor_grant(login: Login, options: ClientOptions) -> str:
     """One command that allows every measurement, whichever roles the monitoring user has."""
     user = User.from_login(login, options, MONITOR_USER)
-    return format_grant(user.name, user.database, "clusterMonitor", "admin")
+    return format_grant_command(user.name, user.database, "clusterMonitor", "admin")
 
 
-def format_write_grant(login: Login | None, options: Options) -> str:
+def format_write_grant(login: Login | None, options: ClientOptions) -> str:
     """One command that lets the operator's user write to the console's database."""
     user = User.from_login(login, options, OPERATOR_USER)
-    return format_grant(user.name, user.database, "readWrite", DATABASE)
+    return format_grant_command(user.name, user.database, "readWrite", DATABASE)
 
 
-def make_journal_permission(login: Login, options: Options, database: str, collection: str) -> Permission:
+def make_journal_permission(login: Login, options: ClientOptions, database: str, collection: str) -> Permission:
     """The role and user for a copy of the journal."""
     role = Role("watchkeeperJournal", (_allow(database, collection, "find", "insert"),))
     text = f"{role}\n{User.from_login(login, options, MONITOR_USER).format_commands([role])}"
@@ -156,7 +156,7 @@ def make_journal_permission(login: Login, options: Options, database: str, colle
     return Permission(where=where, text=text, comment="//")
 
 
-def _describe_missing_users(use: Use, monitor: Login, operator: Login | None, options: Options) -> Iterator[str]:
+def _describe_missing_users(use: Use, monitor: Login, operator: Login | None, options: ClientOptions) -> Iterator[str]:
     """The tables of the cluster file that have no user yet."""
     if not monitor.is_configured(options):
         yield f"Then add username = {json.dumps(MONITOR_USER)} and its password to [replica_set]."

@@ -9,12 +9,12 @@ from typing import Any
 from bson.errors import BSONError
 from msgspec.structs import replace
 
-from console.api import MALFORMED, Immutable, Member, MissingPrivilege, SetFacts, WriteConcern
+from console.api import MALFORMED, Immutable, Member, MissingPrivilege, ReplicaSetFacts, WriteConcern
 
 from .client import Client
 from .configuration import Document
 from .documents import get_process_id
-from .errors import CALL_ERRORS, UNAUTHORIZED, get_error_code, is_connection_error
+from .errors import DRIVER_ERRORS, UNAUTHORIZED_CODE, get_error_code, is_connection_error
 
 MEASURE_INTERVAL_S = 60.0
 """No result is older, and a refused command is repeated after this time: each refusal is a line in the server's log."""
@@ -24,12 +24,12 @@ URGENT_INTERVAL_S = 3.0
 """How old a result may be while writes depend on it."""
 
 
-class Results:
+class MeasurementResults:
     """What is known about one server process; `member` and `replica_set` go into the snapshot as they are."""
 
     def __init__(self) -> None:
         self.member = Member(name="", address="")
-        self.replica_set = SetFacts()
+        self.replica_set = ReplicaSetFacts()
         self.write_concern: WriteConcern | None = None
         self.first_write_delay: timedelta | None = None
         """From the first commit of its term to that of a client's write."""
@@ -48,12 +48,12 @@ class Results:
 class Measurement(Immutable):
     """A function that reads some values, and when it runs."""
 
-    read: Callable[[Client, Results], Awaitable[None]]
+    read: Callable[[Client, MeasurementResults], Awaitable[None]]
     subject: str
     """What is not measured if the privilege is missing."""
     max_age_s: float
     """How old its result may be in a complete read."""
-    is_urgent: Callable[[Results], bool] | None
+    is_urgent: Callable[[MeasurementResults], bool] | None
     urgent_interval_s: float
 
 
@@ -61,7 +61,7 @@ class MeasurementScheduler:
     """The measurements of one member. A failure does not affect its health, and the last values are kept."""
 
     def __init__(self, measurements: Sequence[Measurement], build_grant: Callable[[], str]) -> None:
-        self.results = Results()
+        self.results = MeasurementResults()
         self._measurements = measurements
         self._build_grant = build_grant
         self._taken_s: dict[str, float] = {}
@@ -88,10 +88,10 @@ class MeasurementScheduler:
 
     def _store_answers(self, hello: Document, status: Document) -> None:
         if get_process_id(hello) != get_process_id(self.results.hello):
-            self.results, self._taken_s, self._paused_until_s = Results(), {}, {}
+            self.results, self._taken_s, self._paused_until_s = MeasurementResults(), {}, {}
         results = self.results
         if any(status.get(key) != results.status.get(key) for key in ("myState", "term")):
-            self._taken_s, self._paused_until_s, results.replica_set = {}, {}, SetFacts()
+            self._taken_s, self._paused_until_s, results.replica_set = {}, {}, ReplicaSetFacts()
             results.first_write_delay = None
         results.hello, results.previous_status, results.status = hello, results.status, status
 
@@ -114,11 +114,11 @@ class MeasurementScheduler:
         missing = [entry for entry in self.results.member.missing_privileges if entry.subject != subject]
         try:
             await measurement.read(client, self.results)
-        except (BSONError, *CALL_ERRORS, *MALFORMED) as error:
+        except (BSONError, *DRIVER_ERRORS, *MALFORMED) as error:
             if is_connection_error(error):
                 self._paused_until_s[subject] = now_s + (URGENT_INTERVAL_S if measurement.is_urgent else RETRY_DELAY_S)
                 return False
-            if get_error_code(error) == UNAUTHORIZED:
+            if get_error_code(error) == UNAUTHORIZED_CODE:
                 self._paused_until_s[subject] = now_s + MEASURE_INTERVAL_S
                 missing.append(MissingPrivilege(subject=subject, grant_command=self._build_grant()))
         self._taken_s[subject] = now_s

@@ -5,7 +5,7 @@ import msgspec
 from console.api import Secret
 
 from . import uri as uris
-from .client import Login, Options
+from .client import ClientOptions, Login
 
 
 class Operator(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
@@ -54,7 +54,7 @@ class ReplicaSetSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=Tru
         return Login(username=self.username, password=self.password)
 
 
-def check_login(key: str, login: Login, options: Options) -> None:
+def check_login(key: str, login: Login, options: ClientOptions) -> None:
     try:
         login.validate(options)
     except ValueError as error:

@@ -13,14 +13,14 @@ Collection = AsyncCollection[dict[str, Any]]
 ID_PREFIX = "shared/"
 # A document that was edited by hand must not hide the others.
 WRITTEN_AT_EXPR = {"$convert": {"input": "$at", "to": "date", "onError": "$$NOW", "onNull": "$$NOW"}}
-ADD_AGE_STAGE = {"$set": {"age_ms": {"$subtract": ["$$NOW", WRITTEN_AT_EXPR]}}}
+ADD_AGE_PIPELINE_STAGE = {"$set": {"age_ms": {"$subtract": ["$$NOW", WRITTEN_AT_EXPR]}}}
 
 
 async def list_documents(leases: Collection, max_age_s: float | None) -> list[SharedDocument]:
     pipeline: list[dict[str, Any]] = [
         {"$match": {"_id": {"$regex": f"^{ID_PREFIX}"}}},
         {"$unset": "content"},
-        ADD_AGE_STAGE,
+        ADD_AGE_PIPELINE_STAGE,
     ]
     if max_age_s is not None:
         pipeline.append({"$match": {"age_ms": {"$lte": max_age_s * 1000}}})
@@ -28,7 +28,7 @@ async def list_documents(leases: Collection, max_age_s: float | None) -> list[Sh
 
 
 async def read_document(leases: Collection, key: str) -> SharedDocument | None:
-    cursor = await leases.aggregate([{"$match": {"_id": ID_PREFIX + key}}, ADD_AGE_STAGE])
+    cursor = await leases.aggregate([{"$match": {"_id": ID_PREFIX + key}}, ADD_AGE_PIPELINE_STAGE])
     return next(map(_parse_document, await cursor.to_list()), None)
 
 

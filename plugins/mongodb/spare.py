@@ -12,33 +12,33 @@ from pymongo.errors import OperationFailure, PyMongoError
 
 from console import api
 
-from .client import Client, ShieldedCalls
+from .client import CancellationShield, Client
 from .configuration import Document
 from .documents import compute_clock_skew_s, get_process_id
-from .errors import CALL_ERRORS, classify_connection_error, describe_command_error, is_connection_error
-from .member import MemberWatch
+from .errors import DRIVER_ERRORS, classify_connection_error, describe_command_error, is_connection_error
+from .member import MemberWatcher
 from .member_reader import read_version
 from .release import infer_release
-from .tunnel import guard_member
+from .tunnel import guard_member_connection
 from .uri import format_address
 
 CONNECT_TEST_TIMEOUT_S = 3.0
 """Seconds for a member's host to test the connection to a spare member; the connection itself may take 2 s."""
 BASH_CONNECT_COMMAND = ("timeout", "2", "bash", "-c", 'exec 3<>"/dev/tcp/$0/$1"')
-CONNECT_SCRIPT = "import socket, sys; socket.create_connection((sys.argv[1], int(sys.argv[2])), 2)"
-PYTHON_CONNECT_COMMAND = ("python3", "-c", CONNECT_SCRIPT)
+CONNECT_TEST_SCRIPT = "import socket, sys; socket.create_connection((sys.argv[1], int(sys.argv[2])), 2)"
+PYTHON_CONNECT_COMMAND = ("python3", "-c", CONNECT_TEST_SCRIPT)
 
 ClientFactory = Callable[[str, bool], Client]
 """Returns a client for an address, with the monitoring user's login or without a login."""
 
 
-class SpareReader:
+class SpareMemberReader:
     """The spare members in the cluster file."""
 
     def __init__(
         self,
         context: api.Context,
-        watches: Mapping[str, MemberWatch],
+        watches: Mapping[str, MemberWatcher],
         connect: ClientFactory,
         port: int,
         timeout_s: float,
@@ -50,7 +50,7 @@ class SpareReader:
         self._timeout_s = timeout_s
         spares = [node for node in self._layout.role("member") if node.spare]
         self._addresses = {node.name: get_node_address(node, port) for node in spares}
-        self._calls = ShieldedCalls()
+        self._calls = CancellationShield()
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -88,9 +88,9 @@ class SpareReader:
 
     async def _read_state(self, spare: api.SpareMember) -> api.SpareMember:
         try:
-            async with guard_member(self._context.tunnel, spare.address):
+            async with guard_member_connection(self._context.tunnel, spare.address):
                 return await self._query(spare)
-        except CALL_ERRORS as error:
+        except DRIVER_ERRORS as error:
             if is_connection_error(error) or not isinstance(error, PyMongoError):
                 health, reason = classify_connection_error(error, self._timeout_s)
                 return replace(spare, health=health, reason=reason)
@@ -124,13 +124,16 @@ class SpareReader:
 
     async def _was_member(self, address: str) -> bool | None:
         """Whether it was removed from this replica set: only then the login works, and the replica set ID matches."""
-        ours = next((watch.set_id for watch in self._watches.values() if watch.set_id and not watch.in_other_set), None)
+        ours = next(
+            (watch.set_id for watch in self._watches.values() if watch.set_id and not watch.is_in_other_replica_set),
+            None,
+        )
         try:
             async with self._connect(address, True) as client:
                 config = await client["local"]["system.replset"].find_one() or {}
         except OperationFailure:
             return False
-        except CALL_ERRORS:
+        except DRIVER_ERRORS:
             return None
         theirs = config.get("settings", {}).get("replicaSetId")
         return theirs == ours if ours and theirs else None

@@ -4,14 +4,14 @@ from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
-from console.api import Immutable, SetFacts
+from console.api import Immutable, ReplicaSetFacts
 
 from .configuration import Document
 from .peers import EPOCH_YEAR
-from .scheduler import Results
+from .scheduler import MeasurementResults
 
-RECENT_ELECTION = timedelta(minutes=1)
-TIME_KEYS_BY_CONCERN = {
+RECENT_ELECTION_WINDOW = timedelta(minutes=1)
+TIME_KEYS_BY_WRITE_CONCERN = {
     "majority": ("lastCommittedWallTime", "wMajorityWriteAvailabilityDate"),
     1: ("lastAppliedWallTime", "newTermStartDate"),
 }
@@ -25,7 +25,7 @@ class TimedStatus(Immutable):
     sent_at: datetime
     received_at: datetime
 
-    def to_local(self, value: object) -> datetime | None:
+    def to_local_clock(self, value: object) -> datetime | None:
         """A time of this member; None if it is unset. The clocks count as equal if they may be."""
         date = self.document.get("date")
         if not isinstance(value, datetime) or not isinstance(date, datetime) or value.year <= EPOCH_YEAR:
@@ -33,20 +33,20 @@ class TimedStatus(Immutable):
         return min(max(date.replace(tzinfo=UTC), self.sent_at), self.received_at) - (date - value)
 
     def subtract(self, seconds: float) -> datetime:
-        return (self.to_local(self.document.get("date")) or self.received_at) - timedelta(seconds=seconds)
+        return (self.to_local_clock(self.document.get("date")) or self.received_at) - timedelta(seconds=seconds)
 
 
-def add_write_times(results: Results, status: TimedStatus | None) -> SetFacts:
+def add_write_times(results: MeasurementResults, status: TimedStatus | None) -> ReplicaSetFacts:
     """A member keeps no such times for other write concerns."""
     facts, concern = results.replica_set, results.write_concern
-    if status is None or concern is None or concern.w not in TIME_KEYS_BY_CONCERN:
+    if status is None or concern is None or concern.w not in TIME_KEYS_BY_WRITE_CONCERN:
         return facts
-    newest_key, first_key = TIME_KEYS_BY_CONCERN[concern.w]
-    first = status.to_local(status.document.get("electionCandidateMetrics", {}).get(first_key))
+    newest_key, first_key = TIME_KEYS_BY_WRITE_CONCERN[concern.w]
+    first = status.to_local_clock(status.document.get("electionCandidateMetrics", {}).get(first_key))
     if first and results.first_write_delay and concern.w == "majority":
         first += results.first_write_delay
     return replace(
         facts,
-        last_acknowledged_at=status.to_local(status.document.get("optimes", {}).get(newest_key)),
-        writable_since=first if first and status.received_at - first < RECENT_ELECTION else None,
+        last_acknowledged_at=status.to_local_clock(status.document.get("optimes", {}).get(newest_key)),
+        writable_since=first if first and status.received_at - first < RECENT_ELECTION_WINDOW else None,
     )

@@ -18,7 +18,7 @@ from pymongo.pool_options import PoolOptions
 
 from console.api import Tunnel, TunnelError, split
 
-from .client import Options
+from .client import ClientOptions
 from .uri import DEFAULT_PORT
 
 
@@ -26,7 +26,7 @@ class _TunnelledDriver(DriverInfo):
     tunnel: Tunnel
 
 
-def add_tunnel(options: Options, tunnel: Tunnel | None) -> Options:
+def add_tunnel(options: ClientOptions, tunnel: Tunnel | None) -> ClientOptions:
     """The options of clients that use this tunnel. Raises ValueError if this version of PyMongo cannot."""
     if tunnel is None:
         return options
@@ -37,13 +37,13 @@ def add_tunnel(options: Options, tunnel: Tunnel | None) -> Options:
     return {**options, "driver": driver}
 
 
-def get_tunnel(options: Options) -> Tunnel | None:
+def get_tunnel(options: ClientOptions) -> Tunnel | None:
     return getattr(options.get("driver"), "tunnel", None)
 
 
-def guard_member(tunnel: Tunnel | None, address: str) -> AbstractAsyncContextManager[None]:
-    """See `Tunnel.guard`."""
-    return tunnel.guard(*_split_address(address)) if tunnel else nullcontext()
+def guard_member_connection(tunnel: Tunnel | None, address: str) -> AbstractAsyncContextManager[None]:
+    """See `Tunnel.guard_connection`."""
+    return tunnel.guard_connection(*_split_address(address)) if tunnel else nullcontext()
 
 
 def get_tunnel_failure(tunnel: Tunnel | None, address: str) -> str:
@@ -55,7 +55,7 @@ async def wait_for_tunnel(tunnel: Tunnel | None, addresses: Iterable[str]) -> No
 
     async def log_in(address: str) -> bool:
         try:
-            async with guard_member(tunnel, address):
+            async with guard_member_connection(tunnel, address):
                 return True
         except TunnelError:
             return False

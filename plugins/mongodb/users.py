@@ -11,18 +11,22 @@ from console.api import Health, Refused, Right
 
 from . import rights
 from .client import Client, Login, make_client, make_read_client
-from .member import MemberWatch
+from .member import MemberWatcher
 from .settings import ReplicaSetSettings
 from .uri import MongoUri
 
-NO_OPERATOR_TEXT = "no operator user: add [replica_set.operator] with a user that has the role clusterManager"
+NO_OPERATOR_USER_MESSAGE = "no operator user: add [replica_set.operator] with a user that has the role clusterManager"
 
 
-class Users:
+class DatabaseUsers:
     """The monitoring user and the optional operator; a member without access control needs neither."""
 
     def __init__(
-        self, settings: ReplicaSetSettings, uri: MongoUri, addresses: Sequence[str], watches: Mapping[str, MemberWatch]
+        self,
+        settings: ReplicaSetSettings,
+        uri: MongoUri,
+        addresses: Sequence[str],
+        watches: Mapping[str, MemberWatcher],
     ) -> None:
         self._settings = settings
         self._options = uri.options
@@ -32,28 +36,28 @@ class Users:
         operator = settings.operator
         self.operator_login = operator.login.with_fallback_db(uri.database, uri.options) if operator else None
 
-    def connect_monitor(self, address: str, login: bool) -> Client:
+    def connect_as_monitor(self, address: str, login: bool) -> Client:
         """A client for one address, with the monitoring user's login or without a login."""
         watch = self._watches.get(address)
         is_open = watch is not None and watch.access_control is False
         return self._connect(address, self.monitor_login if login and not is_open else None)
 
     @asynccontextmanager
-    async def open_operator(self, address: str, timeout_s: float) -> AsyncIterator[Client]:
+    async def open_operator_client(self, address: str, timeout_s: float) -> AsyncIterator[Client]:
         """A client that may change one member, open for one command. Raises Refused."""
         # With timeoutMS, PyMongo would replace the maxTimeMS shown in the plan.
         address, timeout_ms = self._find_reachable_address(address), int(timeout_s * 1000)
-        client = await self.connect_operator(address, self._settings.deadline_s, socketTimeoutMS=timeout_ms)
+        client = await self.connect_as_operator(address, self._settings.deadline_s, socketTimeoutMS=timeout_ms)
         async with client:
             yield client
 
-    async def connect_operator(self, address: str, connect_s: float, **timeouts: int) -> Client:
+    async def connect_as_operator(self, address: str, connect_s: float, **timeouts: int) -> Client:
         """A client that may change one member. Raises Refused if this needs a login and no operator is configured."""
         watch = self._watches.get(address)
         if watch and not await watch.requires_login():
             return make_client(address, self._options, None, connect_s, **timeouts)
         if self.operator_login is None:
-            raise Refused(NO_OPERATOR_TEXT)
+            raise Refused(NO_OPERATOR_USER_MESSAGE)
         await self.operator_login.find_database(address, self._options, connect_s)
         return make_client(address, self._options, self.operator_login, connect_s, **timeouts)
 
@@ -77,7 +81,7 @@ class Users:
         monitor_grants = await self._read_grants(monitor) if monitor.is_configured(options) else None
         operator_grants = await self._read_grants(operator) if operator else None
         return (
-            rights.check_monitor_right(monitor.format_user(options), monitor_grants),
+            rights.check_monitoring_rights(monitor.format_user(options), monitor_grants),
             *rights.check_operator_rights(operator.format_user(options) if operator else "", operator_grants),
         )
 

@@ -11,9 +11,9 @@ from pymongo.errors import NotPrimaryError, OperationFailure
 from console.api import MALFORMED, Refused, WriteProbe
 
 from .client import Client, wait_for_event
-from .errors import AUTHENTICATION_FAILED, CALL_ERRORS, UNAUTHORIZED, get_error_code, get_error_message
+from .errors import AUTHENTICATION_FAILED_CODE, DRIVER_ERRORS, UNAUTHORIZED_CODE, get_error_code, get_error_message
 from .lease import DATABASE
-from .member import MemberWatch
+from .member import MemberWatcher
 
 WRITE_INTERVAL_S, RETRY_DELAY_S, DELAY_AFTER_REFUSAL_S = 3.5, 1.0, 30.0
 """The time from one write to the next: after a success, after a failure, and if the user may not write."""
@@ -21,13 +21,13 @@ WRITE_TIMEOUT_S = 2.5
 """The server ends a write after this time, so that blocked writes do not pile up."""
 SOCKET_TIMEOUT_S = 60.0
 """If the server does not, no other write is sent for this time."""
-MAX_TIME_EXPIRED = 50
+MAX_TIME_EXPIRED_CODE = 50
 TIMEOUT_MESSAGE = f"not acknowledged within {WRITE_TIMEOUT_S:g} s"
 
-PROBE_UPDATE = {"$set": {"format": 1}, "$currentDate": {"at": {"$type": "timestamp"}}}
+PROBE_UPDATE_DOCUMENT = {"$set": {"format": 1}, "$currentDate": {"at": {"$type": "timestamp"}}}
 UPDATE_COMMAND = {
     "update": "lease",  # every released operator role may write to this collection
-    "updates": [{"q": {"_id": "write-probe"}, "u": PROBE_UPDATE, "upsert": True}],
+    "updates": [{"q": {"_id": "write-probe"}, "u": PROBE_UPDATE_DOCUMENT, "upsert": True}],
     "maxTimeMS": int(WRITE_TIMEOUT_S * 1000),
 }
 
@@ -37,7 +37,7 @@ class WriteProber:
 
     def __init__(
         self,
-        find_primary: Callable[[], MemberWatch | None],
+        find_primary: Callable[[], MemberWatcher | None],
         connect: Callable[[str], Awaitable[Client]],
         build_grant: Callable[[], str],
     ) -> None:
@@ -82,24 +82,24 @@ class WriteProber:
                 self._woken.clear()
                 await wait_for_event(self._woken, RETRY_DELAY_S)
 
-    async def _probe(self, primary: MemberWatch) -> float:
+    async def _probe(self, primary: MemberWatcher) -> float:
         """Write, or keep waiting for the previous write; returns the time until the next one."""
         if self._write_task and self._client and self._client[0] != primary.address:
             self._write_task.cancel()  # a former Primary may never answer
             self._write_task = None
         if self._write_task is None or self._write_task.done():
             self._write_task = asyncio.create_task(self._write(primary.address))
-        term = primary.writable_term
+        term = primary.primary_term
         await asyncio.wait({self._write_task}, timeout=WRITE_TIMEOUT_S + 0.2)
         result = self._write_task.result() if self._write_task.done() else WriteProbe(error=TIMEOUT_MESSAGE)
-        if result is None or primary.writable_term != term:
+        if result is None or primary.primary_term != term:
             return RETRY_DELAY_S
         before = primary.write_probe
         result = replace(result, failed_twice=bool(result.error and before and before.error))
-        primary.note_write_probe(result)
+        primary.record_write_probe(result)
         if result.failed_twice or not result.error:
             self._has_result.set()
-        return DELAY_AFTER_REFUSAL_S if result.refusal else RETRY_DELAY_S if result.error else WRITE_INTERVAL_S
+        return DELAY_AFTER_REFUSAL_S if result.refusal_reason else RETRY_DELAY_S if result.error else WRITE_INTERVAL_S
 
     async def _write(self, address: str) -> WriteProbe | None:
         """The result of one write; None if the member is no longer Primary."""
@@ -113,20 +113,22 @@ class WriteProber:
         except NotPrimaryError:
             return None
         except Refused as refusal:
-            return WriteProbe(refusal=str(refusal))
-        except (BSONError, *CALL_ERRORS, *MALFORMED) as error:
+            return WriteProbe(refusal_reason=str(refusal))
+        except (BSONError, *DRIVER_ERRORS, *MALFORMED) as error:
             return await self._explain(error)
         return WriteProbe(latency_ms=1000 * (time.monotonic() - start_s))
 
     async def _explain(self, error: Exception) -> WriteProbe:
         code = get_error_code(error)
-        if code not in (UNAUTHORIZED, AUTHENTICATION_FAILED):
+        if code not in (UNAUTHORIZED_CODE, AUTHENTICATION_FAILED_CODE):
             message = get_error_message(error).partition(" (configured timeouts")[0]
-            return WriteProbe(error=TIMEOUT_MESSAGE if code == MAX_TIME_EXPIRED else message)
+            return WriteProbe(error=TIMEOUT_MESSAGE if code == MAX_TIME_EXPIRED_CODE else message)
         await self._disconnect()  # a restart may have changed whether the member needs a login
-        if code == AUTHENTICATION_FAILED:
-            return WriteProbe(refusal="MongoDB refused the login in [replica_set.operator]; check its password")
-        return WriteProbe(refusal=f"the operator's user may not write. On the Primary, run `{self._build_grant()}`")
+        if code == AUTHENTICATION_FAILED_CODE:
+            return WriteProbe(refusal_reason="MongoDB refused the login in [replica_set.operator]; check its password")
+        return WriteProbe(
+            refusal_reason=f"the operator's user may not write. On the Primary, run `{self._build_grant()}`"
+        )
 
     async def _get_client(self, address: str) -> Client:
         if self._client is None or self._client[0] != address:

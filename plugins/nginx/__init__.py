@@ -15,7 +15,7 @@ from plugins._shared.host.processes import ProcessListError
 from plugins.nginx.stop_detection import explain_missing_master
 
 from . import edits, pools
-from .configuration import Configuration, DiskConfig, LineEditor, LineSelector, describe_unloaded_files
+from .configuration import ConfigOnDisk, Configuration, LineEditor, LineSelector, describe_unloaded_files
 from .discovery import ConfigReader
 from .edits import check_name, check_weight, format_server_line
 from .process import NginxProcesses, NotRunningError, UnreadableError, read_old_workers
@@ -98,18 +98,20 @@ class Nginx:
             await self.look()
         self._require_support(backend, admin)
         await self._edit(
-            backend, self._make_selector(server), lambda text, line: edits.with_admin_state(text, line, admin)
+            backend, self._make_selector(server), lambda text, line: edits.set_admin_state(text, line, admin)
         )
 
     def admin_command(self, backend: str, server: str, admin: api.Admin) -> str:
         self._require_support(backend, admin)
-        parameter = edits.ADMIN_PARAMETERS[admin]
+        parameter = edits.PARAMETER_BY_ADMIN_STATE[admin]
         description = f"marked {parameter}" if parameter else "no longer marked down or drain"
         return self._describe_edit(backend, server, description)
 
     async def set_weight(self, backend: str, server: str, weight: int) -> None:
         check_weight(weight)
-        await self._edit(backend, self._make_selector(server), lambda text, line: edits.with_weight(text, line, weight))
+        await self._edit(
+            backend, self._make_selector(server), lambda text, line: edits.set_server_weight(text, line, weight)
+        )
 
     def weight_command(self, backend: str, server: str, weight: int) -> str:
         return self._describe_edit(backend, server, f"given weight={check_weight(weight)}")
@@ -124,7 +126,7 @@ class Nginx:
                 raise api.Refused(f"{self._name}: {reason}")
             return upstream.servers[-1]
 
-        await self._edit(backend, select_last, lambda text, line: edits.with_server(text, line, added))
+        await self._edit(backend, select_last, lambda text, line: edits.add_server_line(text, line, added))
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
         check_name(server)
@@ -141,10 +143,10 @@ class Nginx:
         check_name(server)
 
         def delete(text: str, line: ServerLine) -> str:
-            if not line.down:
+            if not line.is_down:
                 fix = f"run `maint {server}` before it is deleted"
                 raise api.Refused(f"{self._name}: {server} is not in maintenance: {fix}")
-            return edits.without_server(text, line)
+            return edits.remove_server_line(text, line)
 
         view = await self.look()
         if view.health is api.Health.UP and (backend, server) not in {(s.backend, s.server) for s in view.servers}:
@@ -160,7 +162,7 @@ class Nginx:
     async def close(self) -> None:
         """Nothing to close: the shell belongs to the cluster."""
 
-    async def _make_view(self, process: NginxProcesses, config: DiskConfig) -> api.BalancerView:
+    async def _make_view(self, process: NginxProcesses, config: ConfigOnDisk) -> api.BalancerView:
         unloaded = self._configuration.list_unloaded_files(process, config)
         managed = self._settings.upstreams or [name for name, block in config.upstreams.items() if block.servers]
         upstreams = [config.upstreams[name] for name in managed if name in config.upstreams]
@@ -170,7 +172,7 @@ class Nginx:
         refusal = describe_unloaded_files(unloaded) if unloaded else await self._check_writable(upstreams)
         missing = [name for name in managed if name not in config.upstreams]
         version = self._version[1]
-        self._drain_refusals = {upstream.name: pools.check_drain(upstream, version) for upstream in upstreams}
+        self._drain_refusals = {upstream.name: pools.check_drain_support(upstream, version) for upstream in upstreams}
         return api.BalancerView(
             balancer=self._name,
             health=api.Health.UP,
@@ -214,7 +216,7 @@ class Nginx:
         await self._configuration.edit(check_name(backend), select, change, self._settings.reload_s)
 
     def _require_support(self, backend: str, admin: api.Admin) -> None:
-        unknown = "" if pools.supports_drain(self._version[1]) else pools.NO_DRAIN_REASON
+        unknown = "" if pools.supports_drain(self._version[1]) else pools.DRAIN_UNSUPPORTED_REASON
         if admin is api.Admin.DRAIN and (reason := self._drain_refusals.get(backend, unknown)):
             raise api.Refused(f"{self._name}: {reason}; `maint` sends no new client and lets requests in flight finish")
 

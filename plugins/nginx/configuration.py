@@ -15,17 +15,17 @@ from plugins._shared.host.sudo import SudoCommand, escape_regex, find_denied_com
 from plugins._shared.host.textfile import TextFile
 
 from .process import CLOCK_TOLERANCE_S, NginxProcesses, NotRunningError, UnreadableError, read_processes
-from .upstreams import ParseError, ServerLine, Upstream, parse_upstreams, split_dump
+from .upstreams import ParseError, ServerLine, Upstream, parse_upstreams, split_config_dump
 
 REREAD_INTERVAL_S = 30.0
 """Seconds after which it is read again even if no known file changed, because a file may have been added."""
 CHECK_TIMEOUT_S = 20.0
 """Seconds for nginx to check its configuration, which includes resolving the names of all servers."""
 MAX_EXCERPT_LENGTH = 60
-CTIME_COMMAND = ("stat", "-L", "-c", "%.9Z %n", "--")
+FILE_CHANGE_TIME_COMMAND = ("stat", "-L", "-c", "%.9Z %n", "--")
 """The command that prints when files were changed."""
-PATHS_PATTERN = "( /[^ ]+)+"
-DEFAULT_CONFIG = "/etc/nginx/nginx.conf"
+PATH_ARGUMENTS_PATTERN = "( /[^ ]+)+"
+DEFAULT_CONFIG_PATH = "/etc/nginx/nginx.conf"
 NO_SUDO_NOTES = (
     "The user of the commands needs to read every file that `nginx -T` reads, keys included; or set `sudo = true`.",
     "The user of the commands needs to read every file that `nginx -T` reads, keys included, to write the files with "
@@ -40,7 +40,7 @@ LineEditor = Callable[[str, ServerLine], str]
 """Returns the new text of the file with that line."""
 
 
-class DiskConfig(api.Immutable):
+class ConfigOnDisk(api.Immutable):
     """The configuration on disk."""
 
     files: dict[str, str]
@@ -64,7 +64,7 @@ class Configuration:
         self._pid_file = pid_file
         self._sudo = sudo
         self._deadline_s = deadline_s
-        self._cached: DiskConfig | None = None
+        self._cached: ConfigOnDisk | None = None
         self._read_at_s = float("-inf")
         self._loaded: tuple[frozenset[int], dict[str, str]] | None = None
         """The workers, and the files that they have loaded."""
@@ -83,7 +83,7 @@ class Configuration:
     async def read_processes(self) -> NginxProcesses:
         return await read_processes(self._shell, self._pid_file, self._deadline_s)
 
-    async def read(self) -> DiskConfig:
+    async def read(self) -> ConfigOnDisk:
         """The configuration on disk now. Raises UnreadableError or ShellError."""
         cached = self._cached
         if cached and time.monotonic() < self._read_at_s + REREAD_INTERVAL_S:
@@ -98,22 +98,22 @@ class Configuration:
             limit_kib = api.CONFIG_LIMIT_BYTES // 1024
             raise UnreadableError(f"the configuration is larger than {limit_kib} KiB, as `nginx -T` prints it")
         try:
-            files = split_dump(dump.stdout)
+            files = split_config_dump(dump.stdout)
             changed_s = await self._read_ctimes(files)
             if cached and cached.files == files:
                 config = replace(cached, changed_at_s=changed_s)
             else:
-                config = DiskConfig(files, changed_s, await asyncio.to_thread(parse_upstreams, files))
+                config = ConfigOnDisk(files, changed_s, await asyncio.to_thread(parse_upstreams, files))
         except (ParseError, KeyError) as problem:
             raise UnreadableError(f"cannot read the configuration: {problem}") from None
         self._cached, self._read_at_s = config, time.monotonic()
         return config
 
-    def list_unloaded_files(self, process: NginxProcesses, config: DiskConfig) -> list[str]:
+    def list_unloaded_files(self, process: NginxProcesses, config: ConfigOnDisk) -> list[str]:
         """The files that were changed after the workers had started."""
         if self._loaded == (process.worker_pids, config.files):
             return []  # touched, or rewritten with the same text
-        newer = config.list_changed_since(process.loaded_at_s + CLOCK_TOLERANCE_S)
+        newer = config.list_changed_since(process.config_loaded_at_s + CLOCK_TOLERANCE_S)
         if not newer:
             self._loaded = process.worker_pids, config.files
         return newer
@@ -149,10 +149,13 @@ class Configuration:
             return (api.Permission(where=f"files of nginx on {self._host}", note=note),)
         with suppress(UnreadableError, api.ShellError):
             await self.read()
-        files = self._cached.files if self._cached else [DEFAULT_CONFIG]
+        files = self._cached.files if self._cached else [DEFAULT_CONFIG_PATH]
         commands = [
             SudoCommand((*self._program, "-T")),
-            SudoCommand((*CTIME_COMMAND, *files), escape_regex(" ".join(CTIME_COMMAND[1:])) + PATHS_PATTERN),
+            SudoCommand(
+                (*FILE_CHANGE_TIME_COMMAND, *files),
+                escape_regex(" ".join(FILE_CHANGE_TIME_COMMAND[1:])) + PATH_ARGUMENTS_PATTERN,
+            ),
         ]
         if use is api.Use.READ_ONLY:
             return await list_sudo_permissions(self._shell.run, self._host, commands)
@@ -232,7 +235,7 @@ class Configuration:
 
     async def _read_ctimes(self, files: dict[str, str]) -> dict[str, float]:
         # Of the inode: a file that was moved into its place keeps the time at which it was written.
-        argv = with_sudo((*CTIME_COMMAND, *files), sudo=self._sudo)
+        argv = with_sudo((*FILE_CHANGE_TIME_COMMAND, *files), sudo=self._sudo)
         result = await self._shell.run(argv, timeout_s=self._deadline_s)
         lines = (line.partition(" ") for line in result.stdout.splitlines())
         try:

@@ -16,7 +16,7 @@ from .upstreams import (
     parse_upstreams,
 )
 
-EXACT_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9.-]*")
+EXACT_SERVER_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9.-]*")
 """Not `_`, a wildcard, a regular expression or a variable."""
 
 
@@ -138,7 +138,7 @@ def _read_server(directives: Sequence[list[str]]) -> Iterator[WrittenFrontend]:
     if not any(words[0].endswith("_pass") for words in directives):
         return
     names = (name.removeprefix(".") for words in directives if words[0] == "server_name" for name in words[1:])
-    name = next(filter(EXACT_NAME_PATTERN.fullmatch, names), "")
+    name = next(filter(EXACT_SERVER_NAME_PATTERN.fullmatch, names), "")
     listens = [words[1:] for words in directives if words[0] == "listen" and len(words) > 1]
     for address, *options in listens or [["*"]]:
         if not address.startswith("unix:") and not {"quic", "proxy_protocol"} & set(options):

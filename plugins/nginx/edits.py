@@ -11,7 +11,7 @@ NAME_PATTERN = re.compile(r"[A-Za-z0-9_.:-]+")
 ADDRESS_PATTERN = re.compile(r"[A-Za-z0-9_.-]+:\d{1,5}|\[[0-9A-Fa-f:.]+\]:\d{1,5}|unix:/[A-Za-z0-9_./-]+")
 PARAMETER_PATTERN = re.compile(r"[a-z_]+(=[A-Za-z0-9_.-]+)?")
 MAX_WEIGHT = 256
-ADMIN_PARAMETERS: Mapping[Admin, str] = {Admin.READY: "", Admin.DRAIN: "drain", Admin.MAINT: "down"}
+PARAMETER_BY_ADMIN_STATE: Mapping[Admin, str] = {Admin.READY: "", Admin.DRAIN: "drain", Admin.MAINT: "down"}
 """How a server's state is written."""
 
 
@@ -44,19 +44,19 @@ def check_weight(weight: int) -> int:
     return weight
 
 
-def with_admin_state(text: str, line: ServerLine, admin: Admin) -> str:
+def set_admin_state(text: str, line: ServerLine, admin: Admin) -> str:
     """The text with the server in another administrative state."""
-    target, current = ADMIN_PARAMETERS[admin], [word for word in line.words[2:] if word[0] in STATE_PARAMETERS]
+    target, current = PARAMETER_BY_ADMIN_STATE[admin], [word for word in line.words[2:] if word[0] in STATE_PARAMETERS]
     if [word for word, _, _ in current] == ([target] if target else []):
         return text
     if target:
-        text = f"{text[: line.end - 1]} {target}{text[line.end - 1 :]}"
+        text = f"{text[: line.end_offset - 1]} {target}{text[line.end_offset - 1 :]}"
     for _, start, end in reversed(current):
         text = text[:start].rstrip(" \t") + text[end:]
     return text
 
 
-def with_weight(text: str, line: ServerLine, weight: int) -> str:
+def set_server_weight(text: str, line: ServerLine, weight: int) -> str:
     if weight == line.weight:
         return text
     current = [word for word in line.words if word[0].startswith("weight=")]
@@ -64,24 +64,24 @@ def with_weight(text: str, line: ServerLine, weight: int) -> str:
     return f"{text[:start]}{'' if current else ' '}weight={weight}{text[end:]}"
 
 
-def without_server(text: str, line: ServerLine) -> str:
+def remove_server_line(text: str, line: ServerLine) -> str:
     """The text without the server, and without its line if nothing else is on it."""
-    start = text.rfind("\n", 0, line.start) + 1
-    end = text.find("\n", line.end)
+    start = text.rfind("\n", 0, line.start_offset) + 1
+    end = text.find("\n", line.end_offset)
     end = len(text) if end < 0 else end + 1
-    if text[start : line.start].strip() or text[line.end : end].strip():
-        return text[: line.start] + text[line.end :]
+    if text[start : line.start_offset].strip() or text[line.end_offset : end].strip():
+        return text[: line.start_offset] + text[line.end_offset :]
     return text[:start] + text[end:]
 
 
-def with_server(text: str, last: ServerLine, added: str) -> str:
+def add_server_line(text: str, last: ServerLine, added: str) -> str:
     """The text with one more server after the last one of an upstream."""
-    start = text.rfind("\n", 0, last.start) + 1
-    indent = text[start : last.start]
-    rest_of_line = text[last.end :].partition("\n")[0].partition("#")[0]
+    start = text.rfind("\n", 0, last.start_offset) + 1
+    indent = text[start : last.start_offset]
+    rest_of_line = text[last.end_offset :].partition("\n")[0].partition("#")[0]
     if indent.strip() or rest_of_line.strip():  # the line has another directive or a brace
-        return f"{text[: last.end]} {added}{text[last.end :]}"
-    end = text.find("\n", last.end)
+        return f"{text[: last.end_offset]} {added}{text[last.end_offset :]}"
+    end = text.find("\n", last.end_offset)
     if end < 0:
         return f"{text}\n{indent}{added}"
     newline = "\r\n" if text[end - 1] == "\r" else "\n"

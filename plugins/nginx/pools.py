@@ -9,19 +9,19 @@ from console.api import Admin, Backend, Health, Layout, NodeLine, PoolMember, no
 
 from .upstreams import ServerLine, Upstream
 
-MIN_DRAIN_VERSION = (1, 29, 6)
+MIN_VERSION_WITH_DRAIN = (1, 29, 6)
 """The first open-source version with `drain` and `route=`; NGINX Plus has had both for longer."""
 VERSION_PATTERN = re.compile(r"(?<!\w)(?:nginx|openresty)/(\d+)\.(\d+)\.(\d+)")
 """Does not match forks, which have different version numbers."""
-NO_DRAIN_REASON = "nginx has no drain"
+DRAIN_UNSUPPORTED_REASON = "nginx has no drain"
 BACKEND_NOTES = (
     "nginx reports no sessions, requests or errors per server: only the health check and latency are shown.",
 )
-ROUTE_NOTE = "A new server gets no `route=`: set a unique one before `sticky route` can send clients back to it."
-Server = TypeVar("Server")
+STICKY_ROUTE_NOTE = "A new server gets no `route=`: set a unique one before `sticky route` can send clients back to it."
+ServerT = TypeVar("ServerT")
 
 
-def assign_server_names(nodes: tuple[NodeLine, ...], by_address: Mapping[str, Server]) -> dict[str, Server]:
+def assign_server_names(nodes: tuple[NodeLine, ...], by_address: Mapping[str, ServerT]) -> dict[str, ServerT]:
     """The servers of one upstream by name; the name is the address unless exactly one node matches."""
     layout = Layout(cluster="", nodes=nodes)
     names = {address: node.name if (node := node_at(layout, address, "app")) else address for address in by_address}
@@ -40,34 +40,34 @@ def check_new_server(nodes: tuple[NodeLine, ...], upstream: str, used: Collectio
 
 def supports_drain(version: str) -> bool:
     match = VERSION_PATTERN.search(version)
-    return "(nginx-plus" in version or (match is not None and tuple(map(int, match.groups())) >= MIN_DRAIN_VERSION)
+    return "(nginx-plus" in version or (match is not None and tuple(map(int, match.groups())) >= MIN_VERSION_WITH_DRAIN)
 
 
-def check_drain(upstream: Upstream, version: str) -> str:
+def check_drain_support(upstream: Upstream, version: str) -> str:
     """Why servers of this upstream cannot be drained; empty: they can."""
     if not supports_drain(version):
-        return NO_DRAIN_REASON
-    if upstream.hashed_by:
-        return f"`{upstream.hashed_by}` moves the clients of a drained server immediately"
+        return DRAIN_UNSUPPORTED_REASON
+    if upstream.hash_directive:
+        return f"`{upstream.hash_directive}` moves the clients of a drained server immediately"
     return ""
 
 
 def make_backend(upstream: Upstream, version: str) -> Backend:
     """The backend; a new server gets the parameters of the first regular server, without its route."""
-    template = next((line for line in upstream.servers if not line.backup), upstream.servers[0])
-    options = without_route(template.options)
+    template = next((line for line in upstream.servers if not line.is_backup), upstream.servers[0])
+    options = remove_route_parameter(template.options)
     return Backend(
         name=upstream.name,
-        refuses_drain=check_drain(upstream, version),
+        refuses_drain=check_drain_support(upstream, version),
         options=options,
-        notes=BACKEND_NOTES if options == template.options else (*BACKEND_NOTES, ROUTE_NOTE),
+        notes=BACKEND_NOTES if options == template.options else (*BACKEND_NOTES, STICKY_ROUTE_NOTE),
         checks=False,
         lasts=True,
         all_backups=True,
     )
 
 
-def without_route(options: str) -> str:
+def remove_route_parameter(options: str) -> str:
     """The parameters to copy to a new server; not the route, because two servers with one route would share clients."""
     return " ".join(word for word in options.split() if not word.startswith("route="))
 
@@ -77,7 +77,7 @@ def make_pool_member(balancer: str, upstream: Upstream, name: str, line: ServerL
         balancer=balancer,
         backend=upstream.name,
         server=name,
-        admin=Admin.MAINT if line.down else Admin.DRAIN if line.drained else Admin.READY,
+        admin=Admin.MAINT if line.is_down else Admin.DRAIN if line.is_draining else Admin.READY,
         check=Health.UNKNOWN,
         check_says="nginx has no active health check; it counts failed requests",
         weight=line.weight,
@@ -92,5 +92,5 @@ def make_pool_member(balancer: str, upstream: Upstream, name: str, line: ServerL
         dynamic=False,
         written_weight=line.weight,
         options=line.options,
-        backup=line.backup,
+        backup=line.is_backup,
     )

@@ -9,7 +9,7 @@ from .upstreams import DEFAULT_PORT
 
 TICKS_PER_S = 100
 """Clock ticks per second in /proc: the same on every Linux machine."""
-WORKER_TITLE = "nginx: worker process"
+WORKER_PROCESS_TITLE = "nginx: worker process"
 """The title of a worker that accepts requests; later it is `worker process is shutting down`."""
 CLOCK_TOLERANCE_S = 2.0
 """The boot time in /proc is in whole seconds: a file that was changed this soon after a start counts as loaded."""
@@ -31,7 +31,7 @@ class NginxProcesses(Immutable):
     uptime_s: int
     worker_pids: frozenset[int]
     """Only the workers that accept requests."""
-    loaded_at_s: float
+    config_loaded_at_s: float
     """When the oldest of these workers started, by the host's wall clock."""
 
 
@@ -67,7 +67,7 @@ def _parse_processes(master: int, pids: Sequence[int], lines: dict[str, list[str
         uptime_s = int(up_s - starts_s[master])
     except MALFORMED as problem:
         raise UnreadableError(f"unexpected content of /proc: a value is missing or invalid ({problem})") from None
-    workers = {pid for pid in pids if pid in starts_s and _get_title(lines, pid) == WORKER_TITLE}
+    workers = {pid for pid in pids if pid in starts_s and _get_title(lines, pid) == WORKER_PROCESS_TITLE}
     if not workers:
         # With another title, the master is a zombie, or its ID was reused.
         error = UnreadableError if _get_title(lines, master).startswith("nginx") else NotRunningError
@@ -94,8 +94,11 @@ async def read_old_workers(shell: Shell, master_pid: int, addresses: Sequence[st
     old = [
         process
         for process in processes.values()
-        if process.title.startswith(WORKER_TITLE)
-        and (process.parent_pid in old_masters or (process.parent_pid == master_pid and process.title != WORKER_TITLE))
+        if process.title.startswith(WORKER_PROCESS_TITLE)
+        and (
+            process.parent_pid in old_masters
+            or (process.parent_pid == master_pid and process.title != WORKER_PROCESS_TITLE)
+        )
     ]
     connections = await count_connections(shell, old, [_add_port(address) for address in addresses], deadline_s)
     return OldWorkers(process_ids=tuple(sorted(process.pid for process in old)), connections=connections)

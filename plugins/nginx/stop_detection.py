@@ -6,9 +6,9 @@ from collections.abc import Sequence
 
 from console.api import Health, Shell, ShellError
 from plugins._shared.host.processes import ProcessListError, find_option_values, list_processes, resolve_paths
-from plugins.nginx.process import PROCESS_PATTERN, WORKER_TITLE
+from plugins.nginx.process import PROCESS_PATTERN, WORKER_PROCESS_TITLE
 
-MASTER_TITLE = "nginx: master process"
+MASTER_PROCESS_TITLE = "nginx: master process"
 CONF_PATH_PATTERN = re.compile(r"--conf-path=(\S+)")
 
 
@@ -32,9 +32,9 @@ async def _check_stopped(shell: Shell, program: Sequence[str], deadline_s: float
     if build.status:
         return f"{program[0]} cannot be run: check `host` and `program` in the cluster file"
     processes = await list_processes(shell, PROCESS_PATTERN, deadline_s)
-    masters = {process.pid: process for process in processes if process.title.startswith(MASTER_TITLE)}
+    masters = {process.pid: process for process in processes if process.title.startswith(MASTER_PROCESS_TITLE)}
     for process in processes:
-        if process.title.startswith(WORKER_TITLE) and process.parent_pid not in masters:
+        if process.title.startswith(WORKER_PROCESS_TITLE) and process.parent_pid not in masters:
             return f"worker {process.pid} still runs without a master process: stop the workers, then start nginx"
 
     def find_config(arguments: Sequence[str]) -> str:

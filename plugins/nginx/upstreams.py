@@ -8,7 +8,7 @@ import msgspec
 
 from console.api import Immutable, parse_digits
 
-FILE_MARKER = "# configuration file "
+DUMP_FILE_HEADER_PREFIX = "# configuration file "
 """Begins the line that `nginx -T` writes before each file."""
 MAX_INCLUDE_DEPTH = 10
 HASH_DIRECTIVES = frozenset({"ip_hash", "hash"})
@@ -18,7 +18,7 @@ STICKY_DIRECTIVES = HASH_DIRECTIVES | {"sticky"}
 STATE_PARAMETERS = frozenset({"down", "drain"})
 """Parameters that keep new clients away from a server."""
 DEFAULT_PORT = 80
-BLANK_PATTERN = re.compile(r"\s+|#.*")
+SPACE_OR_COMMENT_PATTERN = re.compile(r"\s+|#.*")
 """White space or a comment."""
 LUA_TOKEN_PATTERN = re.compile(
     r"""--\[\[.*?\]\]|--[^\n]*|\[\[.*?\]\]|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[{}]""", re.DOTALL
@@ -37,7 +37,7 @@ class Statement(Immutable):
     """A directive, or the end of a block."""
 
     words: tuple[Token, ...]
-    end: int
+    end_offset: int
     """The position after its terminator."""
     terminator: str
     """`;`, `{` or `}`."""
@@ -58,11 +58,11 @@ class ServerLine(Immutable):
 
     file: str
     words: tuple[Token, ...]
-    end: int
+    end_offset: int
     """The position after its semicolon."""
 
     @property
-    def start(self) -> int:
+    def start_offset(self) -> int:
         """Its position in the file."""
         return self.words[0][1]
 
@@ -75,17 +75,17 @@ class ServerLine(Immutable):
         return f"{text}:{DEFAULT_PORT}"
 
     @property
-    def down(self) -> bool:
+    def is_down(self) -> bool:
         """It gets no requests."""
         return "down" in self._parameters
 
     @property
-    def drained(self) -> bool:
+    def is_draining(self) -> bool:
         """It gets only requests of clients that `sticky` has bound to it."""
-        return "drain" in self._parameters and not self.down
+        return "drain" in self._parameters and not self.is_down
 
     @property
-    def backup(self) -> bool:
+    def is_backup(self) -> bool:
         """It gets requests when all regular servers are unavailable."""
         return "backup" in self._parameters
 
@@ -122,19 +122,19 @@ class Upstream(msgspec.Struct):
     files: list[str] = msgspec.field(default_factory=list)
     """The files that contain it."""
     sticky: bool = False
-    hashed_by: str = ""
+    hash_directive: str = ""
     """`ip_hash` or `hash`, where one of them chooses the server."""
 
 
-def split_dump(dump: str) -> dict[str, str]:
+def split_config_dump(dump: str) -> dict[str, str]:
     """The files that `nginx -T` prints, the main one first. Raises ParseError."""
     files: dict[str, str] = {}
     name, lines = "", list[str]()
     for line in dump.split("\n"):
-        if line.startswith(FILE_MARKER) and line.endswith(":"):
+        if line.startswith(DUMP_FILE_HEADER_PREFIX) and line.endswith(":"):
             if name:
                 files[name] = "\n".join(lines)
-            name, lines = line.removeprefix(FILE_MARKER)[:-1], []
+            name, lines = line.removeprefix(DUMP_FILE_HEADER_PREFIX)[:-1], []
         else:
             lines.append(line)
     if not name:
@@ -175,11 +175,11 @@ def parse_upstreams(files: Mapping[str, str]) -> dict[str, Upstream]:
 
 def _apply_directive(upstream: Upstream, file: str, statement: Statement) -> None:
     if statement.name == "server" and statement.terminator == ";" and len(statement.words) > 1:
-        upstream.servers.append(ServerLine(file, statement.words, statement.end))
+        upstream.servers.append(ServerLine(file, statement.words, statement.end_offset))
     elif statement.name in STICKY_DIRECTIVES:
         upstream.sticky = True
         if statement.name in HASH_DIRECTIVES:
-            upstream.hashed_by = statement.name
+            upstream.hash_directive = statement.name
 
 
 def parse_statements(file: str, text: str) -> Iterator[Statement]:
@@ -187,7 +187,7 @@ def parse_statements(file: str, text: str) -> Iterator[Statement]:
     words: list[Token] = []
     pos = 0
     while pos < len(text):
-        if blank := BLANK_PATTERN.match(text, pos):
+        if blank := SPACE_OR_COMMENT_PATTERN.match(text, pos):
             pos = blank.end()
             continue
         if text[pos] not in ";{}":

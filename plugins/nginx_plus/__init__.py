@@ -11,7 +11,7 @@ from console import api
 from plugins._shared.http.api import ApiClient, ApiResponse, ApiSettings, describe_error
 from plugins._shared.http.settings import RequestError
 from plugins.nginx.edits import check_name, check_weight, format_server_line
-from plugins.nginx.pools import ROUTE_NOTE, assign_server_names, check_new_server, without_route
+from plugins.nginx.pools import STICKY_ROUTE_NOTE, assign_server_names, check_new_server, remove_route_parameter
 
 from .peers import Peer, make_pool_member
 
@@ -21,12 +21,12 @@ UNUSED_SERVER_ID = "4294967295"
 DELETE_TIMEOUT_S = 20.0
 """Seconds to wait for the last connection of a server before deleting it."""
 DELETE_RETRY_INTERVAL_S = 0.25
-MALFORMED_MESSAGE = "unexpected answer from the API: a value is missing or invalid"
-ERROR_FIXES: Mapping[str, str] = {
+MALFORMED_RESPONSE_MESSAGE = "unexpected answer from the API: a value is missing or invalid"
+FIX_BY_ERROR_CODE: Mapping[str, str] = {
     "MethodDisabled": "add `api write=on;` to the location of the API",
     "UpstreamStatic": "the upstream has no `zone` in the nginx configuration, so its servers cannot be changed",
 }
-ADMIN_FLAGS: Mapping[api.Admin, Mapping[str, bool]] = {
+FLAGS_BY_ADMIN_STATE: Mapping[api.Admin, Mapping[str, bool]] = {
     api.Admin.READY: {"down": False, "drain": False},
     api.Admin.DRAIN: {"down": False, "drain": True},
     api.Admin.MAINT: {"down": True, "drain": False},
@@ -80,7 +80,7 @@ class NginxPlus:
         except RequestError as problem:
             return api.BalancerView(balancer=self._name, health=problem.health, reason=str(problem))
         except api.MALFORMED as problem:
-            reason = f"{MALFORMED_MESSAGE} ({problem})"
+            reason = f"{MALFORMED_RESPONSE_MESSAGE} ({problem})"
             return api.BalancerView(balancer=self._name, health=api.Health.UNKNOWN, reason=reason)
 
     async def find_old_workers(self, addresses: Sequence[str]) -> api.OldWorkers:
@@ -94,11 +94,11 @@ class NginxPlus:
         return api.OldWorkers(problem="the API does not report old workers", reload_age_s=reloaded_s)
 
     async def set_admin(self, backend: str, server: str, admin: api.Admin) -> None:
-        await self._patch(backend, server, ADMIN_FLAGS[admin])
+        await self._patch(backend, server, FLAGS_BY_ADMIN_STATE[admin])
 
     def admin_command(self, backend: str, server: str, admin: api.Admin) -> str:
         """The request; the server's id is looked up when it is sent."""
-        return self._format_request("PATCH", backend, server, ADMIN_FLAGS[admin])
+        return self._format_request("PATCH", backend, server, FLAGS_BY_ADMIN_STATE[admin])
 
     async def set_weight(self, backend: str, server: str, weight: int) -> None:
         await self._patch(backend, server, {"weight": check_weight(weight)})
@@ -170,7 +170,7 @@ class NginxPlus:
         except RequestError as problem:
             raise api.Refused(f"{self._name}: {problem}; nothing was changed") from None
         except api.MALFORMED as problem:
-            raise api.Refused(f"{self._name}: {MALFORMED_MESSAGE} ({problem}); nothing was changed") from None
+            raise api.Refused(f"{self._name}: {MALFORMED_RESPONSE_MESSAGE} ({problem}); nothing was changed") from None
 
     async def _patch(self, backend: str, server: str, body: Mapping[str, object]) -> None:
         check_name(server)
@@ -201,11 +201,11 @@ class NginxPlus:
 
     def _make_backend(self, name: str, peers: list[Peer]) -> api.Backend:
         template = next((peer.options for peer in peers if not peer.config.get("backup")), "")
-        options = without_route(template)
+        options = remove_route_parameter(template)
         return api.Backend(
             name=name,
             options=options,
-            notes=() if options == template else (ROUTE_NOTE,),
+            notes=() if options == template else (STICKY_ROUTE_NOTE,),
             line="server {address} weight={weight};",
             checks=any(peer.has_checks for peer in peers),
             lasts=self._settings.state_file,
@@ -228,7 +228,7 @@ def _make_server_body(address: str, weight: int, options: str) -> dict[str, obje
 def _explain_error(answer: ApiResponse) -> str:
     """The error, with its fix if that is known."""
     error = answer.body.get("error", {}) if isinstance(answer.body, dict) else {}
-    fix = ERROR_FIXES.get(str(error.get("code")), "") if isinstance(error, dict) else ""
+    fix = FIX_BY_ERROR_CODE.get(str(error.get("code")), "") if isinstance(error, dict) else ""
     return api.Reason(describe_error(answer), fix=fix, separator=": ")
 
 

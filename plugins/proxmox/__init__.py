@@ -12,14 +12,14 @@ from plugins._shared.http.settings import RequestError
 
 from .disk import ProxmoxDisk
 from .guest import Guest, GuestSettings
-from .modules import check_module_size
+from .modules import check_memory_module_size
 
 MIB = 2**20
 SERVICE_STATES = {"running": ServiceState.RUNNING, "paused": ServiceState.RUNNING, "stopped": ServiceState.STOPPED}
 HOTPLUG_DEFAULT = "network,disk,usb"
 """The default of `hotplug`, and the meaning of `hotplug: 1`; `0` means none."""
 API_ACTIONS: Mapping[Verb, str] = {"start": "start", "stop": "shutdown"}
-SIZE_KEYS = ("memory", "cores", "sockets", "vcpus")
+CPU_AND_MEMORY_KEYS = ("memory", "cores", "sockets", "vcpus")
 
 
 class _GuestPort:
@@ -161,7 +161,9 @@ class ProxmoxSize(_GuestPort):
         if size.memory_bytes is not None:
             memory_mib = size.memory_bytes // MIB
             # A machine with memory hotplug does not even start with another size.
-            if "memory" in _parse_hotplug(self._config) and (problem := check_module_size(self._config, memory_mib)):
+            if "memory" in _parse_hotplug(self._config) and (
+                problem := check_memory_module_size(self._config, memory_mib)
+            ):
                 raise Refused(f"{self._node}: {problem}")
             form["memory"] = str(memory_mib)
         if size.cpus is not None:
@@ -185,7 +187,7 @@ class ProxmoxSize(_GuestPort):
 
 def _describe_pending(rows: list[dict[str, Any]]) -> str:
     """The changes that take effect at the next start, as shown to operators."""
-    waiting = [row for row in rows if row.get("key") in SIZE_KEYS and ("pending" in row or row.get("delete"))]
+    waiting = [row for row in rows if row.get("key") in CPU_AND_MEMORY_KEYS and ("pending" in row or row.get("delete"))]
     return ", ".join(
         f"{row['key']} {row.get('pending', 'removed')} (is {row.get('value', 'not set')})" for row in waiting
     )

@@ -9,7 +9,7 @@ MODULES_PER_SIZE, MAX_MODULES = 32, 255
 """After each 32 modules, their size doubles."""
 
 
-def check_module_size(config: Mapping[str, Any], memory_mib: int) -> str:
+def check_memory_module_size(config: Mapping[str, Any], memory_mib: int) -> str:
     """Why this memory is impossible, with the nearest possible sizes; empty if it is possible."""
     static_mib, first_mib = STATIC_MIB, FIRST_MODULE_MIB
     if str(config.get("hugepages")) == "1024":

@@ -13,9 +13,9 @@ from console.api import Completed, Context, HostKey, Route, Shell, Tunnel
 from .tunnel import SSHTunnel
 
 if TYPE_CHECKING:
-    from .hosts import Hosts
+    from .hosts import HostConnections
 
-DEFAULT_CONFIG = "~/.ssh/config"
+DEFAULT_CONFIG_PATH = "~/.ssh/config"
 
 
 class SSH:
@@ -24,7 +24,7 @@ class SSH:
     class Settings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         """The `[shell]` table."""
 
-        config: str = DEFAULT_CONFIG
+        config: str = DEFAULT_CONFIG_PATH
         known_hosts: str = ""
         """A known_hosts file; empty: that of the SSH configuration, otherwise `~/.ssh/known_hosts`."""
         username: str = ""
@@ -45,15 +45,15 @@ class SSH:
                 raise ValueError("tunnel: expected true or false without quotes, or the name of a host")
             if any(seconds is not None and seconds <= 0 for seconds in (self.connect_timeout_s, self.keepalive_s)):
                 raise ValueError("connect_timeout_s and keepalive_s must be more than 0")
-            if self.config != DEFAULT_CONFIG and not Path(self.config).expanduser().is_file():
-                raise ValueError(f"config {self.config} does not exist; leave it out to use {DEFAULT_CONFIG}")
+            if self.config != DEFAULT_CONFIG_PATH and not Path(self.config).expanduser().is_file():
+                raise ValueError(f"config {self.config} does not exist; leave it out to use {DEFAULT_CONFIG_PATH}")
             if self.known_hosts and not Path(self.known_hosts).expanduser().is_file():
                 raise ValueError(f"known_hosts {self.known_hosts} does not exist; create an empty file with that name")
 
     def __init__(self, settings: Settings, context: Context) -> None:
         self._settings = settings
         self._nodes = context.nodes
-        self._loaded: Hosts | None = None
+        self._loaded: HostConnections | None = None
         host = settings.tunnel if isinstance(settings.tunnel, str) else ""
         self.tunnel_host = context.hosts.get(host, host)
         self.tunnel: Tunnel | None = None
@@ -77,19 +77,19 @@ class SSH:
         if self._loaded is not None:
             await self._loaded.close()
 
-    async def _get_hosts(self) -> "Hosts":
+    async def _get_hosts(self) -> "HostConnections":
         """Import asyncssh when a host is first used, in a thread: it takes longer than most commands."""
         if self._loaded is None:
             hosts = await asyncio.to_thread(self._load)
             self._loaded = self._loaded or hosts  # another caller may have waited for the same import
         return self._loaded
 
-    def _load(self) -> "Hosts":
-        from .hosts import Hosts
+    def _load(self) -> "HostConnections":
+        from .hosts import HostConnections
         from .target import ConnectionSettings
 
         settings = self._settings
-        return Hosts(
+        return HostConnections(
             ConnectionSettings(
                 config=Path(settings.config).expanduser(),
                 known_hosts=Path(settings.known_hosts).expanduser() if settings.known_hosts else None,
@@ -106,7 +106,7 @@ class SSH:
 class _Shell:
     """The shell of one host."""
 
-    def __init__(self, host: str, get_hosts: "Callable[[], Awaitable[Hosts]]") -> None:
+    def __init__(self, host: str, get_hosts: "Callable[[], Awaitable[HostConnections]]") -> None:
         self._host = host
         self._get_hosts = get_hosts
 

@@ -12,7 +12,7 @@ from console.api import Immutable
 
 TOKEN_PATTERN = re.compile(r"%(.)")
 VARIABLE_PATTERN = re.compile(r"\$\{(\w+)\}")
-FILE_SEPARATOR = re.compile(r"\s+(?=[/~])")
+PATH_LIST_SEPARATOR = re.compile(r"\s+(?=[/~])")
 """Separates the names in a list that ssh prints without quotes; a name may contain spaces."""
 INVALID_HOST_PATTERN = re.compile(r"^-|[\s\x00-\x1f'\"`$\\;&<>|(){}]")
 """What OpenSSH rejects in a host name: a leading `-`, and characters with a meaning in a shell."""
@@ -66,7 +66,7 @@ class Configuration(Immutable):
 
     def get_known_hosts(self, keyword: str) -> tuple[Path, ...]:
         """The files of a list of known_hosts files."""
-        return tuple(_rebase_on_home(name) for name in FILE_SEPARATOR.split(self.get(keyword)) if name)
+        return tuple(_rebase_on_home(name) for name in PATH_LIST_SEPARATOR.split(self.get(keyword)) if name)
 
     def expand(self, text: str) -> str:
         """Expand `%h` and the other tokens, and `${VARIABLE}`; unknown ones stay unchanged."""

@@ -18,7 +18,7 @@ from .target import CONNECT_TIMEOUT_S, ConnectionSettings, Target, resolve_targe
 
 MAX_SESSIONS = 8
 """Concurrent sessions; sshd allows 10 per connection by default."""
-KILL_AFTER_S = 5
+KILL_GRACE_PERIOD_S = 5
 TIMEOUT_MARGIN_S = 2.0
 """Extra seconds to wait for the host, which has its own timeout and reports it more precisely."""
 MIN_BACKOFF_S = 1.0
@@ -46,7 +46,7 @@ class HostConnection:
     async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
         """Run one command, which the host kills after `timeout_s`. Raises ShellError."""
         # Both GNU and busybox support `-k`.
-        full_argv = ["env", "LC_ALL=C", "timeout", "-k", str(KILL_AFTER_S), f"{timeout_s:g}", *argv]
+        full_argv = ["env", "LC_ALL=C", "timeout", "-k", str(KILL_GRACE_PERIOD_S), f"{timeout_s:g}", *argv]
         while True:
             await self._sessions.acquire()
             self._running += 1
@@ -127,7 +127,7 @@ class HostConnection:
         client = Client()
         try:
             async with self.prepare(client) as (target, options), target.keys.load() as keys:
-                client.offer(keys)
+                client.offer_keys(keys)
                 self._connection = await connect_verified(target, options)
         except ShellError as problem:
             self._problem = str(problem)

@@ -10,7 +10,7 @@ from plugins.ssh.target import ConnectionSettings, Target
 
 TOO_MANY_KEYS_MESSAGE = "too many authentication failures"
 """The message of sshd after MaxAuthTries failed keys, by default 6."""
-NON_STRICT_MODES = {"no": "no", "off": "off", "false": "no", "accept-new": "accept-new"}
+NON_STRICT_HOST_KEY_MODES = {"no": "no", "off": "off", "false": "no", "accept-new": "accept-new"}
 """Values of StrictHostKeyChecking by which OpenSSH would accept an unknown key, as ssh prints them and as typed."""
 
 
@@ -21,7 +21,7 @@ def explain_connect_error(
         return f"{name}: cannot read the SSH configuration {settings.config}: {error}"
     label = f"{name} ({target.host} port {target.port})"
     if isinstance(error, asyncssh.Error) and TOO_MANY_KEYS_MESSAGE in error.reason.lower():
-        count = len(client.offered_keys.pairs)
+        count = len(client.offered_keys.key_pairs)
         fix = f"set IdentityFile and `IdentitiesOnly yes` for {name} in {shorten_path(settings.config)}"
         return Reason(f"{name} refused the login after too many keys ({count} available)", fix=fix, separator=": ")
     if "proxy_command" in target.options and isinstance(error, asyncssh.ConnectionLost | ConnectionError):
@@ -85,10 +85,10 @@ def _explain_host_key_error(
     if target.known_keys.keys:
         return Reason(
             f"the host key of {name} CHANGED to {key.get_fingerprint()} and does not match known_hosts: "
-            f"find out why; only if the change is expected, run: {format_removal_command(target.known_keys)}",
+            f"find out why; only if the change is expected, run: {format_key_removal_command(target.known_keys)}",
             ReasonCode.HOST_KEY,
         )
-    mode = NON_STRICT_MODES.get(target.configuration.get("stricthostkeychecking"))
+    mode = NON_STRICT_HOST_KEY_MODES.get(target.configuration.get("stricthostkeychecking"))
     ignored = f"StrictHostKeyChecking {mode} is ignored; " if mode else ""
     return Reason(
         f"the host key of {name} is not in known_hosts ({key.get_fingerprint()}): {ignored}check it on the host, "
@@ -97,6 +97,6 @@ def _explain_host_key_error(
     )
 
 
-def format_removal_command(known: KnownKeys) -> str:
+def format_key_removal_command(known: KnownKeys) -> str:
     """The command that removes the known keys of a host."""
     return f"ssh-keygen -R {known.name}" if known.name[0] != "[" else f"ssh-keygen -R '{known.name}'"

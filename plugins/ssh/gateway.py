@@ -18,7 +18,7 @@ PING_INTERVAL_S, PING_TIMEOUT_S = 0.5, 1.0
 """During a slow exchange, pings show whether the service or the SSH connection is silent."""
 RECONNECT_WAIT_S = 1.0
 """After a failed login, callers wait only this long for the next one, so that a dead host delays nobody."""
-RECENT_FAILURE_S = 1.0
+RECENT_FAILURE_WINDOW_S = 1.0
 
 
 class Gateway:
@@ -45,7 +45,7 @@ class Gateway:
 
     def get_failure(self, since_s: float | None = None) -> str:
         """Its present problem, or one that ended after this time; by default, just now."""
-        has_recovered = self._recovered_s > (since_s or time.monotonic() - RECENT_FAILURE_S)
+        has_recovered = self._recovered_s > (since_s or time.monotonic() - RECENT_FAILURE_WINDOW_S)
         return self.problem or (f"the SSH tunnel through {self._host.name} was interrupted" if has_recovered else "")
 
     async def connect(self) -> asyncssh.SSHClientConnection:
@@ -62,7 +62,7 @@ class Gateway:
         return connection
 
     @asynccontextmanager
-    async def guard(self) -> AsyncIterator[None]:
+    async def guard_connection(self) -> AsyncIterator[None]:
         connection, started_s = await self.connect(), time.monotonic()
         pings = asyncio.create_task(self._ping_repeatedly(connection))
         try:

@@ -14,7 +14,7 @@ from .target import ConnectionSettings, resolve_target
 logging.getLogger("asyncssh").setLevel(logging.WARNING)
 
 
-class Hosts:
+class HostConnections:
     """Connects to each host when it is first used."""
 
     def __init__(self, settings: ConnectionSettings) -> None:

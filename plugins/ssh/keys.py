@@ -20,7 +20,7 @@ class KeyFile(Immutable, kw_only=True):
     """One existing key file."""
 
     path: Path
-    pairs: tuple[asyncssh.SSHKeyPair, ...] = ()
+    key_pairs: tuple[asyncssh.SSHKeyPair, ...] = ()
     """The private key, with its certificate first; empty if it cannot be used."""
     public_key: bytes = b""
     """The public key, to find the same key in an agent."""
@@ -31,20 +31,20 @@ class KeyFile(Immutable, kw_only=True):
 class OfferedKeys(Immutable, kw_only=True):
     """The keys for one login."""
 
-    pairs: Sequence[asyncssh.SSHKeyPair] = ()
+    key_pairs: Sequence[asyncssh.SSHKeyPair] = ()
     """The keys in the order in which they are offered."""
     files: Sequence[KeyFile] = ()
 
     def __str__(self) -> str:
-        loaded = {pair.key_public_data for pair in self.pairs if pair.get_key_type() == "agent"}
-        files = [shorten_path(file.path) for file in self.files if file.pairs and file.public_key not in loaded]
+        loaded = {pair.key_public_data for pair in self.key_pairs if pair.get_key_type() == "agent"}
+        files = [shorten_path(file.path) for file in self.files if file.key_pairs and file.public_key not in loaded]
         agent_keys = f"{len(loaded)} key{'s' * (len(loaded) > 1)} from the SSH agent"
         return ", ".join([*(files or ["no key file"]), agent_keys if loaded else "no key in the SSH agent"])
 
     @property
     def unused_reason(self) -> str:
         """Why a key file is not used, with the fix; empty if an agent has the key, or all are used."""
-        offered = {pair.key_public_data for pair in self.pairs}
+        offered = {pair.key_public_data for pair in self.key_pairs}
         return next((file.problem for file in self.files if file.problem and file.public_key not in offered), "")
 
 
@@ -74,7 +74,7 @@ class KeySources(Immutable, kw_only=True):
                 agent = await asyncssh.connect_agent(self.agent_socket)
                 loaded = await agent.get_keys()
         try:
-            yield OfferedKeys(pairs=self._order_keys([*cards, *loaded], files, certificates), files=files)
+            yield OfferedKeys(key_pairs=self._order_keys([*cards, *loaded], files, certificates), files=files)
         finally:
             if agent:
                 agent.close()
@@ -95,7 +95,7 @@ class KeySources(Immutable, kw_only=True):
                     certified.append(copy(pair))  # the key alone is offered as well
                     certified[-1].set_certificate(certificate)
         used = {pair.key_public_data for pair in named}
-        file_keys = [pair for file in files if file.public_key not in used for pair in file.pairs]
+        file_keys = [pair for file in files if file.public_key not in used for pair in file.key_pairs]
         return [*certified, *agent_keys, *file_keys]
 
 
@@ -137,7 +137,7 @@ def _load_key_file(path: Path, certificates: Sequence[asyncssh.SSHCertificate]) 
         encrypted = str(error).startswith("Passphrase")
         fix = Reason(f"{label} is encrypted and not loaded in the SSH agent", fix=f"run: ssh-add {label}")
         return KeyFile(path=path, public_key=public, problem=fix if encrypted else f"{label} is not used: {error}")
-    return KeyFile(path=path, pairs=pairs, public_key=pairs[0].key_public_data if pairs else public)
+    return KeyFile(path=path, key_pairs=pairs, public_key=pairs[0].key_public_data if pairs else public)
 
 
 def _read_public_key(path: Path) -> bytes:
@@ -164,8 +164,8 @@ class Client(asyncssh.SSHClient):
         self.connection: asyncssh.SSHClientConnection | None = None
         self._remaining: list[asyncssh.SSHKeyPair] = []
 
-    def offer(self, keys: OfferedKeys) -> None:
-        self.offered_keys, self._remaining = keys, list(keys.pairs)
+    def offer_keys(self, keys: OfferedKeys) -> None:
+        self.offered_keys, self._remaining = keys, list(keys.key_pairs)
 
     def connection_made(self, conn: asyncssh.SSHClientConnection) -> None:
         """Keep the connection, which has the host key."""

@@ -14,7 +14,7 @@ from console.api import Immutable, copy_safe_environment, read_limited
 from .library import asyncssh
 
 LOG = logging.getLogger(__name__)
-MARKERS = ("@cert-authority", "@revoked")
+LINE_MARKERS = ("@cert-authority", "@revoked")
 SSH_PORT = 22
 COMMAND_TIMEOUT_S = 5.0
 MAX_FILE_BYTES = 16 * 2**20
@@ -28,7 +28,7 @@ class KnownKeys(Immutable, kw_only=True):
     """The name of the host in these files: its HostKeyAlias, or `[address]:port`."""
     keys: tuple[asyncssh.SSHKey, ...] = ()
     """The keys under exactly this name."""
-    portless_keys: tuple[asyncssh.SSHKey, ...] = ()
+    keys_without_port: tuple[asyncssh.SSHKey, ...] = ()
     """The keys listed for the address only; OpenSSH accepts them, but does not report a different key as changed."""
     authorities: tuple[asyncssh.SSHKey, ...] = ()
     """The keys that sign host certificates."""
@@ -41,7 +41,7 @@ class KnownKeys(Immutable, kw_only=True):
         return KnownKeys(
             name=by_name.name if by_name.keys and not self.keys else self.name,
             keys=self.keys + by_name.keys,
-            portless_keys=self.portless_keys + by_name.portless_keys,
+            keys_without_port=self.keys_without_port + by_name.keys_without_port,
             authorities=self.authorities + by_name.authorities,
             revoked=self.revoked + by_name.revoked,
             node_name=node_name.lower(),
@@ -50,7 +50,7 @@ class KnownKeys(Immutable, kw_only=True):
     @property
     def key_lists(self) -> tuple[tuple[asyncssh.SSHKey, ...], ...]:
         """In the form that asyncssh takes: host keys, authorities, revoked keys."""
-        return (*self.keys, *self.portless_keys), self.authorities, self.revoked
+        return (*self.keys, *self.keys_without_port), self.authorities, self.revoked
 
     def order_algorithms(self, allowed: Iterable[str]) -> list[str]:
         """The host key algorithms in an order that makes the host present a known key, if it has one."""
@@ -77,7 +77,7 @@ def read(files: Iterable[Path], address: str, port: int, alias: str, command: Se
     return KnownKeys(
         name=name,
         keys=tuple(keys[""]),
-        portless_keys=tuple(keys["bare"]),
+        keys_without_port=tuple(keys["bare"]),
         authorities=tuple(keys["@cert-authority"]),
         revoked=tuple(keys["@revoked"]),
     )
@@ -111,7 +111,7 @@ def _parse_entries(source: str, content: bytes, hosts: tuple[str, ...]) -> Itera
             continue
         marker = fields.pop(0) if fields[0].startswith("@") else ""
         try:
-            if len(fields) < 3 or marker not in ("", *MARKERS):
+            if len(fields) < 3 or marker not in ("", *LINE_MARKERS):
                 raise ValueError("expected: [@marker] names type key")
             if any(_matches(fields[0], name) for name in hosts):
                 yield marker, fields[0], asyncssh.import_public_key(f"{fields[1]} {fields[2]}")

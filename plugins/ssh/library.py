@@ -11,7 +11,7 @@ with import_without_warnings():
     from asyncssh.mac import get_mac_algs
     from asyncssh.public_key import get_certificate_algs, get_default_public_key_algs
 
-__all__ = ["CIPHERS", "HOST_KEY_ALGORITHMS", "KEY_EXCHANGES", "MACS", "asyncssh"]
+__all__ = ["CIPHERS", "HOST_KEY_ALGORITHMS", "KEY_EXCHANGES", "MAC_ALGORITHMS", "asyncssh"]
 
 
 def _decode_names(algorithms: Iterable[bytes]) -> tuple[str, ...]:
@@ -20,5 +20,5 @@ def _decode_names(algorithms: Iterable[bytes]) -> tuple[str, ...]:
 
 CIPHERS = _decode_names(get_encryption_algs())
 KEY_EXCHANGES = _decode_names(get_kex_algs())
-MACS = _decode_names(get_mac_algs())
+MAC_ALGORITHMS = _decode_names(get_mac_algs())
 HOST_KEY_ALGORITHMS = _decode_names([*get_certificate_algs(), *get_default_public_key_algs()])

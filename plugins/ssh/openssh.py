@@ -14,7 +14,7 @@ from .configuration import Configuration, get_home
 COMMAND_TIMEOUT_S = 5.0
 """`Match exec` runs commands, and CanonicalizeHostname asks the name servers."""
 IGNORED_WARNING = "Pseudo-terminal will not be allocated"
-DEFAULT_CONFIG = Path(".ssh/config")
+DEFAULT_CONFIG_PATH = Path(".ssh/config")
 
 
 async def read_config(
@@ -50,7 +50,7 @@ def parse_options(text: str) -> dict[str, tuple[str, ...]]:
 
 def _make_config_option(config: Path) -> list[str]:
     """The option for the file; without `-F`, ssh also reads the system-wide configuration."""
-    if config == get_home() / DEFAULT_CONFIG:
+    if config == get_home() / DEFAULT_CONFIG_PATH:
         return []
     return ["-F", str(config) if config.is_file() else "none"]
 

@@ -8,16 +8,16 @@ from console.api import copy_safe_environment
 
 from .configuration import Configuration
 from .known_hosts import KnownKeys
-from .library import CIPHERS, HOST_KEY_ALGORITHMS, KEY_EXCHANGES, MACS
+from .library import CIPHERS, HOST_KEY_ALGORITHMS, KEY_EXCHANGES, MAC_ALGORITHMS
 
 ADDRESS_FAMILIES = {"inet": socket.AF_INET, "inet6": socket.AF_INET6}
 ALGORITHM_OPTIONS = {
     "kex_algs": ("kexalgorithms", KEY_EXCHANGES),
     "encryption_algs": ("ciphers", CIPHERS),
-    "mac_algs": ("macs", MACS),
+    "mac_algs": ("macs", MAC_ALGORITHMS),
 }
-TEXT_OPTIONS = {"host_key_alias": "hostkeyalias", "preferred_auth": "preferredauthentications"}
-LIST_OPTIONS = {"env": "setenv", "send_env": "sendenv"}
+STRING_VALUED_OPTIONS = {"host_key_alias": "hostkeyalias", "preferred_auth": "preferredauthentications"}
+LIST_VALUED_OPTIONS = {"env": "setenv", "send_env": "sendenv"}
 PROXY_SCRIPT = 'exec "$0" -c "exec $1" 3>&2 2>/dev/null'
 """A ProxyCommand runs in the user's shell.
 
@@ -65,8 +65,10 @@ def make_connect_options(
         options["compression_algs"] = ["zlib@openssh.com", "zlib", "none"]
     if address := config.get("bindaddress"):
         options["local_addr"] = (address, 0)
-    options |= {option: text for option, keyword in TEXT_OPTIONS.items() if (text := config.get(keyword))}
-    options |= {option: list(texts) for option, keyword in LIST_OPTIONS.items() if (texts := config.get_all(keyword))}
+    options |= {option: text for option, keyword in STRING_VALUED_OPTIONS.items() if (text := config.get(keyword))}
+    options |= {
+        option: list(texts) for option, keyword in LIST_VALUED_OPTIONS.items() if (texts := config.get_all(keyword))
+    }
     return options
 
 

@@ -20,12 +20,12 @@ DURATION_PATTERN = re.compile(r"(\d+)([smhdw]?)", re.IGNORECASE)
 SETTING_PATTERN = re.compile(r"\s*(\w+)\s*[=\s]\s*(.*)")
 COMMAND_KEYWORDS = ("proxycommand", "remotecommand", "localcommand", "knownhostscommand")
 """Keywords whose value is the rest of the line."""
-DEFAULT_KEYS = tuple(f"~/.ssh/id_{kind}" for kind in ("rsa", "ecdsa", "ecdsa_sk", "ed25519", "ed25519_sk"))
+DEFAULT_KEY_FILES = tuple(f"~/.ssh/id_{kind}" for kind in ("rsa", "ecdsa", "ecdsa_sk", "ed25519", "ed25519_sk"))
 KNOWN_HOSTS_DEFAULTS = {
     "userknownhostsfile": ("UserKnownHostsFile", "~/.ssh/known_hosts ~/.ssh/known_hosts2"),
     "globalknownhostsfile": ("GlobalKnownHostsFile", "/etc/ssh/ssh_known_hosts /etc/ssh/ssh_known_hosts2"),
 }
-TEXT_KEYWORDS = ("HostKeyAlias", "IdentityAgent", "ProxyCommand", "ProxyJump", "BindAddress", "PKCS11Provider")
+STRING_VALUED_KEYWORDS = ("HostKeyAlias", "IdentityAgent", "ProxyCommand", "ProxyJump", "BindAddress", "PKCS11Provider")
 MAX_CONFIG_BYTES = 2**20
 MAX_INCLUDE_DEPTH = 16
 """The same limit as in OpenSSH."""
@@ -56,11 +56,11 @@ def _list_options(options: asyncssh.SSHClientConnectionOptions, address: str) ->
     yield "serveralivecountmax", (str(options.keepalive_count_max),)
     yield "identitiesonly", ("yes" if config.get("IdentitiesOnly") else "no",)
     for keyword in ("IdentityFile", "CertificateFile"):
-        files = cast(list[str], config.get(keyword, DEFAULT_KEYS if keyword == "IdentityFile" else ()))
+        files = cast(list[str], config.get(keyword, DEFAULT_KEY_FILES if keyword == "IdentityFile" else ()))
         yield keyword.lower(), tuple(file.replace("%", "%%") for file in files)
     for keyword, (name, default) in KNOWN_HOSTS_DEFAULTS.items():
         yield keyword, (" ".join(cast(list[str], config.get(name, default.split()))) or "none",)
-    for keyword in TEXT_KEYWORDS:
+    for keyword in STRING_VALUED_KEYWORDS:
         value = config.get(keyword, ())
         yield keyword.lower(), () if value == () else ("none" if value is None else str(value),)
 

@@ -9,7 +9,7 @@ from console.api import copy_safe_environment, read_limited
 
 from .library import asyncssh
 
-KRL_MAGIC = b"SSHKRL\n\0"
+REVOCATION_LIST_MAGIC_BYTES = b"SSHKRL\n\0"
 """The first bytes of a list created by `ssh-keygen -k`."""
 COMMAND_TIMEOUT_S = 5.0
 MAX_FILE_BYTES = 16 * 2**20
@@ -24,7 +24,7 @@ def read_revoked_keys(paths: Iterable[Path], trusted: Sequence[asyncssh.SSHKey])
     for path in paths:
         try:
             content = read_limited(path, MAX_FILE_BYTES)
-            if content.startswith(KRL_MAGIC):
+            if content.startswith(REVOCATION_LIST_MAGIC_BYTES):
                 keys += [key for key in trusted if _is_revoked(path, key)]
             else:
                 lines = (line.strip() for line in TextIOWrapper(BytesIO(content), "utf-8", "replace"))

@@ -39,7 +39,7 @@ class ConnectionSettings(Immutable, kw_only=True):
     has_tunnel: bool = False
 
 
-class Hop(Immutable):
+class JumpHost(Immutable):
     """One host in a jump list: `[user@]host[:port]`, or an `ssh://` URI."""
 
     host: str
@@ -47,7 +47,7 @@ class Hop(Immutable):
     port: int | None = None
 
     @classmethod
-    def parse(cls, text: str) -> "Hop":
+    def parse(cls, text: str) -> "JumpHost":
         """Parse one host of a jump list. Raises ShellError for an invalid port."""
         user, _, address = text.strip().removeprefix(SSH_SCHEME).rstrip("/").rpartition("@")
         host, colon, port = address.rpartition(":")
@@ -132,7 +132,7 @@ async def resolve_target(spec: str, settings: ConnectionSettings) -> Target:
 async def _resolve_last_hop(spec: str, settings: ConnectionSettings) -> tuple[Configuration, str]:
     """The configuration of the last host in a jump list, and the list before it."""
     before, _, last = spec.rpartition(",")
-    config = await _read_config(Hop.parse(last), settings)
+    config = await _read_config(JumpHost.parse(last), settings)
     return config, before or _get_proxy_jump(config)
 
 
@@ -146,7 +146,7 @@ def _read_known_keys(config: Configuration, files: tuple[Path, ...], node_name: 
     return replace(known, revoked=(*known.revoked, *revoked))
 
 
-async def _read_config(hop: Hop, settings: ConnectionSettings) -> Configuration:
+async def _read_config(hop: JumpHost, settings: ConnectionSettings) -> Configuration:
     """Read with the OpenSSH client if installed: no other reader is fully compatible."""
     host, port, user = hop.host, hop.port, hop.user or settings.username
     address = settings.nodes.get(host, "")
@@ -168,7 +168,7 @@ async def _read_config(hop: Hop, settings: ConnectionSettings) -> Configuration:
 
 
 def _get_proxy_jump(config: Configuration) -> str:
-    hops = [Hop.parse(text) for text in config.expand(config.get("proxyjump")).split(",") if text]
+    hops = [JumpHost.parse(text) for text in config.expand(config.get("proxyjump")).split(",") if text]
     # `Host *` in the configuration may set a jump host for all hosts, including the jump host itself.
     count = next((index for index, hop in enumerate(hops) if hop.host == config.alias), len(hops))
     return ",".join(str(hop) for hop in hops[:count])

@@ -12,7 +12,7 @@ from console.api import Context, NodeLine, TunnelError, split
 
 if TYPE_CHECKING:
     from .gateway import Gateway
-    from .hosts import Hosts
+    from .hosts import HostConnections
 
 MAX_SHARED_GATEWAYS = 3
 """How many nodes are tried for an address that belongs to no node."""
@@ -23,7 +23,11 @@ class SSHTunnel:
     """A node is reached through its own host, and any other address through an application server."""
 
     def __init__(
-        self, context: Context, host: str, direct_hosts: Collection[str], get_hosts: "Callable[[], Awaitable[Hosts]]"
+        self,
+        context: Context,
+        host: str,
+        direct_hosts: Collection[str],
+        get_hosts: "Callable[[], Awaitable[HostConnections]]",
     ) -> None:
         """With `host`, that one carries all connections."""
         self._fixed_host = host
@@ -41,9 +45,9 @@ class SSHTunnel:
                 self._nodes[_normalize(name)].append(node)
 
     @asynccontextmanager
-    async def guard(self, host: str, port: int) -> AsyncIterator[None]:
+    async def guard_connection(self, host: str, port: int) -> AsyncIterator[None]:
         gateway = await self._choose_gateway(host, port)
-        async with gateway.guard() if gateway else nullcontext():
+        async with gateway.guard_connection() if gateway else nullcontext():
             yield
 
     async def open_socket(self, host: str, port: int) -> socket.socket:

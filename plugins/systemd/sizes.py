@@ -13,7 +13,7 @@ from plugins._shared.host.sudo import SudoCommand, escape_regex
 from .units import UnitSettings, read_properties
 
 LIMIT_PROPERTIES = ("LoadState", "ActiveState", "ControlGroup", "MainPID", "MemoryMax", "CPUQuotaPerSecUSec")
-UNLIMITED = "infinity"
+UNLIMITED_VALUE = "infinity"
 SECONDS_PER_UNIT = {"us": 1e-6, "ms": 1e-3, "s": 1.0, "min": 60.0}
 """The parts of a systemd time span, such as `1min 30s`."""
 DROP_IN_DIR, RUNTIME_DROP_IN_DIR = "/etc/systemd/system.control", "/run/systemd/system.control"
@@ -120,7 +120,7 @@ class SystemdSize:
         limits = []
         if size.memory_bytes is not None:
             maximum = self._host_size.memory_bytes
-            limit = UNLIMITED if maximum is not None and size.memory_bytes >= maximum else str(size.memory_bytes)
+            limit = UNLIMITED_VALUE if maximum is not None and size.memory_bytes >= maximum else str(size.memory_bytes)
             limits.append(f"MemoryMax={limit}")
         if size.cpus is not None:
             unlimited = self._host_size.cpus is not None and size.cpus >= self._host_size.cpus
@@ -138,7 +138,9 @@ def _is_saved_as(value: str, saved: str) -> bool:
 
 def _parse_limits(unit: dict[str, str]) -> Size:
     memory, quota = unit["MemoryMax"], unit["CPUQuotaPerSecUSec"]
-    return Size(cpus=None if quota in (UNLIMITED, "") else _parse_seconds(quota), memory_bytes=parse_digits(memory))
+    return Size(
+        cpus=None if quota in (UNLIMITED_VALUE, "") else _parse_seconds(quota), memory_bytes=parse_digits(memory)
+    )
 
 
 def _parse_seconds(text: str) -> float:

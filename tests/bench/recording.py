@@ -21,12 +21,12 @@ import psutil
 from msgspec.structs import replace
 
 from console import lab
-from console.cluster.base.duration import format_span
+from console.cluster.base.duration import format_time_span
 from console.cluster.history.samples import Sample
 from console.recording.codec import pack, unpack
 from console.recording.database import Database, Row, Table
 from console.recording.reader import Recording
-from console.recording.segments import MAX_FRAMES, STREAM_TABLES, list_segments
+from console.recording.segments import MAX_FRAMES_PER_SEGMENT, STREAM_COMPRESSED_TABLES, list_segments
 from console.recording.summaries import add_to_summaries
 from tests.bench.terminal import Terminal
 
@@ -88,9 +88,9 @@ def extend_to_week(source: Recording, path: Path) -> Recording:
         week.create_tables(pack(source.read_info()))
         segments = list_segments(database)
         start_s, span_s = segments[0].start_s, segments[-1].end_s - segments[0].start_s + 5
-        for table in (Table.SEGMENTS, *STREAM_TABLES, Table.EVENTS):
+        for table in (Table.SEGMENTS, *STREAM_COMPRESSED_TABLES, Table.EVENTS):
             rows = list(database.read(table))
-            id_step = segments[-1].number * MAX_FRAMES if table in STREAM_TABLES else len(rows)
+            id_step = segments[-1].number * MAX_FRAMES_PER_SEGMENT if table in STREAM_COMPRESSED_TABLES else len(rows)
             for copy in range(ceil(WEEK_S / span_s)):
                 shift, shift_s = copy * id_step, copy * span_s
                 week.put(
@@ -110,7 +110,7 @@ def measure_reading(week: Recording) -> Iterator[tuple[str, str]]:
     end = start + timedelta(seconds=WEEK_S)
     for span_s in (900, 3600, DAY_S, WEEK_S):
         read_chart = partial(week.read_samples, end - timedelta(seconds=span_s), end)
-        yield f"chart of {format_span(span_s)}", _time_calls([read_chart] * 5)
+        yield f"chart of {format_time_span(span_s)}", _time_calls([read_chart] * 5)
 
 
 def measure_replay(week: Recording) -> Iterator[tuple[str, str]]:

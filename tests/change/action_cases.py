@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from console.change.engine.run import Confirmation, Run
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.model.events import Outcome
 from console.change.model.plan import Plan
 from console.change.planning.registry import ACTIONS
@@ -37,7 +37,7 @@ class Example:
     """One use of an action on the cluster in memory."""
 
     target: str
-    parameters: Mapping[str, Value] = field(default_factory=dict)
+    parameters: Mapping[str, ParameterValue] = field(default_factory=dict)
     reverse: str | None = None
     """The command that reverses it."""
     after: str = ""

@@ -11,4 +11,4 @@ def refusal(made: Plan) -> str:
 
 def warned(made: Plan) -> str:
     """Every failed check that is only a warning."""
-    return "; ".join(f"{c.name}: {c.value}" for c in made.checks if c.only_warns and not c.ok)
+    return "; ".join(f"{c.name}: {c.value}" for c in made.checks if c.is_warning_only and not c.ok)

@@ -117,7 +117,7 @@ async def test_the_model_knows_each_operation_that_changes_its_state(
     async with memory_session(tmp_path, failover=example.failover) as (session, _):
         plan, snapshot = await example.prepare(session, action), session.snapshot
     for step in plan.steps:
-        before, snapshot = snapshot, step.op.predict(snapshot)
+        before, snapshot = snapshot, step.op.predict_snapshot(snapshot)
         is_relevant = step.op.causes_election or things_of(before) != things_of(snapshot)
         assert type(step.op) in EFFECTS or not is_relevant, "add its effect to tests/model/operations.py"
 
@@ -135,7 +135,7 @@ async def test_a_plugin_without_a_declared_capability_refuses_the_plan(
                 balancers={name: hide_methods(port, protocol) for name, port in session.plugins.balancers.items()},
             )
             [refusal] = make_plan(plugins, session.snapshot, action, example.target, example.parameters).refusals
-            assert refusal.value.startswith(f"Cannot {CAPABILITIES[protocol].task} on ")
+            assert refusal.value.startswith(f"Cannot {CAPABILITIES[protocol].action_description} on ")
 
 
 @parametrize_examples("app")

@@ -15,14 +15,14 @@ from console.change.planning.registry import find_action
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
-from plugins.memory import WORLDS, cluster_file, world
+from plugins.memory import WORLDS_BY_NAME, cluster_file, world
 
 TEXT = "# Ask Ann first.\n" + cluster_file("growing").partition('\n[[nodes]]\nname = "app4"')[0]
 
 
 @asynccontextmanager
 async def open_without_spares(folder: Path) -> AsyncIterator[Session]:
-    WORLDS.pop("growing", None)
+    WORLDS_BY_NAME.pop("growing", None)
     (folder / "shop.toml").write_text(TEXT)
     file = ClusterFile.read(folder / "shop.toml", PluginLoader((find_bundled_dir("plugins"),)))
     async with Session.open(file, folder / "state") as session:
@@ -46,7 +46,7 @@ async def test_only_the_run_writes_the_lines_of_the_plan(tmp_path: Path, action:
         assert decode_plan(encode_plan(plan)).new_node == plan.new_node
         assert session.file.path.read_text() == TEXT
         assert await run_plan(session, plan) is Outcome.DONE
-        assert session.file.path.read_text() == f"{TEXT}\n{plan.new_node.lines}"
+        assert session.file.path.read_text() == f"{TEXT}\n{plan.new_node.toml_text}"
         await session.reloader.reload()
         added = session.snapshot.member(name) or session.snapshot.app_server(name)
         assert added
@@ -57,7 +57,7 @@ async def test_only_the_run_writes_the_lines_of_the_plan(tmp_path: Path, action:
 async def test_a_withdrawn_host_is_no_longer_watched(tmp_path: Path) -> None:
     async with open_without_spares(tmp_path) as session:
         await plan_host(session)
-        session.reloader.withdraw_node("db4")
+        session.reloader.discard_proposed_node("db4")
         await asyncio.sleep(10)
         assert session.snapshot.node("db4") is None
 

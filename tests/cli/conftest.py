@@ -17,7 +17,7 @@ from click.testing import CliRunner
 
 from console.cli.common.exit_codes import run_for_exit_code
 from console.cli.root import root
-from plugins.memory import WORLDS, cluster_file
+from plugins.memory import WORLDS_BY_NAME, cluster_file
 
 LONGEST_S = 60.0
 """Timeout for a prompt on a busy machine."""
@@ -30,7 +30,7 @@ def environment(tmp_path: Path) -> dict[str, str]:
 
 def watchkeeper(tmp_path: Path, *words: str, typed: str = "") -> tuple[int, str, str]:
     """Exit code, stdout and stderr of a command; clusters in memory are new, as in a process of its own."""
-    WORLDS.clear()
+    WORLDS_BY_NAME.clear()
     with CliRunner().isolation(input=typed, env={**dict.fromkeys(os.environ), **environment(tmp_path)}) as streams:
         code = run_for_exit_code(lambda: root.main(list(words), standalone_mode=False))
         out, err = (stream.getvalue().decode() for stream in streams[:2])

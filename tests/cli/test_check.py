@@ -17,7 +17,7 @@ from plugins.memory import cluster_file, world
 
 def test_a_stopped_service_is_found_so_that_the_next_step_is_to_start_it(tmp_path: Path) -> None:
     there = world("stopped")
-    there.stopped.add("app1")
+    there.stopped_nodes.add("app1")
     there.kill("app1")
     file = ClusterFile.decode(
         cluster_file("stopped"), Path("memory.toml"), PluginLoader((find_bundled_dir("plugins"),))
@@ -31,7 +31,7 @@ def test_a_stopped_service_is_found_so_that_the_next_step_is_to_start_it(tmp_pat
 def test_the_status_names_the_member_to_start_when_a_majority_is_stopped(tmp_path: Path) -> None:
     there = world("status-stopped")
     for member in ("db2", "db3"):
-        there.stopped.add(member)
+        there.stopped_nodes.add(member)
         there.kill(member)
     file = tmp_path / "memory.toml"
     file.write_text(cluster_file("status-stopped"))

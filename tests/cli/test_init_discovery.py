@@ -10,7 +10,7 @@ import click
 import pytest
 
 from console.api import Inventory, NodeLine, WrittenServer, WrittenSet
-from console.cli.setup.hosts import HostSurvey
+from console.cli.setup.hosts import HostInventoryReader
 from console.ports.config.init_template import InitTemplate
 from tests.cli.conftest import watchkeeper
 from tests.plugins.shared.test_inventory import ScriptedShell
@@ -77,6 +77,6 @@ async def test_an_ssh_alias_of_another_machine_is_not_used(address_there: str, s
     hosts = {"app1": "10.9.9.9", "10.0.0.1": address_there}
     shells: Any = SimpleNamespace(on=lambda name: ScriptedShell({"ip -o": f"inet {hosts[name]}/24"}))
     with click.Context(click.Command("init")):
-        survey = HostSurvey(shells, {}, {})
+        survey = HostInventoryReader(shells, {}, {})
     found = await survey.read([NodeLine(name="app1", address="10.0.0.1", roles=("app",))], asks=False)
     assert found["app1"].settings == {"ssh": shell_name}

@@ -86,7 +86,7 @@ def test_the_forwarding_servers_of_nginx_are_proposed(tmp_path: Path) -> None:
 
 def test_an_address_of_several_load_balancers_belongs_to_none() -> None:
     frontends = tuple(WrittenFrontend(address=address, port=80) for address in ("10.0.0.5", "*", "127.0.0.1"))
-    hosts = {name: BalancerHost(address=f"{name}.example", shell_name=name) for name in ("lb1", "lb2")}
+    hosts = {name: BalancerHost(address=f"{name}.example", ssh_destination=name) for name in ("lb1", "lb2")}
     balancers = [(name, "haproxy", WrittenBalancer(settings={}, servers=(), frontends=frontends)) for name in hosts]
     template = InitTemplate(
         name="a", environment="", balancers=balancers, replica_set=None, balancer_hosts=hosts, shell_plugin="ssh"

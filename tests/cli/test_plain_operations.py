@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from console.tui.screens.node.offers import find_refusal
-from plugins.memory import WORLDS, World
+from console.tui.screens.node.offers import find_unavailable_reason
+from plugins.memory import WORLDS_BY_NAME, World
 from plugins.memory.maintenance import MemoryMaintenance
 from tests.cli.effects import Screens, by_keys, by_lines
 from tests.cluster.running import SLOW_QUERY, WRITE
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.virtual_time(step_s=0.25)
 
 @pytest.fixture
 def world(monkeypatch: pytest.MonkeyPatch) -> World:
-    monkeypatch.setitem(WORLDS, "running", world := World())
+    monkeypatch.setitem(WORLDS_BY_NAME, "running", world := World())
     world.operations.update(db1=[WRITE], db2=[SLOW_QUERY])
     return world
 
@@ -37,7 +37,7 @@ def test_plain_mode_lists_and_ends(world: World, tmp_path: Path, monkeypatch: py
 
 def test_the_menu_leads_to_the_list_of_its_member(world: World, tmp_path: Path) -> None:
     async def use(screens: Screens) -> None:
-        assert not find_refusal(screens.app.feed.session, "end-operation", ("db2",))
+        assert not find_unavailable_reason(screens.app.feed.session, "end-operation", ("db2",))
         screens.app.open_actions(("db2",))
         await screens.press(*"end", "enter")
         await screens.see("COLLSCAN")

@@ -15,7 +15,7 @@ from console.change.planning.registry import ACTIONS
 from console.cli.commands.plain_commands import PLAIN_COMMANDS, PromptContext, parse_line
 from console.session import Session
 from console.tui.commands import COMMANDS, Command
-from plugins.memory import WORLDS, World
+from plugins.memory import WORLDS_BY_NAME, World
 from tests.change.engine.test_interrupted import sent, tell, whole, written
 from tests.cli.effects import Screens, by_keys, by_lines
 
@@ -144,7 +144,7 @@ def test_every_action_is_a_command() -> None:
 def test_aliases_of_the_command_line_are_commands() -> None:
     for verb in PLAIN_COMMANDS:
         act, words = parse_line(HERE, verb.name if verb.name != "events" else "events on")
-        assert act is verb.handler or words[0] == (shlex.split(verb.short_for) or [verb.name])[0]
+        assert act is verb.handler or words[0] == (shlex.split(verb.cli_equivalent) or [verb.name])[0]
 
 
 @pytest.fixture(autouse=True)
@@ -190,13 +190,13 @@ def test_a_view_and_its_line_show_the_same_and_a_change_is_the_same(
         await screens.confirm()
         await screens.run()
 
-    WORLDS["parity"] = World()
+    WORLDS_BY_NAME["parity"] = World()
     by_keys(tmp_path / "keys", "parity", use)
-    by_key = WORLDS["parity"].commands
-    WORLDS["parity"] = World()
+    by_key = WORLDS_BY_NAME["parity"].commands
+    WORLDS_BY_NAME["parity"] = World()
     lines = ["drain app1 --reason x --yes", *(line for _, line, _ in VIEWS.values()), "wayback --reason x --yes"]
     outputs = by_lines(tmp_path / "lines", "parity", lines, monkeypatch)
-    assert WORLDS["parity"].commands == by_key
+    assert WORLDS_BY_NAME["parity"].commands == by_key
     assert len(by_key) == 8, "drained and ready again, in two backends of two load balancers"
     for (_, line, words), output in zip(VIEWS.values(), outputs[1:], strict=False):
         assert words in output, line
@@ -222,13 +222,13 @@ def test_an_answer_to_a_running_change_is_an_option_of_its_line(
         run = await screens.run()
         await screens.until(lambda: bool(run.events and run.events[-1].choices))
         await screens.press(*keys)
-        WORLDS["parity"].set_sessions("app2", 0)
+        WORLDS_BY_NAME["parity"].set_sessions("app2", 0)
 
-    WORLDS["parity"] = World()
-    WORLDS["parity"].set_sessions("app2", 2)
+    WORLDS_BY_NAME["parity"] = World()
+    WORLDS_BY_NAME["parity"].set_sessions("app2", 2)
     by_keys(tmp_path / "keys", "parity", use)
-    by_key = WORLDS["parity"].commands
-    WORLDS["parity"] = world = World()
+    by_key = WORLDS_BY_NAME["parity"].commands
+    WORLDS_BY_NAME["parity"] = world = World()
     world.set_sessions("app2", 2)
     if choice in ("wait", "extend"):  # the other choices need the sessions until the deadline
         world.balancers["lb1"].before_command = lambda _: asyncio.get_running_loop().call_later(
@@ -250,7 +250,7 @@ def test_an_interrupted_run_is_ended_the_same_way(
     run = left[0].run or ""
 
     def interrupted(folder: Path) -> World:
-        WORLDS[done.world] = world = World()
+        WORLDS_BY_NAME[done.world] = world = World()
         for command in sent(left, newest_applied=True):
             tell(world, command)
         written(folder, done.world, left)

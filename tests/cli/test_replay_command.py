@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from console.cli.output import tables
-from plugins.memory import WORLDS, cluster_file
+from plugins.memory import WORLDS_BY_NAME, cluster_file
 from tests.cli.conftest import watchkeeper
 from tests.replay.failover import CLUSTER, damage_snapshot, record_failover
 
@@ -30,7 +30,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def test_a_moment_is_printed_without_contacting_the_cluster(home: Path) -> None:
     code, out, _ = watchkeeper(home, "replay", *AT_FAILURE)
-    assert (code, WORLDS) == (0, {})
+    assert (code, WORLDS_BY_NAME) == (0, {})
     assert out.startswith("REPLAY, not the current state")
     assert "there is no Primary" in out
     document = json.loads(watchkeeper(home, "replay", *AT_FAILURE, "--event", "1", "--step", "-1", "--json")[1])

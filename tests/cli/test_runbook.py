@@ -8,7 +8,7 @@ import pytest
 
 from console.change.journal import Journal
 from console.change.runbook.library import load_runbook
-from console.cli.commands.runbook_run import adapt_to_unattended
+from console.cli.commands.runbook_run import adapt_for_unattended_run
 from plugins.memory import cluster_file
 from tests.cli.conftest import Typing
 from tests.cli.test_cli import watchkeeper
@@ -368,4 +368,4 @@ def test_rolling_patch_without_a_terminal_restarts_the_nodes(tmp_path: Path, mem
 def test_rolling_patch_at_a_terminal_waits_for_patches(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("sys.stdin.isatty", lambda: True)
     runbook = load_runbook("rolling-patch", tmp_path)
-    assert adapt_to_unattended(runbook) is runbook
+    assert adapt_for_unattended_run(runbook) is runbook

@@ -40,8 +40,8 @@ def test_a_runbook_is_listed_reported_and_rolled_back_after_a_confirmation(tmp_p
     assert f"Use `watchkeeper runbook resume {run}`" in call(tmp_path, "journal", "resume", run)[2]
     command = ("runbook", "resume", run, "--roll-back", "--confirm", CLUSTER)
     code, _, err = call(tmp_path, *command)
-    assert (code, "give --take-over" in err, world(CLUSTER).stopped) == (2, True, {"app1"})
-    assert (call(tmp_path, *command, "--take-over")[0], world(CLUSTER).stopped) == (0, set())
+    assert (code, "give --take-over" in err, world(CLUSTER).stopped_nodes) == (2, True, {"app1"})
+    assert (call(tmp_path, *command, "--take-over")[0], world(CLUSTER).stopped_nodes) == (0, set())
     code, _, err = call(tmp_path, *command, "--state-dir", str(tmp_path / "ann"))
     assert (code, "has ended it: rolled back" in err) == (3, True)
 

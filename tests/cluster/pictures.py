@@ -4,7 +4,7 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
-from console.cluster.merging.observation_store import judge_snapshot
+from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import (
     Admin,
     AppServer,
@@ -21,9 +21,9 @@ from console.cluster.snapshot import (
     PeerView,
     PoolMember,
     ReplicaSet,
+    ReplicaSetFacts,
     Route,
     ServiceState,
-    SetFacts,
     Size,
     Snapshot,
     SpareMember,
@@ -39,7 +39,7 @@ HOUR = timedelta(hours=1)
 def calm() -> Snapshot:
     """Three application servers, two balancers with two backends each, three members, no findings."""
     members = tuple(_member(number, primary=1) for number in (1, 2, 3))
-    return judge_snapshot(
+    return assess_snapshot(
         Snapshot(
             cluster="passwork-prod",
             environment="production",
@@ -138,7 +138,7 @@ def unknown() -> Snapshot:
     """A configured cluster in which no source has answered for longer than the limit."""
     was, reason = calm(), "last seen 42 s ago"
     lost: dict[str, Any] = {"health": Health.UNKNOWN, "reason": reason, "age_s": 42.0}
-    return judge_snapshot(
+    return assess_snapshot(
         replace(
             was,
             app_servers=tuple(
@@ -177,7 +177,7 @@ def begun() -> Snapshot:
     lost: dict[str, Any] = {"health": Health.UNKNOWN, "reason": "not read yet", "age_s": None}
     was = unknown()
     lb: dict[str, Any] = {**lost, "version": "", "uptime_s": None, "pools": ()}
-    return judge_snapshot(
+    return assess_snapshot(
         replace(
             was,
             app_servers=tuple(replace(server, **lost, database_health=None, entries=()) for server in was.app_servers),
@@ -190,14 +190,14 @@ def begun() -> Snapshot:
 
 def empty() -> Snapshot:
     """A cluster file that contains only a name."""
-    return judge_snapshot(Snapshot(cluster="passwork-prod", environment="production", at=AT))
+    return assess_snapshot(Snapshot(cluster="passwork-prod", environment="production", at=AT))
 
 
 def large(app_servers: int = 200) -> Snapshot:
     """The healthy cluster with many application servers."""
     numbers = range(1, app_servers + 1)
     was = calm()
-    return judge_snapshot(
+    return assess_snapshot(
         replace(
             was,
             app_servers=tuple(_app_server(number) for number in numbers),
@@ -213,7 +213,7 @@ def with_spare_server(snapshot: Snapshot, **changes: Any) -> Snapshot:
     """The snapshot with app4, healthy and in no pool."""
     spare = replace(_app_server(4), entries=(), **changes)
     node = replace(_node("app", 4), spare=True)
-    return judge_snapshot(replace(snapshot, spare_servers=(spare,), nodes=(*snapshot.nodes, node)))
+    return assess_snapshot(replace(snapshot, spare_servers=(spare,), nodes=(*snapshot.nodes, node)))
 
 
 def with_backend(snapshot: Snapshot, balancer: str, backend: str, /, **changes: Any) -> Snapshot:
@@ -227,7 +227,7 @@ def with_backend(snapshot: Snapshot, balancer: str, backend: str, /, **changes: 
 def with_server(snapshot: Snapshot, name: str, /, **changes: Any) -> Snapshot:
     """The snapshot with other values of one application server."""
     servers = tuple(replace(s, **changes) if s.name == name else s for s in snapshot.app_servers)
-    return judge_snapshot(replace(snapshot, app_servers=servers))
+    return assess_snapshot(replace(snapshot, app_servers=servers))
 
 
 def with_pools(snapshot: Snapshot, name: str, /, balancer: str = "", backend: str = "", **changes: Any) -> Snapshot:
@@ -244,7 +244,7 @@ def with_pools(snapshot: Snapshot, name: str, /, balancer: str = "", backend: st
 def with_balancer(snapshot: Snapshot, name: str, /, **changes: Any) -> Snapshot:
     """The snapshot with other values of one balancer."""
     balancers = tuple(replace(b, **changes) if b.name == name else b for b in snapshot.balancers)
-    return judge_snapshot(replace(snapshot, balancers=balancers))
+    return assess_snapshot(replace(snapshot, balancers=balancers))
 
 
 def with_member(snapshot: Snapshot, name: str, /, **changes: Any) -> Snapshot:
@@ -255,7 +255,7 @@ def with_member(snapshot: Snapshot, name: str, /, **changes: Any) -> Snapshot:
 
 def with_members(snapshot: Snapshot, *members: Member) -> Snapshot:
     """The snapshot with other members; votes and majority are adapted."""
-    return judge_snapshot(replace(snapshot, replica_set=_replica_set(*members, term=snapshot.replica_set.term)))
+    return assess_snapshot(replace(snapshot, replica_set=_replica_set(*members, term=snapshot.replica_set.term)))
 
 
 def with_spare(snapshot: Snapshot, /, **changes: Any) -> Snapshot:
@@ -281,7 +281,7 @@ def with_spare(snapshot: Snapshot, /, **changes: Any) -> Snapshot:
 def with_node(snapshot: Snapshot, name: str, /, **changes: Any) -> Snapshot:
     """The snapshot with other values of one node."""
     nodes = tuple(replace(n, **changes) if n.name == name else n for n in snapshot.nodes)
-    return judge_snapshot(replace(snapshot, nodes=nodes))
+    return assess_snapshot(replace(snapshot, nodes=nodes))
 
 
 def _numbers(role: str) -> tuple[int, ...]:
@@ -407,7 +407,7 @@ def _member(number: int, primary: int) -> Member:
 def _replica_set(*members: Member, term: int | None) -> ReplicaSet:
     votes = sum(member.voting for member in members)
     return ReplicaSet(
-        facts=SetFacts(commit_wait_s=0.0),
+        facts=ReplicaSetFacts(commit_wait_s=0.0),
         name="rs0",
         term=term,
         config_version=3,
@@ -434,10 +434,10 @@ def _node(role: str, number: int) -> Node:
         health=Health.UP,
         has_service=True,
         service=ServiceState.RUNNING,
-        service_age_s=4.0,
+        service_state_age_s=4.0,
         has_size=True,
         size=Size(cpus=8.0, memory_bytes=16 * GIB, **({"cache_bytes": 7 * GIB} if role == "member" else {})),
-        size_age_s=4.0,
+        size_reading_age_s=4.0,
         service_memory_bytes=6 * GIB,
         age_s=4.0,
     )

@@ -3,7 +3,7 @@
 from dataclasses import replace
 from typing import Any
 
-from console.cluster.merging.observation_store import judge_snapshot
+from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Health, MemberState, PeerView, Snapshot, WriteConcern
 from tests.cluster.pictures import calm, with_member, with_members
 
@@ -15,7 +15,7 @@ def build_set(voters: int, non_voters: int = 0) -> Snapshot:
     snapshot, numbers, members = calm(), range(1, voters + non_voters + 1), []
     for number in numbers:
         template, address = snapshot.replica_set.members[min(number, 3) - 1], f"10.0.2.{10 + number}:27017"
-        view = PeerView(address=address, state=template.state, health=Health.UP, heartbeat_age_s=1.0, up_s=600)
+        view = PeerView(address=address, state=template.state, health=Health.UP, heartbeat_age_s=1.0, uptime_s=600)
         seen_by = tuple((f"db{peer}", view) for peer in numbers if peer != number)
         votes = int(number <= voters)
         members.append(
@@ -28,7 +28,7 @@ def build_set(voters: int, non_voters: int = 0) -> Snapshot:
 def with_default(snapshot: Snapshot, w: int | str, **mode: int) -> Snapshot:
     """With this default write concern. Apply it last: the other variations reset it."""
     concern = WriteConcern(w=w, explicit=True, mode=tuple(mode.items()))
-    return judge_snapshot(replace(snapshot, replica_set=replace(snapshot.replica_set, write_concern=concern)))
+    return assess_snapshot(replace(snapshot, replica_set=replace(snapshot.replica_set, write_concern=concern)))
 
 
 def with_view(snapshot: Snapshot, peer: str, name: str, **changes: Any) -> Snapshot:

@@ -6,7 +6,7 @@ import pytest
 from console.cluster.advice import Advice, advise
 from console.cluster.advice.advice import SCALE_OUT_REASON
 from console.cluster.advice.headroom import count_needed_servers, measure_headroom
-from console.cluster.analysis.simulation import with_member_down, with_server_removed
+from console.cluster.analysis.simulation import simulate_member_down, simulate_server_removed
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.sizing import GB
@@ -106,18 +106,18 @@ def test_cpu_use_far_below_the_peak_is_not_extrapolated() -> None:
 
 
 def test_unknown_cpu_use_gives_advice_on_how_to_measure_it() -> None:
-    blind = with_node(busy(), "app2", cpus_used=None, cpus_used_reason="its host also runs app9")
+    blind = with_node(busy(), "app2", cpus_used=None, cpu_usage_error="its host also runs app9")
     measure, last = advise(replace(blind, load=PEAK))
     assert measure.message == "Measure the CPU use of app2: it is unknown, so there is no advice on CPUs."
     assert measure.reasons[0] == "app2: its host also runs app9"
     assert "`size` table" in measure.reasons[1]
     assert last.message == "This advice is based on the peak seen so far."
     row = next(one for one in measure_headroom(replace(blind, load=PEAK)) if one.label.startswith("CPU use"))
-    assert (row.current, row.after_loss, row.sufficient) == ("unknown", "unknown", None)
+    assert (row.current, row.after_node_loss, row.is_sufficient) == ("unknown", "unknown", None)
 
 
 def test_a_single_server_gets_a_second_one_instead_of_more_cpus() -> None:
-    alone = busy(with_server_removed(with_server_removed(calm(), "app2"), "app3"))
+    alone = busy(simulate_server_removed(simulate_server_removed(calm(), "app2"), "app3"))
     advice = first(alone)
     assert advice.message == "Add one application server."
     assert advice.reasons[0] == "2 are needed to tolerate the loss of one, the cluster has 1"
@@ -161,7 +161,7 @@ def test_arbiters_count_for_the_majority_of_a_domain(domains: str, arbiters: int
 
 
 def test_a_member_that_is_down_is_restored_first() -> None:
-    dead = replace(with_member_down(busy(), "db2"), load=PEAK)
+    dead = replace(simulate_member_down(busy(), "db2"), load=PEAK)
     advice = first(dead)
     assert advice.message == "Bring db2 back before you add anything."
     assert advice.reasons == ("2 of 3 votes are known to be up; a majority needs 2",)
@@ -224,7 +224,7 @@ def test_the_size_of_a_service_takes_precedence_over_its_host() -> None:
 
 
 def test_headroom_is_shown_with_one_node_lost() -> None:
-    rows = {one.label: (one.current, one.after_loss, one.sufficient) for one in measure_headroom(busy())}
+    rows = {one.label: (one.current, one.after_node_loss, one.is_sufficient) for one in measure_headroom(busy())}
     assert rows == {
         "application servers in service": ("3", "2", True),
         "requests/s on the busiest server at the peak": ("30", "45", None),
@@ -237,16 +237,16 @@ def test_headroom_is_shown_with_one_node_lost() -> None:
 
 
 def test_missing_headroom_is_shown() -> None:
-    alone = busy(with_server_removed(with_server_removed(calm(), "app2"), "app3"))
-    rows = {one.label: (one.current, one.after_loss, one.sufficient) for one in measure_headroom(alone)}
+    alone = busy(simulate_server_removed(simulate_server_removed(calm(), "app2"), "app3"))
+    rows = {one.label: (one.current, one.after_node_loss, one.is_sufficient) for one in measure_headroom(alone)}
     assert rows["application servers in service"] == ("1", "0", False)
     assert rows["requests/s on the busiest server at the peak"] == ("90", "none left", False)
     assert rows["sessions at the peak, of one server's limit"][1:] == ("none left", False)
 
 
 def test_unknown_values_are_neither_enough_nor_too_little() -> None:
-    assert {one.sufficient for one in measure_headroom(unknown())} == {None}
-    assert {one.sufficient for one in measure_headroom(empty())} == {False}
+    assert {one.is_sufficient for one in measure_headroom(unknown())} == {None}
+    assert {one.is_sufficient for one in measure_headroom(empty())} == {False}
     told = [advice.message for advice in advise(unknown())]
     assert told[0] == "Check db1, db2 and db3 first: the state is unknown."
     assert told[1] == "Check app1, app2 and app3 first: the state is unknown."
@@ -255,7 +255,7 @@ def test_unknown_values_are_neither_enough_nor_too_little() -> None:
 
 def test_without_any_data_nothing_is_enough() -> None:
     for snapshot in (unknown(), empty()):
-        assert not any(one.sufficient for one in measure_headroom(snapshot))
+        assert not any(one.is_sufficient for one in measure_headroom(snapshot))
         assert advise(snapshot)[-1].message == "No peak has been seen yet: it is unknown whether this is enough."
 
 
@@ -280,22 +280,22 @@ def test_the_cpu_use_of_a_service_takes_precedence_over_its_host() -> None:
 
 def test_a_host_with_several_nodes_gives_no_cpu_use_for_one() -> None:
     shared = merged(HOST, beside="10.0.1.11:8081")
-    assert (shared.cpus_used, shared.cpus_used_reason) == (None, "its host also runs app2")
+    assert (shared.cpus_used, shared.cpu_usage_error) == (None, "its host also runs app2")
     own = merged(HOST, SERVICE, beside="10.0.1.11:8081")
-    assert (own.cpus_used, own.cpus_used_reason) == (0.5, "")
+    assert (own.cpus_used, own.cpu_usage_error) == (0.5, "")
 
 
 def test_the_cpu_use_of_a_host_is_not_used_for_a_limited_service() -> None:
     limited = merged(HOST, SizeView(node="app1", size=Size(cpus=2.0)))
-    assert (limited.cpus_used, limited.cpus_used_reason) == (None, "it may use 2 of the 8 CPUs of its host")
+    assert (limited.cpus_used, limited.cpu_usage_error) == (None, "it may use 2 of the 8 CPUs of its host")
 
 
 def test_old_cpu_use_is_unknown() -> None:
     old = merged(HOST, SERVICE, after_s=61.0)
-    assert (old.cpus_used, old.cpus_used_reason) == (None, "last seen 61 s ago")
+    assert (old.cpus_used, old.cpu_usage_error) == (None, "last seen 61 s ago")
 
 
 def test_an_unmeasured_node_has_a_reason() -> None:
-    assert merged().cpus_used_reason == "not read yet"
+    assert merged().cpu_usage_error == "not read yet"
     first_look = merged(replace(HOST, cpus_used=None))
-    assert first_look.cpus_used_reason == "the host was measured less than twice, or also runs other nodes"
+    assert first_look.cpu_usage_error == "the host was measured less than twice, or also runs other nodes"

@@ -6,11 +6,11 @@ from dataclasses import replace
 import pytest
 
 from console.cluster.advice import advise
-from console.cluster.analysis.simulation import with_member_down, with_server_in_maint
+from console.cluster.analysis.simulation import simulate_member_down, simulate_server_in_maint
 from console.cluster.analysis.whatif import assess_impact
 from console.cluster.diagnoses.requirements import check_requirements
 from console.cluster.snapshot import Health, Load, Snapshot
-from tests.cluster.pictures import calm, judge_snapshot, with_member, with_members, with_server
+from tests.cluster.pictures import assess_snapshot, calm, with_member, with_members, with_server
 
 WRONG = re.compile(
     r"\b1 of \d+( [a-z]+)* (are|stay|have)\b"
@@ -29,7 +29,7 @@ def small(number: int, up: int) -> Snapshot:
     for part in range(up + 1, number + 1):
         snapshot = with_server(snapshot, f"app{part}", health=Health.DOWN)
         snapshot = with_member(snapshot, f"db{part}", health=Health.DOWN, seen_by=())
-    return judge_snapshot(snapshot)
+    return assess_snapshot(snapshot)
 
 
 @pytest.mark.parametrize(("number", "up"), [(1, 0), (1, 1), (2, 0), (2, 1), (2, 2), (3, 0), (3, 1), (3, 2), (3, 3)])
@@ -37,8 +37,8 @@ def test_texts_agree_with_their_numbers(number: int, up: int) -> None:
     snapshot = small(number, up)
     texts = [finding.message for finding in (*snapshot.findings, *check_requirements(snapshot))]
     for after, tier in (
-        (with_server_in_maint(snapshot, "app1"), "app"),
-        (with_member_down(snapshot, "db1"), "replica_set"),
+        (simulate_server_in_maint(snapshot, "app1"), "app"),
+        (simulate_member_down(snapshot, "db1"), "replica_set"),
     ):
         weighed = assess_impact(snapshot, after, tier=tier)
         texts += [weighed.summary, *weighed.considerations]

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.identity import NodeIndex, make_roster, match_entries, normalize_host
+from console.cluster.identity import NodeIndex, make_member_directory, match_pool_members, normalize_host
 from console.cluster.layout import NodeLine
 from console.cluster.snapshot import Admin, Health, Member, PoolMember
 from console.cluster.views import MemberConfig, MemberView
@@ -88,26 +88,26 @@ def test_nodes_on_one_host_are_distinguished_by_port() -> None:
 )
 def test_a_member_belongs_to_the_node_of_its_connection(configured: str) -> None:
     node = db(1, "127.0.0.1")
-    found = make_roster(NodeIndex([node]), config(configured), [view("127.0.0.1:27099", configured)])
+    found = make_member_directory(NodeIndex([node]), config(configured), [view("127.0.0.1:27099", configured)])
     assert (found.nodes, found.identity_problems) == ({configured: node}, {})
 
 
 def test_members_that_report_swapped_names_are_matched_by_their_reports() -> None:
     nodes = NodeIndex([db(1), db(2)])
     views = [view("10.0.2.11:27017", "db2:27017"), view("10.0.2.12:27017", "db1:27017")]
-    found = make_roster(nodes, config("db1:27017", "db2:27017"), views)
+    found = make_member_directory(nodes, config("db1:27017", "db2:27017"), views)
     assert {member: node.name for member, node in found.nodes.items()} == {"db1:27017": "db2", "db2:27017": "db1"}
 
 
 def test_two_addresses_of_one_process_are_one_member() -> None:
     views = [view("10.0.2.11:27017", "db1.corp:27017", "p1"), view("vpn-one:27017", "", "p1")]
-    found = make_roster(NodeIndex([db(1)]), config("db1.corp:27017"), views)
-    assert found.connections == {"10.0.2.11:27017": "db1.corp:27017", "vpn-one:27017": "db1.corp:27017"}
+    found = make_member_directory(NodeIndex([db(1)]), config("db1.corp:27017"), views)
+    assert found.member_by_connection == {"10.0.2.11:27017": "db1.corp:27017", "vpn-one:27017": "db1.corp:27017"}
 
 
 def test_a_member_is_matched_by_the_names_of_its_horizons() -> None:
     horizons = (("inside-1:27017", "outside-1.example:30001"),)
-    found = make_roster(
+    found = make_member_directory(
         NodeIndex([db(1)]),
         config("inside-1:27017"),
         [view("10.0.2.11:27017", "outside-1.example:30001", names=horizons)],
@@ -119,13 +119,13 @@ def test_a_member_is_matched_by_the_names_of_its_horizons() -> None:
 @pytest.mark.parametrize("configured", ["db1.corp.example:27017", "db1:27017", "DB1.elsewhere:27017"])
 def test_a_member_that_never_answered_is_matched_by_its_name(configured: str) -> None:
     down = view("10.0.2.11:27017", health=Health.DOWN)
-    found = make_roster(NodeIndex([db(1)], RESOLVED), config(configured), [down])
+    found = make_member_directory(NodeIndex([db(1)], RESOLVED), config(configured), [down])
     assert found.nodes == {configured: db(1)}
-    assert found.connections == {"10.0.2.11:27017": configured}
+    assert found.member_by_connection == {"10.0.2.11:27017": configured}
 
 
 def test_a_short_name_shared_by_two_members_matches_neither() -> None:
-    found = make_roster(NodeIndex([db(1)]), config("db1.east:27017", "db1.west:27017"), [])
+    found = make_member_directory(NodeIndex([db(1)]), config("db1.east:27017", "db1.west:27017"), [])
     assert found.nodes == {}
     assert found.identity_problems["db1"] == (
         "it could be db1.east:27017 or db1.west:27017 in the replica set's configuration. If so, add "
@@ -135,7 +135,7 @@ def test_a_short_name_shared_by_two_members_matches_neither() -> None:
 
 def test_two_nodes_that_are_one_process_are_reported() -> None:
     views = [view("10.0.2.11:27017", "a:27017", "p"), view("10.0.2.12:27017", "a:27017", "p")]
-    found = make_roster(NodeIndex([db(1), db(2)]), config("a:27017"), views)
+    found = make_member_directory(NodeIndex([db(1), db(2)]), config("a:27017"), views)
     assert list(found.identity_problems) == ["db1", "db2"]
     assert found.identity_problems["db1"].startswith("db1 and db2 are the same process, a:27017.")
 
@@ -143,8 +143,8 @@ def test_two_nodes_that_are_one_process_are_reported() -> None:
 def test_a_server_belongs_to_the_node_at_its_address_whatever_its_name() -> None:
     shop, wiki = app("web1", "10.0.1.11"), app("wiki1", "10.0.1.21")
     entries = [entry("shop", "web1", "10.0.1.11:80"), entry("wiki", "web1", "10.0.1.21:80")]
-    found = match_entries(NodeIndex([shop, wiki]), entries)
-    assert (found.entries, found.identity_problems) == ({"web1": [entries[0]], "wiki1": [entries[1]]}, {})
+    found = match_pool_members(NodeIndex([shop, wiki]), entries)
+    assert (found.members_by_node, found.identity_problems) == ({"web1": [entries[0]], "wiki1": [entries[1]]}, {})
 
 
 def test_one_name_for_two_machines_is_two_servers() -> None:
@@ -154,23 +154,23 @@ def test_one_name_for_two_machines_is_two_servers() -> None:
         entry("shop", "web2", "10.0.1.12:80"),
         entry("wiki", "web2", "10.0.1.22:80"),
     ]
-    found = match_entries(NodeIndex([app("web1", "10.0.1.11")]), entries)
-    assert list(found.entries) == ["web1", "wiki/web1", "shop/web2", "wiki/web2"]
+    found = match_pool_members(NodeIndex([app("web1", "10.0.1.11")]), entries)
+    assert list(found.members_by_node) == ["web1", "wiki/web1", "shop/web2", "wiki/web2"]
 
 
 def test_one_node_can_be_in_several_pools_with_different_ports() -> None:
     node = app("web1", "10.0.1.11", port=8080)
     entries = [entry("shop", "web1", "10.0.1.11:8080"), entry("admin", "backoffice", "10.0.1.11:9090")]
-    assert match_entries(NodeIndex([node]), entries).entries == {"web1": entries}
+    assert match_pool_members(NodeIndex([node]), entries).members_by_node == {"web1": entries}
 
 
 def test_an_unambiguous_name_is_enough() -> None:
     entries = [entry("shop", "web1", "192.168.7.11:80"), entry("shop", "web1", "", balancer="lb2")]
-    assert match_entries(NodeIndex([app("web1", "10.0.1.11")]), entries).entries == {"web1": entries}
+    assert match_pool_members(NodeIndex([app("web1", "10.0.1.11")]), entries).members_by_node == {"web1": entries}
 
 
 def test_a_node_that_may_have_another_name_in_the_pools_is_unclear() -> None:
-    found = match_entries(
+    found = match_pool_members(
         NodeIndex([app("app1", "10.0.1.11"), app("spare1", "10.0.1.12", spare=True)]),
         [entry("shop", "s1", "10.9.9.9:80")],
     )
@@ -185,6 +185,6 @@ def test_a_node_with_the_address_of_another_is_unclear() -> None:
     nodes = NodeIndex(
         [app("app1", "10.0.0.1", twin="app2"), app("app2", "10.0.0.1", twin="app1"), app("app3", "10.0.0.3")]
     )
-    found = match_entries(nodes, [entry("wiki", f"app{number}", f"10.0.0.{number}:80") for number in (1, 2, 3)])
+    found = match_pool_members(nodes, [entry("wiki", f"app{number}", f"10.0.0.{number}:80") for number in (1, 2, 3)])
     assert found.identity_problems.keys() == {"app1", "app2"}
     assert found.identity_problems["app2"].startswith("it has the same address and port as app1 in the cluster file")

@@ -8,7 +8,7 @@ import sys
 
 from console.change.model.operation import Operation
 from console.change.model.proof import Proof
-from console.change.planning.plan_storage import encode_plan, index_by_tag
+from console.change.planning.plan_storage import encode_plan, index_classes_by_tag
 from console.ports import protocols
 from tests.change.planning.test_plan_storage import built, plan_with
 from tests.compat.conftest import RELEASED, read_released
@@ -21,7 +21,7 @@ def steps() -> dict[str, list[object]]:
     """Every op and every proof as it is stored, with no field at its default."""
     found: dict[str, list[object]] = {}
     for field, port, method in (("op", Operation, "apply"), ("proof", Proof, "look")):
-        kinds = [kind for kind in index_by_tag(port).values() if hasattr(kind, method)]
+        kinds = [kind for kind in index_classes_by_tag(port).values() if hasattr(kind, method)]
         found[field] = [encode_plan(plan_with(**{field: built(kind)}))["steps"][0][field] for kind in kinds]
     return found
 

@@ -16,7 +16,7 @@ import pytest
 import plugins
 from console.cli.common.exit_codes import run_for_exit_code
 from console.cli.root import root
-from plugins.memory import WORLDS
+from plugins.memory import WORLDS_BY_NAME
 
 RELEASED = Path(__file__).parent / "released"
 """`user` has the files that users write; each other directory has what one release offered and stored."""
@@ -75,7 +75,7 @@ def watchkeeper(user: Path) -> Command:
     """Runs one command; the cluster of the plugin `memory` begins anew with each."""
 
     def run(*words: str) -> Done:
-        WORLDS.clear()
+        WORLDS_BY_NAME.clear()
         with io.TextIOWrapper(io.BytesIO(), "utf-8") as out, io.StringIO() as err:
             with redirect_stdout(out), redirect_stderr(err):
                 code = run_for_exit_code(lambda: root.main(list(words), standalone_mode=False))

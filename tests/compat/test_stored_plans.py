@@ -14,11 +14,11 @@ import console.change
 from console.change.journal import Journal, find_confirmed_plan
 from console.change.model.operation import Operation
 from console.change.model.proof import Proof
-from console.change.planning.plan_storage import decode_plan, encode_plan, index_by_tag
+from console.change.planning.plan_storage import decode_plan, encode_plan, index_classes_by_tag
 from tests.compat.conftest import RELEASES, read_released
 from tests.compat.test_stored_data import stored as records
 
-OPERATIONS, PROOFS = index_by_tag(Operation), index_by_tag(Proof)
+OPERATIONS, PROOFS = index_classes_by_tag(Operation), index_classes_by_tag(Proof)
 STEPS = [
     (release, field, part)
     for release in RELEASES

@@ -16,7 +16,7 @@ import pytest
 
 from console import lab as labs
 from console.cluster.snapshot import Health
-from console.contract.balancer_subject import BalancerSubject
+from console.contract.balancer_subject import BalancerFixture
 from console.contract.behaviour import poll_until
 from console.lab import programs
 from console.lab.downloads import UnavailableError
@@ -43,7 +43,7 @@ UNFINISHED_REQUEST = b"POST /unfinished HTTP/1.1\r\nHost: test\r\nContent-Length
 
 
 @asynccontextmanager
-async def memory(request: pytest.FixtureRequest) -> AsyncIterator[Held[BalancerSubject]]:
+async def memory(request: pytest.FixtureRequest) -> AsyncIterator[Held[BalancerFixture]]:
     """A load balancer in memory."""
     port = _reach(cluster_file("balancers"), "memory.toml").get_balancer("lb1")
     subject = replace(_like_the_lab(port, "app2:8080"), open_session=_open_memory_session)
@@ -51,7 +51,7 @@ async def memory(request: pytest.FixtureRequest) -> AsyncIterator[Held[BalancerS
 
 
 @asynccontextmanager
-async def lab_haproxy(request: pytest.FixtureRequest) -> AsyncIterator[Held[BalancerSubject]]:
+async def lab_haproxy(request: pytest.FixtureRequest) -> AsyncIterator[Held[BalancerFixture]]:
     """The HAProxy of the lab."""
     lab: RunningLab = request.getfixturevalue("lab")
     labs.wait_until_healthy(lab.name, lab.state_dir)
@@ -64,14 +64,14 @@ async def lab_haproxy(request: pytest.FixtureRequest) -> AsyncIterator[Held[Bala
     [frontend] = re.findall(r"frontend app-front\s+bind (\S+):(\d+)", config)
     open_session = partial(_open_session, partial(asyncio.open_connection, *frontend))
     subject = replace(
-        _like_the_lab(port, address), sticky_when_added=supports_cookie(version), open_session=open_session
+        _like_the_lab(port, address), are_added_servers_sticky=supports_cookie(version), open_session=open_session
     )
     yield Held("haproxy", "real", f"HAProxy {version}", subject)
     await reach.close()
 
 
 @asynccontextmanager
-async def other_haproxy(request: pytest.FixtureRequest) -> AsyncIterator[Held[BalancerSubject]]:
+async def other_haproxy(request: pytest.FixtureRequest) -> AsyncIterator[Held[BalancerFixture]]:
     """The HAProxy that is the lab's last resort, if the lab runs another one."""
     try:
         binary = programs.find_in_wheel("haproxy")
@@ -110,14 +110,16 @@ backend web
         version = (await port.look()).version
         open_session = partial(_open_session, partial(asyncio.open_unix_connection, folder / "front"))
         subject = replace(
-            _like_the_lab(port, addresses[3]), sticky_when_added=supports_cookie(version), open_session=open_session
+            _like_the_lab(port, addresses[3]),
+            are_added_servers_sticky=supports_cookie(version),
+            open_session=open_session,
         )
         lacks = frozenset({AddsServers} if parse_version(version) < (2, 5, 0) else ())
         yield Held("haproxy", "real", f"HAProxy {version}", subject, lacks)
 
 
 @asynccontextmanager
-async def nginx(request: pytest.FixtureRequest) -> AsyncIterator[Held[BalancerSubject]]:
+async def nginx(request: pytest.FixtureRequest) -> AsyncIterator[Held[BalancerFixture]]:
     """The nginx of the system, in a separate directory."""
     binary = installed("nginx")
     async with AsyncExitStack() as stack:
@@ -131,7 +133,7 @@ async def nginx(request: pytest.FixtureRequest) -> AsyncIterator[Held[BalancerSu
 
 
 @asynccontextmanager
-async def nginx_plus(request: pytest.FixtureRequest) -> AsyncIterator[Held[BalancerSubject]]:
+async def nginx_plus(request: pytest.FixtureRequest) -> AsyncIterator[Held[BalancerFixture]]:
     """NGINX Plus, replayed from its documentation."""
     addresses = [f"127.0.0.1:{port}" for port in (8001, 8002, 8003, 8009)]
     replay = replayed_plus.NginxPlus({"app": addresses[:3], "web": addresses[:3]})
@@ -144,7 +146,7 @@ async def nginx_plus(request: pytest.FixtureRequest) -> AsyncIterator[Held[Balan
 
 
 @asynccontextmanager
-async def haproxy_dataplane(request: pytest.FixtureRequest) -> AsyncIterator[Held[BalancerSubject]]:
+async def haproxy_dataplane(request: pytest.FixtureRequest) -> AsyncIterator[Held[BalancerFixture]]:
     """HAProxy's Data Plane API, replayed from its documentation."""
     addresses = [f"127.0.0.1:{port}" for port in (8001, 8002, 8003, 8009)]
     replay = replayed_dataplane.DataPlane({"app": addresses[:3], "web": addresses[:3]}, cookie=("web",))
@@ -168,9 +170,9 @@ SUBJECTS = [
 
 
 @asynccontextmanager
-async def as_it_was(held: Held[BalancerSubject]) -> AsyncIterator[Held[BalancerSubject]]:
+async def as_it_was(held: Held[BalancerFixture]) -> AsyncIterator[Held[BalancerFixture]]:
     """The subject with the current servers; restored and closed after the test."""
-    known = await held.subject.with_initial_entries()
+    known = await held.subject.capture_initial_servers()
     yield of(held, known)
     await known.restore()
     await known.port.close()
@@ -198,7 +200,7 @@ async def answering() -> AsyncIterator[str]:
 
 
 @asynccontextmanager
-async def _open_memory_session(subject: BalancerSubject) -> AsyncIterator[None]:
+async def _open_memory_session(subject: BalancerFixture) -> AsyncIterator[None]:
     world("balancers").set_sessions(subject.server, 1)
     try:
         yield
@@ -208,7 +210,7 @@ async def _open_memory_session(subject: BalancerSubject) -> AsyncIterator[None]:
 
 @asynccontextmanager
 async def _open_session(
-    connect: Callable[[], Awaitable[tuple[StreamReader, StreamWriter]]], subject: BalancerSubject
+    connect: Callable[[], Awaitable[tuple[StreamReader, StreamWriter]]], subject: BalancerFixture
 ) -> AsyncIterator[None]:
     """Start requests that never end, until the server has more than the lab's own traffic explains."""
     with ExitStack() as connections:
@@ -217,7 +219,7 @@ async def _open_session(
             _, writer = await connect()
             connections.callback(writer.close)
             writer.write(UNFINISHED_REQUEST)
-            return (await subject.read_entry()).sessions or 0
+            return (await subject.read_server()).sessions or 0
 
         await poll_until(start_request, lambda sessions: sessions >= 3, "open sessions")
         yield
@@ -228,8 +230,8 @@ async def _open_session(
     await poll_until(count_sessions, lambda sessions: sessions == 0, "the end of the other sessions")
 
 
-def _like_the_lab(port: BalancerPort, new_address: str) -> BalancerSubject:
-    return BalancerSubject(
+def _like_the_lab(port: BalancerPort, new_address: str) -> BalancerFixture:
+    return BalancerFixture(
         port=port,
         name="lb1",
         backend="app",

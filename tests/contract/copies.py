@@ -13,7 +13,7 @@ import pytest
 from pymongo import AsyncMongoClient
 
 from console import lab as labs
-from console.contract.journal import JournalSubject
+from console.contract.journal import JournalFixture
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Context
 from console.ports.protocols import ReadsBack
@@ -32,7 +32,7 @@ LINE = re.compile(r"journal (\S+) seq (\d+) hash (\S+) ")
 
 
 @asynccontextmanager
-async def syslog_socket(request: pytest.FixtureRequest) -> AsyncIterator[Held[JournalSubject]]:
+async def syslog_socket(request: pytest.FixtureRequest) -> AsyncIterator[Held[JournalFixture]]:
     """A datagram socket like /dev/log."""
     with tempfile.TemporaryDirectory(prefix="wk", dir="/tmp") as folder, socket.socket(socket.AF_UNIX, 2) as log:
         path = Path(folder, "log")
@@ -52,12 +52,12 @@ async def syslog_socket(request: pytest.FixtureRequest) -> AsyncIterator[Held[Jo
         # Read continuously, as a log daemon does: otherwise the sender blocks after two long messages.
         asyncio.get_running_loop().add_reader(log, take)
         port = Syslog(Syslog.Settings(address=f"unix://{path}"), CONTEXT)
-        yield _written_only("a socket as /dev/log", JournalSubject(port=port, read_back=read, detects_forks=False))
+        yield _written_only("a socket as /dev/log", JournalFixture(port=port, read_back=read, detects_forks=False))
         asyncio.get_running_loop().remove_reader(log)
 
 
 @asynccontextmanager
-async def syslog_tcp(request: pytest.FixtureRequest) -> AsyncIterator[Held[JournalSubject]]:
+async def syslog_tcp(request: pytest.FixtureRequest) -> AsyncIterator[Held[JournalFixture]]:
     lines: list[str] = []
 
     async def take(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -71,11 +71,11 @@ async def syslog_tcp(request: pytest.FixtureRequest) -> AsyncIterator[Held[Journ
             return _told(lines, journal_id)
 
         port = Syslog(Syslog.Settings(address=f"tcp://127.0.0.1:{server_port}"), CONTEXT)
-        yield _written_only("a TCP socket", JournalSubject(port=port, read_back=read, detects_forks=False))
+        yield _written_only("a TCP socket", JournalFixture(port=port, read_back=read, detects_forks=False))
 
 
 @asynccontextmanager
-async def syslog_octets(request: pytest.FixtureRequest) -> AsyncIterator[Held[JournalSubject]]:
+async def syslog_octets(request: pytest.FixtureRequest) -> AsyncIterator[Held[JournalFixture]]:
     lines: list[str] = []
 
     async def take(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -90,12 +90,12 @@ async def syslog_octets(request: pytest.FixtureRequest) -> AsyncIterator[Held[Jo
 
         port = Syslog(Syslog.Settings(address=f"tcp://127.0.0.1:{server_port}", framing="octets"), CONTEXT)
         yield _written_only(
-            "a TCP socket with octet counting", JournalSubject(port=port, read_back=read, detects_forks=False)
+            "a TCP socket with octet counting", JournalFixture(port=port, read_back=read, detects_forks=False)
         )
 
 
 @asynccontextmanager
-async def webhook(request: pytest.FixtureRequest) -> AsyncIterator[Held[JournalSubject]]:
+async def webhook(request: pytest.FixtureRequest) -> AsyncIterator[Held[JournalFixture]]:
     """A receiver that stores each event once, and returns 409 for a different one with the same ID."""
     events: dict[str, dict[str, object]] = {}
 
@@ -116,13 +116,13 @@ async def webhook(request: pytest.FixtureRequest) -> AsyncIterator[Held[JournalS
 
         settings = Webhook.Settings(url=f"http://127.0.0.1:{server_port}/events", token=Secret("t"))
         port = Webhook(settings, CONTEXT)
-        subject = JournalSubject(port=port, read_back=read)
+        subject = JournalFixture(port=port, read_back=read)
         yield Held("webhook", "real", "a receiver of CloudEvents", subject, lacks=frozenset({ReadsBack}))
         await port.close()
 
 
 @asynccontextmanager
-async def lab_mongodb(request: pytest.FixtureRequest) -> AsyncIterator[Held[JournalSubject]]:
+async def lab_mongodb(request: pytest.FixtureRequest) -> AsyncIterator[Held[JournalFixture]]:
     lab: RunningLab = request.getfixturevalue("lab")
     labs.wait_until_healthy(lab.name, lab.state_dir)
     table = ClusterFile.read(Path(lab.status.cluster_file), PLUGINS).table.replica_set or {}
@@ -143,13 +143,13 @@ async def lab_mongodb(request: pytest.FixtureRequest) -> AsyncIterator[Held[Jour
         found = client["watchkeeper"]["trial"].find({"_id": {"$regex": f"^{journal_id}:"}}).sort("seq")
         return [(str(document["_id"]), str(document["hash"])) async for document in found]
 
-    yield Held("mongodb", "real", mongod_version(), JournalSubject(port=port, read_back=read))
+    yield Held("mongodb", "real", mongod_version(), JournalFixture(port=port, read_back=read))
     await client["watchkeeper"].drop_collection("trial")
     await client.close()
     await port.close()
 
 
-def _written_only(against: str, subject: JournalSubject) -> Held[JournalSubject]:
+def _written_only(against: str, subject: JournalFixture) -> Held[JournalFixture]:
     return Held("syslog", "real", against, subject, lacks=frozenset({ReadsBack}), without="fork")
 
 

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from console import lab as labs
-from console.contract.health import HealthSubject
-from console.contract.host import FactsSubject, ShellSubject
+from console.contract.health import HealthCheckFixture
+from console.contract.host import HostFactsFixture, ShellFixture
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.plugins import Context
@@ -30,19 +30,19 @@ WELL = b'{"states":{"mongodb":"ok"},"errors":[]}'
 
 
 @asynccontextmanager
-async def http(request: pytest.FixtureRequest) -> AsyncIterator[Held[HealthSubject]]:
+async def http(request: pytest.FixtureRequest) -> AsyncIterator[Held[HealthCheckFixture]]:
     async with serving(answer(b"fine")) as port:
         yield _health(HTTP(HTTP.Settings(), Context(name="health")), port, "http", "an HTTP server of the tests")
 
 
 @asynccontextmanager
-async def tcp(request: pytest.FixtureRequest) -> AsyncIterator[Held[HealthSubject]]:
+async def tcp(request: pytest.FixtureRequest) -> AsyncIterator[Held[HealthCheckFixture]]:
     async with serving(answer(b"")) as port:
         yield _health(TCP(TCP.Settings(port=port), Context(name="health")), port, "tcp", "a socket of the tests")
 
 
 @asynccontextmanager
-async def replayed_passwork(request: pytest.FixtureRequest) -> AsyncIterator[Held[HealthSubject]]:
+async def replayed_passwork(request: pytest.FixtureRequest) -> AsyncIterator[Held[HealthCheckFixture]]:
     async with serving(answer(WELL)) as port:
         settings = Passwork.Settings(path="/api/v1/app/health-check", token=Secret("t"))
         check = Passwork(settings, Context(name="health"))
@@ -50,35 +50,35 @@ async def replayed_passwork(request: pytest.FixtureRequest) -> AsyncIterator[Hel
 
 
 @asynccontextmanager
-async def lab_shell(request: pytest.FixtureRequest) -> AsyncIterator[Held[ShellSubject]]:
+async def lab_shell(request: pytest.FixtureRequest) -> AsyncIterator[Held[ShellFixture]]:
     reach = _reach(request)
     assert reach.shells
-    yield Held("ssh", "real", "the lab's SSH servers", ShellSubject(port=reach.shells, host="app1"))
+    yield Held("ssh", "real", "the lab's SSH servers", ShellFixture(port=reach.shells, host="app1"))
     await reach.close()
 
 
 @asynccontextmanager
-async def openssh_shell(request: pytest.FixtureRequest) -> AsyncIterator[Held[ShellSubject]]:
+async def openssh_shell(request: pytest.FixtureRequest) -> AsyncIterator[Held[ShellFixture]]:
     network = Network(request.getfixturevalue("tmp_path"))
     with sshd(network) as port:
         network.alias("app1", port)
         shells = network.shells(username=getpass.getuser())
-        yield Held("ssh", "real", "OpenSSH", ShellSubject(port=shells, host="app1"))
+        yield Held("ssh", "real", "OpenSSH", ShellFixture(port=shells, host="app1"))
         await network.close()
 
 
 @asynccontextmanager
-async def lab_facts(request: pytest.FixtureRequest) -> AsyncIterator[Held[FactsSubject]]:
+async def lab_facts(request: pytest.FixtureRequest) -> AsyncIterator[Held[HostFactsFixture]]:
     reach = _reach(request)
     assert reach.shells
     assert reach.host_facts
-    subject = FactsSubject(port=reach.host_facts, node="app1", shell=reach.shells.on("app1"))
+    subject = HostFactsFixture(port=reach.host_facts, node="app1", shell=reach.shells.on("app1"))
     yield Held("linux", "real", "this kernel, over SSH", subject)
     await reach.close()
 
 
-def _health(port: Any, server_port: int, plugin: str, against: str, *, real: bool = True) -> Held[HealthSubject]:
-    subject = HealthSubject(
+def _health(port: Any, server_port: int, plugin: str, against: str, *, real: bool = True) -> Held[HealthCheckFixture]:
+    subject = HealthCheckFixture(
         port=port, server="app1", address="127.0.0.1", server_port=server_port, closed_endpoint=NOBODY
     )
     return Held(plugin, "real" if real else "replayed", against, subject)

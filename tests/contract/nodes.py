@@ -11,7 +11,7 @@ import pytest
 
 from console import lab as labs
 from console.cluster.snapshot import Size
-from console.contract.node import ServiceSubject, SizeSubject
+from console.contract.node import ResizeFixture, ServiceFixture
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.plugins import Context, PluginLoader, find_bundled_dir
@@ -48,26 +48,26 @@ async def pair(
     table: Mapping[str, Any],
     other: Size,
     sized: Mapping[str, Any] | None = None,
-) -> tuple[ServiceSubject, SizeSubject]:
+) -> tuple[ServiceFixture, ResizeFixture]:
     """Service and size of one node, from one table."""
     service = made(plugin, "service", table, shells)
     size = made(plugin, "size", {**table, **(sized or {})}, shells)
     before = (await size.look()).size or Size()
     return (
-        ServiceSubject(port=service, node="db1"),
-        SizeSubject(port=size, node="db1", initial_size=before, test_size=other, service=service),
+        ServiceFixture(port=service, node="db1"),
+        ResizeFixture(port=size, node="db1", initial_size=before, test_size=other, service=service),
     )
 
 
 @asynccontextmanager
 async def memory(request: pytest.FixtureRequest) -> AsyncIterator[Held[Any]]:
     reach = PluginInstances.from_file(ClusterFile.decode(cluster_file("nodes"), Path("memory.toml"), PLUGINS))
-    service, size = reach.get_service("app2"), reach.get_size("app2")
+    service, size = reach.get_service("app2"), reach.get_size_plugin("app2")
     before = (await size.look()).size or Size()
     other = Size(cpus=1.0, memory_bytes=2 * GIB, workers=4)
     subject = (
-        ServiceSubject(port=service, node="app2"),
-        SizeSubject(port=size, node="app2", initial_size=before, test_size=other, service=service),
+        ServiceFixture(port=service, node="app2"),
+        ResizeFixture(port=size, node="app2", initial_size=before, test_size=other, service=service),
     )
     yield Held("memory", "memory", "a world in memory", subject)
     await reach.close()
@@ -78,12 +78,12 @@ async def lab_command(request: pytest.FixtureRequest) -> AsyncIterator[Held[Any]
     lab: RunningLab = request.getfixturevalue("lab")
     labs.wait_until_healthy(lab.name, lab.state_dir)
     reach = PluginInstances.from_file(ClusterFile.read(Path(lab.status.cluster_file), PLUGINS))
-    service, size = reach.get_service("app2"), reach.get_size("app2")
+    service, size = reach.get_service("app2"), reach.get_size_plugin("app2")
     before = (await size.look()).size or Size()
     other = Size(memory_bytes=768 * MIB, workers=4)
     subject = (
-        ServiceSubject(port=service, node="app2"),
-        SizeSubject(port=size, node="app2", initial_size=before, test_size=other, service=service),
+        ServiceFixture(port=service, node="app2"),
+        ResizeFixture(port=size, node="app2", initial_size=before, test_size=other, service=service),
     )
     yield Held("command", "real", "the lab's own scripts, over SSH", subject)
     await reach.close()

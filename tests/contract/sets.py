@@ -11,8 +11,8 @@ import pytest
 from console import lab as labs
 from console.cluster.snapshot import MemberState
 from console.contract.behaviour import poll_until
-from console.contract.lease import LeaseSubject
-from console.contract.replica_set import ReplicaSetSubject
+from console.contract.lease import LeaseFixture
+from console.contract.replica_set import ReplicaSetFixture
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.protocols import ExplainsLog, KeepsLease
@@ -22,7 +22,7 @@ from tests.contract.nodes import PLUGINS
 from tests.contract.subject import Held, case
 from tests.plugins.support.mongod_set import MongodSet, mongod_set, mongod_version
 
-Subjects = tuple[ReplicaSetSubject, LeaseSubject]
+Subjects = tuple[ReplicaSetFixture, LeaseFixture]
 OPEN = pytest.StashKey[MongodSet]()
 WELL = {MemberState.PRIMARY, MemberState.SECONDARY}
 
@@ -74,7 +74,7 @@ async def _subjects(file: ClusterFile) -> AsyncIterator[Subjects]:
             assert isinstance(reach.replica_set, KeepsLease)
             ports.append(reach.replica_set)
         one, two = ports
-        yield ReplicaSetSubject(port=one), LeaseSubject(port=one.lease, other_store=two.lease)
+        yield ReplicaSetFixture(port=one), LeaseFixture(port=one.lease, other_store=two.lease)
 
 
 SUBJECTS = [

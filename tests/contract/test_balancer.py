@@ -8,22 +8,22 @@ from unittest.mock import AsyncMock
 import pytest
 
 from console.contract.balancer import BALANCER_SUITE, sessions_can_be_ended
-from console.contract.balancer_subject import BalancerSubject
+from console.contract.balancer_subject import BalancerFixture
 from console.contract.behaviour import Behaviour, BehaviourResult, run_behaviour
 from tests.contract.balancers import SUBJECTS, as_it_was, memory
 from tests.contract.subject import Held, held_to
 
 
 @pytest.fixture(params=SUBJECTS)
-async def balancer(request: pytest.FixtureRequest) -> AsyncIterator[Held[BalancerSubject]]:
+async def balancer(request: pytest.FixtureRequest) -> AsyncIterator[Held[BalancerFixture]]:
     async with request.param(request) as made, as_it_was(made) as held:
         yield held
 
 
 @pytest.mark.parametrize("behaviour", BALANCER_SUITE.behaviours, ids=lambda behaviour: behaviour.name)
 async def test_a_balancer(
-    balancer: Held[BalancerSubject],
-    behaviour: Behaviour[BalancerSubject],
+    balancer: Held[BalancerFixture],
+    behaviour: Behaviour[BalancerFixture],
     record_property: Callable[[str, object], None],
 ) -> None:
     await held_to(balancer, behaviour, BALANCER_SUITE, record_property)

@@ -5,8 +5,8 @@ from collections.abc import AsyncIterator, Callable
 import pytest
 
 from console.contract.behaviour import Behaviour
-from console.contract.health import HEALTH_SUITE, HealthSubject
-from console.contract.host import FACTS_SUITE, SHELL_SUITE, FactsSubject, ShellSubject
+from console.contract.health import HEALTH_SUITE, HealthCheckFixture
+from console.contract.host import HOST_FACTS_SUITE, SHELL_SUITE, HostFactsFixture, ShellFixture
 from tests.contract import hosts
 from tests.contract.subject import Held, held_to, opened
 
@@ -14,37 +14,37 @@ Record = Callable[[str, object], None]
 
 
 @pytest.fixture(params=hosts.HEALTH_CHECKS)
-async def health(request: pytest.FixtureRequest) -> AsyncIterator[Held[HealthSubject]]:
+async def health(request: pytest.FixtureRequest) -> AsyncIterator[Held[HealthCheckFixture]]:
     async for held in opened(request.param, request):
         yield held
 
 
 @pytest.fixture(params=hosts.SHELLS)
-async def shell(request: pytest.FixtureRequest) -> AsyncIterator[Held[ShellSubject]]:
+async def shell(request: pytest.FixtureRequest) -> AsyncIterator[Held[ShellFixture]]:
     async for held in opened(request.param, request):
         yield held
 
 
 @pytest.fixture(params=hosts.FACTS)
-async def facts(request: pytest.FixtureRequest) -> AsyncIterator[Held[FactsSubject]]:
+async def facts(request: pytest.FixtureRequest) -> AsyncIterator[Held[HostFactsFixture]]:
     async for held in opened(request.param, request):
         yield held
 
 
 @pytest.mark.parametrize("behaviour", HEALTH_SUITE.behaviours, ids=lambda behaviour: behaviour.name)
 async def test_a_health_check(
-    health: Held[HealthSubject], behaviour: Behaviour[HealthSubject], record_property: Record
+    health: Held[HealthCheckFixture], behaviour: Behaviour[HealthCheckFixture], record_property: Record
 ) -> None:
     await held_to(health, behaviour, HEALTH_SUITE, record_property)
 
 
 @pytest.mark.parametrize("behaviour", SHELL_SUITE.behaviours, ids=lambda behaviour: behaviour.name)
-async def test_a_shell(shell: Held[ShellSubject], behaviour: Behaviour[ShellSubject], record_property: Record) -> None:
+async def test_a_shell(shell: Held[ShellFixture], behaviour: Behaviour[ShellFixture], record_property: Record) -> None:
     await held_to(shell, behaviour, SHELL_SUITE, record_property)
 
 
-@pytest.mark.parametrize("behaviour", FACTS_SUITE.behaviours, ids=lambda behaviour: behaviour.name)
+@pytest.mark.parametrize("behaviour", HOST_FACTS_SUITE.behaviours, ids=lambda behaviour: behaviour.name)
 async def test_a_reader_of_facts(
-    facts: Held[FactsSubject], behaviour: Behaviour[FactsSubject], record_property: Record
+    facts: Held[HostFactsFixture], behaviour: Behaviour[HostFactsFixture], record_property: Record
 ) -> None:
-    await held_to(facts, behaviour, FACTS_SUITE, record_property)
+    await held_to(facts, behaviour, HOST_FACTS_SUITE, record_property)

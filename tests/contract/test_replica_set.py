@@ -5,8 +5,8 @@ from collections.abc import AsyncIterator, Callable
 import pytest
 
 from console.contract.behaviour import Behaviour
-from console.contract.lease import LEASE_SUITE, LeaseSubject
-from console.contract.replica_set import REPLICA_SET_SUITE, ReplicaSetSubject
+from console.contract.lease import LEASE_SUITE, LeaseFixture
+from console.contract.replica_set import REPLICA_SET_SUITE, ReplicaSetFixture
 from tests.contract.sets import SUBJECTS, Subjects
 from tests.contract.subject import Held, held_to, of, opened
 
@@ -21,12 +21,12 @@ async def subjects(request: pytest.FixtureRequest) -> AsyncIterator[Held[Subject
 
 @pytest.mark.parametrize("behaviour", REPLICA_SET_SUITE.behaviours, ids=lambda behaviour: behaviour.name)
 async def test_a_replica_set(
-    subjects: Held[Subjects], behaviour: Behaviour[ReplicaSetSubject], record_property: Record
+    subjects: Held[Subjects], behaviour: Behaviour[ReplicaSetFixture], record_property: Record
 ) -> None:
     await held_to(of(subjects, subjects.subject[0]), behaviour, REPLICA_SET_SUITE, record_property)
 
 
 @pytest.mark.parametrize("behaviour", LEASE_SUITE.behaviours, ids=lambda behaviour: behaviour.name)
-async def test_a_lease(subjects: Held[Subjects], behaviour: Behaviour[LeaseSubject], record_property: Record) -> None:
+async def test_a_lease(subjects: Held[Subjects], behaviour: Behaviour[LeaseFixture], record_property: Record) -> None:
     await subjects.subject[1].restore()
     await held_to(of(subjects, subjects.subject[1]), behaviour, LEASE_SUITE, record_property)

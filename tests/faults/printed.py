@@ -14,7 +14,7 @@ from click.testing import CliRunner
 
 from console.cli.common.exit_codes import run_for_exit_code
 from console.cli.root import root
-from plugins.memory import WORLDS, cluster_file
+from plugins.memory import WORLDS_BY_NAME, cluster_file
 from tests.faults.figure import Figure
 
 SEQUENCES = (
@@ -86,7 +86,7 @@ def write_files(home: Path, evil: str) -> None:
 
 def printed(home: Path, words: Sequence[str], typed: str) -> str:
     """Everything that one command prints."""
-    WORLDS.clear()
+    WORLDS_BY_NAME.clear()
     given: Mapping[str, str | None] = {
         **dict.fromkeys(name for name in os.environ if name.startswith(("WATCHKEEPER_", "XDG_"))),
         "HOME": str(home),

@@ -12,7 +12,7 @@ from pathlib import Path
 from console.change.engine.run import Confirmation, Run
 from console.change.model.events import EventKind, Outcome
 from console.change.model.plan import Plan, PlanError
-from console.cluster.analysis.whatif import Grade
+from console.cluster.analysis.whatif import SafetyGrade
 from console.session import Session
 from tests.faults.judge import Judge
 from tests.faults.victim import Victim
@@ -104,7 +104,7 @@ class Operator:
         except PlanError:
             self.tally["not possible"] += 1
             return False
-        if plan.refusals or plan.impact.grade is Grade.UNSAFE or not plan.steps:
+        if plan.refusals or plan.impact.grade is SafetyGrade.UNSAFE or not plan.steps:
             self.tally["refused in the plan" if plan.refusals else "unsafe" if plan.steps else "nothing to do"] += 1
             self.tally.update(_alike(f"refused: {check.name}: {check.value}") for check in plan.refusals)
             return False

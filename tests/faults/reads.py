@@ -15,7 +15,7 @@ import msgspec
 
 from console.change.journal import JOURNAL_FILE, Journal, verify_chain
 from console.change.journal.history import to_timeline_entries
-from console.change.journal.past_changes import list_changes_to
+from console.change.journal.past_changes import list_node_changes
 from console.change.journal.record import GENESIS_HASH, Record, decode_record, hash_record
 from console.change.journal.unfinished import find_confirmed_plan, list_unfinished_runs
 from console.change.planning.plan_storage import decode_plan
@@ -38,15 +38,15 @@ from plugins.haproxy.config import parse_config
 from plugins.haproxy.dynamic_servers import make_backend
 from plugins.haproxy.server_lines import read_lines
 from plugins.haproxy.servers import parse_pool_members
-from plugins.mongodb.documents import MemberFacts, make_failed_view, make_member_view
-from plugins.nginx.upstreams import parse_upstreams, split_dump
+from plugins.mongodb.documents import MemberReadings, make_failed_view, make_member_view
+from plugins.nginx.upstreams import parse_upstreams, split_config_dump
 from plugins.passwork import get_database_health, require_healthy
 from plugins.ssh import known_hosts
 from plugins.ssh.configuration import Configuration
 from plugins.ssh.keys import KeySources
 from plugins.ssh.openssh import parse_options
 from plugins.ssh.options import find_agent_socket, make_connect_options
-from plugins.ssh.target import Hop
+from plugins.ssh.target import JumpHost
 from tests.faults import samples
 from tests.faults.answers import LIMIT_BYTES, Host, Server
 
@@ -106,7 +106,7 @@ def haproxy(answers: Mapping[str, str]) -> object:
 
 def nginx(dump: str) -> object:
     """Every value of every server."""
-    upstreams = parse_upstreams(split_dump(dump)).values()
+    upstreams = parse_upstreams(split_config_dump(dump)).values()
     return [
         (line.address, line.weight, line.max_connections, line.options) for one in upstreams for line in one.servers
     ]
@@ -131,7 +131,7 @@ def ssh_options(text: str) -> object:
     known = known_hosts.read((), found.host, found.port, found.get("hostkeyalias"))
     lists = [found.get_known_hosts(keyword) for keyword in ("userknownhostsfile", "globalknownhostsfile")]
     files = [found.get_paths(keyword) for keyword in ("identityfile", "certificatefile", "revokedhostkeys")]
-    hops = [Hop.parse(hop) for hop in found.expand(found.get("proxyjump")).split(",") if hop]
+    hops = [JumpHost.parse(hop) for hop in found.expand(found.get("proxyjump")).split(",") if hop]
     times = found.get_seconds("connecttimeout"), found.get_seconds("serveraliveinterval")
     options = make_connect_options(found, known, direct=True, timeout_s=1.0, keepalive_s=1.0)
     return lists, files, hops, times, options, find_agent_socket(found)
@@ -157,7 +157,7 @@ def cluster_file(text: str) -> object:
         if table is not None and isinstance(name := table.get("plugin"), str):
             settings = {key: value for key, value in table.items() if key not in ("plugin", "name")}
             decode_table(settings, PLUGINS.load(name, port).Settings, "$", lambda kind, value: Secret(str(value)))
-    return file.layout, file.shell_names, list(list_secret_references(file))
+    return file.layout, file.shell_hosts_by_node, list(list_secret_references(file))
 
 
 def runbook(name: str) -> Callable[[str], object]:
@@ -172,7 +172,7 @@ def runbook(name: str) -> Callable[[str], object]:
 
 def member(document: Mapping[str, Any]) -> object:
     """The view of a member that answers, and of one that no longer does."""
-    facts = MemberFacts(address="db1:27017", **document)
+    facts = MemberReadings(address="db1:27017", **document)
     return make_member_view(facts), make_failed_view("db1:27017", Health.DOWN, "", facts)
 
 
@@ -192,7 +192,7 @@ def journal(bodies: Sequence[Any]) -> object:
     timeline = tuple(to_timeline_entries(records, "lab"))
     runs, runbooks = list_unfinished_runs(records), list_runbook_runs(records)
     reports = [read_report(records, run.id) for run in runbooks]
-    changes = [list_changes_to(records, "lab", target) for target in {str(record.target) for record in records}]
+    changes = [list_node_changes(records, "lab", target) for target in {str(record.target) for record in records}]
     text = render_markdown("lab", build_timeline((), timeline), records[0].at, "") if records else ""
     return [run.summary for run in (*runs, *runbooks)], reports, changes, text
 

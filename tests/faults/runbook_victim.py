@@ -14,10 +14,10 @@ from typing import Any
 
 from console import lab
 from console.change.engine.run import Confirmation
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import BUNDLED_DIR, load_runbook
-from console.change.runbook.operator import CONTINUE, Answer, StageQuestion
+from console.change.runbook.operator import CONTINUE_CHOICE, Answer, StageQuestion
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
@@ -42,7 +42,8 @@ class Yes:
         if question.kind == "manual" and question.task.values.get("balancer"):
             await asyncio.to_thread(self._restarted, str(question.task.values["balancer"]))
         return Answer(
-            choice=CONTINUE, confirmation=Confirmation("a test", typed_name=question.confirm_text, skip_cooldown=True)
+            choice=CONTINUE_CHOICE,
+            confirmation=Confirmation("a test", typed_name=question.confirm_text, skip_cooldown=True),
         )
 
     def _restarted(self, balancer: str) -> None:
@@ -54,7 +55,7 @@ class RunbookVictim:
     """A process that runs a runbook."""
 
     def __init__(
-        self, cluster_file: Path, state_dir: Path, name: str, values: Mapping[str, Value], run: str = ""
+        self, cluster_file: Path, state_dir: Path, name: str, values: Mapping[str, ParameterValue], run: str = ""
     ) -> None:
         words = [str(cluster_file), str(state_dir), name, json.dumps(dict(values)), *([run] if run else [])]
         self.process = subprocess.Popen(
@@ -75,7 +76,7 @@ class RunbookVictim:
         self.process.communicate()
 
 
-async def _main(cluster_file: Path, state_dir: Path, name: str, values: Mapping[str, Value], run: str) -> None:
+async def _main(cluster_file: Path, state_dir: Path, name: str, values: Mapping[str, ParameterValue], run: str) -> None:
     file = ClusterFile.read(cluster_file, PluginLoader((find_bundled_dir("plugins"),)))
     operator = Yes(cluster_file.parent)
     async with Session.open(file, state_dir) as session:

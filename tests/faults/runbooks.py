@@ -19,7 +19,7 @@ from pathlib import Path
 
 from console import lab
 from console.change.journal import JOURNAL_FILE, verify_chain
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.planning.prediction import predict_snapshot
 from console.change.runbook.dry_run import DryRunStage, dry_run
 from console.change.runbook.library import BUNDLED_DIR, find_runbooks, load_runbook
@@ -105,7 +105,7 @@ class RunbookKill:
 
     async def _ready(
         self, observer: Session, nodes: Sequence[str]
-    ) -> tuple[Snapshot, Mapping[str, Value], tuple[DryRunStage, ...]]:
+    ) -> tuple[Snapshot, Mapping[str, ParameterValue], tuple[DryRunStage, ...]]:
         """The lab, prepared so that the runbook can complete."""
         ends_s = time.monotonic() + READY_WITHIN_S
         while True:
@@ -119,7 +119,7 @@ class RunbookKill:
                 raise RunbookKillError(f"{self._told.name} would be refused before any kill: {refused}")
             await asyncio.sleep(0.5)
 
-    def _once(self, cluster_file: Path, values: Mapping[str, Value]) -> bool:
+    def _once(self, cluster_file: Path, values: Mapping[str, ParameterValue]) -> bool:
         """Resume until the next kill or the end. Raises RunbookKillError."""
         victim = RunbookVictim(cluster_file, self._state_dir / "victims", self._told.name, values, self._run)
         for moment in victim.moments():

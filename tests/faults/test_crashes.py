@@ -93,7 +93,7 @@ async def test_a_size_of_a_file_that_is_no_number() -> None:
 async def test_a_certificate_file_without_a_certificate(tmp_path: Path) -> None:
     (tmp_path / "id-cert.pub").write_text(samples.KEY)
     async with KeySources(paths=[], certificates=[tmp_path / "id-cert.pub"]).load() as offer:
-        assert not offer.pairs
+        assert not offer.key_pairs
 
 
 def test_keys_with_thousands_of_brackets(tmp_path: Path) -> None:

@@ -28,12 +28,12 @@ async def _disturb(world: World, faults: Faults, chance: random.Random) -> None:
         name = chance.choice(("db1", "db2", "db3", "lb1", "lb2"))
         with faults.outage(name, "in memory"):
             if name in world.balancers:
-                world.lose_answers(name, applied=chance.random() < 0.5)
+                world.drop_responses(name, applied=chance.random() < 0.5)
             else:
                 world.kill(name)
             await asyncio.sleep(chance.uniform(0, 3))
             if name in world.balancers:
-                world.balancers[name].loses_answers = False
+                world.balancers[name].drops_responses = False
             else:
                 world.revive(name)
 

@@ -61,7 +61,7 @@ def test_the_oldest_data_for_a_change() -> None:
 @pytest.mark.parametrize("lag_s", [10.0, 10.1, 30.0, 30.1])
 def test_the_lag_of_a_candidate(lag_s: float) -> None:
     snapshot = with_member(with_member(calm(), "db2", lag_s=lag_s), "db3", lag_s=lag_s)
-    assert {candidate.eligible for candidate in list_candidates(snapshot)} == {lag_s <= 10}
+    assert {candidate.is_eligible for candidate in list_candidates(snapshot)} == {lag_s <= 10}
     assert bool(list_refusals(snapshot, "step-down", "db1")) == (lag_s > 30)
 
 

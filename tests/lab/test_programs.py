@@ -73,7 +73,7 @@ def cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         monkeypatch.delenv(f"WATCHKEEPER_{name.upper()}")
         monkeypatch.setitem(programs.REQUIRED_DISK_MB, name, 1)
     monkeypatch.setattr(
-        shutil, "which", lambda name, **_: None if Path(name).name in downloads.PATHS_IN_WHEELS else which(name)
+        shutil, "which", lambda name, **_: None if Path(name).name in downloads.PROGRAM_PATHS_IN_WHEELS else which(name)
     )
     monkeypatch.setattr(downloads, "MONGODB_LOCK_FILE", tmp_path / "mongodb.lock")
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "my cache"))
@@ -101,7 +101,7 @@ def mirror(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Mirror]:
 def wheel(tmp_path: Path) -> Path:
     path = tmp_path / "product-1-py3-none-any.whl"
     with zipfile.ZipFile(path, "w") as archive:
-        archive.write(write_program(tmp_path / "old", "wheel"), downloads.PATHS_IN_WHEELS["mongod"])
+        archive.write(write_program(tmp_path / "old", "wheel"), downloads.PROGRAM_PATHS_IN_WHEELS["mongod"])
         archive.writestr("product-1.dist-info/METADATA", "Metadata-Version: 2.1\nName: product\nVersion: 1\n")
         archive.writestr("product-1.dist-info/WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\n")
         archive.writestr("product-1.dist-info/RECORD", "")

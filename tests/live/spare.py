@@ -10,7 +10,7 @@ from pathlib import Path
 
 from pymongo import AsyncMongoClient
 
-from console.lab.app import Application, Document, JsonResponse
+from console.lab.app import Application, JsonResponse, MongoDocument
 from console.lab.files import HEALTH_PATH
 from console.lab.http import Request, Server
 from console.lab.record import load_layout
@@ -18,7 +18,7 @@ from console.lab.record import load_layout
 
 async def serve(directory: Path, last_byte: str, ill: bool) -> None:
     layout = load_layout(directory)
-    client: AsyncMongoClient[Document] = AsyncMongoClient(
+    client: AsyncMongoClient[MongoDocument] = AsyncMongoClient(
         layout.get_uri(),
         username="app",
         password=layout.read_secret("app.password"),

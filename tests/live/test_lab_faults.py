@@ -9,7 +9,7 @@ import pymongo
 import pytest
 
 from console import lab as labs
-from console.cluster.snapshot import Result
+from console.cluster.snapshot import SuccessState
 from console.lab.record import load_record
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
@@ -84,7 +84,7 @@ async def wait_for_codes(session: Session, code: str, *, present: bool) -> set[s
     async with asyncio.timeout(90), aclosing(session.follow()) as snapshots:
         async for snapshot in snapshots:
             codes = {finding.code for finding in snapshot.findings}
-            serves = all(answer.result is Result.YES for answer in snapshot.service.answers.values())
+            serves = all(answer.result is SuccessState.YES for answer in snapshot.service.by_name.values())
             if (code in codes) == present and (present or serves):
                 break
     return codes

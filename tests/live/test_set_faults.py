@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from console.change.engine.run import Confirmation
-from console.change.engine.sender import Sender, SendResult
+from console.change.engine.sender import OperationSender, SendResult
 from console.change.model.events import Outcome
 from console.change.model.operation import Operation
 from console.change.model.plan import Plan
@@ -61,15 +61,15 @@ async def test_a_console_that_sees_a_minority_changes_nothing(broken_lab: Runnin
 async def test_a_majority_lost_at_a_reconfiguration_is_not_reported_as_done(
     broken_lab: RunningLab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    apply: Callable[[Sender, Operation, float], Awaitable[SendResult]] = Sender._apply
+    apply: Callable[[OperationSender, Operation, float], Awaitable[SendResult]] = OperationSender._apply
     others: list[str] = []
 
-    async def at_its_loss(sender: Sender, op: Operation, deadline_s: float) -> SendResult:
+    async def at_its_loss(sender: OperationSender, op: Operation, deadline_s: float) -> SendResult:
         while others:
             await asyncio.to_thread(broken_lab.pause, others.pop())
         return await apply(sender, op, deadline_s)
 
-    monkeypatch.setattr(Sender, "_apply", at_its_loss)
+    monkeypatch.setattr(OperationSender, "_apply", at_its_loss)
     async with session_on(broken_lab, tmp_path) as session:
         _, secondaries = roles(await whole(session))
         others += secondaries

@@ -11,7 +11,7 @@ import pymongo
 import pytest
 from pymongo.errors import OperationFailure, PyMongoError
 
-from console.cluster.analysis.write_concern import SET_DEFAULT_COMMAND, derive_implicit_default
+from console.cluster.analysis.write_concern import SET_WRITE_CONCERN_COMMAND, derive_implicit_default
 from console.cluster.views import MemberConfig
 from console.lab import programs
 
@@ -108,7 +108,10 @@ def test_mongodb_refuses_a_change_of_the_implicit_default_write_concern(tmp_path
         assert not refusal(primary, [*first, member(2)])
 
         assert "implicit default write concern" in refusal(primary, [member(0), member(2)])
-        assert SET_DEFAULT_COMMAND == 'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}})'
+        assert (
+            SET_WRITE_CONCERN_COMMAND
+            == 'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}})'
+        )
         primary.admin.command("setDefaultRWConcern", 1, defaultWriteConcern={"w": "majority"})
         assert not refusal(primary, [member(0), member(2)])
 

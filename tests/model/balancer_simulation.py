@@ -7,11 +7,11 @@ from console.change.model.operation import Operation, Wait
 from console.change.model.plan import Plan
 from console.change.model.proof import Proof
 from console.change.nodes.operations import ControlService, Resize
-from console.cluster.analysis.whatif import Grade
+from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.snapshot import ServiceState, Snapshot
 from console.cluster.snapshot.failover import Failover
-from console.cluster.snapshot.inspection import Inspection, InspectionRequest, Topic
-from plugins.memory.election import ADDRESS, ROUTER
+from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic
+from plugins.memory.election import DEFAULT_VIRTUAL_ROUTER, VIRTUAL_ADDRESS
 from tests.model.balancers import Site, hand_over, list_holders, to_pools
 from tests.model.operations import Violation, parse_number, require
 from tests.model.pictures import NOW_S, OLD_S, USUAL_CPUS, picture
@@ -22,13 +22,15 @@ def make_snapshot(site: Site) -> Snapshot:
     for number, (host, balancer) in enumerate(zip(site.hosts, base.balancers, strict=True)):
         name, node = balancer.name, base.nodes[0]
         state = {"off": ServiceState.STOPPED, "unknown": ServiceState.UNKNOWN}.get(host.vrrp, ServiceState.RUNNING)
-        router = replace(ROUTER, priority=200 - number, is_eligible=host.vrrp != "fault", preempts=site.preempts)
+        router = replace(
+            DEFAULT_VIRTUAL_ROUTER, priority=200 - number, is_eligible=host.vrrp != "fault", preempts=site.preempts
+        )
         failover = Failover(
             node=name,
             state=state,
             starts_at_boot=state is ServiceState.RUNNING,
-            addresses=(ADDRESS,),
-            held_addresses=(ADDRESS,) * (host.vrrp == "holder"),
+            addresses=(VIRTUAL_ADDRESS,),
+            held_addresses=(VIRTUAL_ADDRESS,) * (host.vrrp == "holder"),
             routers=(router,) * (state is ServiceState.RUNNING),
             age_s=NOW_S,
         )
@@ -37,7 +39,7 @@ def make_snapshot(site: Site) -> Snapshot:
         balancers.append(replace(balancer, failover=failover, process_id=host.process))
         nodes.append(replace(node, name=name, roles=("balancer",), service=service, size=size))
         inspections.append(
-            Inspection(request=InspectionRequest(Topic.RELOAD, name), problem="error" * (not host.valid))
+            Inspection(request=InspectionRequest(InspectionTopic.RELOAD, name), problem="error" * (not host.valid))
         )
     return replace(base, balancers=tuple(balancers), nodes=tuple(nodes), inspections=tuple(inspections))
 
@@ -71,7 +73,7 @@ class BalancerSimulation:
     def _prove(self, proof: Proof | None, site: Site) -> None:
         if proof and self._served:  # the start of one host does not repair every outage
             result = proof.evaluate(make_snapshot(site), OLD_S)
-            require(result.holds, f"its proof or precondition cannot hold: {result.message}")
+            require(result.is_satisfied, f"its proof or precondition cannot hold: {result.message}")
 
     def _roll_back(self, site: Site, last: int) -> None:
         for step in reversed(self._plan.steps[:last]):
@@ -85,16 +87,16 @@ class BalancerSimulation:
                 return self._change(site, up=not own.up, closed=False, process=own.process + 1)
             case ControlFailover(verb="stop"):
                 return self._change(site, vrrp="off")
-            case ControlFailover(preparation=preparation) if own.vrrp == "off":
+            case ControlFailover(pool_restore=preparation) if own.vrrp == "off":
                 return self._change(self._apply(site, preparation or Wait()), vrrp="standby")
-            case RestorePools(source=source, closed=closed):
+            case RestorePools(source_balancer=source, disabled_servers=closed):
                 require(own.up, "a stopped load balancer is changed")
                 return self._change(
                     site, closed=site.hosts[parse_number(source)].closed if source else own.closed or bool(closed)
                 )
-            case ReloadBalancer(closed=closed):
+            case ReloadBalancer(disabled_servers=closed):
                 require(own.valid and bool(closed) == own.closed, "a broken file is loaded, or maintenance ends")
-                if self._plan.impact.grade is Grade.SAFE or not hand_over(self._initial, self._target):
+                if self._plan.impact.grade is SafetyGrade.SAFE or not hand_over(self._initial, self._target):
                     self._change(site, closed=False)  # this moment may only be announced if it cannot be avoided
                 return self._change(site, process=own.process + 1)
             case Resize(node=node, size=size):

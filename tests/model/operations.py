@@ -13,8 +13,8 @@ from console.change.maintenance.operations import (
     ReleaseBackupLock,
     ResizeOplog,
     RotateCertificates,
-    SetCompatibility,
-    StoreRetention,
+    SaveOplogRetention,
+    SetCompatibilityVersion,
 )
 from console.change.members.operations import ForceReconfigure, Freeze, Reconfigure, StepDown
 from console.change.model.operation import Wait
@@ -27,7 +27,7 @@ from console.change.pools.operations import (
     SetAdminState,
     SetWeights,
 )
-from console.change.sizes.operations import GrowLayer, SetCache, StoreCache
+from console.change.sizes.operations import GrowStorageLayer, SaveCacheSize, SetCacheSize
 from console.cluster.views import MemberConfig
 from plugins.memory.member_files import DISK
 from tests.model import reference
@@ -79,7 +79,7 @@ def _set_weights(state: State, operation: SetWeights, _: State) -> State:
 
 
 def _add_servers(state: State, operation: AddServers, initial: State) -> State:
-    for added in operation.entries:
+    for added in operation.server_specs:
         location, number = added.location, parse_number(added.location.server)
         if _find_entry(state, location) is None:
             entry = _find_entry(initial, location) or Place(balancer=location.balancer, backend=location.backend)
@@ -89,7 +89,7 @@ def _add_servers(state: State, operation: AddServers, initial: State) -> State:
 
 
 def _delete_servers(state: State, operation: DeleteServers, _: State) -> State:
-    for location in operation.entries:
+    for location in operation.backend_servers:
         if entry := _find_entry(state, location):
             require(entry.admin == "maint", f"{location} is deleted outside maintenance")
             number = parse_number(location.server)
@@ -132,7 +132,7 @@ def _change_memory(state: State, name: str, **changes: int) -> State:
     return state
 
 
-def _grow_layer(state: State, operation: GrowLayer, _: State) -> State:
+def _grow_layer(state: State, operation: GrowStorageLayer, _: State) -> State:
     number, position = parse_number(operation.node), [found.layer for found in DISK.layers].index(operation.layer)
     sizes = list(state.members[number].layer_bytes)
     require(operation.size_bytes > sizes[position], "data is cut off")
@@ -144,8 +144,8 @@ def _move_data(state: State, operation: MoveData, _: State) -> State:
     number = parse_number(operation.member)
     require(not state.members[number].up, "the files of a running member are moved")
     require(state.members[number].data != "old and new", "data is overwritten")
-    require(operation.back or reference.has_other_majority(state, number, set()), "no majority keeps the data")
-    return _change_member(state, number, data="own" if operation.back else "aside")
+    require(operation.is_restore or reference.has_other_majority(state, number, set()), "no majority keeps the data")
+    return _change_member(state, number, data="own" if operation.is_restore else "aside")
 
 
 def _delete_old_data(state: State, operation: DeleteOldData, _: State) -> State:
@@ -156,7 +156,7 @@ def _delete_old_data(state: State, operation: DeleteOldData, _: State) -> State:
 
 def _resize_oplog(state: State, operation: ResizeOplog, _: State) -> State:
     member = state.members[number := parse_number(operation.member)]
-    hours = member.retention_hours if operation.hours is None else operation.hours
+    hours = member.retention_hours if operation.retention_hours is None else operation.retention_hours
     require(hours <= (member.stored_hours or 0), "a restart would shorten the oplog")
     return _change_member(state, number, oplog_bytes=operation.size_bytes or member.oplog_bytes, retention_hours=hours)
 
@@ -167,9 +167,9 @@ def _end_operation(state: State, operation: EndOperation, _: State) -> State:
     return _change_member(state, number, operation="none")
 
 
-def _set_compatibility(state: State, operation: SetCompatibility, _: State) -> State:
+def _set_compatibility(state: State, operation: SetCompatibilityVersion, _: State) -> State:
     require(all(member.upgraded for member in state.members), "an old member is cut off")
-    return replace(state, compatibility=operation.series)
+    return replace(state, compatibility=operation.release_series)
 
 
 def _step_down(state: State, operation: StepDown, _: State) -> State:
@@ -256,24 +256,24 @@ def _change_member(state: State, number: int, **changes: Any) -> State:
 
 EFFECTS: dict[type, Callable[[State, Any, State], State]] = {
     Wait: lambda state, _operation, _initial: state,
-    EndSessions: lambda state, operation, _initial: finish_requests(state, operation.entries),
+    EndSessions: lambda state, operation, _initial: finish_requests(state, operation.backend_servers),
     SetAdminState: _set_admin,
     SetWeights: _set_weights,
     AddServers: _add_servers,
     DeleteServers: _delete_servers,
     ControlService: _turn_service,
     Resize: _resize,
-    SetCache: lambda state, op, _: _change_memory(state, op.member, cache_bytes=op.size_bytes),
-    StoreCache: lambda state, op, _: _change_memory(state, op.member, stored_cache_bytes=op.size_bytes),
-    GrowLayer: _grow_layer,
+    SetCacheSize: lambda state, op, _: _change_memory(state, op.member, cache_bytes=op.size_bytes),
+    SaveCacheSize: lambda state, op, _: _change_memory(state, op.member, stored_cache_bytes=op.size_bytes),
+    GrowStorageLayer: _grow_layer,
     MoveData: _move_data,
     DeleteOldData: _delete_old_data,
     ResizeOplog: _resize_oplog,
-    StoreRetention: lambda state, op, _: _change_member(state, parse_number(op.member), stored_hours=op.hours),
+    SaveOplogRetention: lambda state, op, _: _change_member(state, parse_number(op.member), stored_hours=op.hours),
     RotateCertificates: lambda state, op, _: _change_member(state, parse_number(op.member), certificate=op.fingerprint),
     EndOperation: _end_operation,
     ReleaseBackupLock: lambda state, op, _: _change_member(state, parse_number(op.member), locked=False),
-    SetCompatibility: _set_compatibility,
+    SetCompatibilityVersion: _set_compatibility,
     StepDown: _step_down,
     Freeze: _freeze,
     Reconfigure: _reconfigure,

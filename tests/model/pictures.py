@@ -23,8 +23,8 @@ from console.cluster.snapshot import (
     SpareMember,
     WriteConcern,
 )
-from console.cluster.snapshot.inspection import Inspection, InspectionRequest, OldData, Topic
-from plugins.memory.member_files import CACHE, DATA, DISK, OPLOG, RENEWED_CERTIFICATE
+from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic, OldDataState
+from plugins.memory.member_files import CACHE, DEFAULT_DATA_DIRECTORY, DEFAULT_OPLOG, DISK, RENEWED_CERTIFICATE
 from tests.cluster.running import SLOW_QUERY
 from tests.model.states import B, M, Place, S, State
 
@@ -78,7 +78,9 @@ def picture(state: State) -> Snapshot:
         ),
         spare_servers=(_server(len(state.servers), S(), answering),),
         inspections=(
-            Inspection(request=InspectionRequest(Topic.COMPATIBILITY, ""), problem="" if state.operable else "denied"),
+            Inspection(
+                request=InspectionRequest(InspectionTopic.COMPATIBILITY, ""), problem="" if state.operable else "denied"
+            ),
             *(found for n, m in enumerate(state.members) for found in _inspect(member_name(n), m, state.operable)),
         ),
         spare_members=(_spare_member(len(state.members)),),
@@ -87,25 +89,39 @@ def picture(state: State) -> Snapshot:
 
 @lru_cache(maxsize=4096)
 def _inspect(name: str, m: M, operable: bool | None) -> tuple[Inspection, ...]:
-    served, stored = (replace(RENEWED_CERTIFICATE.served, fingerprint=text) for text in (m.certificate, "new"))
+    served, stored = (replace(RENEWED_CERTIFICATE.in_use, fingerprint=text) for text in (m.certificate, "new"))
     layers = tuple(replace(found, size_bytes=size) for found, size in zip(DISK.layers, m.layer_bytes, strict=True))
     facts = {
         "cache": replace(CACHE, size_bytes=m.cache_bytes, stored_bytes=m.stored_cache_bytes),
         "disk": replace(DISK, layers=layers, usable_bytes=m.layer_bytes[-1]),
-        "data": replace(DATA, old_data=OldData.NONE if m.data == "own" else OldData.MOVED),
+        "data": replace(DEFAULT_DATA_DIRECTORY, old_data=OldDataState.NONE if m.data == "own" else OldDataState.MOVED),
         "oplog": replace(
-            OPLOG, size_bytes=m.oplog_bytes, retention_hours=m.retention_hours, stored_hours=m.stored_hours
+            DEFAULT_OPLOG,
+            size_bytes=m.oplog_bytes,
+            retention_hours=m.retention_hours,
+            configured_retention_hours=m.stored_hours,
         ),
-        "certificate": replace(RENEWED_CERTIFICATE, served=served, stored=stored),
-        "operation": {"query": SLOW_QUERY, "protected": replace(SLOW_QUERY, protection="an index")}.get(m.operation),
+        "certificate": replace(RENEWED_CERTIFICATE, in_use=served, on_disk=stored),
+        "operation": {"query": SLOW_QUERY, "protected": replace(SLOW_QUERY, protection_reason="an index")}.get(
+            m.operation
+        ),
         "backup_lock": "a backup" if m.locked else "",
     }
-    topics = [] if not m.up else [Topic.DATA, Topic.OPLOG, Topic.CACHE, Topic.CERTIFICATE] if operable else [Topic.DATA]
-    topics.append(Topic.DISK)
-    requests = [InspectionRequest(Topic.DATA, name, DATA.directory.path), *(InspectionRequest(t, name) for t in topics)]
+    topics = (
+        []
+        if not m.up
+        else [InspectionTopic.DATA, InspectionTopic.OPLOG, InspectionTopic.CACHE, InspectionTopic.CERTIFICATE]
+        if operable
+        else [InspectionTopic.DATA]
+    )
+    topics.append(InspectionTopic.DISK)
+    requests = [
+        InspectionRequest(InspectionTopic.DATA, name, DEFAULT_DATA_DIRECTORY.directory.path),
+        *(InspectionRequest(t, name) for t in topics),
+    ]
     if m.up and operable:
-        requests.append(InspectionRequest(Topic.BACKUP_LOCK, name))
-        requests.append(InspectionRequest(Topic.OPERATION, name, operation=SLOW_QUERY.id))
+        requests.append(InspectionRequest(InspectionTopic.BACKUP_LOCK, name))
+        requests.append(InspectionRequest(InspectionTopic.OPERATION, name, operation=SLOW_QUERY.id))
     return tuple(Inspection(request=request, age_s=NOW_S, **facts) for request in requests)
 
 
@@ -140,13 +156,13 @@ def _node(name: str, role: str, running: bool, cpus: float, memory_bytes: int = 
         health=Health.UP,
         has_service=True,
         service=ServiceState.RUNNING if running else ServiceState.STOPPED,
-        service_age_s=NOW_S,
+        service_state_age_s=NOW_S,
         has_size=True,
         size=Size(cpus=cpus, memory_bytes=memory_bytes),
         can_resize_live=live,
         service_memory_bytes=2**30,
         has_disk=role == "member",
-        size_age_s=NOW_S,
+        size_reading_age_s=NOW_S,
         age_s=NOW_S,
     )
 

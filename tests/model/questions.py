@@ -9,11 +9,11 @@ from typing import Literal
 
 from msgspec.structs import replace
 
-from console.change.model.action import Action, Value
+from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import Plan, PlanError, describe_refusals
 from console.change.planning.planner import make_plan
 from console.change.planning.registry import ACTIONS, find_action
-from console.cluster.analysis.simulation import with_member_down, with_member_removed, with_server_in_maint
+from console.cluster.analysis.simulation import simulate_member_down, simulate_member_removed, simulate_server_in_maint
 from console.cluster.analysis.whatif import assess_impact
 from console.cluster.snapshot import Snapshot
 from console.ports.config.clusterfile import ClusterFile
@@ -60,7 +60,7 @@ class Question:
     about: Target
     rule: Rule | None = None
     """None: only the steps of the allowed plans are checked."""
-    parameters: Mapping[str, Value] = field(default_factory=dict)
+    parameters: Mapping[str, ParameterValue] = field(default_factory=dict)
 
     @property
     def name(self) -> str:
@@ -222,9 +222,9 @@ TABLE = (
     BalancerQuestion("start", "balancer", balancers.start),
     BalancerQuestion("restart", "balancer", balancers.restart),
     BalancerQuestion("resize", "balancer", balancers.restart, {"cpus": 2}),
-    WhatIf("what if lost", "member", reference.grade_of_lost_member, assume=with_member_down),
-    WhatIf("what if removed", "member", reference.grade_of_removed_member, assume=with_member_removed),
-    WhatIf("what if lost", "server", reference.grade_of_lost_server, assume=with_server_in_maint),
+    WhatIf("what if lost", "member", reference.grade_of_lost_member, assume=simulate_member_down),
+    WhatIf("what if removed", "member", reference.grade_of_removed_member, assume=simulate_member_removed),
+    WhatIf("what if lost", "server", reference.grade_of_lost_server, assume=simulate_server_in_maint),
 )
 
 

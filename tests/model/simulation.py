@@ -10,7 +10,7 @@ from console.change.members.operations import ForceReconfigure, StepDown
 from console.change.model.plan import Plan, Step
 from console.change.model.proof import Proof
 from console.change.pools.proofs import NoSessions, ServesTraffic
-from console.cluster.analysis.whatif import Grade
+from console.cluster.analysis.whatif import SafetyGrade
 from tests.model import reference
 from tests.model.operations import EFFECTS, Violation, admit_requests, finish_requests, finish_sync, require
 from tests.model.pictures import OLD_S, picture, server_name
@@ -83,10 +83,13 @@ class Simulation:
             if now.get(subject, 0) < before:
                 if not now.get(subject):
                     require(
-                        subject in reference.WRITES and self._plan.impact.grade is Grade.UNSAFE, f"outage: {subject}"
+                        subject in reference.WRITES and self._plan.impact.grade is SafetyGrade.UNSAFE,
+                        f"outage: {subject}",
                     )
                     self.stops_writes = True
-                require(self._plan.impact.grade is not Grade.SAFE, f"graded safe, but one more loss stops {subject}")
+                require(
+                    self._plan.impact.grade is not SafetyGrade.SAFE, f"graded safe, but one more loss stops {subject}"
+                )
 
 
 @lru_cache(maxsize=256)  # the plans for one target share many steps
@@ -98,7 +101,7 @@ def _take_step(initial: State, before: State, step: Step) -> tuple[State, ...]:
     after = EFFECTS[type(step.op)](before, step.op, initial)
     _check_clients(initial, before, after, rolls_back=False)
     if isinstance(step.proof, NoSessions):
-        after = finish_requests(after, step.proof.entries)
+        after = finish_requests(after, step.proof.backend_servers)
     elif isinstance(step.proof, MemberSynced | MemberResynced):
         after = finish_sync(after, step.proof.member)
     outcomes = [after]
@@ -123,7 +126,7 @@ def _check_proof(proof: Proof | None, state: State) -> None:
     """A step that has its effect must not fail. The model does not predict the load balancers' health checks."""
     if proof and not isinstance(proof, ServesTraffic):
         result = proof.evaluate(picture(state), OLD_S)
-        require(result.holds, f"its proof or precondition cannot hold: {result.message}")
+        require(result.is_satisfied, f"its proof or precondition cannot hold: {result.message}")
 
 
 def _check_clients(initial: State, before: State, after: State, *, rolls_back: bool) -> None:

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from console.change.model.plan import Plan
 from console.change.nodes.operations import ControlService
-from console.cluster.analysis.whatif import Grade
+from console.cluster.analysis.whatif import SafetyGrade
 from tests.model.pictures import picture
 from tests.model.questions import Question
 from tests.model.simulation import Simulation
@@ -80,4 +80,4 @@ def test_an_outage_between_two_harmless_states_is_noticed() -> None:
 @pytest.mark.parametrize("command", ["restart app1", "restart db2"])
 def test_a_grade_that_is_too_good_is_noticed(command: str) -> None:
     plan = make_valid_plan(command)
-    assert "graded safe" in find_violation(plan, impact=replace(plan.impact, grade=Grade.SAFE))
+    assert "graded safe" in find_violation(plan, impact=replace(plan.impact, grade=SafetyGrade.SAFE))

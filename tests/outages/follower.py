@@ -5,7 +5,7 @@ import json
 import sys
 from pathlib import Path
 
-from console.cluster.assessment.verdict import judge_cluster
+from console.cluster.assessment.verdict import assess_cluster
 from console.cluster.snapshot import Snapshot
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
@@ -17,7 +17,7 @@ def describe(snapshot: Snapshot) -> dict[str, object]:
     """The state with the keys of `check --json`."""
     answers = {"requests": snapshot.service.requests, "writes": snapshot.service.writes}
     return {
-        "verdict": judge_cluster(snapshot).condition,
+        "verdict": assess_cluster(snapshot).condition,
         "service": {name: {"result": answer.result} for name, answer in answers.items()},
         "findings": [{"code": f.code, "subject": f.subject, "says": f.message} for f in snapshot.findings],
     }

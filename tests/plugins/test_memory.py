@@ -24,7 +24,7 @@ DRAIN = ("app", "app2", Admin.DRAIN)
 def world(request: pytest.FixtureRequest) -> Iterator[memory.World]:
     name = request.node.name
     yield memory.world(name)
-    memory.WORLDS.pop(name)
+    memory.WORLDS_BY_NAME.pop(name)
 
 
 @pytest.fixture
@@ -125,7 +125,7 @@ async def test_a_server_that_is_not_there_cannot_be_changed(reach: PluginInstanc
 async def test_a_lost_answer_tells_nothing_of_what_happened(
     reach: PluginInstances, world: memory.World, applied: bool, after: set[Admin]
 ) -> None:
-    world.lose_answers("lb1", applied=applied)
+    world.drop_responses("lb1", applied=applied)
     with pytest.raises(Unclear, match="was sent to lb1"):
         await balancer(reach).set_admin(*DRAIN)
     assert world.get_admin_states("app2") == after
@@ -159,7 +159,7 @@ async def test_a_server_with_sessions_is_not_deleted(reach: PluginInstances, wor
     world.set_sessions("app2", 1)
     with pytest.raises(Refused, match="Server still has connections attached"):
         await balancer(reach).delete_server("app", "app2")
-    assert ("lb1", "app") in world.get_entries("app2")
+    assert ("lb1", "app") in world.get_pool_entries("app2")
 
 
 async def test_a_backend_that_takes_no_servers_says_why(reach: PluginInstances, world: memory.World) -> None:
@@ -229,7 +229,7 @@ async def test_only_the_primary_of_the_term_steps_down(reach: PluginInstances, a
 async def test_the_lost_answer_of_a_step_down_tells_nothing(
     reach: PluginInstances, world: memory.World, applied: bool, after: str
 ) -> None:
-    world.lose_step_down_answer(applied=applied)
+    world.drop_step_down_response(applied=applied)
     with pytest.raises(Unclear, match="was lost after the command was sent"):
         await step_down(reach)
     assert await primaries(reach) == [after]

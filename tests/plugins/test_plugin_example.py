@@ -7,7 +7,7 @@ import msgspec
 import pytest
 
 from console.contract.behaviour import Behaviour, BehaviourResult, run_behaviour
-from console.contract.node import SERVICE_SUITE, ServiceSubject
+from console.contract.node import SERVICE_SUITE, ServiceFixture
 from console.ports.plugins import Context, PluginLoader, find_bundled_dir
 from console.ports.protocols import Completed
 from tests.contract.replay.host import ReplayHost, said
@@ -46,10 +46,10 @@ def test_the_example_is_short(example: str) -> None:
 
 @pytest.mark.parametrize("behaviour", SERVICE_SUITE.behaviours, ids=lambda behaviour: behaviour.name)
 async def test_the_example_keeps_the_contract(
-    example: str, tmp_path: Path, behaviour: Behaviour[ServiceSubject]
+    example: str, tmp_path: Path, behaviour: Behaviour[ServiceFixture]
 ) -> None:
     provider = PluginLoader((find_bundled_dir("plugins"), tmp_path)).load("supervisor", "service")
     settings = msgspec.convert({"program": "app"}, provider.Settings)
-    subject = ServiceSubject(port=provider(settings, Context(name="app1", shells=Supervised())), node="app1")
+    subject = ServiceFixture(port=provider(settings, Context(name="app1", shells=Supervised())), node="app1")
     outcome = await run_behaviour(behaviour, subject, may_change=True)
     assert outcome.result is BehaviourResult.PASSED, outcome.reason

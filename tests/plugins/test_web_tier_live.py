@@ -23,7 +23,7 @@ from console.session import Session
 from plugins._shared.host.local import LocalShell
 from plugins.haproxy import HAProxy
 from plugins.haproxy.answers import parse_info
-from plugins.haproxy.runtime import NotSentError, RuntimeApi
+from plugins.haproxy.runtime import CommandNotSentError, RuntimeApi
 from plugins.haproxy.stop_detection import StopDetector
 from plugins.haproxy.workers import read_old_workers
 from plugins.nginx import Nginx
@@ -207,7 +207,7 @@ async def test_a_missing_permission_is_not_down(host: WebTier, mode: int) -> Non
     host.folder.chmod(mode)
     runtime = RuntimeApi(f"ssh://host{host.socket}", host.network.shells(), 20)
     runtime.shell = UnprivilegedShell()
-    cause = await StopDetector(runtime, "", 20).explain(NotSentError("open failed", may_be_stopped=True))
+    cause = await StopDetector(runtime, "", 20).explain_failure(CommandNotSentError("open failed", may_be_stopped=True))
     assert cause.health is Health.UNKNOWN
     assert str(cause).startswith("permission denied")
 

@@ -22,7 +22,7 @@ ENDED = replace(OPEN, ended_at=get_time(9), interruptions=(WRITES,))
         (OPEN, ENDED, ["ended"]),
         (ENDED, ENDED, []),
         (None, ENDED, ["started", "ended"]),
-        (None, replace(ENDED, is_remembered=True), []),
+        (None, replace(ENDED, is_reconstructed=True), []),
         (None, replace(ENDED, kind="event"), []),
     ],
 )

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from console.cluster.assessment.verdict import Condition, judge_cluster
+from console.cluster.assessment.verdict import Condition, assess_cluster
 from plugins.memory import world
 from tests.recording.consoles import open_console
 
@@ -28,7 +28,7 @@ async def test_a_failure_is_a_finding_and_its_events_are_stored_later(tmp_path: 
         world("shop").reload("lb1")
         await asyncio.sleep(6)
         assert "not-recording" in [finding.code for finding in session.snapshot.findings]
-        assert judge_cluster(session.snapshot).condition is Condition.HEALTHY
+        assert assess_cluster(session.snapshot).condition is Condition.HEALTHY
         (tmp_path / "recordings").unlink()
         await asyncio.sleep(6)
         assert session.recorder.problem == ""

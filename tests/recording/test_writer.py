@@ -12,7 +12,7 @@ from console.cluster.events.changes import diff_snapshots
 from console.ports.config.recording import MIB, RecordingTable
 from console.ports.secrets import Secret
 from console.recording.database import RecordingError
-from console.recording.files import OtherWriterError
+from console.recording.files import RecordingLockedError
 from console.recording.reader import Recording
 from console.recording.writer import RecordingWriter
 from tests.cluster import pictures
@@ -29,7 +29,7 @@ def test_there_is_one_writer(path: Path) -> None:
     with RecordingWriter(path, "shop") as second:
         with RecordingWriter(path, "shop") as first:
             first.append(make_snapshot(0))
-            with pytest.raises(OtherWriterError, match=f"process {os.getpid()}"):
+            with pytest.raises(RecordingLockedError, match=f"process {os.getpid()}"):
                 second.append(make_snapshot(1))
         second.append(make_snapshot(2))
     assert read_steps(path) == [0, 2]

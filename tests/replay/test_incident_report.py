@@ -56,7 +56,7 @@ def test_time_that_was_not_recorded_has_no_line(tmp_path: Path) -> None:
 
 def test_a_remembered_incident_without_a_recording_claims_nothing_that_is_unknown(tmp_path: Path) -> None:
     archive = record_failover(tmp_path)
-    incident = replace(read_failure(archive), is_remembered=True, ended_at=None)
+    incident = replace(read_failure(archive), is_reconstructed=True, ended_at=None)
     archive.recording.path.unlink()
     markdown = render_markdown(read_report(archive, incident, NOW))
     for text in ("**requests** unknown", "not over at 03:07:00 UTC", "There are no charts"):

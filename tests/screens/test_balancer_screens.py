@@ -8,14 +8,14 @@ from textual.pilot import Pilot
 
 from console.change.engine.run import Confirmation
 from console.change.model.events import Event, EventKind
-from console.cluster.analysis.simulation import with_node_stopped, with_server_in_maint
-from console.cluster.merging.observation_store import judge_snapshot
+from console.cluster.analysis.simulation import simulate_node_stopped, simulate_server_in_maint
+from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import ServiceState, Snapshot
 from console.cluster.snapshot.failover import Failover
-from console.cluster.snapshot.inspection import Inspection, InspectionRequest, Topic
+from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic
 from console.ports.plugins import Context
 from plugins.keepalived import Keepalived
-from plugins.memory.election import ADDRESS, AddressElection
+from plugins.memory.election import VIRTUAL_ADDRESS, AddressElection
 from tests.cluster.pictures import AT, calm, with_balancer
 from tests.screens.approved import Gallery
 from tests.tui.fakes import StillSession, console_on
@@ -28,14 +28,18 @@ SCREENS = (*FLOW, *PLANS)
 def make_session(snapshot: Snapshot, stopped: str = "") -> StillSession:
     for name, router in AddressElection().routers.items():
         host = Failover(node=name, program="keepalived", state=ServiceState.RUNNING, starts_at_boot=True, age_s=0.5)
-        host = replace(host, addresses=(ADDRESS,), held_addresses=(ADDRESS,) * (name == "lb1"), routers=(router,))
+        host = replace(
+            host, addresses=(VIRTUAL_ADDRESS,), held_addresses=(VIRTUAL_ADDRESS,) * (name == "lb1"), routers=(router,)
+        )
         snapshot = with_balancer(snapshot, name, failover=host, reason="connection refused" * (name == stopped))
     nodes = tuple(replace(node, has_service=True, service=ServiceState.RUNNING) for node in snapshot.nodes)
-    inspection = Inspection(request=InspectionRequest(Topic.RELOAD, "lb1"), age_s=0.5)
+    inspection = Inspection(request=InspectionRequest(InspectionTopic.RELOAD, "lb1"), age_s=0.5)
     session = StillSession(
-        judge_snapshot(with_node_stopped(replace(snapshot, nodes=nodes, inspections=(inspection,)), stopped))
+        assess_snapshot(simulate_node_stopped(replace(snapshot, nodes=nodes, inspections=(inspection,)), stopped))
     )
-    plugin = Keepalived(Keepalived.Settings(addresses=[ADDRESS]), Context(name="lb1", shells=session.plugins.shells))
+    plugin = Keepalived(
+        Keepalived.Settings(addresses=[VIRTUAL_ADDRESS]), Context(name="lb1", shells=session.plugins.shells)
+    )
     session.plugins = replace(session.plugins, failovers={"lb1": plugin})
     return session
 
@@ -50,7 +54,9 @@ async def test_the_finding_leads_to_the_move(name: str, as_approved: Gallery, tm
             await pilot.pause()
         if name == FLOW[2]:
             run = session.start(session.make_plan("move-address", "lb1"), Confirmation("lb1 is down"))
-            run.events.append(Event(at=AT, run=run.id, kind=EventKind.PROVED, step=1, message=f"lb2 holds {ADDRESS}"))
+            run.events.append(
+                Event(at=AT, run=run.id, kind=EventKind.PROVED, step=1, message=f"lb2 holds {VIRTUAL_ADDRESS}")
+            )
             await pilot.press("escape", "escape", "R")
 
     await as_approved(console_on(session, tmp_path), name, before)
@@ -61,4 +67,4 @@ async def test_the_plan_is_as_approved(name: str, as_approved: Gallery, tmp_path
     async def before(pilot: Pilot[int]) -> None:
         pilot.app.open_plan(name.split("-")[1], "lb1", {})
 
-    await as_approved(console_on(make_session(with_server_in_maint(calm(), "app2")), tmp_path), name, before)
+    await as_approved(console_on(make_session(simulate_server_in_maint(calm(), "app2")), tmp_path), name, before)

@@ -183,7 +183,10 @@ TOLD: dict[str, tuple[RawOutput | None, LogTail, Steps]] = {
     "logs-incomplete": (
         None,
         replace(
-            log(*MONGOD[2:]), records=tuple(map(parse_log_line, MONGOD[2:])), hides_connections=True, note=FROM_MEMORY
+            log(*MONGOD[2:]),
+            records=tuple(map(parse_log_line, MONGOD[2:])),
+            hides_connection_lines=True,
+            note=FROM_MEMORY,
         ),
         telling("logs", "replica_set", "db2"),
     ),

@@ -9,10 +9,10 @@ from textual.pilot import Pilot
 from console.change.engine.run import Confirmation
 from console.change.maintenance.data_proofs import MemberResynced
 from console.change.model.events import Event, EventKind
-from console.cluster.merging.observation_store import judge_snapshot
+from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import MemberState, ServiceState, Snapshot, SyncProgress
-from console.cluster.snapshot.inspection import Inspection, InspectionRequest, OldData, Topic
-from plugins.memory.member_files import DATA, GIB, OPLOG, RENEWED_CERTIFICATE
+from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic, OldDataState
+from plugins.memory.member_files import DEFAULT_DATA_DIRECTORY, DEFAULT_OPLOG, GIB, RENEWED_CERTIFICATE
 from tests.cluster.pictures import AT, calm, with_member
 from tests.screens.approved import Gallery
 from tests.tui.fakes import StillSession, console_on
@@ -20,20 +20,24 @@ from tests.tui.fakes import StillSession, console_on
 SCREENS = ("plan-resync", "progress-resync", "plan-delete-old-data", "plan-resize-oplog", "plan-rotate-certificates")
 
 
-def make_snapshot(old_data: OldData, **db3: object) -> Snapshot:
+def make_snapshot(old_data: OldDataState, **db3: object) -> Snapshot:
     snapshot = with_member(calm(), "db3", data_bytes=2 * GIB, disk_bytes=100 * GIB, disk_used_bytes=20 * GIB, **db3)
     certificate = replace(RENEWED_CERTIFICATE, defects=("it is not for db3, but for db2",))
-    facts = {"data": replace(DATA, old_data=old_data), "oplog": OPLOG, "certificate": certificate}
-    inspections = tuple(Inspection(request=InspectionRequest(topic, "db3"), **facts) for topic in Topic)
+    facts = {
+        "data": replace(DEFAULT_DATA_DIRECTORY, old_data=old_data),
+        "oplog": DEFAULT_OPLOG,
+        "certificate": certificate,
+    }
+    inspections = tuple(Inspection(request=InspectionRequest(topic, "db3"), **facts) for topic in InspectionTopic)
     nodes = tuple(replace(node, has_service=True, service=ServiceState.RUNNING) for node in snapshot.nodes)
-    return judge_snapshot(replace(snapshot, nodes=nodes, inspections=inspections))
+    return assess_snapshot(replace(snapshot, nodes=nodes, inspections=inspections))
 
 
 def start_sync(session: StillSession) -> None:
     """Start the run, with the events up to the middle of its last step."""
     run = session.start(session.make_plan("resync", "db3"), Confirmation("too stale"))
     progress = SyncProgress(copied_bytes=GIB, total_bytes=2 * GIB, remaining_s=50)
-    syncing = make_snapshot(OldData.MOVED, state=MemberState.STARTUP2, progress=progress)
+    syncing = make_snapshot(OldDataState.MOVED, state=MemberState.STARTUP2, progress=progress)
     events = [(EventKind.PROVED, step.proof.description) for step in run.plan.steps[:-1]]
     events.append((EventKind.DOING, MemberResynced("db3").evaluate(syncing, 5).message))
     for step, (kind, message) in enumerate(events, 1):
@@ -42,7 +46,7 @@ def start_sync(session: StillSession) -> None:
 
 @pytest.mark.parametrize("name", SCREENS[:2])
 async def test_the_finding_leads_to_the_resync(name: str, as_approved: Gallery, tmp_path: Path) -> None:
-    session = StillSession(make_snapshot(OldData.NONE, too_stale=True, state=MemberState.RECOVERING))
+    session = StillSession(make_snapshot(OldDataState.NONE, too_stale=True, state=MemberState.RECOVERING))
 
     async def before(pilot: Pilot[int]) -> None:
         await pilot.press("f", "enter")
@@ -59,4 +63,4 @@ async def test_the_plan_is_as_approved(name: str, as_approved: Gallery, tmp_path
     async def before(pilot: Pilot[int]) -> None:
         pilot.app.open_plan(name.removeprefix("plan-"), "db3", {"hours": "72"} if "oplog" in name else {})
 
-    await as_approved(console_on(StillSession(make_snapshot(OldData.MOVED)), tmp_path), name, before)
+    await as_approved(console_on(StillSession(make_snapshot(OldDataState.MOVED)), tmp_path), name, before)

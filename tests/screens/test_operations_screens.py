@@ -8,10 +8,10 @@ from textual.pilot import Pilot
 
 from console.change.engine.run import Confirmation
 from console.change.model.events import Event, EventKind
-from console.cluster.merging.observation_store import judge_snapshot
+from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Health
-from console.cluster.snapshot.inspection import Inspection, InspectionRequest, Topic
-from plugins.memory import WORLDS, World
+from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic
+from plugins.memory import WORLDS_BY_NAME, World
 from tests.cli.effects import Screens
 from tests.cluster.pictures import AT, calm, with_member
 from tests.cluster.running import SLOW_QUERY, WRITE
@@ -23,19 +23,21 @@ SCREENS = (
     *("operations-backup-lock", "plan-release-backup-lock"),
 )
 INSPECTIONS = (
-    Inspection(request=InspectionRequest(Topic.OPERATION, "db1", operation=SLOW_QUERY.id), operation=SLOW_QUERY),
-    Inspection(request=InspectionRequest(Topic.BACKUP_LOCK, "db1"), backup_lock="first"),
+    Inspection(
+        request=InspectionRequest(InspectionTopic.OPERATION, "db1", operation=SLOW_QUERY.id), operation=SLOW_QUERY
+    ),
+    Inspection(request=InspectionRequest(InspectionTopic.BACKUP_LOCK, "db1"), backup_lock="first"),
 )
 
 
 @pytest.mark.parametrize("name", SCREENS)
 async def test_the_flow(name: str, as_approved: Gallery, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(WORLDS, "still", world := World())
+    monkeypatch.setitem(WORLDS_BY_NAME, "still", world := World())
     world.operations["db1"] = [SLOW_QUERY, WRITE]
     if is_locked := name.endswith("lock"):
         world.locked, world.health["db3"] = {"db1"}, Health.UNKNOWN
     snapshot = replace(with_member(calm(), "db1", backup_lock=is_locked), inspections=INSPECTIONS)
-    session = StillSession(judge_snapshot(snapshot))
+    session = StillSession(assess_snapshot(snapshot))
 
     async def before(pilot: Pilot[int]) -> None:
         await pilot.press("o")

@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from console.cluster.merging.observation_store import judge_snapshot
+from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Admin, Hold
-from console.cluster.snapshot.installation import ComparedItem, Installation, ItemKind
+from console.cluster.snapshot.installation import ComparedItem, ComparedItemKind, Installation
 from tests.change.nodes.test_start import stopped
 from tests.cluster.pictures import calm, with_balancer, with_member, with_pools
 from tests.screens.approved import Gallery
@@ -20,7 +20,9 @@ HOLD = Hold(
 )
 STOPPED = replace(with_member(stopped("db3"), "db3", seen_by=()), holds=(HOLD,))
 INSTALLATIONS = tuple(
-    Installation(node=node, items=(ComparedItem(kind=ItemKind.KEY, path="/var/www/init/encryption_key", value=key),))
+    Installation(
+        node=node, items=(ComparedItem(kind=ComparedItemKind.KEY, path="/var/www/init/encryption_key", value=key),)
+    )
     for node, key in {"app1": "a", "app2": "a", "app3": "b"}.items()
 )
 SCREENS = {
@@ -38,5 +40,5 @@ async def test_a_screen_is_as_approved(
 ) -> None:
     monkeypatch.setattr("console.change.planning.data_wait.MAX_WAIT_S", float("inf"))  # screens run in real time
     snapshot, steps = SCREENS[name]
-    session = StillSession(judge_snapshot(snapshot))
+    session = StillSession(assess_snapshot(snapshot))
     await as_approved(console_on(session, tmp_path), name, lambda pilot: steps(pilot, session))

@@ -6,9 +6,9 @@ import pytest
 from msgspec.structs import replace
 from textual.pilot import Pilot
 
-from console.cluster.merging.observation_store import judge_snapshot
+from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Size, Snapshot
-from console.cluster.snapshot.inspection import Inspection, InspectionRequest, Topic
+from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic
 from plugins.memory.member_files import CACHE, DISK, GIB
 from tests.cluster.pictures import calm, with_member, with_node
 from tests.screens.approved import Gallery
@@ -25,8 +25,8 @@ def make_snapshot() -> Snapshot:
         "cache": replace(CACHE, size_bytes=8 * GIB, stored_bytes=8 * GIB),
         "disk": replace(DISK, used_bytes=94 * GIB),
     }
-    inspections = tuple(Inspection(request=InspectionRequest(topic, "db3"), **facts) for topic in Topic)
-    return judge_snapshot(replace(snapshot, inspections=inspections))
+    inspections = tuple(Inspection(request=InspectionRequest(topic, "db3"), **facts) for topic in InspectionTopic)
+    return assess_snapshot(replace(snapshot, inspections=inspections))
 
 
 @pytest.mark.parametrize("name", SCREENS)

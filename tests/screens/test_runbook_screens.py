@@ -14,8 +14,8 @@ from console.change.model.events import Event, EventKind
 from console.change.model.plan import Plan
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.format import StageTable
-from console.change.runbook.operator import DEFAULT_CHOICES, Choice, RunbookEvent, StageQuestion, Task
-from console.cluster.analysis.simulation import with_member_down
+from console.change.runbook.operator import DEFAULT_CHOICES, OperatorChoice, RunbookEvent, StageQuestion, Task
+from console.cluster.analysis.simulation import simulate_member_down
 from console.cluster.snapshot import Approval, Snapshot
 from console.tui.app import Console
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
@@ -57,7 +57,7 @@ WAITED_FOR = replace(
 )
 FIRST = ("1", "2", "3", *(f"4/app1/{number}" for number in range(1, 7)))
 TARGETS = {"4": ("app1", "app2", "app3")}
-EVERY_WAY: tuple[Choice, ...] = ("again", *DEFAULT_CHOICES, "unwind")
+EVERY_WAY: tuple[OperatorChoice, ...] = ("again", *DEFAULT_CHOICES, "unwind")
 
 
 @pytest.fixture(autouse=True)
@@ -139,7 +139,7 @@ def asked(session: StillSession) -> dict[str, Any]:
 
 def unwinding(session: StillSession) -> dict[str, Any]:
     run = progress(
-        targets=TARGETS, rolling_back=True, stage_outcomes=dict.fromkeys((*FIRST, "back/5/db2/1/db2"), "done")
+        targets=TARGETS, is_rolling_back=True, stage_outcomes=dict.fromkeys((*FIRST, "back/5/db2/1/db2"), "done")
     )
     stage = StageTable(name="back: ready", action="ready", on="app1")
     here = Task(key="back/4/app1/1/app1", stage=stage, target="app1", values={})
@@ -191,7 +191,7 @@ def problem(session: StillSession) -> dict[str, Any]:
     says = f"{here.title}: {summary}{differs[0]}"
     told = [*gone_through(run, *FIRST), (10.0, at(run, "4/app2/1", "problem", says))]
     asks = StageQuestion(
-        kind="problem", task=here, message=says, problem=summary, differences=differs, choices=EVERY_WAY
+        kind="problem", task=here, message=says, problem=summary, regressions=differs, choices=EVERY_WAY
     )
     return {"progress": run, "told": told, "asks": asks}
 
@@ -286,9 +286,9 @@ SCREENS: dict[str, tuple[Snapshot, Callable[[Clock], Steps]]] = {
     "asked-moved": (calm(), runs(asked, moved=draining())),
     "unwinding": (draining("app1"), runs(unwinding)),
     "question": (calm(), runs(question)),
-    "patching": (with_member_down(calm(), "db2"), runs(patching)),
+    "patching": (simulate_member_down(calm(), "db2"), runs(patching)),
     "paused": (calm(), runs(paused)),
-    "paused-question": (with_member_down(calm(), "db2"), then(runs(patching), "p")),
+    "paused-question": (simulate_member_down(calm(), "db2"), then(runs(patching), "p")),
     "problem": (primary_lost(), runs(problem)),
     "resumed": (draining("app1"), runs(resumed)),
     "finished": (calm(), runs(finished)),

@@ -351,7 +351,7 @@ async def test_a_screen_before_the_first_picture_is_as_approved(
     opens: str, as_approved: Gallery, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It says what is awaited."""
-    monkeypatch.setattr("console.tui.screens.dashboard.screen.WAIT_TICK_INTERVAL_S", 3600.0)
+    monkeypatch.setattr("console.tui.screens.dashboard.screen.LOADING_TIMER_INTERVAL_S", 3600.0)
     app = never_connected("passwork-prod")
     app.first_view = opens
     await as_approved(app, f"{opens}-connecting", None)

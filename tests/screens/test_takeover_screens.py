@@ -83,7 +83,7 @@ async def test_the_runbook_continues_with_a_question(tmp_path: Path, key: str, s
         await confirm_dialog(pilot)
         await until(lambda: app.runbook_driver.question is not None)
         assert (app.screen.key_scope, app.runbook_driver.question.task.key) == ("guided", stage)
-        assert world(CLUSTER).stopped == {"app1"}
+        assert world(CLUSTER).stopped_nodes == {"app1"}
 
 
 async def test_a_single_run_is_rolled_back(tmp_path: Path) -> None:

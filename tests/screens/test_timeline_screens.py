@@ -47,7 +47,7 @@ async def test_the_timeline_is_as_approved(name: str, as_approved: Gallery, tmp_
         assert isinstance(pilot.app, Console)
         pilot.app.feed.tracker = tracker = IncidentTracker()
         for picture in pictures:
-            tracker.advance(picture)
+            tracker.update(picture)
             pilot.app.feed.publish(picture)
         await pilot.press("3")
         screen = pilot.app.screen

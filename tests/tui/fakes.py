@@ -19,7 +19,7 @@ from console.cluster.history.samples import Sample
 from console.cluster.snapshot import Snapshot
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.connections import ConnectionRow
-from console.ports.inspection.logs import DEFAULT_LINES, LogTail
+from console.ports.inspection.logs import DEFAULT_LINE_COUNT, LogTail
 from console.ports.inspection.raw import RawOutput
 from console.ports.instances import PluginInstances
 from console.ports.plugins import PluginLoader, find_bundled_dir
@@ -61,13 +61,13 @@ class StillWatch(Poller):
     async def inspect(self, *requests: object) -> None:
         """Reads nothing."""
 
-    def note_plan(self, node: str) -> None:
+    def record_planning(self, node: str) -> None:
         """Reads nothing."""
 
-    def forget_lost_state(self, server: str) -> None:
+    def forget_state_lost_on_reload(self, server: str) -> None:
         """Keeps its snapshot."""
 
-    def note_user_activity(self) -> None:
+    def record_user_activity(self) -> None:
         """Reads nothing."""
 
     async def follow(self) -> AsyncGenerator[Snapshot]:
@@ -130,7 +130,7 @@ class StillSession(Session):
             raise OperatorError(f"there is no '{node}'")
         return self.told
 
-    async def read_log(self, node: str, lines: int = DEFAULT_LINES, *, connections: bool = False) -> LogTail:
+    async def read_log(self, node: str, lines: int = DEFAULT_LINE_COUNT, *, connections: bool = False) -> LogTail:
         self.reads_connections = connections
         self.logs_read += 1
         if self.waits:

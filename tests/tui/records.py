@@ -56,7 +56,7 @@ def interrupted(cluster: str) -> FixedJournal:
         "target": "db3",
         "step_count": 4,
         "verified_steps": 1,
-        "last_intent": "resize db3 to 8 GiB of memory, 3.5 GiB of cache",
+        "last_step_description": "resize db3 to 8 GiB of memory, 3.5 GiB of cache",
         "step": 2,
     }
     drain = {
@@ -65,7 +65,7 @@ def interrupted(cluster: str) -> FixedJournal:
         "target": "app2",
         "step_count": 2,
         "verified_steps": 0,
-        "last_intent": "drain app2 on every load balancer",
+        "last_step_description": "drain app2 on every load balancer",
         "step": 1,
     }
     same = {
@@ -75,8 +75,8 @@ def interrupted(cluster: str) -> FixedJournal:
         "plan_hash": "5be2f00d",
         "started_at": AT,
         "command": "",
-        "intent_kind": "step.intent",
-        "was_answered": False,
+        "last_step_record_kind": "step.intent",
+        "has_operation_result": False,
         "running": False,
         "outcome": "",
         "end_message": "",
@@ -123,7 +123,7 @@ def journal() -> FixedJournal:
         {"kind": "step.verified", **drain, "step": 1, "outcome": "success", "detail": {"seen": "drain in 4 places"}},
         {"kind": "plan.finished", **drain, "outcome": "done", "detail": {"says": "Drain app2: done"}},
         {"kind": "refused", "action": "drain", "target": "app1", "detail": {"says": "another server must serve"}},
-        {"kind": "step.result", "corruption": "its content does not match its hash"},
+        {"kind": "step.result", "corruption_reason": "its content does not match its hash"},
         {"kind": "plan.confirmed", **left, "action": "maint", "reason": "disk", "detail": {"title": "Maint app3"}},
         {"kind": "step.intent", **left, "action": "maint", "step": 1, "detail": {"does": "drain app3 everywhere"}},
     )

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from console.change.journal import Record
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
 from console.change.runbook import progress as told_as
 from console.change.runbook.library import BUNDLED_DIR
@@ -69,7 +69,7 @@ def task(run: Progress, key: str) -> Task:
     """The stage of that key, as it is reached."""
     outer, *inner = key.split("/")
     stage = run.runbook.table.stages[int(outer) - 1]
-    values: dict[str, Value] = dict(run.values)
+    values: dict[str, ParameterValue] = dict(run.values)
     if not inner:
         return Task(key=key, stage=stage, values=values)
     target, number = inner

@@ -10,7 +10,7 @@ from console.change.model.action import Reversal
 from console.change.model.events import Event, EventKind, Outcome
 from console.change.reports.aftercare import Baseline, ChangeVerdict, PostChangeReport
 from console.tui.app import Console
-from console.tui.screens.dashboard.running import estimate_drain_s
+from console.tui.screens.dashboard.running import estimate_drain_time_s
 from tests.cluster.pictures import AT, calm, draining, primary_lost, unknown
 from tests.tui.fakes import StillSession, opened, shown
 from tests.tui.samples import samples
@@ -79,9 +79,9 @@ def test_the_time_until_a_server_has_no_sessions_is_estimated_from_their_decreas
         replace(sample, at_s=5.0 * n, servers=tuple(replace(one, sessions=40 - 4 * n) for one in sample.servers))
         for n, sample in enumerate(samples(calm(), 6, range(0)))
     ]
-    assert estimate_drain_s(falling, "app2") == 25.0
-    assert estimate_drain_s(falling[:1], "app2") is None
-    assert estimate_drain_s([], "app2") is None
+    assert estimate_drain_time_s(falling, "app2") == 25.0
+    assert estimate_drain_time_s(falling[:1], "app2") is None
+    assert estimate_drain_time_s([], "app2") is None
 
 
 async def test_a_change_that_put_something_back_is_not_blamed_for_worse_numbers(
@@ -94,7 +94,7 @@ async def test_a_change_that_put_something_back_is_not_blamed_for_worse_numbers(
             title="Set the weight of app2",
             verdict=ChangeVerdict.WORSE,
             summary="worse: latency 5 ms before, 80 ms after",
-            watched_s=60.0,
+            observed_duration_s=60.0,
             metrics=(),
             reversal=Reversal(action="set-weight", target="app2"),
         )

@@ -6,7 +6,7 @@ from itertools import product
 import pytest
 
 from console.tui.screens.dashboard.layout import (
-    SHRINK_DELAY_S,
+    PANEL_SHRINK_DELAY_S,
     HeightStabilizer,
     compute_narrow_layout,
     compute_wide_layout,
@@ -38,4 +38,4 @@ def test_a_large_terminal_shows_every_part() -> None:
 def test_a_part_grows_at_once_and_shrinks_after_a_while() -> None:
     steady = HeightStabilizer()
     assert [steady.get_height("findings", lines, now_s) for lines, now_s in ((2, 0.0), (5, 1.0), (3, 2.0))] == [2, 5, 5]
-    assert steady.get_height("findings", 3, 1.0 + SHRINK_DELAY_S) == 3
+    assert steady.get_height("findings", 3, 1.0 + PANEL_SHRINK_DELAY_S) == 3

@@ -8,7 +8,7 @@ import pytest
 from console.change.model.events import Outcome
 from console.ports.plugins import find_bundled_dir
 from console.tui.app import Console
-from console.tui.screens.new_host import AdoptionDialog
+from console.tui.screens.new_host import AdoptMemberDialog
 from console.tui.screens.plan.screen import PlanScreen
 from console.tui.themes import ThemeLibrary
 from tests.change.test_new_node import TEXT, open_without_spares
@@ -52,7 +52,7 @@ async def test_enter_on_the_finding_adopts_a_member(app: Console) -> None:
         await until(lambda: session.snapshot.node("db3") is None)
         await pilot.pause(2)
         await pilot.press("f", *"/adopt", "enter", "enter")
-        await until(lambda: isinstance(app.screen, AdoptionDialog))
+        await until(lambda: isinstance(app.screen, AdoptMemberDialog))
         await pilot.press("enter", "enter", "enter")
         await until(lambda: session.snapshot.member("db3") is not None)
         assert 'name = "db3"' in session.file.path.read_text()

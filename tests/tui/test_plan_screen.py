@@ -19,7 +19,7 @@ from console.tui.app import Console
 from console.tui.screens.plan.run import RunScreen
 from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput, PlanScreen
 from console.tui.screens.runbooks.pending_plan import PendingPlan
-from console.tui.shell_command import format_run
+from console.tui.shell_command import format_run_command
 from tests.change.memory_session import memory_session
 from tests.cluster.pictures import calm, with_balancer, with_member, with_pools, with_server
 from tests.tui.fakes import StillSession, opened, shown
@@ -401,10 +401,10 @@ def _aged(snapshot: Snapshot, balancer: str, age_s: float) -> Snapshot:
 async def test_the_line_for_a_shell_says_only_what_is_otherwise_than_by_itself(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
         drain, resize = session.make_plan("drain", "app2"), session.make_plan("resize", "db2", {"memory": "4GiB"})
-        assert format_run(drain, "kernel update") == (
+        assert format_run_command(drain, "kernel update") == (
             f"watchkeeper run drain app2 --reason 'kernel update' --yes --plan {drain.hash}"
         )
-        assert format_run(resize, "more memory").startswith(
+        assert format_run_command(resize, "more memory").startswith(
             "watchkeeper run resize db2 --memory=4GiB --reason 'more memory' "
         )
 

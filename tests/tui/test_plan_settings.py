@@ -8,7 +8,7 @@ from textual.widgets import Button, Input, OptionList
 
 from console.cluster.snapshot import ServiceState, Size, Snapshot
 from console.tui.app import Console
-from console.tui.screens.node.actions import find_refusal
+from console.tui.screens.node.actions import find_unavailable_reason
 from console.tui.screens.plan.screen import ConfirmInput, PlanScreen
 from tests.cluster.pictures import calm, with_node, with_pools
 from tests.tui.changing import hurry, until
@@ -27,7 +27,7 @@ def type_like_a_person(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize(("action", "target"), SETTINGS)
 async def test_the_current_value_is_where_the_form_starts_and_cannot_be_confirmed(action: str, target: str) -> None:
     session = StillSession(calm())
-    assert find_refusal(session, action, (target,)) == ""
+    assert find_unavailable_reason(session, action, (target,)) == ""
     async with opened(session) as pilot:
         assert isinstance(pilot.app, Console)
         pilot.app.open_plan(action, target)
@@ -109,16 +109,16 @@ async def test_the_successor_of_the_primary_can_be_chosen_in_the_form() -> None:
 @pytest.mark.parametrize(
     ("changes", "says"),
     [
-        ({"size": None, "size_reason": "no answer"}, "size of db2: unknown: no answer"),
+        ({"size": None, "size_read_error": "no answer"}, "size of db2: unknown: no answer"),
         ({"service": ServiceState.STOPPED}, "service of db2: stopped"),
     ],
 )
 def test_the_menu_shows_what_prevents_every_new_value(changes: dict[str, Any], says: str) -> None:
-    assert says in find_refusal(StillSession(with_node(calm(), "db2", **changes)), "resize", ("db2",))
+    assert says in find_unavailable_reason(StillSession(with_node(calm(), "db2", **changes)), "resize", ("db2",))
 
 
 def test_several_targets_can_get_a_new_value_together() -> None:
-    assert find_refusal(StillSession(calm()), "resize", ("app1", "app2")) == ""
+    assert find_unavailable_reason(StillSession(calm()), "resize", ("app1", "app2")) == ""
 
 
 def different_weights() -> Snapshot:

@@ -12,7 +12,7 @@ from console.recording.writer import RecordingWriter
 from console.replay.archive import Archive
 from console.tui.app import Console
 from console.tui.commands import list_commands
-from console.tui.feed import NOT_IN_REPLAY
+from console.tui.feed import UNAVAILABLE_IN_REPLAY_MESSAGE
 from console.tui.keymap import Keymap
 from console.tui.screens.node.actions import ActionMenu
 from console.tui.view import View
@@ -75,7 +75,7 @@ async def test_no_key_or_command_of_a_replay_reaches_the_session(tmp_path: Path)
         dashboard = app.screen
         for text in (*(f"{action.name} db1" for action in ACTIONS), "drain app1 app2", "runbooks", "interrupted"):
             await enter_command(pilot, text)
-            assert (app.screen, take_notices(app)) == (dashboard, NOT_IN_REPLAY), text
+            assert (app.screen, take_notices(app)) == (dashboard, UNAVAILABLE_IN_REPLAY_MESSAGE), text
         for command in list_commands("dashboard", "view"):
             if command.id not in ("view.filter", "view.command"):
                 await press(pilot, command.keys.split(",")[0], ".", ",", "enter")

@@ -12,8 +12,8 @@ from textual.keys import _character_to_key
 from console.change.engine.run import Confirmation
 from console.change.runbook.batch import make_batch_runbook
 from console.cluster.base.row_filter import find_pattern_error, make_matcher
-from console.tui.screens.dashboard.tables import format_meter
-from console.tui.screens.node.actions import ActionMenu, find_refusal
+from console.tui.screens.dashboard.tables import format_usage_meter
+from console.tui.screens.node.actions import ActionMenu, find_unavailable_reason
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 from console.tui.terminal.app import make_clipboard_sequence
 from console.tui.widgets.common import Prompt
@@ -69,7 +69,7 @@ def test_numbers_are_sorted_by_value_and_unknown_values_come_last(least_first: l
 
 
 def test_meters_are_sorted_by_their_percentage() -> None:
-    rows = [Row(str(used), (format_meter(used, 100),)) for used in (50, 5, 120, 10, 90)]
+    rows = [Row(str(used), (format_usage_meter(used, 100),)) for used in (50, 5, 120, 10, 90)]
     assert [row.key for row in sort_rows(rows, SortOrder(0, descending=False))] == ["5", "10", "50", "90", "120"]
 
 
@@ -140,7 +140,7 @@ async def test_plans_for_many_targets_are_made_in_the_background(monkeypatch: py
         assert may_go.wait(60)
         return ""
 
-    monkeypatch.setattr("console.tui.screens.node.actions.find_refusal", slowly)
+    monkeypatch.setattr("console.tui.screens.node.actions.find_unavailable_reason", slowly)
     async with opened(StillSession(calm())) as pilot:
         await pilot.press("space", "space", "a")
         menu = pilot.app.screen
@@ -165,8 +165,8 @@ async def test_an_action_is_refused_if_no_server_would_be_left_after_it() -> Non
         assert "unavailable: drain app3: other servers in service in every backend of app3: 0" in " ".join(
             str(pilot.app.screen.query_one("OptionList").get_option("drain").prompt).split()  # type: ignore[attr-defined]
         )
-    assert find_refusal(session, "drain", ("app1", "app2")) == ""
-    assert find_refusal(session, "ready", ("app1", "app2")) == "no change needed"
+    assert find_unavailable_reason(session, "drain", ("app1", "app2")) == ""
+    assert find_unavailable_reason(session, "ready", ("app1", "app2")) == "no change needed"
 
 
 async def test_esc_clears_filter_and_marks_and_a_removed_row_loses_its_mark() -> None:

@@ -11,13 +11,13 @@ import pytest
 
 from console.tui.terminal.glyphs import ASCII_CHARSET, ASCII_FALLBACKS, LINUX_CONSOLE_GLYPHS, CharacterSet
 from console.tui.widgets.symbols import (
-    EVENT_CELLS,
-    HEALTH_CELLS,
-    JOURNAL_OUTCOME_CELLS,
-    LEVEL_SYMBOLS,
+    CELL_BY_EVENT_KIND,
+    CELL_BY_HEALTH,
+    CELL_BY_JOURNAL_OUTCOME,
+    CELL_BY_OUTCOME,
+    CELL_BY_SEVERITY,
     MEMBER_STATE_SYMBOLS,
-    OUTCOME_CELLS,
-    SEVERITY_CELLS,
+    SEVERITY_SYMBOLS,
 )
 from plugins.memory import cluster_file
 from tests.bench.terminal import Terminal
@@ -135,13 +135,13 @@ def test_the_symbols_of_states_also_differ_in_ascii() -> None:
     cells = [
         c
         for each in (
-            HEALTH_CELLS,
+            CELL_BY_HEALTH,
             MEMBER_STATE_SYMBOLS,
-            SEVERITY_CELLS,
-            LEVEL_SYMBOLS,
-            EVENT_CELLS,
-            OUTCOME_CELLS,
-            JOURNAL_OUTCOME_CELLS,
+            CELL_BY_SEVERITY,
+            SEVERITY_SYMBOLS,
+            CELL_BY_EVENT_KIND,
+            CELL_BY_OUTCOME,
+            CELL_BY_JOURNAL_OUTCOME,
         )
         for c in each.values()
     ]

@@ -14,7 +14,7 @@ from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.tui import run_console
 from console.tui.app import Console
 from console.tui.themes import ThemeLibrary, get_variable_defaults, read_saved_theme, save_theme
-from console.tui.widgets.symbols import HEALTH_CELLS
+from console.tui.widgets.symbols import CELL_BY_HEALTH
 from tests.cluster.pictures import calm, primary_lost
 from tests.tui.fakes import StillSession, connected, console_on
 
@@ -268,7 +268,7 @@ async def test_no_color_removes_all_colours_and_states_are_still_words(monkeypat
 
 
 def test_unknown_differs_from_up_and_down_in_word_and_colour() -> None:
-    unknown, up, down = (HEALTH_CELLS[health] for health in (Health.UNKNOWN, Health.UP, Health.DOWN))
+    unknown, up, down = (CELL_BY_HEALTH[health] for health in (Health.UNKNOWN, Health.UP, Health.DOWN))
     assert len({unknown.text, up.text, down.text}) == 3
     assert len({unknown.style, up.style, down.style}) == 3
     for theme in OURS:

@@ -1,6 +1,6 @@
 """Logins, and how long they last."""
 
-from console.web.authentication import LOCKOUT_S, MAX_LOGIN_ATTEMPTS, Authenticator
+from console.web.authentication import LOCKOUT_DURATION_S, MAX_LOGIN_ATTEMPTS, Authenticator
 
 
 class Clock:
@@ -40,9 +40,9 @@ def test_after_too_many_wrong_passwords_nobody_is_asked_for_a_while() -> None:
     authenticator = Authenticator("open sesame", 60, clock)
     for _ in range(MAX_LOGIN_ATTEMPTS):
         assert authenticator.log_in_with_password("wrong", "127.0.0.1") is None
-    assert authenticator.lockout_remaining_s == LOCKOUT_S
+    assert authenticator.lockout_remaining_s == LOCKOUT_DURATION_S
     assert authenticator.log_in_with_password("open sesame", "127.0.0.1") is None
-    clock.now_s += LOCKOUT_S
+    clock.now_s += LOCKOUT_DURATION_S
     assert authenticator.log_in_with_password("open sesame", "127.0.0.1") is not None
 
 

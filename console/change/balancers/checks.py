@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from console.change.balancers.pool_state import explain_unready, find_reopened_server, make_view
+from console.change.balancers.pool_state import explain_why_not_ready, find_reenabled_server, make_balancer_view
 from console.change.model.plan import Check, PlanError
 from console.change.pools.proofs import STATE_LABELS
 from console.cluster.analysis.virtual_addresses import VirtualAddress, list_virtual_addresses
@@ -11,7 +11,7 @@ from console.cluster.snapshot import Balancer, Health, Snapshot
 from console.cluster.snapshot.failover import Failover
 from console.cluster.text import join_names
 
-MAX_FAILOVER_AGE_S = 15.0
+MAX_FAILOVER_STATE_AGE_S = 15.0
 """Longer than for other sources, because one read is several commands on the host."""
 
 
@@ -23,7 +23,7 @@ def find_balancer(snapshot: Snapshot, name: str) -> Balancer:
     return balancer
 
 
-def list_successors(snapshot: Snapshot, name: str) -> list[str]:
+def list_successor_balancers(snapshot: Snapshot, name: str) -> list[str]:
     """The load balancers that have, or may get, the clients of its virtual addresses while it is out of service."""
     addresses = list_virtual_addresses(snapshot, name)
     return list(dict.fromkeys(host.node for shared in addresses for host in _list_successors(shared, name)))
@@ -31,32 +31,34 @@ def list_successors(snapshot: Snapshot, name: str) -> list[str]:
 
 def check_handover(snapshot: Snapshot, own: Failover) -> tuple[Check, ...]:
     """Other hosts serve all its addresses afterwards. A holder gives them up even if no other host takes them."""
-    checks = [*check_control(own)]
+    checks = [*check_failover_control(own)]
     for shared in list_virtual_addresses(snapshot, own.node):
         checks += _check_address(shared, own)
-    checks += (check_successor(snapshot, name, own.node) for name in list_successors(snapshot, own.node))
+    checks += (
+        check_successor_balancer(snapshot, name, own.node) for name in list_successor_balancers(snapshot, own.node)
+    )
     if unlisted := {address for router in own.routers for address in router.addresses} - set(own.addresses):
         value = f"{join_names(unlisted)}; no other host was checked for them"
         checks.append(
-            Check(name=f"other addresses of {own.title}", ok=False, value=value, limit="none", only_warns=True)
+            Check(name=f"other addresses of {own.title}", ok=False, value=value, limit="none", is_warning_only=True)
         )
     return tuple(dict.fromkeys(checks))
 
 
-def check_control(own: Failover) -> Iterator[Check]:
+def check_failover_control(own: Failover) -> Iterator[Check]:
     """Its state is known, and may be changed."""
     yield _check_known(own)
     if own.forbidden:
         yield Check(name=f"permission to start and stop {own.title}", ok=False, value=own.forbidden, limit="yes")
 
 
-def check_successor(snapshot: Snapshot, name: str, source: str, *, with_holds: bool = True) -> Check:
+def check_successor_balancer(snapshot: Snapshot, name: str, source: str, *, with_holds: bool = True) -> Check:
     """This load balancer serves clients as well as the source, and sends none to a server that is out of service."""
     balancer, fix = snapshot.balancer(name), ""
-    problem = explain_unready(make_view(snapshot, name), make_view(snapshot, source))
+    problem = explain_why_not_ready(make_balancer_view(snapshot, name), make_balancer_view(snapshot, source))
     if not problem and balancer and not is_fresh(balancer.age_s):
         problem = describe_age(balancer.age_s)
-    if not problem and (reopened := find_reopened_server(snapshot, name, source, with_holds=with_holds)):
+    if not problem and (reopened := find_reenabled_server(snapshot, name, source, with_holds=with_holds)):
         server, admin = reopened
         problem, fix = f"{server} is not {STATE_LABELS[admin]} there", f"run `{admin} {server}` or `ready {server}`"
     value = f"no, {problem}" if problem else "yes"
@@ -71,7 +73,7 @@ def check_writable(snapshot: Snapshot, name: str) -> Iterator[Check]:
 
 
 def _check_known(host: Failover) -> Check:
-    is_recent = host.age_s is not None and host.age_s <= MAX_FAILOVER_AGE_S
+    is_recent = host.age_s is not None and host.age_s <= MAX_FAILOVER_STATE_AGE_S
     value = host.describe() if is_recent or host.reason else describe_age(host.age_s)
     return Check(name=host.title, ok=host.is_known and is_recent and not host.reason, value=value, limit="known")
 

@@ -4,29 +4,29 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from console.change.balancers.checks import check_handover, find_balancer, list_successors
+from console.change.balancers.checks import check_handover, find_balancer, list_successor_balancers
 from console.change.balancers.operations import ControlFailover, RestorePools
-from console.change.balancers.pool_state import find_reopened_server, list_closed_entries
-from console.change.balancers.proofs import HasFailover, OthersCanServe, PoolsRestored, QuietMoment
+from console.change.balancers.pool_state import find_reenabled_server, list_disabled_servers
+from console.change.balancers.proofs import BalancerIdle, HasFailoverState, OtherBalancersCanServe, PoolsRestored
 from console.change.model.operation import Wait
 from console.change.model.plan import Step, make_wait_step
-from console.cluster.analysis.virtual_addresses import is_withdrawn, list_virtual_addresses
-from console.cluster.analysis.whatif import Grade, Impact, assess_impact
+from console.cluster.analysis.virtual_addresses import is_balancer_withdrawn, list_virtual_addresses
+from console.cluster.analysis.whatif import Impact, SafetyGrade, assess_impact
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.snapshot.failover import Failover
 from console.cluster.text import inflect, join_names
 
-QUIET_WAIT_S = 5.0
+IDLE_WAIT_TIMEOUT_S = 5.0
 RESTORE_TIMEOUT_S = 60.0
-ELECTION_INTERVALS = 5
+ADVERTISEMENTS_PER_ELECTION = 5
 """A host that has just started decides after 3 to 4 intervals whether it takes the addresses."""
 
 
 def can_hand_over(snapshot: Snapshot, own: Failover) -> bool:
-    return all(check.ok or check.only_warns for check in check_handover(snapshot, own))
+    return all(check.ok or check.is_warning_only for check in check_handover(snapshot, own))
 
 
-def make_withdraw_steps(snapshot: Snapshot, own: Failover, *, loses_pools: bool = True) -> tuple[Step, ...]:
+def make_address_release_steps(snapshot: Snapshot, own: Failover, *, loses_pools: bool = True) -> tuple[Step, ...]:
     """Give up the addresses. With `loses_pools`, later steps reset its pools, which a rollback restores first."""
     if own.is_withdrawn:
         return ()
@@ -35,30 +35,40 @@ def make_withdraw_steps(snapshot: Snapshot, own: Failover, *, loses_pools: bool 
     step = Step(
         description=f"{purpose}: stop {own.title}",
         op=ControlFailover(name, "stop"),
-        precondition=OthersCanServe(name),
-        proof=HasFailover(name, runs=False),
+        precondition=OtherBalancersCanServe(name),
+        proof=HasFailoverState(name, is_running=False),
         undo_note=f"none, because {name} did not serve clients before; `start {name}` puts it back",
     )
     if not own.is_running or find_balancer(snapshot, name).health is not Health.UP:
         return (step,)
-    undo = ControlFailover(name, "start", plan_restore(snapshot, name) if loses_pools else None)
-    step = replace(step, undo=undo, undo_proof=HasFailover(name, runs=True), undo_note="")
-    wait = make_wait_step(f"wait for a quiet moment on {name}", QuietMoment(name, QUIET_WAIT_S), 2 * QUIET_WAIT_S)
+    undo = ControlFailover(name, "start", plan_pool_restore(snapshot, name) if loses_pools else None)
+    step = replace(step, undo=undo, undo_proof=HasFailoverState(name, is_running=True), undo_note="")
+    wait = make_wait_step(
+        f"wait for a quiet moment on {name}", BalancerIdle(name, IDLE_WAIT_TIMEOUT_S), 2 * IDLE_WAIT_TIMEOUT_S
+    )
     return (wait, step) if moves else (step,)
 
 
-def plan_restore(snapshot: Snapshot, name: str) -> RestorePools:
+def plan_pool_restore(snapshot: Snapshot, name: str) -> RestorePools:
     """From the load balancer that has its clients meanwhile, or any other in service; never one that ignores a hold."""
     up = [b.name for b in snapshot.balancers if b.health is Health.UP and b.name != name]
-    others = (n for n in (*list_successors(snapshot, name), *up) if n in up and not is_withdrawn(snapshot, n))
-    source = next((other for other in others if not find_reopened_server(snapshot, other, "", with_holds=True)), "")
-    return RestorePools(name, source, list_closed_entries(snapshot, source))
+    others = (
+        n
+        for n in (*list_successor_balancers(snapshot, name), *up)
+        if n in up and not is_balancer_withdrawn(snapshot, n)
+    )
+    source = next((other for other in others if not find_reenabled_server(snapshot, other, "", with_holds=True)), "")
+    return RestorePools(name, source, list_disabled_servers(snapshot, source))
 
 
 def make_restore_steps(restore: RestorePools) -> tuple[Step, ...]:
-    if not restore.source and not restore.closed:
+    if not restore.source_balancer and not restore.disabled_servers:
         return ()
-    state = f"the pool state of {restore.source}" if restore.source else "the states of servers that are out of service"
+    state = (
+        f"the pool state of {restore.source_balancer}"
+        if restore.source_balancer
+        else "the states of servers that are out of service"
+    )
     step = Step(
         description=f"give {restore.balancer} {state}",
         op=restore,
@@ -70,27 +80,31 @@ def make_restore_steps(restore: RestorePools) -> tuple[Step, ...]:
     return (step,)
 
 
-def make_return_steps(snapshot: Snapshot, own: Failover, restore: RestorePools | None) -> tuple[Step, ...]:
+def make_rejoin_steps(snapshot: Snapshot, own: Failover, restore: RestorePools | None) -> tuple[Step, ...]:
     """Restore its pools, and only then let it take addresses again."""
     name, steps = own.node, make_restore_steps(restore) if restore else ()
     hosts = (host for shared in list_virtual_addresses(snapshot, name) for host in shared.hosts)
-    election_s = ELECTION_INTERVALS * max((router.interval_s for host in hosts for router in host.routers), default=1.0)
+    election_s = ADVERTISEMENTS_PER_ELECTION * max(
+        (router.advertisement_interval_s for host in hosts for router in host.routers), default=1.0
+    )
     step = Step(
         description=f"let {name} take clients again: start {own.title}",
         op=ControlFailover(name, "start"),
         precondition=steps[0].proof if steps else None,
-        proof=HasFailover(name, runs=True),
+        proof=HasFailoverState(name, is_running=True),
         undo_note="none, because no other host would take its addresses",
         timeout_s=RESTORE_TIMEOUT_S + election_s,
         stable_for_s=election_s,
         stops_rollback=True,
     )
-    if list_successors(snapshot, name):
-        step = replace(step, undo=ControlFailover(name, "stop"), undo_proof=HasFailover(name, runs=False), undo_note="")
+    if list_successor_balancers(snapshot, name):
+        step = replace(
+            step, undo=ControlFailover(name, "stop"), undo_proof=HasFailoverState(name, is_running=False), undo_note=""
+        )
     return *steps, step
 
 
-def assess_absence(snapshot: Snapshot, own: Failover) -> Impact:
+def assess_downtime(snapshot: Snapshot, own: Failover) -> Impact:
     """Safe only if no connection breaks, and two other hosts remain for each address."""
     up = {balancer.name for balancer in snapshot.balancers if balancer.health is Health.UP}
     addresses = list_virtual_addresses(snapshot, own.node)
@@ -99,40 +113,40 @@ def assess_absence(snapshot: Snapshot, own: Failover) -> Impact:
     outage = replace(impact.after, servers_up=0, capacity=0.0)
     if not left:
         summary = "no other load balancer can take the clients: service stops"
-        return replace(impact, grade=Grade.UNSAFE, summary=summary, after=outage, after_next_loss=outage)
-    summary = f"clients stay on {join_names(list_successors(snapshot, own.node))}"
+        return replace(impact, grade=SafetyGrade.UNSAFE, summary=summary, after=outage, after_next_loss=outage)
+    summary = f"clients stay on {join_names(list_successor_balancers(snapshot, own.node))}"
     if own.held_addresses:
         breaks = "" if find_balancer(snapshot, own.node).health is Health.DOWN else ", and requests in flight break"
         summary = _describe_move(snapshot, own, inflect(len(own.held_addresses), "moves to", "move to")) + breaks
     return replace(
         impact,
-        grade=Grade.DEGRADED if own.held_addresses or left == 1 else Grade.SAFE,
+        grade=SafetyGrade.DEGRADED if own.held_addresses or left == 1 else SafetyGrade.SAFE,
         summary=summary + "; no other load balancer is left as standby" * (left == 1),
         after_next_loss=outage if left == 1 else impact.after,
         considerations=(),
     )
 
 
-def list_notes(own: Failover) -> Iterator[str]:
+def list_plan_notes(own: Failover) -> Iterator[str]:
     if own.held_addresses:
-        gap_s = max((1.0, *(router.interval_s for router in own.routers)))
+        gap_s = max((1.0, *(router.advertisement_interval_s for router in own.routers)))
         yield f"All open connections to {join_names(own.held_addresses)} break. New ones fail for about {gap_s:g} s."
-        if preempts(own):
+        if can_preempt_address(own):
             yield f"When {own.title} starts again, it takes the address back: connections break a second time."
     if own.is_running and not own.starts_at_boot:
         yield f"{own.title} does not start at boot. It will after this console has started it."
 
 
-def preempts(own: Failover) -> bool:
+def can_preempt_address(own: Failover) -> bool:
     """Whether it may take back an address that it holds now."""
     return any(router and router.preempts for router in map(own.find_router, own.held_addresses))
 
 
-def make_fingerprint(snapshot: Snapshot, name: str) -> tuple[tuple[str, str], ...]:
+def make_state_fingerprint(snapshot: Snapshot, name: str) -> tuple[tuple[str, str], ...]:
     hosts = {host.node: host for shared in list_virtual_addresses(snapshot, name) for host in shared.hosts}
     return tuple((f"{node} failover", " ".join((host.state, *host.held_addresses))) for node, host in hosts.items())
 
 
 def _describe_move(snapshot: Snapshot, own: Failover, verb: str = "to") -> str:
-    successors = list_successors(snapshot, own.node) or ["another host"]
+    successors = list_successor_balancers(snapshot, own.node) or ["another host"]
     return f"{join_names(own.held_addresses)} {verb} {join_names(successors, 'or')}"

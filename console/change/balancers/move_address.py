@@ -5,39 +5,47 @@ from collections.abc import Mapping
 from msgspec.structs import replace
 
 from console.change.balancers import handover
-from console.change.balancers.checks import check_control, check_handover, find_balancer, list_successors
+from console.change.balancers.checks import (
+    check_failover_control,
+    check_handover,
+    find_balancer,
+    list_successor_balancers,
+)
 from console.change.balancers.operations import ControlFailover
-from console.change.model.action import Action, Reversal, Value
+from console.change.model.action import Action, ParameterValue, Reversal
 from console.change.model.plan import Plan, PlanError
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Give up the addresses; the host becomes a standby again, unless it would take them back or cannot serve."""
     balancer = find_balancer(snapshot, target)
     if (own := balancer.failover) is None:
         raise PlanError(f"{target} has no virtual address: add `failover` to its [[nodes]] table")
     plan = Plan(
         title=f"Move the virtual address away from {target}",
-        impact=handover.assess_absence(snapshot, own),
-        fingerprint=handover.make_fingerprint(snapshot, target),
+        impact=handover.assess_downtime(snapshot, own),
+        fingerprint=handover.make_state_fingerprint(snapshot, target),
     )
     if not own.held_addresses:
-        return replace(plan, checks=tuple(check_control(own)))
-    steps, notes = handover.make_withdraw_steps(snapshot, own, loses_pools=False), tuple(handover.list_notes(own))
-    if handover.preempts(own) or balancer.health is not Health.UP:
+        return replace(plan, checks=tuple(check_failover_control(own)))
+    steps, notes = (
+        handover.make_address_release_steps(snapshot, own, loses_pools=False),
+        tuple(handover.list_plan_notes(own)),
+    )
+    if handover.can_preempt_address(own) or balancer.health is not Health.UP:
         notes += (f"{own.title} stays stopped until `start {target}`: until then, {target} is no standby.",)
     else:
-        steps += handover.make_return_steps(snapshot, own, None)
-        plan = replace(plan, impact=replace(plan.impact, is_brief=True))
+        steps += handover.make_rejoin_steps(snapshot, own, None)
+        plan = replace(plan, impact=replace(plan.impact, is_temporary=True))
     return replace(plan, checks=check_handover(snapshot, own), steps=steps, notes=notes)
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
     if plan.steps and plan.steps[-1].op == ControlFailover(plan.target, "stop"):
         return Reversal(action="start", target=plan.target)
-    successors = list_successors(before, plan.target)
+    successors = list_successor_balancers(before, plan.target)
     return Reversal(action=plan.action, target=successors[0]) if plan.steps and len(successors) == 1 else None
 
 
@@ -55,5 +63,5 @@ ACTION = Action(
     find_reversal=_find_reversal,
     check_resume=lambda snapshot, plan: (),  # the step that moves it repeats all checks
     list_targets=lambda snapshot: tuple(balancer.name for balancer in snapshot.balancers if balancer.failover),
-    is_fix_for=_is_dead_holder,
+    repairs_target=_is_dead_holder,
 )

@@ -4,9 +4,10 @@ import asyncio
 import time
 from functools import reduce
 
+from msgspec import field
 from msgspec.structs import replace
 
-from console.change.balancers.pool_state import ClosedEntry, explain_unready, list_changes, make_view
+from console.change.balancers.pool_state import DisabledServer, explain_why_not_ready, list_changes, make_balancer_view
 from console.change.model.operation import Operation
 from console.change.model.proof import Proof
 from console.cluster.analysis.virtual_addresses import find_failover, list_virtual_addresses
@@ -33,44 +34,48 @@ class RestorePools(Immutable, Operation, tag="RestorePools"):
 
     causes_election = False
     balancer: str
-    source: str
-    closed: tuple[ClosedEntry, ...]
+    source_balancer: str = field(name="source")
+    disabled_servers: tuple[DisabledServer, ...] = field(name="closed")
     """What stays out of service if there is no source, or if it cannot be read."""
 
     async def apply(self, plugins: PluginInstances) -> None:
-        target, source = await self.read_views(plugins)
+        target, source = await self.read_balancer_views(plugins)
         if target.health is not Health.UP:
             raise Refused(f"cannot read the pools of {self.balancer}: {target.reason}")
-        for change in list_changes(target, source, self.closed):
+        for change in list_changes(target, source, self.disabled_servers):
             await change.apply(plugins)
 
-    async def read_views(self, plugins: PluginInstances) -> tuple[BalancerView, BalancerView | None]:
-        return await _read(plugins, self.balancer), await _read(plugins, self.source) if self.source else None
+    async def read_balancer_views(self, plugins: PluginInstances) -> tuple[BalancerView, BalancerView | None]:
+        return await _read(plugins, self.balancer), await _read(
+            plugins, self.source_balancer
+        ) if self.source_balancer else None
 
     def format_command(self, plugins: PluginInstances) -> str:
-        closed = join_names(map(str, self.closed))
-        if not self.source:
+        closed = join_names(map(str, self.disabled_servers))
+        if not self.source_balancer:
             return f"{self.balancer}: keep {closed}"
-        return f"{self.balancer}: set states, weights and servers as on {self.source}" + f" ({closed})" * bool(
-            self.closed
+        return f"{self.balancer}: set states, weights and servers as on {self.source_balancer}" + f" ({closed})" * bool(
+            self.disabled_servers
         )
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
-        target, source = make_view(snapshot, self.balancer), snapshot.balancer(self.source)
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
+        target, source = make_balancer_view(snapshot, self.balancer), snapshot.balancer(self.source_balancer)
         if target.servers or source is None:
-            changes = list_changes(target, make_view(snapshot, self.source), self.closed)
-            return reduce(lambda before, change: change.predict(before), changes, snapshot)
+            changes = list_changes(target, make_balancer_view(snapshot, self.source_balancer), self.disabled_servers)
+            return reduce(lambda before, change: change.predict_snapshot(before), changes, snapshot)
 
         def copy_entries(server: AppServer) -> AppServer:  # this console has never read its pools
             copies = (
-                replace(entry, balancer=self.balancer) for entry in server.entries if entry.balancer == self.source
+                replace(entry, balancer=self.balancer)
+                for entry in server.entries
+                if entry.balancer == self.source_balancer
             )
             return replace(server, entries=(*server.entries, *copies))
 
         balancers = (replace(b, pools=source.pools) if b.name == self.balancer else b for b in snapshot.balancers)
         return replace(snapshot, balancers=tuple(balancers), app_servers=tuple(map(copy_entries, snapshot.app_servers)))
 
-    def make_lasting_proof(self, proof: Proof) -> None:
+    def make_lasting_effect_proof(self, proof: Proof) -> None:
         return None
 
 
@@ -80,24 +85,24 @@ class ControlFailover(Immutable, Operation, tag="ControlFailover"):
     causes_election = False
     node: str
     verb: Verb
-    preparation: RestorePools | None = None
+    pool_restore: RestorePools | None = field(name="preparation", default=None)
     """For a rollback, which has no precondition: it is refused unless the load balancer can serve after this."""
 
     async def apply(self, plugins: PluginInstances) -> None:
-        if self.preparation:
-            await self.preparation.apply(plugins)
+        if self.pool_restore:
+            await self.pool_restore.apply(plugins)
             deadline_s = time.monotonic() + WAIT_TIMEOUT_S
-            while problem := explain_unready(*await self.preparation.read_views(plugins)):
+            while problem := explain_why_not_ready(*await self.pool_restore.read_balancer_views(plugins)):
                 if time.monotonic() > deadline_s:
                     raise Refused(f"{self.node} must not get clients: {problem}")
                 await asyncio.sleep(POLL_INTERVAL_S)
-        await plugins.get_failover(self.node).turn(self.verb)
+        await plugins.get_failover_plugin(self.node).turn(self.verb)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        command = f"{self.node}: {plugins.get_failover(self.node).command(self.verb)}"
-        return f"{self.preparation.format_command(plugins)}\n{command}" if self.preparation else command
+        command = f"{self.node}: {plugins.get_failover_plugin(self.node).command(self.verb)}"
+        return f"{self.pool_restore.format_command(plugins)}\n{command}" if self.pool_restore else command
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         own, starts = find_failover(snapshot, self.node), self.verb == "start"
         if own is None:
             return snapshot
@@ -109,7 +114,7 @@ class ControlFailover(Immutable, Operation, tag="ControlFailover"):
             snapshot = _predict_election(snapshot, address)
         return snapshot
 
-    def make_lasting_proof(self, proof: Proof) -> None:
+    def make_lasting_effect_proof(self, proof: Proof) -> None:
         return None
 
 
@@ -118,32 +123,32 @@ class ReloadBalancer(Immutable, Operation, tag="ReloadBalancer"):
 
     causes_election = False
     balancer: str
-    closed: tuple[ClosedEntry, ...]
+    disabled_servers: tuple[DisabledServer, ...] = field(name="closed")
 
     async def apply(self, plugins: PluginInstances) -> None:
         reload, name = BalancerReload(plugins), self.balancer
         await reload.check_configuration(name)
-        old_worker = identify_worker(await _read(plugins, name))
+        old_worker = get_worker_id(await _read(plugins, name))
         await reload.get_service(name).reload()
         deadline_s = time.monotonic() + WAIT_TIMEOUT_S
-        while identify_worker(await _read(plugins, name)) in (None, old_worker):
+        while get_worker_id(await _read(plugins, name)) in (None, old_worker):
             if time.monotonic() > deadline_s:
                 raise Unclear(f"{name} has no new process {WAIT_TIMEOUT_S:g} s after the reload: see `logs {name}`")
             await asyncio.sleep(POLL_INTERVAL_S)
         try:
-            await RestorePools(name, "", self.closed).apply(plugins)
+            await RestorePools(name, "", self.disabled_servers).apply(plugins)
         except Refused as refusal:
             raise Unclear(f"{name} was reloaded, but: {refusal}") from None
 
     def format_command(self, plugins: PluginInstances) -> str:
         return f"{self.balancer}: {BalancerReload(plugins).get_service(self.balancer).reload_command()}"
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         balancers = (replace(b, reloads=b.reloads + (b.name == self.balancer)) for b in snapshot.balancers)
         return replace(snapshot, balancers=tuple(balancers))
 
 
-def identify_worker(view: BalancerView) -> int | None:
+def get_worker_id(view: BalancerView) -> int | None:
     """A number that each reload changes; None if it is unknown."""
     return (view.facts.worker_id or view.process_id) if view.health is Health.UP else None
 

@@ -2,6 +2,8 @@
 
 from collections.abc import Iterator
 
+from msgspec import field
+
 from console.change.model.operation import Operation
 from console.change.pools.operations import (
     AddServers,
@@ -12,29 +14,29 @@ from console.change.pools.operations import (
     SetWeights,
 )
 from console.change.pools.proofs import STATE_LABELS
-from console.change.pools.servers import locate_entry
+from console.change.pools.servers import to_backend_server
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, Backend, Health, PoolMember, Snapshot
 from console.cluster.views import BalancerView
 
-STRICTNESS = {Admin.READY: 0, Admin.DRAIN: 1, Admin.MAINT: 2}
+STATE_STRICTNESS = {Admin.READY: 0, Admin.DRAIN: 1, Admin.MAINT: 2}
 
 
-class ClosedEntry(Immutable, kw_only=True, tag="ClosedEntry"):
+class DisabledServer(Immutable, kw_only=True, tag="ClosedEntry"):
     """A server that is out of service; it is found by its address, or else by its name."""
 
     server: str
     address: str
-    admin: Admin
+    admin_state: Admin = field(name="admin")
     """READY: it is out of service because its weight is 0."""
     backend: str = ""
     """Empty: all backends."""
 
     def __str__(self) -> str:
-        return f"{self.server} {'at weight 0' if self.admin is Admin.READY else STATE_LABELS[self.admin]}"
+        return f"{self.server} {'at weight 0' if self.admin_state is Admin.READY else STATE_LABELS[self.admin_state]}"
 
 
-def make_view(snapshot: Snapshot, name: str) -> BalancerView:
+def make_balancer_view(snapshot: Snapshot, name: str) -> BalancerView:
     """One load balancer of a snapshot, as its plugin reports it."""
     balancer = snapshot.balancer(name)
     if balancer is None:
@@ -46,24 +48,26 @@ def make_view(snapshot: Snapshot, name: str) -> BalancerView:
         process_id=balancer.process_id,
         pools=balancer.pools,
         facts=balancer.facts,
-        servers=tuple(e for server in snapshot.app_servers for e in server.known_entries if e.balancer == name),
+        servers=tuple(e for server in snapshot.app_servers for e in server.known_pool_entries if e.balancer == name),
     )
 
 
-def list_closed_entries(snapshot: Snapshot, name: str) -> tuple[ClosedEntry, ...]:
+def list_disabled_servers(snapshot: Snapshot, name: str) -> tuple[DisabledServer, ...]:
     """What is out of service on this load balancer; if it cannot be read, the servers that operators hold."""
-    view = make_view(snapshot, name)
+    view = make_balancer_view(snapshot, name)
     if view.health is not Health.UP:
         held = ((hold, snapshot.app_server(hold.target)) for hold in snapshot.holds)
-        return tuple(ClosedEntry(server=s.name, address=s.address, admin=hold.admin) for hold, s in held if s)
+        return tuple(DisabledServer(server=s.name, address=s.address, admin_state=hold.admin) for hold, s in held if s)
     return tuple(
-        ClosedEntry(server=entry.server, address=entry.address, admin=entry.admin, backend=entry.backend)
+        DisabledServer(server=entry.server, address=entry.address, admin_state=entry.admin, backend=entry.backend)
         for entry in view.servers
         if entry.admin is not Admin.READY or not entry.weight
     )
 
 
-def list_changes(target: BalancerView, source: BalancerView | None, closed: tuple[ClosedEntry, ...]) -> list[Operation]:
+def list_changes(
+    target: BalancerView, source: BalancerView | None, closed: tuple[DisabledServer, ...]
+) -> list[Operation]:
     """What gives the target the state of the source; if that cannot be read, what keeps `closed` out of service."""
     changes: list[Operation] = []
     for backend in target.pools:
@@ -73,16 +77,16 @@ def list_changes(target: BalancerView, source: BalancerView | None, closed: tupl
             continue
         for wanted in closed:
             if wanted.backend in ("", backend.name) and (entry := _find_counterpart(index, wanted)):
-                weight = 0 if wanted.admin is Admin.READY else entry.weight
-                changes += _change_entry(entry, backend, wanted.admin, weight)
+                weight = 0 if wanted.admin_state is Admin.READY else entry.weight
+                changes += _change_entry(entry, backend, wanted.admin_state, weight)
     return changes
 
 
-def explain_unready(target: BalancerView, source: BalancerView | None) -> str:
+def explain_why_not_ready(target: BalancerView, source: BalancerView | None) -> str:
     """Why clients would be served worse by the target than by the source; empty if they would not."""
     if target.health is not Health.UP:
         return f"{target.health}: {target.reason or 'no reason given'}"
-    if blocked := next((route for route in target.facts.frontends if route.blocked), None):
+    if blocked := next((route for route in target.facts.frontends if route.is_blocking_clients), None):
         return f"its frontend {blocked.name} is {'closed' if blocked.closed else 'full'}"
     working = {
         e.backend for e in target.servers if e.serving and not e.fault and (e.check is Health.UP or not e.checked)
@@ -99,16 +103,19 @@ def explain_unready(target: BalancerView, source: BalancerView | None) -> str:
     return ""
 
 
-def find_reopened_server(
+def find_reenabled_server(
     snapshot: Snapshot, name: str, source: str, *, with_holds: bool = False
 ) -> tuple[str, Admin] | None:
     """A server that takes more clients on this load balancer than on the source, and its state there."""
     for server in snapshot.app_servers:
-        states = {entry.backend: entry.admin for entry in server.known_entries if entry.balancer == source}
+        states = {entry.backend: entry.admin for entry in server.known_pool_entries if entry.balancer == source}
         hold = snapshot.find_hold(server.name) if with_holds else None
-        mildest = min(states.values(), key=STRICTNESS.__getitem__, default=hold.admin if hold else Admin.READY)
-        for entry in server.known_entries:
-            if entry.balancer == name and STRICTNESS[entry.admin] < STRICTNESS[states.get(entry.backend, mildest)]:
+        mildest = min(states.values(), key=STATE_STRICTNESS.__getitem__, default=hold.admin if hold else Admin.READY)
+        for entry in server.known_pool_entries:
+            if (
+                entry.balancer == name
+                and STATE_STRICTNESS[entry.admin] < STATE_STRICTNESS[states.get(entry.backend, mildest)]
+            ):
                 return server.name, states.get(entry.backend, mildest)
     return None
 
@@ -135,16 +142,16 @@ def _copy_backend(
     for entry in filter(None, map(index.get, deleted)):
         yield from _change_entry(entry, backend, Admin.MAINT, entry.weight)
         if not backend.refuses_servers and not entry.refuses_deletion:
-            yield DeleteServers((locate_entry(entry),))
+            yield DeleteServers((to_backend_server(entry),))
 
 
 def _change_entry(entry: PoolMember, backend: Backend, admin: Admin, weight: int) -> Iterator[Operation]:
     if admin is Admin.DRAIN and backend.refuses_drain:
         admin = Admin.MAINT
     if weight != entry.weight and not backend.refuses_weights and not entry.agent:
-        yield SetWeights(((locate_entry(entry), weight),))
+        yield SetWeights(((to_backend_server(entry), weight),))
     if admin is not entry.admin:
-        yield SetAdminState(((locate_entry(entry), admin),))
+        yield SetAdminState(((to_backend_server(entry), admin),))
 
 
 def _index_entries(view: BalancerView, backend: str) -> dict[str, PoolMember]:
@@ -153,9 +160,9 @@ def _index_entries(view: BalancerView, backend: str) -> dict[str, PoolMember]:
     return {key: entry for entry in entries for key in _list_keys(entry)}
 
 
-def _find_counterpart(index: dict[str, PoolMember], other: PoolMember | ClosedEntry) -> PoolMember | None:
+def _find_counterpart(index: dict[str, PoolMember], other: PoolMember | DisabledServer) -> PoolMember | None:
     return next((index[key] for key in _list_keys(other) if key in index), None)
 
 
-def _list_keys(entry: PoolMember | ClosedEntry) -> tuple[str, ...]:
+def _list_keys(entry: PoolMember | DisabledServer) -> tuple[str, ...]:
     return (f"{entry.server} {entry.address}", f" {entry.address}", entry.server) if entry.address else (entry.server,)

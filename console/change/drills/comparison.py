@@ -23,14 +23,18 @@ def describe_result(result: DrillResult, earlier: Sequence[DrillResult]) -> Iter
         return _compare_times(seconds, [value for value in map(read, earlier) if value is not None][:COMPARED_RESULTS])
 
     if writes := result.writes:
-        comparison = compare(writes.gap_s, lambda past: past.writes.gap_s if past.writes else None)
+        comparison = compare(
+            writes.longest_outage_s, lambda past: past.writes.longest_outage_s if past.writes else None
+        )
         yield f"Writes: longest gap {_format_gap(writes)} (measured by the probe); {comparison}."
     elif (gap_s := result.primary_gap_s) is not None:
         comparison = compare(gap_s, lambda past: past.primary_gap_s)
         yield f"Writes: interrupted for at least {gap_s:.2f} s (estimated: time without a Primary); {comparison}."
     if requests := result.requests:
-        comparison = compare(requests.gap_s, lambda past: past.requests.gap_s if past.requests else None)
-        failures = f"{requests.failed} of {requests.sent} probes failed"
+        comparison = compare(
+            requests.longest_outage_s, lambda past: past.requests.longest_outage_s if past.requests else None
+        )
+        failures = f"{requests.failed_count} of {requests.sent_count} probes failed"
         yield f"Requests: longest gap {_format_gap(requests)} (measured; {failures}); {comparison}."
     if result.counted_requests:
         counts = [f"{past.counted_failures} of {past.counted_requests}" for past in earlier if past.counted_requests]
@@ -57,7 +61,7 @@ def _describe_writes(result: DrillResult) -> str:
 
 
 def _format_gap(result: ProbeResult) -> str:
-    return f"{'' if result.has_recovered else 'more than '}{result.gap_s:.2f} s"
+    return f"{'' if result.has_recovered else 'more than '}{result.longest_outage_s:.2f} s"
 
 
 def _compare_times(seconds: float, earlier_s: Sequence[float]) -> str:

@@ -19,7 +19,7 @@ from console.cluster.snapshot import Snapshot
 from console.ports.protocols import ProbePort, ProbesWritesOnDemand
 
 WRITE_INTERVAL_S, REQUEST_INTERVAL_S = 0.05, 0.1
-AFTER_DRILL_S = 3.0
+EXTRA_MEASURING_TIME_S = 3.0
 """A drill measures this much longer than its change: clients may notice the change late."""
 RECOVERY_TIMEOUT_S = 30.0
 TICK_INTERVAL_S, MAX_TICK_DELAY_S = 0.1, 1.0
@@ -37,7 +37,7 @@ async def measure_run(
         outcome, message = await execute(run)
         if outcome is not Outcome.DONE or not run.plan.steps:
             return outcome, message
-        await measurement.wait_for_recovery(run, AFTER_DRILL_S if is_drill else 0.0)
+        await measurement.wait_for_recovery(run, EXTRA_MEASURING_TIME_S if is_drill else 0.0)
         result = measurement.make_result(run, await cluster.watch.refresh() if is_drill else cluster.watch.snapshot())
     sentences = [*describe_result(result, history.list_results(result.action)), *measurement.list_omissions()]
     try:
@@ -92,9 +92,9 @@ class _Measurement:
             target=run.plan.target,
             writes=self._combine(self._writes),
             requests=self._combine(self._requests),
-            primary_gap_s=election.gap_s if election and not self._was_suspended else None,
-            counted_requests=None if counts.omissions else counts.requests,
-            counted_failures=None if counts.omissions else counts.failed,
+            primary_gap_s=election.time_without_primary_s if election and not self._was_suspended else None,
+            counted_requests=None if counts.missing_data_notes else counts.requests,
+            counted_failures=None if counts.missing_data_notes else counts.failed,
         )
 
     def list_omissions(self) -> Iterator[str]:
@@ -109,8 +109,8 @@ class _Measurement:
             yield f"Probes that already failed before the drill were left out: {unused} of {self._probe_count}."
 
     async def _start_series(self, series: ProbeSeries) -> None:
-        if await series.attempt():
-            self._tasks.append(asyncio.create_task(series.repeat()))
+        if await series.probe_once():
+            self._tasks.append(asyncio.create_task(series.probe_forever()))
         else:
             (self._writes if series in self._writes else self._requests).remove(series)
 
@@ -118,9 +118,9 @@ class _Measurement:
         if not group or self._was_suspended:
             return None
         return ProbeResult(
-            sent=sum(series.sent for series in group),
-            failed=sum(series.failed for series in group),
-            gap_s=round(max(series.longest_gap_s for series in group), 3),
+            sent_count=sum(series.sent for series in group),
+            failed_count=sum(series.failed for series in group),
+            longest_outage_s=round(max(series.longest_outage_s for series in group), 3),
             has_recovered=all(series.has_succeeded_since(self._ended_s) for series in group),
         )
 

@@ -20,14 +20,14 @@ class ProbeSeries:
         self._longest_gap_s = 0.0
 
     @property
-    def longest_gap_s(self) -> float:
+    def longest_outage_s(self) -> float:
         """The longest time without a success, including the time since the last one."""
         return 0.0 if self.last_success_s is None else max(self._longest_gap_s, time.monotonic() - self.last_success_s)
 
     def has_succeeded_since(self, start_s: float) -> bool:
         return self.last_success_s is not None and self.last_success_s >= start_s
 
-    async def attempt(self) -> bool:
+    async def probe_once(self) -> bool:
         """Send the probe once, and return whether it succeeded."""
         succeeded = False
         with suppress(Exception):  # a plugin may raise anything; that must not affect the change
@@ -36,11 +36,11 @@ class ProbeSeries:
         self.sent += 1
         self.failed += not succeeded
         if succeeded:
-            self._longest_gap_s, self.last_success_s = self.longest_gap_s, time.monotonic()
+            self._longest_gap_s, self.last_success_s = self.longest_outage_s, time.monotonic()
         return succeeded
 
-    async def repeat(self) -> None:
+    async def probe_forever(self) -> None:
         """Send it until this call is cancelled."""
         while True:
             await asyncio.sleep(self._interval_s)
-            await self.attempt()
+            await self.probe_once()

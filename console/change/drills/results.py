@@ -7,21 +7,22 @@ from pathlib import Path
 from typing import Literal
 
 import msgspec
+from msgspec import field
 
 from console.cluster.base.immutable import Immutable
 from console.ports.system.files import read_limited
 
 RESULTS_DIR = "drills"
-RESULTS_PER_ACTION = 20
+MAX_RESULTS_PER_ACTION = 20
 SIZE_LIMIT_BYTES = 2**20
 
 
 class ProbeResult(Immutable, kw_only=True):
     """What the probes of requests, or that of writes, got during a change."""
 
-    sent: int
-    failed: int
-    gap_s: float
+    sent_count: int = field(name="sent")
+    failed_count: int = field(name="failed")
+    longest_outage_s: float = field(name="gap_s")
     """The longest time from one success to the next."""
     has_recovered: bool = True
     """False if no success followed the change, so that the real gap is longer."""
@@ -59,7 +60,7 @@ class DrillHistory:
     def add(self, result: DrillResult) -> None:
         """Raises OSError."""
         others = [earlier for earlier in self._read() if earlier.action != result.action]
-        results = [result, *self.list_results(result.action)][:RESULTS_PER_ACTION]
+        results = [result, *self.list_results(result.action)][:MAX_RESULTS_PER_ACTION]
         self.path.parent.mkdir(mode=0o700, exist_ok=True)
         temporary = self.path.with_suffix(f".{os.getpid()}")
         try:

@@ -58,7 +58,7 @@ class ClusterLock:
                 status=lambda: ": ".join([run.plan.title, *(event.message for event in run.events[-1:])]),
                 activity=Activity(run.plan.action, run.plan.target, run.plan.effect),
                 ttl_s=self._cluster.safety.lease_ttl_s,
-                takes_over=(run.id, *self._host_lock.dead_runs),
+                takes_over=(run.id, *self._host_lock.crashed_run_ids),
             )
         except (HostLockTaken, LeaseTaken) as error:
             raise RunRefused(f"another change is running: {error}") from None
@@ -117,7 +117,7 @@ class ClusterLock:
         if interrupted := next((run.summary for run in journal.list_unfinished() if run.run == previous.run), ""):
             message = f"{message}; {interrupted}"
         await journal.append("lease.taken_over", run=self._run.id, detail={"says": message, **self.journal_details})
-        was_shown = previous.run in host_lock.dead_runs or check_lease_takeover(previous) in self._run.plan.checks
+        was_shown = previous.run in host_lock.crashed_run_ids or check_lease_takeover(previous) in self._run.plan.checks
         if self._run.confirmation.interactive and not was_shown:
             holder = describe_holder(previous)
             raise RunRefused(f"another change did not finish: {holder}. Check it, then confirm again")

@@ -6,7 +6,7 @@ from enum import StrEnum
 from typing import Any
 
 from console.change.engine.cluster_lock import ClusterLock
-from console.change.engine.holds import record_holds
+from console.change.engine.holds import record_maintenance_holds
 from console.change.engine.interrupted import check_resumed_run, check_rollback
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.new_node import save_joined_node, save_new_node
@@ -18,7 +18,7 @@ from console.change.model.events import Outcome, join_sentences
 from console.change.model.plan import PlanError
 from console.change.planning.plan_storage import encode_plan
 from console.change.team.plan_input import PlanInput
-from console.change.team.sharing import TakenOver
+from console.change.team.sharing import RunTakenOver
 from console.ports.secrets import describe_error
 
 
@@ -32,7 +32,7 @@ class RunMode(StrEnum):
 
 async def execute_run(run: Run, mode: RunMode, cluster: LiveCluster) -> tuple[Outcome, str]:
     """Execute the plan of a run; return the outcome and its message. Whatever happens, the journal shows the end."""
-    async with cluster.sharing.track(run.id) if cluster.sharing else nullcontext():
+    async with cluster.sharing.track_run(run.id) if cluster.sharing else nullcontext():
         return await _execute_with_lock(run, mode, cluster)
 
 
@@ -42,7 +42,7 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
     started = False
     try:
         if cluster.sharing and mode is not RunMode.START:  # first, because a resumed run takes its lease at once
-            await cluster.sharing.claim(run.id)
+            await cluster.sharing.claim_run(run.id)
         await lock.acquire()
         step = await _check_run(run, mode, cluster, lock)
         detail = _make_start_detail(run, mode, step, lock)
@@ -54,10 +54,10 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
             else:
                 outcome, message = await runner.run(step)
         if outcome is Outcome.DONE:
-            message += await record_holds(run, cluster, lock, rolled_back=mode is RunMode.ROLL_BACK)
+            message += await record_maintenance_holds(run, cluster, lock, rolled_back=mode is RunMode.ROLL_BACK)
             if mode is not RunMode.ROLL_BACK:
                 message += await save_joined_node(run)
-    except (RunRefused, PlanError, TakenOver) as refusal:
+    except (RunRefused, PlanError, RunTakenOver) as refusal:
         outcome, message = Outcome.REFUSED, str(refusal)
     except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001 - a bug must not leave a run without an end
         changed = started and (runner.has_sent_operation or mode is not RunMode.START)

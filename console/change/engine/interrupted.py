@@ -78,10 +78,10 @@ async def reconcile_run(cluster: LiveCluster, run: str) -> tuple[StepObservation
 
 
 async def close_run(cluster: LiveCluster, run: str, reason: str) -> None:
-    """Mark a run as closed, and release its lease. Raises PlanError, JournalError or TakenOver."""
+    """Mark a run as closed, and release its lease. Raises PlanError, JournalError or RunTakenOver."""
     state = find_interrupted_run(cluster.journal, run)
     if cluster.sharing:
-        await cluster.sharing.claim(run)
+        await cluster.sharing.claim_run(run)
     await cluster.journal.append(
         "plan.abandoned",
         run=run,

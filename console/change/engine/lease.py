@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 
-from console.cluster.base.times import format_clock
+from console.cluster.base.times import format_time_of_day
 from console.cluster.snapshot.activity import Activity
 from console.ports.protocols import Claim, Holder, LeaseState, LeaseStore, Refused, Unclear
 
@@ -18,7 +18,7 @@ TTL_SAFETY_MARGIN = 0.1
 RENEWALS_PER_TTL = 4
 STATUS_INTERVAL_S = 0.5
 """Shortest interval between two updates of the text that other consoles show."""
-CLEANUP_TTL_S = 10.0
+CLEANUP_LEASE_TTL_S = 10.0
 RELEASE_TIMEOUT_S = 3.0
 """Limit for the release, so that a process without a terminal ends soon even if the set does not answer."""
 
@@ -144,7 +144,9 @@ class HeldLease:
 async def release_stale_lease(store: LeaseStore, run: str, owner: str) -> None:
     """Release the lease of a dead run, if that is possible."""
     claim_id, status = secrets.token_hex(8), "mark the run as done"
-    claim = Claim(owner=owner, run=run, rid=claim_id, says=status, reason="", ttl_s=CLEANUP_TTL_S, takes_over=(run,))
+    claim = Claim(
+        owner=owner, run=run, rid=claim_id, says=status, reason="", ttl_s=CLEANUP_LEASE_TTL_S, takes_over=(run,)
+    )
     with suppress(Refused, Unclear):
         if (await store.acquire(claim)).rid == claim_id:
             await store.release(claim_id)
@@ -155,5 +157,5 @@ def _describe_state(state: LeaseState) -> str:
 
 
 def describe_holder(holder: Holder) -> str:
-    since = format_clock(holder.since)
+    since = format_time_of_day(holder.since)
     return f"lease held by {holder.owner} since {since}: {holder.says} (reason: {holder.reason}, run {holder.run})"

@@ -14,7 +14,7 @@ async def save_new_node(run: Run, cluster: LiveCluster) -> None:
     node = run.plan.new_node
     if node is None or node.write_problem:
         return
-    detail = {"says": f"add {node.name} to {node.path}", "lines": node.lines}
+    detail = {"says": f"add {node.name} to {node.path}", "lines": node.toml_text}
     await cluster.journal.append("file.edit", target=node.name, reason=run.confirmation.reason, detail=detail)
     try:
         await asyncio.to_thread(save_node, node, spare=True)

@@ -17,7 +17,7 @@ async def wait_for_precondition(step: Step, watch: Poller) -> str:
     deadline_s = time.monotonic() + PRECONDITION_TIMEOUT_S
     while step.precondition:
         result = step.precondition.evaluate(watch.snapshot(), MAX_AGE_S)
-        if result.holds:
+        if result.is_satisfied:
             break
         if time.monotonic() >= deadline_s:
             return result.message

@@ -5,12 +5,12 @@ import shlex
 from msgspec.structs import replace
 
 from console.change.engine.cluster_lock import ClusterLock
-from console.change.engine.holds import refresh_holds
+from console.change.engine.holds import refresh_maintenance_holds
 from console.change.engine.lease import describe_holder
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run, RunRefused
 from console.change.model.plan import Plan, describe_refusals
-from console.change.nodes.installation_checks import JOINING_EFFECTS
+from console.change.nodes.installation_checks import EFFECTS_THAT_ADD_TRAFFIC
 from console.change.planning.planner import make_plan
 from console.change.planning.registry import find_action
 from console.cluster.snapshot import Snapshot
@@ -25,14 +25,14 @@ async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> Sn
         if other.blocks_target and (other.cluster, other.target) == (plan.cluster, plan.target) and not other.running:
             raise RunRefused(f"{other.summary}; {RECOVERY_HINT.format(other.run)}")
     await refresh_installations(plan, cluster)
-    await refresh_holds(cluster, lock)
+    await refresh_maintenance_holds(cluster, lock)
     await cluster.watch.inspect(find_action(plan.action).make_request(plan.target, plan.parameters))
     snapshot = await cluster.watch.refresh(background=False, nodes=(plan.target,))
     fresh = make_plan(cluster.plugins, snapshot, plan.action, plan.target, plan.parameters)
     if fresh.refusals:
         raise RunRefused(describe_refusals(fresh.refusals))
     check_confirmation(run, lock)
-    if run.confirmation.interactive and fresh.held_by not in ("", plan.held_by):
+    if run.confirmation.interactive and fresh.hold_owner not in ("", plan.hold_owner):
         raise RunRefused(f"this plan now {fresh.confirmation_reason}. Read it again")
     if run.confirmation.plan_hash is None and fresh.fingerprint_hash == plan.fingerprint_hash:
         # The state is the same and no certain plan was confirmed: details such as the likely successor may differ.
@@ -45,18 +45,18 @@ async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> Sn
 
 async def refresh_installations(plan: Plan, cluster: LiveCluster) -> None:
     """Before a server gets traffic, compare the files as they are now."""
-    if plan.effect in JOINING_EFFECTS and plan.target in cluster.plugins.installations:
+    if plan.effect in EFFECTS_THAT_ADD_TRAFFIC and plan.target in cluster.plugins.installations:
         await cluster.watch.read_installations()
 
 
 def check_confirmation(run: Run, lock: ClusterLock) -> None:
     """Raises RunRefused if the confirmation is not valid for this plan."""
     plan, given = run.plan, run.confirmation
-    if given.plan_hash is not None and not plan.has_hash(given.plan_hash):
+    if given.plan_hash is not None and not plan.matches_hash(given.plan_hash):
         raise RunRefused(f"the confirmed plan {given.plan_hash} is out of date: the current plan is {plan.hash}")
     check_typed_cluster_name(run, lock)
     # A repair may have made the lease available before it was interrupted: the same options must resume it.
-    is_repair = find_action(plan.action).repairs_replica_set and not plan.held_by
+    is_repair = find_action(plan.action).repairs_replica_set and not plan.hold_owner
     is_cluster_confirmed = lock.without_lease or (
         is_repair and given.without_lease and given.typed_name == plan.cluster
     )

@@ -37,7 +37,7 @@ class ProofReader:
         if self._sessions:
             return await self._sessions.evaluate(snapshot, since_s, sessions_ended=sessions_ended)
         result = self._proof.evaluate(snapshot, since_s)
-        if self._exits and (failure := self._exits.describe_exit(snapshot)) and not result.holds:
+        if self._exits and (failure := self._exits.describe_exit(snapshot)) and not result.is_satisfied:
             self.service_exited = True
-            return ProofResult(False, redact(self._cluster.secrets, failure), final=True)
+            return ProofResult(False, redact(self._cluster.secrets, failure), is_final=True)
         return result

@@ -24,7 +24,7 @@ class StepObservation(Immutable):
     description: str
     state: StepState
     evidence: str
-    unchanged: bool
+    is_unchanged: bool
     """The state is still that from before the step."""
 
     @property
@@ -37,9 +37,9 @@ def observe_steps(plan: Plan, started: int, snapshot: Snapshot, since_s: float) 
     observations = []
     for number, step in enumerate(plan.steps[:started], 1):
         result = step.proof.evaluate(snapshot, since_s)
-        failure = StepState.INDETERMINATE if result.no_data else StepState.NOT_APPLIED
-        state = StepState.APPLIED if result.holds else failure
-        observations.append(StepObservation(number, step.description, state, result.message, result.unchanged))
+        failure = StepState.INDETERMINATE if result.is_data_missing else StepState.NOT_APPLIED
+        state = StepState.APPLIED if result.is_satisfied else failure
+        observations.append(StepObservation(number, step.description, state, result.message, result.is_unchanged))
     return tuple(observations)
 
 
@@ -67,7 +67,7 @@ def is_last_operation_settled(plan: Plan, observations: Sequence[StepObservation
     """Whether the last operation has taken effect or has none, so that checking again shows nothing new."""
     if not observations or is_wait_step(plan.steps[observations[-1].step - 1]):
         return True
-    return observations[-1].state is StepState.APPLIED or observations[-1].unchanged
+    return observations[-1].state is StepState.APPLIED or observations[-1].is_unchanged
 
 
 def is_preparing_step_down(plan: Plan, step: Step) -> bool:

@@ -8,7 +8,7 @@ from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run
 from console.change.model.events import EventKind
 from console.change.model.operation import Operation
-from console.change.team.sharing import TakenOver
+from console.change.team.sharing import RunTakenOver
 from console.cluster.base.immutable import Immutable
 from console.ports.inspection.raw import redact
 from console.ports.protocols import Refused, Unclear
@@ -28,7 +28,7 @@ class SendResult(Immutable):
     message: str
 
 
-class Sender:
+class OperationSender:
     """Sends the operations of one run, and writes each to the journal."""
 
     def __init__(self, run: Run, cluster: LiveCluster, lock: ClusterLock) -> None:
@@ -56,8 +56,8 @@ class Sender:
         await cluster.record(run, kind, step=step, detail={"does": description, "command": command})
         if command and cluster.sharing:
             try:
-                await cluster.sharing.share(run.id, insist=not self._lock.without_lease)
-            except TakenOver as takeover:
+                await cluster.sharing.share_run(run.id, insist=not self._lock.without_lease)
+            except RunTakenOver as takeover:
                 raise LockLost(f"the takeover by {takeover.owner}") from None
         if time.monotonic() - checked_s > LOCK_RECHECK_AFTER_S:
             await self._lock.check_held(step)

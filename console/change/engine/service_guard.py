@@ -8,8 +8,8 @@ from console.change.balancers.operations import ControlFailover
 from console.change.engine.run import Run
 from console.change.model.operation import Wait
 from console.change.planning.registry import find_action
-from console.cluster.analysis.whatif import Grade
-from console.cluster.snapshot import Result, Service, Snapshot
+from console.cluster.analysis.whatif import SafetyGrade
+from console.cluster.snapshot import ServiceAvailability, Snapshot, SuccessState
 from console.ports.watch.polling import Poller
 
 POLL_INTERVAL_S = 0.25
@@ -20,7 +20,7 @@ FAULT_CONFIRMATION_S = 5.0
 RECOVERY_TIMEOUT_S = 35.0
 """Time for an announced interruption to end, and for its errors to leave the window of the counters."""
 
-_SEVERITY = {Result.YES: 0, Result.NOT_MEASURED: 0, Result.PARTLY: 1, Result.NO: 2}
+_SEVERITY = {SuccessState.YES: 0, SuccessState.NOT_MEASURED: 0, SuccessState.PARTLY: 1, SuccessState.NO: 2}
 
 
 class ServiceGuard:
@@ -29,7 +29,7 @@ class ServiceGuard:
     def __init__(self, run: Run, watch: Poller) -> None:
         self._run = run
         self._watch = watch
-        self._baseline = Service()
+        self._baseline = ServiceAvailability()
         self._tolerated_until_s = 0.0
         self._interrupted = False
         self._recovered_at_s = inf
@@ -79,17 +79,19 @@ class ServiceGuard:
         return bool(self._compare(snapshot)) or time.monotonic() - began_s < needed_s
 
     def _compare(self, snapshot: Snapshot) -> str:
-        if not snapshot.service.failing or self._run.plan.impact.grade is Grade.UNSAFE:  # a confirmed outage
+        if not snapshot.service.is_failing or self._run.plan.impact.grade is SafetyGrade.UNSAFE:  # a confirmed outage
             return ""
-        plan, answers = self._run.plan, snapshot.service.answers
+        plan, answers = self._run.plan, snapshot.service.by_name
         changes_follow = any(not isinstance(step.op, Wait) for step in plan.steps[self._run.step :])
         if not changes_follow and not plan.causes_election and not snapshot.member(plan.target):
             del answers["writes"]  # this run cannot be their cause, and has nothing left to hold back
         # An outage that grows, or becomes visible, must not stop its repair.
         if find_action(plan.action).repairs_replica_set:
-            answers = {name: now for name, now in answers.items() if self._baseline.answers[name].result is Result.YES}
+            answers = {
+                name: now for name, now in answers.items() if self._baseline.by_name[name].result is SuccessState.YES
+            }
         return "; ".join(
-            f"{'some ' * (answer.result is Result.PARTLY)}{name} fail ({answer.evidence})"
+            f"{'some ' * (answer.result is SuccessState.PARTLY)}{name} fail ({answer.evidence})"
             for name, answer in answers.items()
-            if _SEVERITY[answer.result] > _SEVERITY[self._baseline.answers[name].result]
+            if _SEVERITY[answer.result] > _SEVERITY[self._baseline.by_name[name].result]
         )

@@ -16,7 +16,7 @@ from console.change.engine.precondition import wait_for_precondition
 from console.change.engine.proof_reader import ProofReader
 from console.change.engine.reconcile import is_preparing_step_down
 from console.change.engine.run import Run
-from console.change.engine.sender import Sender, SendResult
+from console.change.engine.sender import OperationSender, SendResult
 from console.change.engine.service_guard import ServiceGuard
 from console.change.model.events import EventKind, Outcome, join_sentences
 from console.change.model.operation import Operation, Wait
@@ -25,7 +25,7 @@ from console.change.model.proof import Proof, ProofResult
 from console.change.nodes.failed_start import ExitDetector, read_log_tail
 from console.change.nodes.operations import ControlService
 from console.change.pools.proofs import NoSessions
-from console.change.pools.servers import make_session_wait
+from console.change.pools.servers import make_session_wait_step
 from console.cluster.snapshot import Admin, Snapshot
 
 POLL_INTERVAL_S = 0.1
@@ -46,7 +46,7 @@ class StepRunner:
         self._run = run
         self._cluster = cluster
         self._lock = lock
-        self._sender = Sender(run, cluster, lock)
+        self._sender = OperationSender(run, cluster, lock)
         self._guard = ServiceGuard(run, cluster.watch)
         self._forced_step = 0
         """The last step whose remaining sessions were ended."""
@@ -76,8 +76,8 @@ class StepRunner:
                 return self._stop_for_regression(number - 1, str(error))
             if result is None:
                 return await self._stop(number - 1)
-            if not result.holds:
-                unapplied = {number} if result.unchanged else ()
+            if not result.is_satisfied:
+                unapplied = {number} if result.is_unchanged else ()
                 return await self._fail(number, result.message, last=number, unapplied=unapplied)
             if harm := await self._guard.watch_after_step(number, began_s):
                 return self._stop_for_regression(number, harm)
@@ -125,7 +125,7 @@ class StepRunner:
         answer = await self._sender.send(number, step.op, step.description, step.timeout_s)
         await self._follow_service(number, step.op, answer)
         if answer.refused and not (step.op.causes_election and await self._holds_anyway(step.proof, began_s)):
-            return ProofResult(False, answer.message, unchanged=True)
+            return ProofResult(False, answer.message, is_unchanged=True)
         if not answer.accepted:
             message = join_sentences(answer.message, "Result unknown, checking the cluster")
             await self._run.emit(EventKind.UNKNOWN, number, message)
@@ -135,11 +135,11 @@ class StepRunner:
             await self._show_log(number)
         if result is None:
             return None
-        outcome, detail = "success" if result.holds else "failure", {"seen": result.message}
+        outcome, detail = "success" if result.is_satisfied else "failure", {"seen": result.message}
         await self._cluster.record(self._run, "step.verified", step=number, outcome=outcome, detail=detail)
-        if result.holds:
+        if result.is_satisfied:
             await self._run.emit(EventKind.PROVED, number, result.message)
-        elif not result.final:
+        elif not result.is_final:
             return replace(result, message=f"timed out after {step.timeout_s:g} s: {result.message}")
         return result
 
@@ -158,7 +158,7 @@ class StepRunner:
         """After a refusal: the replica set may have elected by itself the Primary that this step was for."""
         reader = ProofReader(proof, self._cluster, began_s, WAIT_AFTER_REFUSAL_S)
         while True:
-            holds = (await reader.evaluate()).holds
+            holds = (await reader.evaluate()).is_satisfied
             if holds or time.monotonic() - began_s > WAIT_AFTER_REFUSAL_S:
                 return holds
             await asyncio.sleep(POLL_INTERVAL_S)
@@ -170,11 +170,11 @@ class StepRunner:
         reported = ""
         while True:
             result, now_s = await reader.evaluate(sessions_ended=bool(self._forced_step)), time.monotonic()
-            if result.holds:
+            if result.is_satisfied:
                 held_since_s = now_s if held_since_s is None else held_since_s
                 if now_s - held_since_s >= step.stable_for_s:
                     return result
-            elif result.final:
+            elif result.is_final:
                 return result
             else:
                 held_since_s = None
@@ -182,7 +182,7 @@ class StepRunner:
                     deadline_s = await self._handle_timeout(number, step, result, reader)
                     if deadline_s == 0:
                         return result
-                if step.timeout_choices and not result.no_data and result.message != reported:
+                if step.timeout_choices and not result.is_data_missing and result.message != reported:
                     reported = result.message
                     await self._run.emit(EventKind.DOING, number, reported)
             if isinstance(step.op, Wait) and self._should_end_wait(reader.snapshot):
@@ -205,8 +205,10 @@ class StepRunner:
         if choice == "end-sessions":
             self._forced_step = number
             self._guard.expect_interruption()
-            if step.end_sessions_op:
-                await self._sender.send(number, step.end_sessions_op, "end the remaining sessions", step.timeout_s)
+            if step.end_sessions_operation:
+                await self._sender.send(
+                    number, step.end_sessions_operation, "end the remaining sessions", step.timeout_s
+                )
         return 0 if choice == "undo" else time.monotonic() + step.timeout_s
 
     async def _ask_operator(self, number: int, step: Step, result: ProofResult, reader: ProofReader) -> str:
@@ -220,7 +222,7 @@ class StepRunner:
         await run.emit(EventKind.DOING, number, f"{result.message} after {step.timeout_s:g} s", step.timeout_choices)
         while run.choice is None or run.choice not in step.timeout_choices:
             result = await reader.evaluate()
-            if self._should_end_wait(reader.snapshot) or result.holds or result.final:
+            if self._should_end_wait(reader.snapshot) or result.is_satisfied or result.is_final:
                 return "extend"  # a stop ends the wait; without sessions there is nothing to choose
             await asyncio.sleep(POLL_INTERVAL_S)
         return run.choice
@@ -261,15 +263,15 @@ class StepRunner:
             if reader.service_exited:
                 await self._show_log(number)
                 break
-            if answer.refused and not result.holds:
+            if answer.refused and not result.is_satisfied:
                 result = replace(result, message=f"{answer.message}; {result.message}")
             elapsed_s = time.monotonic() - began_s
-            refused = answer.refused and not result.no_data and elapsed_s > WAIT_AFTER_REFUSAL_S
-            if result.holds or refused or elapsed_s > step.timeout_s:
+            refused = answer.refused and not result.is_data_missing and elapsed_s > WAIT_AFTER_REFUSAL_S
+            if result.is_satisfied or refused or elapsed_s > step.timeout_s:
                 break
             await asyncio.sleep(POLL_INTERVAL_S)
         await self._cluster.record(self._run, "step.undone", step=number, detail={"seen": result.message})
-        if not result.holds:
+        if not result.is_satisfied:
             return f"step {number} could not be rolled back: {result.message}"
         await self._run.emit(EventKind.UNDONE, number, result.message)
         return ""
@@ -283,7 +285,7 @@ class StepRunner:
         await self._run.emit(EventKind.DOING, number, wait.description)
         reader = ProofReader(wait.proof, self._cluster, time.monotonic(), wait.timeout_s)
         deadline_s = time.monotonic() + wait.timeout_s
-        while not (await reader.evaluate(sessions_ended=bool(self._forced_step))).holds:
+        while not (await reader.evaluate(sessions_ended=bool(self._forced_step))).is_satisfied:
             if time.monotonic() >= deadline_s:
                 break
             await asyncio.sleep(POLL_INTERVAL_S)
@@ -292,8 +294,10 @@ class StepRunner:
         """For a plan without such a wait: one for the pools in which its target gets no new requests."""
         snapshot = self._cluster.watch.snapshot()
         server = snapshot.app_server(self._run.plan.target)
-        entries = tuple(entry for entry in server.known_entries if entry.admin is not Admin.READY) if server else ()
-        return make_session_wait(snapshot, server, entries, deadline_s) if server and entries else None
+        entries = (
+            tuple(entry for entry in server.known_pool_entries if entry.admin is not Admin.READY) if server else ()
+        )
+        return make_session_wait_step(snapshot, server, entries, deadline_s) if server and entries else None
 
     def _describe_partial_rollback(self, last: int, lost: LockLost) -> str:
         """The steps that a lost lock leaves as they are, and how to continue."""

@@ -11,6 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import msgspec
+from msgspec import field
 
 from console.change.journal.database import iter_rows, read_last_seq, read_rows
 from console.change.journal.files import lock_folder, write_atomically
@@ -24,7 +25,7 @@ FORMAT_VERSION = 1
 """Increase it when OpenRuns selects other records."""
 MAX_FILE_BYTES = 4 * 2**20
 RECORDS_PER_CHECKPOINT = 100
-WARN_AFTER_RECORDS = 20_000
+RECORD_COUNT_WARNING_LIMIT = 20_000
 """Reading so many records takes about a second."""
 
 
@@ -34,7 +35,7 @@ class Checkpoint(Immutable):
     version: int
     seq: int
     """The newest record that it covers."""
-    open_seqs: tuple[int, ...]
+    open_record_numbers: tuple[int, ...] = field(name="open_seqs")
     digest: str
     """SHA-256 of the hashes of all these records."""
 
@@ -44,13 +45,13 @@ def read_open_records(path: Path, *, save: bool) -> list[Record]:
     start, records = read_checkpoint(path)
     runs, newest, intact = OpenRuns(path, records), None, True
     for expected_seq, row in enumerate(iter_rows(path, start), start + 1):
-        if expected_seq - start == WARN_AFTER_RECORDS:  # without a handler, Python prints warnings to stderr
+        if expected_seq - start == RECORD_COUNT_WARNING_LIMIT:  # without a handler, Python prints warnings to stderr
             logging.getLogger(__name__).warning(
                 "Reading %d journal records to find unfinished runs", read_last_seq(path) - start
             )
         newest = decode_record(*row)
         # A damaged or missing record may begin a run, and may be restored from a backup.
-        intact = intact and newest.seq == expected_seq and not newest.corruption
+        intact = intact and newest.seq == expected_seq and not newest.corruption_reason
         runs.add(newest)
     records = runs.records
     if save and intact and newest and newest.seq - start >= RECORDS_PER_CHECKPOINT:
@@ -65,11 +66,11 @@ def read_checkpoint(path: Path) -> tuple[int, list[Record]]:
     """The position and the records of a journal's checkpoint; 0 and none if it is unusable. Raises sqlite3.Error."""
     try:
         checkpoint = msgspec.json.decode(read_limited(path.with_name(CHECKPOINT_FILE), MAX_FILE_BYTES), type=Checkpoint)
-        seqs = [*checkpoint.open_seqs, checkpoint.seq]
+        seqs = [*checkpoint.open_record_numbers, checkpoint.seq]
         records = [decode_record(*row) for row in read_rows(path, seqs)]
     except (OSError, ValueError, OverflowError, RecursionError, msgspec.DecodeError):
         return 0, []
-    complete = [record.seq for record in records if not record.corruption] == seqs
+    complete = [record.seq for record in records if not record.corruption_reason] == seqs
     if checkpoint.version == FORMAT_VERSION and complete and checkpoint.digest == _hash_records(records):
         return checkpoint.seq, records[:-1]
     return 0, []

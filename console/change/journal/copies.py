@@ -39,27 +39,27 @@ class CopyState(Immutable, kw_only=True):
     """State of one journal copy."""
 
     name: str
-    seq: int = 0
+    last_record_number: int = field(name="seq", default=0)
     """Its newest record."""
     missing_count: int = field(name="behind", default=0)
     problem: str = ""
-    diverged: bool = field(name="forked", default=False)
+    has_diverged: bool = field(name="forked", default=False)
     """It has a different record with the same number: nothing more is sent."""
 
     @property
     def findings(self) -> tuple[Finding, ...]:
-        if self.diverged:
+        if self.has_diverged:
             return tuple(report_journal_forked(self.name, self.summary))
         return tuple(report_journal_copy_behind(self.name, self.summary)) if self.problem else ()
 
     @property
     def summary(self) -> str:
-        if self.diverged:
+        if self.has_diverged:
             return f"journal copy {self.name} contains a DIFFERENT journal: {self.problem}"
         if self.missing_count:
             reason = f": {self.problem}" if self.problem else ""
             return f"journal copy {self.name} lacks {pluralize(self.missing_count, 'record')}{reason}"
-        return f"journal copy {self.name} has all {self.seq} records"
+        return f"journal copy {self.name} has all {self.last_record_number} records"
 
 
 class JournalCopier(msgspec.Struct):
@@ -116,7 +116,7 @@ class JournalCopier(msgspec.Struct):
         state = await asyncio.to_thread(self._read_state, name, handle)
         while state.missing_count and not state.problem:
             try:
-                batch = await asyncio.to_thread(self._read_batch, state.seq)
+                batch = await asyncio.to_thread(self._read_batch, state.last_record_number)
                 if not batch:
                     break
                 async with asyncio.timeout(BATCH_TIMEOUT_S):
@@ -128,10 +128,12 @@ class JournalCopier(msgspec.Struct):
             except (NotKept, sqlite3.Error, OSError) as problem:
                 return replace(state, problem=str(problem) or type(problem).__name__)
             except Forked as fork:
-                return replace(state, problem=str(fork), diverged=True)
+                return replace(state, problem=str(fork), has_diverged=True)
             except Exception as error:  # noqa: BLE001 - a plugin may raise anything
                 return replace(state, problem=f"plugin error: {describe_error(error)}")
-            state = CopyState(name=name, seq=last.seq, missing_count=max(0, state.missing_count - len(batch)))
+            state = CopyState(
+                name=name, last_record_number=last.seq, missing_count=max(0, state.missing_count - len(batch))
+            )
         return state
 
     def _read_state(self, name: str, handle: int) -> CopyState:
@@ -139,9 +141,9 @@ class JournalCopier(msgspec.Struct):
         fields = os.pread(handle, 4096, 0).decode("ascii", "replace").split()
         seq = (parse_digits(fields[1]) or 0) if len(fields) == 3 and fields[0] == self.journal.journal_id else 0
         try:
-            return CopyState(name=name, seq=seq, missing_count=count_rows(self.journal.path, seq))
+            return CopyState(name=name, last_record_number=seq, missing_count=count_rows(self.journal.path, seq))
         except (sqlite3.Error, OSError) as error:
-            return CopyState(name=name, seq=seq, problem=f"cannot read the journal: {error}")
+            return CopyState(name=name, last_record_number=seq, problem=f"cannot read the journal: {error}")
 
     def _read_batch(self, after: int) -> list[CopiedRecord]:
         batch = []

@@ -10,7 +10,7 @@ from typing import Any
 
 from console.change.journal.record import SCHEMA_VERSION, JournalError
 
-Row = tuple[int, bytes, bytes, bytes]
+RecordRow = tuple[int, bytes, bytes, bytes]
 """seq, prev, body, hash"""
 
 MAX_RECORD_BYTES = 2**20
@@ -24,7 +24,7 @@ CREATE_TABLE_SQL = (
     "CREATE TABLE IF NOT EXISTS record"
     " (seq INTEGER PRIMARY KEY, body BLOB NOT NULL, prev BLOB NOT NULL, hash BLOB NOT NULL)"
 )
-STRICT_TABLES_VERSION = (3, 37)
+MIN_SQLITE_FOR_STRICT_TABLES = (3, 37)
 """The first SQLite with STRICT tables, which existing journals may have. All statements here work with 3.26."""
 
 
@@ -36,7 +36,7 @@ def _select_column(name: str) -> str:
 COLUMNS_SQL = ", ".join(map(_select_column, ("prev", "body", "hash")))
 SELECT_PAGE_SQL = f"SELECT seq, {COLUMNS_SQL} FROM record WHERE seq > ? ORDER BY seq LIMIT ?"
 SELECT_NEWEST_SQL = f"SELECT seq, {_select_column('hash')} FROM record ORDER BY seq DESC LIMIT 1"
-MIN_SEQ = -(2**63)
+MIN_SEQUENCE_NUMBER = -(2**63)
 
 
 def connect(path: Path, read_only: bool) -> sqlite3.Connection:
@@ -44,7 +44,7 @@ def connect(path: Path, read_only: bool) -> sqlite3.Connection:
     uri = f"{path.absolute().as_uri()}?mode=rw"
     connection = sqlite3.connect(uri, uri=True, timeout=BUSY_TIMEOUT_S, isolation_level=None, check_same_thread=False)
     try:
-        if sqlite3.sqlite_version_info < STRICT_TABLES_VERSION:
+        if sqlite3.sqlite_version_info < MIN_SQLITE_FOR_STRICT_TABLES:
             connection.execute("PRAGMA writable_schema=ON")  # makes it ignore the keyword that it does not know
         connection.execute(f"PRAGMA query_only={int(read_only)}")
         connection.execute("PRAGMA synchronous=EXTRA")
@@ -104,20 +104,20 @@ def find_tail_start(path: Path, row_count: int) -> int:
         return int(row[0]) if row else 0
 
 
-def read_rows(path: Path, seqs: Iterable[int]) -> Iterator[Row]:
+def read_rows(path: Path, seqs: Iterable[int]) -> Iterator[RecordRow]:
     """The rows with these numbers, without missing ones. Raises sqlite3.Error."""
     with closing(connect(path, read_only=True)) as connection:
         for seq in seqs:
             yield from connection.execute(f"SELECT seq, {COLUMNS_SQL} FROM record WHERE seq = ?", (seq,)).fetchall()
 
 
-def find_rows(path: Path, text: str) -> Iterator[Row]:
+def find_rows(path: Path, text: str) -> Iterator[RecordRow]:
     """The rows whose body contains this JSON string. Raises sqlite3.Error."""
     encoded = json.dumps(text, ensure_ascii=False).encode("utf-8", "replace")
     return (row for row in iter_rows(path, 0) if encoded in row[2])
 
 
-def iter_rows(path: Path, after: int = MIN_SEQ) -> Iterator[Row]:
+def iter_rows(path: Path, after: int = MIN_SEQUENCE_NUMBER) -> Iterator[RecordRow]:
     """Every row after a seq, in the order of seq. Raises sqlite3.Error."""
     with closing(connect(path, read_only=True)) as connection:
         while page := connection.execute(SELECT_PAGE_SQL, (after, ROWS_PER_PAGE)).fetchall():

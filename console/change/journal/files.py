@@ -13,8 +13,8 @@ from console.change.journal.record import JournalError
 NETWORK_FILESYSTEMS = ("nfs", "nfs4", "cifs", "smb3", "smbfs", "9p", "fuse.sshfs", "ceph", "glusterfs", "afs", "lustre")
 MOUNTINFO_PATH = Path("/proc/self/mountinfo")
 """One line each: `ID PARENT MAJOR:MINOR … - TYPE SOURCE OPTIONS`."""
-RESERVE_FILE = "journal.reserve"
-RESERVE_BYTES = 64 * 1024
+RESERVED_SPACE_FILE = "journal.reserve"
+RESERVED_SPACE_BYTES = 64 * 1024
 """Freed if the disk is full when the result of an operation must be written."""
 LOCK_TIMEOUT_S = 1.0
 
@@ -86,16 +86,16 @@ def detect_network_filesystem(folder: Path) -> str:
 
 def reserve_space(folder: Path) -> None:
     """Reserve space for the result of an operation in case the disk fills up. Raises JournalError."""
-    path = folder / RESERVE_FILE
+    path = folder / RESERVED_SPACE_FILE
     try:
-        if path.is_file() and path.stat().st_size >= RESERVE_BYTES:
+        if path.is_file() and path.stat().st_size >= RESERVED_SPACE_BYTES:
             return
         # random bytes: a compressing filesystem would reserve no space for zeros
-        _write(path, os.urandom(RESERVE_BYTES))
+        _write(path, os.urandom(RESERVED_SPACE_BYTES))
     except OSError as error:
         path.unlink(missing_ok=True)
         raise JournalError(
-            f"Cannot reserve {RESERVE_BYTES // 1024} KiB for the journal in {path.parent}: {error.strerror}."
+            f"Cannot reserve {RESERVED_SPACE_BYTES // 1024} KiB for the journal in {path.parent}: {error.strerror}."
             " Free some space, or choose another directory with --state-dir"
         ) from None
 

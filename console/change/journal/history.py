@@ -31,9 +31,9 @@ STATE_LABELS = {
     "plugin.tried": "plugin tested",
 }
 """State of a run or step, by kind of record."""
-SKIPPED_KINDS = ("step.result",)
+SKIPPED_RECORD_KINDS = ("step.result",)
 """Answers to operations: the proof shows their effect."""
-DETAIL_KEYS: tuple[str, ...] = ("title", "does", "seen", "says", "answer")
+DESCRIPTION_KEYS: tuple[str, ...] = ("title", "does", "seen", "says", "answer")
 """Details that describe a record."""
 
 
@@ -57,28 +57,28 @@ def to_timeline_entries(records: Iterable[Record], cluster: str) -> Iterator[Tim
     own = [record for record in records if record.body.get("cluster", cluster) == cluster]
     changes = {record.seq: change for change in list_past_changes(own) for record in change.records}
     for record in own:
-        if record.kind not in SKIPPED_KINDS:
+        if record.kind not in SKIPPED_RECORD_KINDS:
             yield _make_entry(record, changes[record.seq])
 
 
 def _make_entry(record: Record, change: PastChange) -> TimelineEntry:
-    title, keys = f"{record.action or ''} {record.target or ''}".strip() or record.kind, DETAIL_KEYS
+    title, keys = f"{record.action or ''} {record.target or ''}".strip() or record.kind, DESCRIPTION_KEYS
     if stage := record.detail.get("stage"):
-        title, keys = f"runbook stage {stage}", ("outcome", *DETAIL_KEYS)
+        title, keys = f"runbook stage {stage}", ("outcome", *DESCRIPTION_KEYS)
     # In the records of a runbook, `seen` is the state of the whole cluster.
     summary = "; ".join(text for key in keys if isinstance(text := record.detail.get(key), str) and text)
     reason = f" ({record.reason})" if record.reason else ""
     step = f"step {record.step}: " if record.step else ""
     state = STATE_LABELS.get(record.kind, record.kind.rpartition(".")[2])
     kind = record.kind.partition(".")[0]
-    message = record.corruption or f"{record.user}: {title}, {step}{summary or state}{reason}"
+    message = record.corruption_reason or f"{record.user}: {title}, {step}{summary or state}{reason}"
     return TimelineEntry(
         at=record.at,
         kind={"plan": "action", "step": "step", "refused": "action", "runbook": "runbook"}.get(kind, "journal"),
         tier="action",
         subject=clean(record.target or ""),
         message=clean(message, 400),
-        after="CORRUPT" if record.corruption else clean(record.outcome or state) if kind == "plan" else state,
+        after="CORRUPT" if record.corruption_reason else clean(record.outcome or state) if kind == "plan" else state,
         operator=clean(record.operator) or "?",
         run=change.run,
         title=clean(change.subject),

@@ -25,7 +25,7 @@ class HostLock(msgspec.Struct):
     """The lock on this machine, held until `release`."""
 
     run: str
-    dead_runs: tuple[str, ...]
+    crashed_run_ids: tuple[str, ...]
     """Runs whose process died while holding it: their leases can be taken over."""
     _handle: int
 
@@ -38,7 +38,7 @@ class HostLock(msgspec.Struct):
             try:
                 fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 lock = cls(run, tuple(other for other in _read(handle).get("runs", ()) if other != run), handle)
-                lock._write([*lock.dead_runs, run], change)
+                lock._write([*lock.crashed_run_ids, run], change)
             except BlockingIOError:
                 holder = _read(handle)
                 os.close(handle)
@@ -58,7 +58,7 @@ class HostLock(msgspec.Struct):
     def release(self, *, forget_dead: bool) -> None:
         """Release the lock; unless `forget_dead`, the dead runs stay recorded."""
         with suppress(OSError):  # closing the handle releases the lock in any case
-            self._write([] if forget_dead else list(self.dead_runs), "")
+            self._write([] if forget_dead else list(self.crashed_run_ids), "")
         os.close(self._handle)
 
     def _write(self, runs: list[str], change: str) -> None:
@@ -70,7 +70,7 @@ class HostLock(msgspec.Struct):
         os.fsync(self._handle)
 
 
-def list_dead_runs(folder: Path, cluster: str) -> tuple[str, ...]:
+def list_crashed_runs(folder: Path, cluster: str) -> tuple[str, ...]:
     """Runs whose process died while it held the lock on this machine; does not lock the file."""
     try:
         handle = os.open(_locate_lock_file(folder, cluster), os.O_RDONLY | os.O_NOFOLLOW | os.O_CLOEXEC)

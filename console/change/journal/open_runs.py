@@ -5,12 +5,12 @@ from pathlib import Path
 
 from console.change.journal.database import find_rows
 from console.change.journal.record import Record, decode_record
-from console.change.journal.unfinished import END_KINDS, RUNNER_RECORD_KINDS, list_unfinished_runs
+from console.change.journal.unfinished import RUN_END_RECORD_KINDS, RUNNER_RECORD_KINDS, list_unfinished_runs
 
 TAKEN_OVER_OUTCOME = "taken over"
 FINAL_RUNBOOK_OUTCOMES = ("done", "unwound", TAKEN_OVER_OUTCOME)
 """A runbook with such an outcome cannot be resumed."""
-RUN_START_KINDS = ("plan.confirmed", "runbook.began")
+RUN_START_RECORD_KINDS = ("plan.confirmed", "runbook.began")
 
 
 class OpenRuns:
@@ -32,9 +32,9 @@ class OpenRuns:
     def add(self, record: Record) -> None:
         """Apply the next record of the journal. Raises sqlite3.Error."""
         group, run = self._select_group(record), read_run_id(record)
-        if record.corruption or not run:
+        if record.corruption_reason or not run:
             return
-        if run in group or record.kind in RUN_START_KINDS:
+        if run in group or record.kind in RUN_START_RECORD_KINDS:
             group.setdefault(run, []).append(record)
         elif _reopens(record):
             history = (earlier for earlier in find_run_records(self._path, run) if earlier.seq < record.seq)
@@ -43,7 +43,7 @@ class OpenRuns:
             return
         if _ends_runbook(record):
             del group[run]
-        elif record.kind in END_KINDS:
+        elif record.kind in RUN_END_RECORD_KINDS:
             self._drop_finished(group[run][0].target)
 
     def _select_group(self, record: Record) -> dict[str, list[Record]]:
@@ -60,7 +60,7 @@ class OpenRuns:
 def find_run_records(path: Path, run: str) -> list[Record]:
     """Search the whole journal for the intact records of a run or runbook. Raises sqlite3.Error."""
     records = (decode_record(*row) for row in find_rows(path, run))
-    return [record for record in records if read_run_id(record) == run and not record.corruption]
+    return [record for record in records if read_run_id(record) == run and not record.corruption_reason]
 
 
 def read_run_id(record: Record) -> str:

@@ -13,9 +13,9 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot.activity import Effect
 
 MAX_RECORDS = 2000
-START_KINDS = (*RUNNER_RECORD_KINDS, "runbook.began", "runbook.resumed")
+ACTIVE_RUN_RECORD_KINDS = (*RUNNER_RECORD_KINDS, "runbook.began", "runbook.resumed")
 """Records of a run that is running; without an end after them it was interrupted."""
-DEFAULT_OUTCOMES = {
+DEFAULT_OUTCOME_BY_RECORD_KIND = {
     "plan.finished": "done",
     "plan.abandoned": "closed",
     "refused": "refused",
@@ -63,7 +63,7 @@ class PastChange(Immutable, kw_only=True):
 
 def read_recent_changes(journal: Journal | None, folder: Path, cluster: str, target: str) -> tuple[PastChange, ...]:
     """Changes to a node, newest first; without an open journal its file is read. Raises JournalError."""
-    return list_changes_to(read_newest_records(journal, folder, cluster), cluster, target)
+    return list_node_changes(read_newest_records(journal, folder, cluster), cluster, target)
 
 
 def read_newest_records(journal: Journal | None, folder: Path, cluster: str, count: int = MAX_RECORDS) -> list[Record]:
@@ -76,9 +76,13 @@ def read_newest_records(journal: Journal | None, folder: Path, cluster: str, cou
         return list(opened.read_newest(count))
 
 
-def list_changes_to(records: Iterable[Record], cluster: str, target: str) -> tuple[PastChange, ...]:
+def list_node_changes(records: Iterable[Record], cluster: str, target: str) -> tuple[PastChange, ...]:
     """The changes to one node, newest first, without corrupt records."""
-    own = (r for r in records if r.target == target and r.body.get("cluster", cluster) == cluster and not r.corruption)
+    own = (
+        r
+        for r in records
+        if r.target == target and r.body.get("cluster", cluster) == cluster and not r.corruption_reason
+    )
     return list_past_changes(own)
 
 
@@ -91,16 +95,20 @@ def list_past_changes(records: Iterable[Record]) -> tuple[PastChange, ...]:
 
 
 def _read_run_id(record: Record) -> str:
-    return "" if record.corruption else record.run or str(record.detail.get("runbook_run") or "")
+    return "" if record.corruption_reason else record.run or str(record.detail.get("runbook_run") or "")
 
 
 def _make_change(records: list[Record]) -> PastChange:
     first = records[0]
     # A run can begin with a record about its lease, which has no action.
     main = next((record for record in records if record.run and record.action), first)
-    start = next((record for record in reversed(records) if record.kind in START_KINDS), None)
+    start = next((record for record in reversed(records) if record.kind in ACTIVE_RUN_RECORD_KINDS), None)
     # A refused attempt to resume a run does not end it.
-    ends = (r for r in reversed(records) if r.kind in DEFAULT_OUTCOMES and (start is None or r.kind != "refused"))
+    ends = (
+        r
+        for r in reversed(records)
+        if r.kind in DEFAULT_OUTCOME_BY_RECORD_KIND and (start is None or r.kind != "refused")
+    )
     end = next((record for record in ends if start is None or record.seq > start.seq), None)
     runbook = str(first.detail.get("runbook") or "") if first.kind.startswith("runbook.") else ""
     return PastChange(
@@ -112,7 +120,7 @@ def _make_change(records: list[Record]) -> PastChange:
         title="" if runbook else next((str(r.detail["title"]) for r in records if r.detail.get("title")), ""),
         reason=next((record.reason for record in records if record.reason), ""),
         outcome=_determine_outcome(records, start, end),
-        message=first.corruption or str((end or records[-1]).detail.get("says") or ""),
+        message=first.corruption_reason or str((end or records[-1]).detail.get("says") or ""),
         run=_read_run_id(first),
         cluster=str(first.body.get("cluster", "")),
         records=tuple(records),
@@ -120,11 +128,11 @@ def _make_change(records: list[Record]) -> PastChange:
 
 
 def _determine_outcome(records: list[Record], start: Record | None, end: Record | None) -> str:
-    if records[0].corruption:
+    if records[0].corruption_reason:
         return "CORRUPT"
     if end is None:
         return "recorded" if start is None else "" if is_alive(start.body) else "interrupted"
-    outcome = end.outcome or str(end.detail.get("outcome") or "") or DEFAULT_OUTCOMES[end.kind]
+    outcome = end.outcome or str(end.detail.get("outcome") or "") or DEFAULT_OUTCOME_BY_RECORD_KIND[end.kind]
     if end.kind == "plan.finished" and outcome == "done" and any(r.kind == "plan.undoing" for r in records):
         return "rolled back"
     return RUNBOOK_OUTCOME_LABELS.get(outcome, outcome)

@@ -8,9 +8,9 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-ORIGIN_KEY = "origin"
+RECORD_ORIGIN_KEY = "origin"
 """In a record that a takeover has copied: who wrote it first, when, and with which hash."""
-START_TOLERANCE_S = 1.5
+START_TIME_TOLERANCE_S = 1.5
 """Tolerance for the start time of a process: the kernel reports its own start in whole seconds."""
 
 
@@ -29,11 +29,11 @@ def is_alive(body: Mapping[str, Any]) -> bool:
     """Whether the process that wrote this record still runs."""
     import psutil
 
-    if ORIGIN_KEY in body or body.get("host.name") != platform.node() or body.get("boot_id") != read_boot_id():
+    if RECORD_ORIGIN_KEY in body or body.get("host.name") != platform.node() or body.get("boot_id") != read_boot_id():
         return False
     try:
         pid = int(body["process.pid"])
-        same = abs(_read_start_s(pid) - float(body["process.start"])) < START_TOLERANCE_S
+        same = abs(_read_start_s(pid) - float(body["process.start"])) < START_TIME_TOLERANCE_S
         return same and psutil.Process(pid).status() != psutil.STATUS_ZOMBIE
     except (psutil.Error, KeyError, TypeError, ValueError):
         return False

@@ -15,7 +15,7 @@ from msgspec import field
 
 import console
 from console.change.journal.body import to_json_value
-from console.change.journal.process import ORIGIN_KEY, identify_process
+from console.change.journal.process import RECORD_ORIGIN_KEY, identify_process
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot.activity import Effect, read_effect
 from console.cluster.text import clean
@@ -23,7 +23,7 @@ from console.ports.system.error import OperatorError
 
 SCHEMA_VERSION = 1
 GENESIS_HASH = bytes(32)
-MAX_STATED_NAME_LENGTH = 40
+MAX_USER_NAME_LENGTH = 40
 
 
 class JournalError(OperatorError):
@@ -47,7 +47,7 @@ class Record(Immutable, kw_only=True):
     detail: Mapping[str, Any] = field(default_factory=dict)
     hash: str = ""
     body: Mapping[str, Any] = field(default_factory=dict)
-    corruption: str = field(name="corrupt", default="")
+    corruption_reason: str = field(name="corrupt", default="")
     """Why it is corrupt; empty if its content matches its hash."""
 
     @property
@@ -102,7 +102,9 @@ def decode_record(seq: int, prev: bytes, body: bytes, digest: bytes) -> Record:
     try:
         return make_record(seq, json.loads(body), digest.hex(), corruption)
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError, OverflowError):
-        return Record(seq=seq, at=datetime.fromtimestamp(0, UTC), kind="?", corruption=corruption or "not valid JSON")
+        return Record(
+            seq=seq, at=datetime.fromtimestamp(0, UTC), kind="?", corruption_reason=corruption or "not valid JSON"
+        )
 
 
 def make_record(seq: int, fields: Mapping[str, Any], digest: str, corruption: str = "") -> Record:
@@ -125,12 +127,12 @@ def make_record(seq: int, fields: Mapping[str, Any], digest: str, corruption: st
         detail=detail if isinstance(detail, dict) else {},
         hash=digest,
         body=fields,
-        corruption=corruption,
+        corruption_reason=corruption,
     )
 
 
 def _get_writer(fields: Mapping[str, Any]) -> Mapping[str, Any]:
-    origin = fields.get(ORIGIN_KEY)
+    origin = fields.get(RECORD_ORIGIN_KEY)
     return origin if isinstance(origin, dict) else fields
 
 
@@ -159,7 +161,7 @@ def identify_writer() -> Mapping[str, Any]:
     if login := os.environ.get("WATCHKEEPER_WEB_LOGIN"):
         fields["web.login"] = login
     elif name := os.environ.get("WATCHKEEPER_OPERATOR", "").strip():
-        fields["user.stated"] = clean(name, MAX_STATED_NAME_LENGTH)
+        fields["user.stated"] = clean(name, MAX_USER_NAME_LENGTH)
     fields = to_json_value(fields)
     return fields
 

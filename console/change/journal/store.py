@@ -25,8 +25,8 @@ from console.change.journal.database import (
     read_body,
 )
 from console.change.journal.files import (
-    RESERVE_BYTES,
-    RESERVE_FILE,
+    RESERVED_SPACE_BYTES,
+    RESERVED_SPACE_FILE,
     detect_network_filesystem,
     ensure_private_file,
     ensure_private_folder,
@@ -34,7 +34,7 @@ from console.change.journal.files import (
     reserve_space,
 )
 from console.change.journal.open_runs import find_run_records
-from console.change.journal.process import ORIGIN_KEY
+from console.change.journal.process import RECORD_ORIGIN_KEY
 from console.change.journal.record import (
     GENESIS_HASH,
     JournalError,
@@ -50,12 +50,12 @@ WRITE_TIMEOUT_S = 5.0
 """Timeout for one record; after it, the record is not written."""
 CLOCK_TOLERANCE_S = 2.0
 """A wall clock set back by more than this is recorded."""
-RESULT_KINDS = (
+RESULT_RECORD_KINDS = (
     *("step.result", "step.verified", "step.undone", "step.reconciled"),
     *("plan.finished", "plan.abandoned", "session.lost"),
 )
 """Results, which may use the reserve if the disk is full; an intent is refused instead."""
-WAITS_PER_TIMEOUT = 5
+WRITE_TIMEOUT_SLICE_COUNT = 5
 """The timeout is waited for in slices, so that a suspension of this process uses up only one."""
 
 
@@ -113,8 +113,8 @@ class Journal:
         except RuntimeError:
             raise JournalError(f"Journal {self.path} is closed") from None
         future.add_done_callback(lambda done: done.cancelled() or done.exception())  # the caller may be gone
-        for _ in range(WAITS_PER_TIMEOUT):
-            await asyncio.wait([future], timeout=WRITE_TIMEOUT_S / WAITS_PER_TIMEOUT)
+        for _ in range(WRITE_TIMEOUT_SLICE_COUNT):
+            await asyncio.wait([future], timeout=WRITE_TIMEOUT_S / WRITE_TIMEOUT_SLICE_COUNT)
             if future.done():
                 return future.result()
         timed_out.set()
@@ -157,7 +157,7 @@ class Journal:
         try:
             return self._commit([fields], timed_out)
         except (sqlite3.Error, OSError, ValueError) as error:  # ValueError: a forged seq has used the last number
-            if kind in RESULT_KINDS and self._is_full(error):
+            if kind in RESULT_RECORD_KINDS and self._is_full(error):
                 return self._commit_from_reserve(fields, error)
             raise self._make_write_error(error) from None
 
@@ -214,7 +214,7 @@ class Journal:
     def _prepare_fields(self, given: Mapping[str, Any]) -> dict[str, Any]:
         fields = to_json_value({name: value for name, value in given.items() if value is not None})
         # Like the writer of a record, these are never masked.
-        unmasked = {name: fields.pop(name) for name in ("event.kind", ORIGIN_KEY) if name in fields}
+        unmasked = {name: fields.pop(name) for name in ("event.kind", RECORD_ORIGIN_KEY) if name in fields}
         return {**unmasked, **redact_secrets(fields, self._secrets)}
 
     def _commit(self, records: Sequence[Mapping[str, Any]], timed_out: threading.Event | None = None) -> Record:
@@ -280,12 +280,12 @@ class Journal:
     def _is_full(self, error: Exception) -> bool:
         """Whether the disk is full, which SQLite can also report as "disk I/O error"."""
         with suppress(OSError):
-            return "full" in str(error) or read_free_bytes(self._folder) < RESERVE_BYTES
+            return "full" in str(error) or read_free_bytes(self._folder) < RESERVED_SPACE_BYTES
         return False
 
     def _commit_from_reserve(self, fields: Mapping[str, Any], cause: Exception) -> Record:
         """Use the reserve to record a result on a full disk, then accept no more records."""
-        (self._folder / RESERVE_FILE).unlink(missing_ok=True)
+        (self._folder / RESERVED_SPACE_FILE).unlink(missing_ok=True)
         try:
             record = self._commit([fields])
         except (sqlite3.Error, OSError) as error:
@@ -324,8 +324,8 @@ def export_records(path: Path) -> Iterator[str]:
         for row in iter_rows(path):
             record = decode_record(*row)
             fields = {**record.body, "seq": record.seq, "hash": row[3].hex()}
-            if record.corruption:
-                fields["corrupt"] = record.corruption
+            if record.corruption_reason:
+                fields["corrupt"] = record.corruption_reason
             yield json.dumps(fields, ensure_ascii=False)
     except sqlite3.Error as error:
         raise JournalError(f"Cannot export journal {path}: {error}. Run `watchkeeper journal verify`") from None

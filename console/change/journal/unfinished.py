@@ -15,10 +15,10 @@ from console.change.journal.record import Record
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot.activity import Effect
 
-END_KINDS = ("plan.finished", "plan.abandoned")
-BEGIN_KINDS = ("plan.confirmed", "plan.resumed", "plan.undoing")
-INTENT_KINDS = ("step.intent", "step.undo")
-RUNNER_RECORD_KINDS = (*BEGIN_KINDS, *INTENT_KINDS)
+RUN_END_RECORD_KINDS = ("plan.finished", "plan.abandoned")
+RUN_BEGIN_RECORD_KINDS = ("plan.confirmed", "plan.resumed", "plan.undoing")
+STEP_INTENT_RECORD_KINDS = ("step.intent", "step.undo")
+RUNNER_RECORD_KINDS = (*RUN_BEGIN_RECORD_KINDS, *STEP_INTENT_RECORD_KINDS)
 """Records that only the process of the run writes; after a resume this is another process."""
 
 
@@ -36,23 +36,23 @@ class RecordedRun(Immutable, kw_only=True):
     started_at: datetime = field(name="began")
     step_count: int = field(name="steps")
     verified_steps: int = field(name="proved")
-    last_intent: str = field(name="intent")
+    last_step_description: str = field(name="intent")
     """Description of the last started step; empty if none started."""
     command: str
     step: int
     """Number of the last started step; 0 if none started."""
     started_steps: int = field(name="begun")
     """Highest number of a started step; 0 if none started."""
-    intent_kind: str
+    last_step_record_kind: str = field(name="intent_kind")
     """Kind of the last intent: step.intent or step.undo; empty if there is none."""
-    was_answered: bool = field(name="answered")
+    has_operation_result: bool = field(name="answered")
     """The last operation was answered; its effect may still be unknown."""
     running: bool
     """Its process is alive, in this console or another."""
     outcome: str = field(name="ended")
     """done, failed, partial, unknown or abandoned; empty if it has not ended."""
     end_message: str = field(name="ending")
-    sent_changes: bool = field(name="changed", default=False)
+    has_sent_changes: bool = field(name="changed", default=False)
     """Some step has sent a change, not only waited."""
 
     @property
@@ -70,12 +70,14 @@ class RecordedRun(Immutable, kw_only=True):
         if self.running:
             return f"{prefix}, running in another console"
         if self.outcome == "partial":
-            return f"{prefix}, stopped {when}; last started: {self.last_intent or 'none'}"
+            return f"{prefix}, stopped {when}; last started: {self.last_step_description or 'none'}"
         if self.outcome:
             return f"{prefix}, outcome {self.outcome}: {self.end_message}"
-        last = "" if not self.last_intent else f"; last started: {self.last_intent}"
-        answer = "" if not self.last_intent else (" (answered)" if self.was_answered else " (no answer)")
-        undoing = "during its rollback, " if self.intent_kind == "step.undo" else ""
+        last = "" if not self.last_step_description else f"; last started: {self.last_step_description}"
+        answer = (
+            "" if not self.last_step_description else (" (answered)" if self.has_operation_result else " (no answer)")
+        )
+        undoing = "during its rollback, " if self.last_step_record_kind == "step.undo" else ""
         return f"{prefix}, interrupted {undoing}{when}{last}{answer}"
 
 
@@ -87,7 +89,7 @@ def list_unfinished_runs(records: Iterable[Record]) -> list[RecordedRun]:
 
 def _is_unfinished(run: RecordedRun, later_runs: Iterable[RecordedRun]) -> bool:
     if run.outcome == "partial":
-        return run.sent_changes and not any(_supersedes(later, run) for later in later_runs)
+        return run.has_sent_changes and not any(_supersedes(later, run) for later in later_runs)
     return run.outcome in ("", "unknown")
 
 
@@ -103,7 +105,7 @@ def list_completed_runs(records: Iterable[Record]) -> set[str]:
 
 def find_confirmed_plan(records: Iterable[Record], run: str) -> object:
     """The stored plan of a run; None if the journal does not have all of it."""
-    intact = [record for record in records if record.run == run and not record.corruption]
+    intact = [record for record in records if record.run == run and not record.corruption_reason]
     # Each takeover plans the run again.
     takeovers = [record for record in intact if record.kind == "plan.taken_over"]
     sources = takeovers[-1:] or [record for record in intact if record.kind == "plan.confirmed"]
@@ -114,7 +116,7 @@ def find_confirmed_plan(records: Iterable[Record], run: str) -> object:
 def _supersedes(later: RecordedRun, run: RecordedRun) -> bool:
     """Whether a later change has completed what a stopped run has left, so that it needs no attention."""
     same = (later.cluster, later.target) == (run.cluster, run.target)
-    completed = later.outcome == "done" and later.intent_kind != "step.undo"
+    completed = later.outcome == "done" and later.last_step_record_kind != "step.undo"
     restores = later.effect.returns_to_service or later.effect is Effect.RESTART
     return same and completed and (later.action == run.action or restores)
 
@@ -122,7 +124,7 @@ def _supersedes(later: RecordedRun, run: RecordedRun) -> bool:
 def _list_runs(records: Iterable[Record]) -> list[RecordedRun]:
     runs: dict[str, list[Record]] = {}
     for record in records:
-        if record.run and not record.corruption:
+        if record.run and not record.corruption_reason:
             runs.setdefault(record.run, []).append(record)
     return [_summarize_run(group) for group in runs.values() if any(r.kind in RUNNER_RECORD_KINDS for r in group)]
 
@@ -130,10 +132,10 @@ def _list_runs(records: Iterable[Record]) -> list[RecordedRun]:
 def _summarize_run(records: list[Record]) -> RecordedRun:
     owned = [record for record in records if record.kind in RUNNER_RECORD_KINDS]
     first = owned[0]
-    intents = [record for record in owned if record.kind in INTENT_KINDS]
+    intents = [record for record in owned if record.kind in STEP_INTENT_RECORD_KINDS]
     intent = intents[-1] if intents else None
     steps = first.detail.get("steps")
-    end = next((r for r in reversed(records) if r.kind in END_KINDS and r.seq > owned[-1].seq), None)
+    end = next((r for r in reversed(records) if r.kind in RUN_END_RECORD_KINDS and r.seq > owned[-1].seq), None)
     return RecordedRun(
         run=first.run or "",
         cluster=str(first.body.get("cluster", "")),
@@ -146,14 +148,15 @@ def _summarize_run(records: list[Record]) -> RecordedRun:
         started_at=first.at,
         step_count=steps if isinstance(steps, int) else 0,
         verified_steps=len({r.step for r in records if r.kind == "step.verified" and r.outcome == "success"}),
-        last_intent=str(intent.detail.get("does", "")) if intent else "",
+        last_step_description=str(intent.detail.get("does", "")) if intent else "",
         command=str(intent.detail.get("command", "")) if intent else "",
         step=intent.step or 0 if intent else 0,
         started_steps=max((record.step or 0 for record in intents), default=0),
-        intent_kind=intent.kind if intent else "",
-        was_answered=intent is not None and any(r.kind == "step.result" and r.seq > intent.seq for r in records),
+        last_step_record_kind=intent.kind if intent else "",
+        has_operation_result=intent is not None
+        and any(r.kind == "step.result" and r.seq > intent.seq for r in records),
         running=end is None and is_alive(owned[-1].body),
         outcome="" if end is None else "abandoned" if end.kind == "plan.abandoned" else end.outcome or "done",
         end_message=str(end.detail.get("says", "")) if end else "",
-        sent_changes=any(record.detail.get("command") for record in intents),
+        has_sent_changes=any(record.detail.get("command") for record in intents),
     )

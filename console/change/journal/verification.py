@@ -106,7 +106,7 @@ def _verify_records(path: Path) -> VerificationResult:
         own_seq = _read_own_seq(record)
         if moved := own_seq not in (None, seq):
             problems.append(Problem(seq, "reordered", f"record {seq} was moved: it was written as record {own_seq}"))
-        elif record.corruption and hash_record(prev, body) != digest:
+        elif record.corruption_reason and hash_record(prev, body) != digest:
             problems.append(Problem(seq, "changed", f"record {seq} was changed: its content does not match its hash"))
         elif prev != expected_prev and seq == expected_seq and not previous_moved:
             problems.append(Problem(seq, "rewritten", _describe_rewrite(seq)))
@@ -130,7 +130,7 @@ def _read_hash(path: Path, seq: int) -> str | None:
 def _read_own_seq(record: Record) -> int | None:
     """The seq in the record itself; None if the record is corrupt."""
     seq = record.body.get("seq")
-    return seq if isinstance(seq, int) and not record.corruption else None
+    return seq if isinstance(seq, int) and not record.corruption_reason else None
 
 
 def _describe_rewrite(seq: int) -> str:

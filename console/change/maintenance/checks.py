@@ -7,8 +7,8 @@ from msgspec.structs import replace
 from console.change.members import configuration as members
 from console.change.model.plan import Check, PlanError, describe_refusals
 from console.change.model.proof import ProofResult, report_no_data
-from console.cluster.analysis.candidates import list_up_to_date
-from console.cluster.analysis.whatif import Grade, Impact, assess_impact
+from console.cluster.analysis.candidates import list_up_to_date_members
+from console.cluster.analysis.whatif import Impact, SafetyGrade, assess_impact
 from console.cluster.snapshot import Member, MemberState, Snapshot
 from console.cluster.snapshot.inspection import Inspection
 from console.cluster.text import join_names
@@ -36,15 +36,19 @@ def check_inspection(inspection: Inspection, found: str) -> Check:
     return Check(name=name, ok=not problem, value=problem or found, limit="accessible")
 
 
-def list_other_copies(snapshot: Snapshot, name: str) -> list[Member]:
+def list_other_data_copies(snapshot: Snapshot, name: str) -> list[Member]:
     """The other voting members that have the newest writes."""
     replica_set = snapshot.replica_set
-    return [member for member in list_up_to_date(replica_set) if member.name != name] if replica_set.primary else []
+    return (
+        [member for member in list_up_to_date_members(replica_set) if member.name != name]
+        if replica_set.primary
+        else []
+    )
 
 
-def check_other_copies(snapshot: Snapshot, name: str) -> Check:
+def check_other_data_copies(snapshot: Snapshot, name: str) -> Check:
     """A majority has the data without this member; arbiters do not count."""
-    copies, majority = [member.name for member in list_other_copies(snapshot, name)], snapshot.replica_set.majority
+    copies, majority = [member.name for member in list_other_data_copies(snapshot, name)], snapshot.replica_set.majority
     return Check(
         name="other voting members with current data",
         ok=0 < majority <= len(copies),
@@ -54,22 +58,24 @@ def check_other_copies(snapshot: Snapshot, name: str) -> Check:
     )
 
 
-def assess_live_change(snapshot: Snapshot, loss: str = "", after: Snapshot | None = None) -> Impact:
+def assess_online_change(snapshot: Snapshot, loss: str = "", after: Snapshot | None = None) -> Impact:
     """The impact of a change that stops nothing; a `loss` that cannot be reversed needs a typed confirmation."""
     impact = assess_impact(snapshot, after or snapshot, tier="replica_set")
     summary = "; ".join(filter(None, (loss, "no member is stopped")))
-    return replace(impact, grade=Grade.DEGRADED if loss else Grade.SAFE, summary=summary, is_final=bool(loss))
+    return replace(
+        impact, grade=SafetyGrade.DEGRADED if loss else SafetyGrade.SAFE, summary=summary, is_irreversible=bool(loss)
+    )
 
 
-def judge_checks(checks: Iterable[Check], description: str) -> ProofResult:
+def checks_to_proof_result(checks: Iterable[Check], description: str) -> ProofResult:
     """The result of a precondition that repeats checks of the plan."""
-    failed = [check for check in checks if not check.ok and not check.only_warns]
+    failed = [check for check in checks if not check.ok and not check.is_warning_only]
     return ProofResult(not failed, describe_refusals(failed) or description)
 
 
-def report_unread(inspection: Inspection) -> ProofResult:
+def report_failed_inspection(inspection: Inspection) -> ProofResult:
     """The result of a proof whose inspection has failed or is too old."""
     subject = f"the {inspection.request.topic} of {inspection.request.member}"
     if inspection.problem and inspection.age_s is not None:
-        return ProofResult(False, f"cannot read {subject}: {inspection.problem}", no_data=True)
+        return ProofResult(False, f"cannot read {subject}: {inspection.problem}", is_data_missing=True)
     return report_no_data(f"on {subject}")

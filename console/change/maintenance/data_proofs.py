@@ -2,65 +2,73 @@
 
 from collections.abc import Iterator
 
+from msgspec import field
 from msgspec.structs import replace
 
-from console.change.maintenance.checks import check_other_copies, judge_checks, list_other_copies, report_unread
+from console.change.maintenance.checks import (
+    check_other_data_copies,
+    checks_to_proof_result,
+    list_other_data_copies,
+    report_failed_inspection,
+)
 from console.change.members import configuration as members
-from console.change.members.candidate import check_sync_oplog
+from console.change.members.candidate import check_oplog_covers_sync
 from console.change.members.stop_checks import check_data_safety
 from console.change.model.plan import Check
 from console.change.model.proof import Proof, ProofResult, is_outdated
 from console.change.nodes.proofs import HasServiceState, MemberCaughtUp
 from console.cluster.analysis.absence import is_lost
-from console.cluster.analysis.simulation import with_member_down
+from console.cluster.analysis.simulation import simulate_member_down
 from console.cluster.base.immutable import Immutable
 from console.cluster.diagnoses.progress import describe_sync_progress, is_syncing
 from console.cluster.snapshot import Health, MemberState, ServiceState, Snapshot
-from console.cluster.snapshot.inspection import DataDirectory, InspectionRequest, OldData, Topic
+from console.cluster.snapshot.inspection import DataDirectory, InspectionRequest, InspectionTopic, OldDataState
 
 STARTING_STATES = (MemberState.STARTUP, MemberState.REMOVED, MemberState.UNKNOWN)
 """How a member without data and users appears before its sync begins."""
 
 
-def check_dispensable(snapshot: Snapshot, name: str) -> Iterator[Check]:
+def check_data_is_redundant(snapshot: Snapshot, name: str) -> Iterator[Check]:
     """The replica set needs neither the data nor the vote of this member, and can give it a new copy."""
     primary = snapshot.replica_set.primary
     is_primary = primary is not None and primary.name == name
-    copies = check_other_copies(snapshot, name)
+    copies = check_other_data_copies(snapshot, name)
     yield copies
     if copies.ok and not is_primary:
-        after = with_member_down(snapshot, name)
-        if after.replica_set.term != snapshot.replica_set.term or not check_other_copies(after, name).ok:
+        after = simulate_member_down(snapshot, name)
+        if after.replica_set.term != snapshot.replica_set.term or not check_other_data_copies(after, name).ok:
             value, limit = f"the Primary needs {name} to reach a majority", "no broken links"
             yield Check(name="network between the members", ok=False, value=value, limit=limit)
     yield members.check_primary(snapshot.replica_set)
     if is_primary:
         yield Check(name=f"role of {name}", ok=False, value="Primary", limit="not Primary", fix="run `step-down` first")
     yield from check_data_safety(snapshot, name)
-    if sources := list_other_copies(snapshot, name):
-        yield replace(check_sync_oplog(snapshot.replica_set, sources), fix="run `resize-oplog` for the others first")
+    if sources := list_other_data_copies(snapshot, name):
+        yield replace(
+            check_oplog_covers_sync(snapshot.replica_set, sources), fix="run `resize-oplog` for the others first"
+        )
 
 
-class DataDispensable(Immutable, Proof, tag="DataDispensable"):
+class DataIsRedundant(Immutable, Proof, tag="DataDispensable"):
     """A majority of other members has the data."""
 
     member: str
-    stopped: bool = False
+    must_be_stopped: bool = field(name="stopped", default=False)
     """Also, the member no longer answers: this shows that the stopped service, and thus the host, is the right one."""
 
     @property
     def description(self) -> str:
-        state = "no longer answers" if self.stopped else "is not Primary"
+        state = "no longer answers" if self.must_be_stopped else "is not Primary"
         return f"{self.member} {state}, and a majority of other members has current data"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         member = snapshot.member(self.member)
         if member is None or not member.configured:
             return ProofResult(False, f"{self.member} is not in the configuration")
-        if self.stopped and member.may_vote and not is_lost(member):
+        if self.must_be_stopped and member.may_vote and not is_lost(member):
             fix = "check `ssh` and `service` of its node"
             return ProofResult(False, f"{self.member} may still run, although its service was stopped: {fix}")
-        return judge_checks(check_dispensable(snapshot, self.member), self.description)
+        return checks_to_proof_result(check_data_is_redundant(snapshot, self.member), self.description)
 
 
 class HasOldData(Immutable, Proof, tag="HasOldData"):
@@ -68,33 +76,33 @@ class HasOldData(Immutable, Proof, tag="HasOldData"):
 
     member: str
     directory: DataDirectory
-    state: OldData
-    running: bool = False
+    state: OldDataState
+    must_be_running: bool = field(name="running", default=False)
     """Also, the service runs. That alone would not show that it has started without its old data."""
 
     @property
     def inspection(self) -> InspectionRequest:
-        return InspectionRequest(Topic.DATA, self.member, self.directory.path)
+        return InspectionRequest(InspectionTopic.DATA, self.member, self.directory.path)
 
     @property
     def description(self) -> str:
-        if self.running:
+        if self.must_be_running:
             return f"the service of {self.member} is running without its old data"
         return self._describe(self.state)
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         inspection = snapshot.get_inspection(self.inspection)
         if inspection.data is None or is_outdated(inspection.age_s, since_s):
-            return report_unread(inspection)
+            return report_failed_inspection(inspection)
         if inspection.data.directory != self.directory:
             problem = f"{self.directory.path} of {self.member} is on another host or file system than in the plan"
-            return ProofResult(False, problem, no_data=True, final=True)
-        if self.running and inspection.data.old_data is self.state:
+            return ProofResult(False, problem, is_data_missing=True, is_final=True)
+        if self.must_be_running and inspection.data.old_data is self.state:
             return HasServiceState(self.member, ServiceState.RUNNING).evaluate(snapshot, since_s)
         return ProofResult(inspection.data.old_data is self.state, self._describe(inspection.data.old_data))
 
-    def _describe(self, state: OldData) -> str:
-        content = "no data that was moved aside" if state is OldData.NONE else f"its old data {state}"
+    def _describe(self, state: OldDataState) -> str:
+        content = "no data that was moved aside" if state is OldDataState.NONE else f"its old data {state}"
         return f"{self.member} has {content} in {self.directory.path}"
 
 

@@ -9,30 +9,30 @@ from console.change.maintenance import checks
 from console.change.maintenance.data_proofs import HasOldData
 from console.change.maintenance.operations import DeleteOldData
 from console.change.members import configuration as members
-from console.change.model.action import Action, Value
+from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import Check, Plan, Step
 from console.cluster.base.bytesize import format_bytes
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import DataFacts, InspectionRequest, OldData, Topic
+from console.cluster.snapshot.inspection import DataDirectoryInfo, InspectionRequest, InspectionTopic, OldDataState
 from console.ports.protocols import MovesData
 
 DELETE_TIMEOUT_S = 600.0
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """One step, which always needs a typed confirmation; none if there is no old data."""
     member = checks.find_data_member(snapshot, target)
-    inspection = snapshot.get_inspection(InspectionRequest(Topic.DATA, target))
+    inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.DATA, target))
     data, title = inspection.data, f"Delete the old data of {target}"
     access = checks.check_inspection(inspection, data.directory.path if data else "")
-    if data is None or data.old_data is OldData.NONE:
-        return Plan(title=title, checks=(access,), impact=checks.assess_live_change(snapshot))
+    if data is None or data.old_data is OldDataState.NONE:
+        return Plan(title=title, checks=(access,), impact=checks.assess_online_change(snapshot))
     step = Step(
-        description=f"delete {data.old_path} on {target}",
+        description=f"delete {data.old_data_path} on {target}",
         op=DeleteOldData(target, data.directory, data.moved_at_s),
-        proof=HasOldData(target, data.directory, OldData.NONE),
+        proof=HasOldData(target, data.directory, OldDataState.NONE),
         undo_note="deleted files cannot be restored",
         timeout_s=DELETE_TIMEOUT_S,
     )
@@ -40,22 +40,22 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
         title=title,
         checks=(access, *_check_deletion(snapshot, member, data)),
         steps=(step,),
-        impact=checks.assess_live_change(snapshot, f"{format_bytes(data.old_bytes)} are deleted permanently"),
+        impact=checks.assess_online_change(snapshot, f"{format_bytes(data.old_data_bytes)} are deleted permanently"),
         fingerprint=((f"{target} old data", f"{data.old_data} {data.moved_at_s}"),),
     )
 
 
-def _check_deletion(snapshot: Snapshot, member: Member, data: DataFacts) -> Iterator[Check]:
+def _check_deletion(snapshot: Snapshot, member: Member, data: DataDirectoryInfo) -> Iterator[Check]:
     yield Check(
         name=f"old data of {member.name}",
-        ok=data.old_data is not OldData.PARTLY_MOVED,
+        ok=data.old_data is not OldDataState.PARTLY_MOVED,
         value=f"{data.old_data} at {format_time(datetime.fromtimestamp(data.moved_at_s, UTC), 'minutes')}",
         limit="completely moved aside",
         fix="resume or roll back the interrupted resync",
     )
-    yield checks.check_other_copies(snapshot, member.name)
+    yield checks.check_other_data_copies(snapshot, member.name)
     # Only a warning: the member may need the space to finish its sync, or may need another resync.
-    yield replace(members.check_state(member, checks.SERVING_STATES), only_warns=True)
+    yield replace(members.check_member_state(member, checks.SERVING_STATES), is_warning_only=True)
 
 
 ACTION = Action(
@@ -66,7 +66,7 @@ ACTION = Action(
     draft_plan=make_plan,
     find_reversal=None,
     capabilities=(MovesData,),
-    inspection=Topic.DATA,
+    inspection_topic=InspectionTopic.DATA,
     list_targets=checks.list_data_members,
     is_destructive=True,
 )

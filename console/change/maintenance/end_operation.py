@@ -7,20 +7,20 @@ from msgspec.structs import replace
 
 from console.change.maintenance import checks
 from console.change.maintenance.operations import EndOperation
-from console.change.model.action import Action, Parameter, Value
+from console.change.model.action import Action, Parameter, ParameterValue
 from console.change.model.plan import Check, Plan, PlanError, Step
 from console.change.model.proof import Proof, ProofResult, is_outdated
-from console.cluster.base.duration import format_span
+from console.cluster.base.duration import format_time_span
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import InspectionRequest, Topic
+from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
 from console.cluster.snapshot.running import RunningOperation
 from console.ports.protocols import EndsOperations
 
-ID_PATTERN = re.compile(r"-?[0-9]{1,10}-[0-9a-f]{8}")
+OPERATION_ID_PATTERN = re.compile(r"-?[0-9]{1,10}-[0-9a-f]{8}")
 END_TIMEOUT_S = 30.0
-WRITE_LOSS = "it may write: outside a transaction, its changes so far remain"
+PARTIAL_WRITE_WARNING = "it may write: outside a transaction, its changes so far remain"
 
 
 class OperationEnded(Immutable, Proof, tag="OperationEnded"):
@@ -35,29 +35,29 @@ class OperationEnded(Immutable, Proof, tag="OperationEnded"):
 
     @property
     def inspection(self) -> InspectionRequest:
-        return InspectionRequest(Topic.OPERATION, self.member, operation=self.operation)
+        return InspectionRequest(InspectionTopic.OPERATION, self.member, operation=self.operation)
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         inspection = snapshot.get_inspection(self.inspection)
         if inspection.problem or is_outdated(inspection.age_s, since_s):
-            return checks.report_unread(inspection)
+            return checks.report_failed_inspection(inspection)
         if inspection.operation:  # not `unchanged`: it may be marked, and end later
             return ProofResult(False, f"operation {self.operation} still runs on {self.member}")
         return ProofResult(True, self.description)
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """One step; an operation that may write needs a typed confirmation."""
     checks.find_data_member(snapshot, target)
-    if not ID_PATTERN.fullmatch(operation_id := str(parameters["id"])):
+    if not OPERATION_ID_PATTERN.fullmatch(operation_id := str(parameters["id"])):
         expected = f"expected an ID such as 4711-1a2b3c4d, as `watchkeeper operations {target}` lists it"
         raise PlanError(f"{expected}, got '{operation_id}'" if operation_id else expected, parameter="id")
     proof = OperationEnded(target, operation_id)
-    inspection, impact = snapshot.get_inspection(proof.inspection), checks.assess_live_change(snapshot)
+    inspection, impact = snapshot.get_inspection(proof.inspection), checks.assess_online_change(snapshot)
     operation, title = inspection.operation, f"End operation {operation_id} on {target}"
     if inspection.problem:
         return Plan(title=title, checks=(checks.check_inspection(inspection, ""),), impact=impact)
-    if operation is None or operation.protection:
+    if operation is None or operation.protection_reason:
         return Plan(title=title, checks=(_check_operation(operation),), impact=impact)
     step = Step(
         description=f"end the {operation.command} on {operation.collection} from {operation.client}",
@@ -67,27 +67,31 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
         timeout_s=END_TIMEOUT_S,
     )
     read_impact = replace(impact, summary="it only reads: no data changes")
-    subject = f"the {operation.command} on {operation.collection}, running for {format_span(operation.duration_s)}"
+    subject = f"the {operation.command} on {operation.collection}, running for {format_time_span(operation.duration_s)}"
     client = " ".join(filter(None, (operation.application, operation.client)))
     return Plan(
         title=title,
         checks=(_check_operation(operation),),
         steps=(step,),
-        impact=checks.assess_live_change(snapshot, WRITE_LOSS) if operation.may_write else read_impact,
+        impact=checks.assess_online_change(snapshot, PARTIAL_WRITE_WARNING) if operation.may_write else read_impact,
         fingerprint=((f"{target} operation", "write" if operation.may_write else "read"),),
         notes=(f"Ends {subject}. Its client ({client}) gets an error, and may try again.",),
     )
 
 
 def _check_operation(operation: RunningOperation | None) -> Check:
-    found = (operation.protection or "running") if operation else "not found: it has ended, or the member was restarted"
-    is_allowed = operation is not None and not operation.protection
+    found = (
+        (operation.protection_reason or "running")
+        if operation
+        else "not found: it has ended, or the member was restarted"
+    )
+    is_allowed = operation is not None and not operation.protection_reason
     return Check(name="operation", ok=is_allowed, value=found, limit="a running operation of a client")
 
 
-def _add_id(request: InspectionRequest, parameters: Mapping[str, Value]) -> InspectionRequest | None:
+def _add_id(request: InspectionRequest, parameters: Mapping[str, ParameterValue]) -> InspectionRequest | None:
     operation_id = str(parameters.get("id"))
-    return replace(request, operation=operation_id) if ID_PATTERN.fullmatch(operation_id) else None
+    return replace(request, operation=operation_id) if OPERATION_ID_PATTERN.fullmatch(operation_id) else None
 
 
 ACTION = Action(
@@ -98,7 +102,7 @@ ACTION = Action(
     draft_plan=make_plan,
     find_reversal=None,
     capabilities=(EndsOperations,),
-    inspection=Topic.OPERATION,
+    inspection_topic=InspectionTopic.OPERATION,
     narrow_request=_add_id,
     parameters=(Parameter(name="id", value_type=str, default="", description="Its ID in the list of operations"),),
     list_targets=checks.list_data_members,

@@ -1,9 +1,10 @@
 """Changes of a member's files, oplog and certificate, and of the compatibility version."""
 
+from msgspec import field
 from msgspec.structs import replace
 
 from console.change.model.operation import Inspected, Operation
-from console.cluster.analysis.simulation import with_node_started, with_node_stopped
+from console.cluster.analysis.simulation import simulate_node_started, simulate_node_stopped
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.inspection import DataDirectory
@@ -14,7 +15,7 @@ from console.ports.protocols import (
     ReleasesBackupLocks,
     ResizesOplog,
     RotatesCertificates,
-    SetsCompatibility,
+    SetsCompatibilityVersion,
 )
 
 
@@ -24,21 +25,23 @@ class MoveData(Immutable, Operation, tag="MoveData"):
     causes_election = False
     member: str
     directory: DataDirectory
-    back: bool = False
+    is_restore: bool = field(name="back", default=False)
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.require(MovesData).move_data(self.member, self.directory, back=self.back)
+        await plugins.require_capability(MovesData).move_data(self.member, self.directory, back=self.is_restore)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require(MovesData).move_data_command(self.member, self.directory, back=self.back)
+        return plugins.require_capability(MovesData).move_data_command(
+            self.member, self.directory, back=self.is_restore
+        )
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         """The member after its initial sync."""
-        if self.back:
+        if self.is_restore:
             return snapshot
         members = (replace(m, too_stale=False) if m.name == self.member else m for m in snapshot.replica_set.members)
         emptied = replace(snapshot, replica_set=replace(snapshot.replica_set, members=tuple(members)))
-        return with_node_started(with_node_stopped(emptied, self.member), self.member)
+        return simulate_node_started(simulate_node_stopped(emptied, self.member), self.member)
 
 
 class DeleteOldData(Immutable, Inspected, Operation, tag="DeleteOldData"):
@@ -50,10 +53,10 @@ class DeleteOldData(Immutable, Inspected, Operation, tag="DeleteOldData"):
     moved_at_s: int
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.require(MovesData).delete_old_data(self.member, self.directory, self.moved_at_s)
+        await plugins.require_capability(MovesData).delete_old_data(self.member, self.directory, self.moved_at_s)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require(MovesData).delete_old_data_command(self.member, self.directory)
+        return plugins.require_capability(MovesData).delete_old_data_command(self.member, self.directory)
 
 
 class ResizeOplog(Immutable, Inspected, Operation, tag="ResizeOplog"):
@@ -62,16 +65,18 @@ class ResizeOplog(Immutable, Inspected, Operation, tag="ResizeOplog"):
     causes_election = False
     member: str
     size_bytes: int | None
-    hours: float | None
+    retention_hours: float | None = field(name="hours")
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.require(ResizesOplog).resize_oplog(self.member, self.size_bytes, self.hours)
+        await plugins.require_capability(ResizesOplog).resize_oplog(self.member, self.size_bytes, self.retention_hours)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require(ResizesOplog).resize_oplog_command(self.member, self.size_bytes, self.hours)
+        return plugins.require_capability(ResizesOplog).resize_oplog_command(
+            self.member, self.size_bytes, self.retention_hours
+        )
 
 
-class StoreRetention(Immutable, Inspected, Operation, tag="StoreRetention"):
+class SaveOplogRetention(Immutable, Inspected, Operation, tag="StoreRetention"):
     """Write the minimum retention to a member's configuration file; None removes it."""
 
     causes_election = False
@@ -80,26 +85,26 @@ class StoreRetention(Immutable, Inspected, Operation, tag="StoreRetention"):
     hours: float | None
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.require(ResizesOplog).store_retention(self.member, self.path, self.hours)
+        await plugins.require_capability(ResizesOplog).store_retention(self.member, self.path, self.hours)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require(ResizesOplog).store_retention_command(self.member, self.path, self.hours)
+        return plugins.require_capability(ResizesOplog).store_retention_command(self.member, self.path, self.hours)
 
 
-class SetCompatibility(Immutable, Operation, tag="SetCompatibility"):
+class SetCompatibilityVersion(Immutable, Operation, tag="SetCompatibility"):
     """Set the feature compatibility version of the replica set."""
 
     causes_election = False
-    series: str
+    release_series: str = field(name="series")
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.require(SetsCompatibility).set_compatibility(self.series)
+        await plugins.require_capability(SetsCompatibilityVersion).set_compatibility(self.release_series)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require(SetsCompatibility).set_compatibility_command(self.series)
+        return plugins.require_capability(SetsCompatibilityVersion).set_compatibility_command(self.release_series)
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
-        members = tuple(replace(member, compatibility=self.series) for member in snapshot.replica_set.members)
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
+        members = tuple(replace(member, compatibility=self.release_series) for member in snapshot.replica_set.members)
         return replace(snapshot, replica_set=replace(snapshot.replica_set, members=members))
 
 
@@ -111,10 +116,10 @@ class RotateCertificates(Immutable, Inspected, Operation, tag="RotateCertificate
     fingerprint: str
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.require(RotatesCertificates).rotate_certificates(self.member, self.fingerprint)
+        await plugins.require_capability(RotatesCertificates).rotate_certificates(self.member, self.fingerprint)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require(RotatesCertificates).rotate_certificates_command(self.member)
+        return plugins.require_capability(RotatesCertificates).rotate_certificates_command(self.member)
 
 
 class EndOperation(Immutable, Inspected, Operation, tag="EndOperation"):
@@ -125,10 +130,10 @@ class EndOperation(Immutable, Inspected, Operation, tag="EndOperation"):
     operation: str
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.require(EndsOperations).end_operation(self.member, self.operation)
+        await plugins.require_capability(EndsOperations).end_operation(self.member, self.operation)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require(EndsOperations).end_operation_command(self.member, self.operation)
+        return plugins.require_capability(EndsOperations).end_operation_command(self.member, self.operation)
 
 
 class ReleaseBackupLock(Immutable, Inspected, Operation, tag="ReleaseBackupLock"):
@@ -139,11 +144,11 @@ class ReleaseBackupLock(Immutable, Inspected, Operation, tag="ReleaseBackupLock"
     lock: str
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.require(ReleasesBackupLocks).release_backup_lock(self.member, self.lock)
+        await plugins.require_capability(ReleasesBackupLocks).release_backup_lock(self.member, self.lock)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require(ReleasesBackupLocks).release_backup_lock_command(self.member)
+        return plugins.require_capability(ReleasesBackupLocks).release_backup_lock_command(self.member)
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         members = (replace(m, backup_lock=False) if m.name == self.member else m for m in snapshot.replica_set.members)
         return replace(snapshot, replica_set=replace(snapshot.replica_set, members=tuple(members)))

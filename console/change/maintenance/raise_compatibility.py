@@ -2,81 +2,87 @@
 
 from collections.abc import Iterator, Mapping
 
+from msgspec import field
 from msgspec.structs import replace
 
-from console.change.maintenance.checks import assess_live_change, judge_checks
-from console.change.maintenance.operations import SetCompatibility
-from console.change.maintenance.versions import check_member_version, list_configured, parse_version, to_series
+from console.change.maintenance.checks import assess_online_change, checks_to_proof_result
+from console.change.maintenance.operations import SetCompatibilityVersion
+from console.change.maintenance.versions import (
+    check_member_version,
+    list_configured_members,
+    parse_version,
+    to_release_series,
+)
 from console.change.members import configuration as members
 from console.change.members.configuration_proofs import was_seen_within
-from console.change.model.action import Action, Value
+from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import Check, Plan, Step
 from console.change.model.proof import Proof, ProofResult, report_no_data
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import InspectionRequest, Topic
+from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
 from console.cluster.text import join_names
-from console.ports.protocols import SetsCompatibility
+from console.ports.protocols import SetsCompatibilityVersion
 
 STEP_TIMEOUT_S = 300.0
 
 
-class MembersRunSeries(Immutable, Proof, tag="MembersRunSeries"):
+class MembersRunRelease(Immutable, Proof, tag="MembersRunSeries"):
     """Every member runs this series; MongoDB would accept the command anyway, and cut off the others."""
 
-    series: str
+    release_series: str = field(name="series")
 
     @property
     def description(self) -> str:
-        return f"every member runs {self.series}"
+        return f"every member runs {self.release_series}"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        return judge_checks(_check_members(snapshot, self.series), self.description)
+        return checks_to_proof_result(_check_members(snapshot, self.release_series), self.description)
 
 
-class HasCompatibility(Immutable, Proof, tag="HasCompatibility"):
+class HasCompatibilityVersion(Immutable, Proof, tag="HasCompatibility"):
     """Every member with data and without a delay reports this feature compatibility version."""
 
-    series: str
+    release_series: str = field(name="series")
 
     @property
     def description(self) -> str:
-        return f"every member with current data reports compatibility version {self.series}"
+        return f"every member with current data reports compatibility version {self.release_series}"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        copies = [member for member in list_configured(snapshot) if member.data_bearing and not member.delay_s]
+        copies = [member for member in list_configured_members(snapshot) if member.data_bearing and not member.delay_s]
         for member in copies:
             if not was_seen_within(member, since_s) or not member.compatibility:
                 return report_no_data(f"from {member.name}")
-            if member.compatibility != self.series:
+            if member.compatibility != self.release_series:
                 return ProofResult(False, f"{member.name} reports compatibility version {member.compatibility}")
         if not copies:
             return report_no_data("from any member")
-        return ProofResult(True, f"compatibility version {self.series} on {join_names(m.name for m in copies)}")
+        return ProofResult(True, f"compatibility version {self.release_series} on {join_names(m.name for m in copies)}")
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Raise it to the newest series that any member runs; all must run it."""
-    primary, configured = snapshot.replica_set.primary, list_configured(snapshot)
+    primary, configured = snapshot.replica_set.primary, list_configured_members(snapshot)
     name = members.find_member(snapshot, target).name if target else primary.name if primary else ""
-    series = to_series(max((member.version for member in configured), key=parse_version, default=""))
+    series = to_release_series(max((member.version for member in configured), key=parse_version, default=""))
     current = primary.compatibility if primary else ""
     plan = Plan(
         title=f"Raise the feature compatibility version to {series or 'that of the members'}",
         target=name,
         checks=(members.check_primary(snapshot.replica_set, name), *_check_members(snapshot, series)),
-        impact=assess_live_change(snapshot),
+        impact=assess_online_change(snapshot),
         fingerprint=(("compatibility", current), *((f"{m.name} version", m.version) for m in configured)),
     )
     if current == series or not series:
         return plan
-    problem = snapshot.get_inspection(InspectionRequest(Topic.COMPATIBILITY, "")).problem
+    problem = snapshot.get_inspection(InspectionRequest(InspectionTopic.COMPATIBILITY, "")).problem
     step = Step(
         description=f"set the feature compatibility version to {series}",
-        precondition=MembersRunSeries(series),
-        op=SetCompatibility(series),
-        proof=HasCompatibility(series),
+        precondition=MembersRunRelease(series),
+        op=SetCompatibilityVersion(series),
+        proof=HasCompatibilityVersion(series),
         undo_note="none; to return to the previous series, restore a backup",
         timeout_s=STEP_TIMEOUT_S,
     )
@@ -89,15 +95,15 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
             Check(name="permission to change it", ok=not problem, value=problem or "yes", limit="yes"),
         ),
         steps=(step,),
-        impact=assess_live_change(snapshot, f"versions before {series} will no longer start on this data"),
+        impact=assess_online_change(snapshot, f"versions before {series} will no longer start on this data"),
         notes=("There is no rollback. Do this when the new version has worked for some days, and after a backup.",),
     )
 
 
 def _check_members(snapshot: Snapshot, series: str) -> Iterator[Check]:
-    for member in list_configured(snapshot):
+    for member in list_configured_members(snapshot):
         fix = "it would be cut off: finish the runbook `upgrade-mongodb` first"
-        is_older = to_series(member.version) not in ("", series)
+        is_older = to_release_series(member.version) not in ("", series)
         yield replace(check_member_version(snapshot, member.name, series), fix=fix if is_older else "")
         yield from members.check_backup_lock(member)
 
@@ -109,8 +115,8 @@ ACTION = Action(
     effect=Effect.OTHER,
     draft_plan=make_plan,
     find_reversal=None,
-    capabilities=(SetsCompatibility,),
-    inspection=Topic.COMPATIBILITY,
+    capabilities=(SetsCompatibilityVersion,),
+    inspection_topic=InspectionTopic.COMPATIBILITY,
     needs_target=False,
     list_targets=lambda snapshot: (primary.name,) if (primary := snapshot.replica_set.primary) else (),
     is_destructive=True,

@@ -6,14 +6,14 @@ from msgspec.structs import replace
 
 from console.change.maintenance import checks
 from console.change.maintenance.operations import ReleaseBackupLock
-from console.change.model.action import Action, Value
+from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import Plan, Step
 from console.change.model.proof import Proof, ProofResult, is_outdated
 from console.cluster.analysis.write_concern import describe_blocking_locks
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import InspectionRequest, Topic
+from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
 from console.ports.protocols import ReleasesBackupLocks
 
 
@@ -29,27 +29,27 @@ class BackupLockReleased(Immutable, Proof, tag="BackupLockReleased"):
 
     @property
     def inspection(self) -> InspectionRequest:
-        return InspectionRequest(Topic.BACKUP_LOCK, self.member)
+        return InspectionRequest(InspectionTopic.BACKUP_LOCK, self.member)
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         inspection = snapshot.get_inspection(self.inspection)
         if inspection.problem or is_outdated(inspection.age_s, since_s):
-            return checks.report_unread(inspection)
+            return checks.report_failed_inspection(inspection)
         if inspection.backup_lock == self.lock:
             return ProofResult(False, f"{self.member} is still locked")
         return ProofResult(True, self.description + ("; a newer lock stays" if inspection.backup_lock else ""))
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """One step, which always needs a typed confirmation; none without a lock."""
     member, title = checks.find_data_member(snapshot, target), f"Release the backup lock of {target}"
-    inspection = snapshot.get_inspection(InspectionRequest(Topic.BACKUP_LOCK, target))
+    inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.BACKUP_LOCK, target))
     lock = inspection.backup_lock
     check = replace(checks.check_inspection(inspection, "held" if lock else "none"), limit="can be released")
     if check.ok and member.backup_lock and not lock:
         check = replace(check, ok=False, value="it has just changed", fix="try again")
     if not lock:
-        return Plan(title=title, checks=(check,), impact=checks.assess_live_change(snapshot))
+        return Plan(title=title, checks=(check,), impact=checks.assess_online_change(snapshot))
     step = Step(
         description=f"release the backup lock of {target}",
         op=ReleaseBackupLock(target, lock),
@@ -66,7 +66,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
         title=title,
         checks=(check,),
         steps=(step,),
-        impact=checks.assess_live_change(snapshot, loss, step.op.predict(snapshot)),
+        impact=checks.assess_online_change(snapshot, loss, step.op.predict_snapshot(snapshot)),
         fingerprint=((f"{target} backup lock", lock),),
         notes=tuple(notes),
     )
@@ -80,7 +80,7 @@ ACTION = Action(
     draft_plan=make_plan,
     find_reversal=None,
     capabilities=(ReleasesBackupLocks,),
-    inspection=Topic.BACKUP_LOCK,
+    inspection_topic=InspectionTopic.BACKUP_LOCK,
     list_targets=lambda snapshot: tuple(member.name for member in snapshot.replica_set.members if member.backup_lock),
     is_destructive=True,
     repairs_replica_set=True,

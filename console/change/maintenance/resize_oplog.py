@@ -3,40 +3,42 @@
 from collections.abc import Iterator, Mapping
 from math import ceil
 
+from msgspec import field
+
 from console.change.maintenance import checks
-from console.change.maintenance.operations import ResizeOplog, StoreRetention
+from console.change.maintenance.operations import ResizeOplog, SaveOplogRetention
 from console.change.members import configuration as members
-from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, Reversal, Value
+from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, ParameterValue, Reversal
 from console.change.model.plan import Check, Plan, PlanError, Step
 from console.change.model.proof import Proof, ProofResult, is_outdated
-from console.cluster.analysis.oplog import MIN_WINDOW_S, SAFETY_FACTOR
+from console.cluster.analysis.oplog import MIN_WINDOW_S, WINDOW_SAFETY_FACTOR
 from console.cluster.base.bytesize import ByteSize, format_bytes
-from console.cluster.base.duration import format_span
+from console.cluster.base.duration import format_time_span
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import InspectionRequest, OplogFacts, Topic
+from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic, OplogInfo
 from console.cluster.text import join_names
 from console.ports.protocols import ResizesOplog
 
 MIB = 2**20
 MIN_SIZE_BYTES, MAX_SIZE_BYTES = 990 * MIB, 2**50
 """MongoDB's limits."""
-MAX_HOURS = 8760
-UNCHANGED_HOURS = -1.0
-RESERVED_DISK_SHARE = 0.1
+MAX_RETENTION_HOURS = 8760
+KEEP_CURRENT_RETENTION = -1.0
+RESERVED_DISK_FRACTION = 0.1
 STEP_TIMEOUT_S = 60.0
 
 PARAMETERS = (
     Parameter(
-        name="size", value_type=ByteSize, default=0, description="Size of the oplog", default_meaning="unchanged"
+        name="size", value_type=ByteSize, default=0, description="Size of the oplog", default_description="unchanged"
     ),
     Parameter(
         name="hours",
         value_type=float,
-        default=UNCHANGED_HOURS,
+        default=KEEP_CURRENT_RETENTION,
         description="Hours that it covers at least, even beyond its size",
-        default_meaning="unchanged",
+        default_description="unchanged",
     ),
 )
 
@@ -46,21 +48,24 @@ class HasOplogLimits(Immutable, Proof, tag="HasOplogLimits"):
 
     member: str
     size_bytes: int | None
-    hours: float | None
+    retention_hours: float | None = field(name="hours")
 
     @property
     def inspection(self) -> InspectionRequest:
-        return InspectionRequest(Topic.OPLOG, self.member)
+        return InspectionRequest(InspectionTopic.OPLOG, self.member)
 
     @property
     def description(self) -> str:
-        return f"{self.member} reports an oplog with {_format_limits(self.size_bytes, self.hours)}"
+        return f"{self.member} reports an oplog with {_format_limits(self.size_bytes, self.retention_hours)}"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         inspection = snapshot.get_inspection(self.inspection)
         if (oplog := inspection.oplog) is None or is_outdated(inspection.age_s, since_s):
-            return checks.report_unread(inspection)
-        holds = self.size_bytes in (None, _round_up(oplog.size_bytes)) and self.hours in (None, oplog.retention_hours)
+            return checks.report_failed_inspection(inspection)
+        holds = self.size_bytes in (None, _round_up(oplog.size_bytes)) and self.retention_hours in (
+            None,
+            oplog.retention_hours,
+        )
         return ProofResult(holds, HasOplogLimits(self.member, oplog.size_bytes, oplog.retention_hours).description)
 
 
@@ -72,7 +77,7 @@ class HasStoredRetention(Immutable, Proof, tag="HasStoredRetention"):
 
     @property
     def inspection(self) -> InspectionRequest:
-        return InspectionRequest(Topic.OPLOG, self.member)
+        return InspectionRequest(InspectionTopic.OPLOG, self.member)
 
     @property
     def description(self) -> str:
@@ -81,31 +86,31 @@ class HasStoredRetention(Immutable, Proof, tag="HasStoredRetention"):
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         inspection = snapshot.get_inspection(self.inspection)
         if (oplog := inspection.oplog) is None or is_outdated(inspection.age_s, since_s):
-            return checks.report_unread(inspection)
+            return checks.report_failed_inspection(inspection)
         if oplog.config_problem:
-            return ProofResult(False, oplog.config_problem, no_data=True)
-        found = HasStoredRetention(self.member, oplog.stored_hours)
+            return ProofResult(False, oplog.config_problem, is_data_missing=True)
+        found = HasStoredRetention(self.member, oplog.configured_retention_hours)
         return ProofResult(found == self, found.description)
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Store the retention, which a restart would forget, then change the running member."""
     member = checks.find_data_member(snapshot, target)
-    inspection = snapshot.get_inspection(InspectionRequest(Topic.OPLOG, target))
+    inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.OPLOG, target))
     oplog, title = inspection.oplog, f"Resize the oplog of {target}"
     current = _format_limits(oplog.size_bytes, oplog.retention_hours) if oplog else ""
     basics = (
-        members.check_state(member, checks.SERVING_STATES),
+        members.check_member_state(member, checks.SERVING_STATES),
         *members.check_backup_lock(member),
         checks.check_inspection(inspection, current),
     )
     if oplog is None:
-        return Plan(title=title, checks=basics, impact=checks.assess_live_change(snapshot))
+        return Plan(title=title, checks=basics, impact=checks.assess_online_change(snapshot))
     size_bytes, hours = _read_limits(parameters, oplog)
     shrinks = size_bytes < oplog.size_bytes or hours < oplog.retention_hours
     # A retention that was set by hand is stored too.
-    differs = hours != (oplog.retention_hours if oplog.config_problem else oplog.stored_hours or 0.0)
-    stores = parameters["hours"] != UNCHANGED_HOURS and differs
+    differs = hours != (oplog.retention_hours if oplog.config_problem else oplog.configured_retention_hours or 0.0)
+    stores = parameters["hours"] != KEEP_CURRENT_RETENTION and differs
     return Plan(
         title=title,
         checks=(
@@ -115,20 +120,22 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
             *(_check_shrinking(snapshot, member, oplog, size_bytes, hours) if shrinks else ()),
         ),
         steps=tuple(_make_steps(target, oplog, size_bytes, hours, stores)),
-        impact=checks.assess_live_change(snapshot, "the oldest entries may be deleted permanently" if shrinks else ""),
+        impact=checks.assess_online_change(
+            snapshot, "the oldest entries may be deleted permanently" if shrinks else ""
+        ),
         fingerprint=((f"{target} oplog", f"{oplog.size_bytes} bytes, {oplog.retention_hours:g} h"),),
         notes=("Each member has its own oplog: repeat this for the others.",),
     )
 
 
-def _read_limits(parameters: Mapping[str, Value], oplog: OplogFacts) -> tuple[int, float]:
+def _read_limits(parameters: Mapping[str, ParameterValue], oplog: OplogInfo) -> tuple[int, float]:
     """Size and retention afterwards. Raises PlanError."""
     size_bytes, hours = int(parameters["size"]), float(parameters["hours"])
-    if not size_bytes and hours == UNCHANGED_HOURS:
+    if not size_bytes and hours == KEEP_CURRENT_RETENTION:
         raise PlanError("give a size or a number of hours, for example --size 20GiB or --hours 24")
-    if hours != UNCHANGED_HOURS and not 0 <= hours <= MAX_HOURS:
-        raise PlanError(f"expected 0 to {MAX_HOURS}, got {hours:g}", parameter="hours")
-    hours = oplog.retention_hours if hours == UNCHANGED_HOURS else hours
+    if hours != KEEP_CURRENT_RETENTION and not 0 <= hours <= MAX_RETENTION_HOURS:
+        raise PlanError(f"expected 0 to {MAX_RETENTION_HOURS}, got {hours:g}", parameter="hours")
+    hours = oplog.retention_hours if hours == KEEP_CURRENT_RETENTION else hours
     if size_bytes in (0, oplog.size_bytes):
         return oplog.size_bytes, hours
     if not MIN_SIZE_BYTES <= size_bytes <= MAX_SIZE_BYTES:
@@ -136,17 +143,17 @@ def _read_limits(parameters: Mapping[str, Value], oplog: OplogFacts) -> tuple[in
     return _round_up(size_bytes), hours
 
 
-def _check_config(name: str, oplog: OplogFacts, required: bool) -> Check:
+def _check_config(name: str, oplog: OplogInfo, required: bool) -> Check:
     return Check(
         name=f"configuration file of {name}",
         ok=not oplog.config_problem,
         value=oplog.config_problem or oplog.config_path,
         limit="writable, as a restart would forget the hours",
-        only_warns=not required,
+        is_warning_only=not required,
     )
 
 
-def _check_disk(member: Member, oplog: OplogFacts, size_bytes: int, hours: float) -> Iterator[Check]:
+def _check_disk(member: Member, oplog: OplogInfo, size_bytes: int, hours: float) -> Iterator[Check]:
     """MongoDB accepts any size. Compression is not counted, because encrypted values do not compress."""
     if size_bytes <= oplog.size_bytes and hours <= oplog.retention_hours:
         return
@@ -155,7 +162,10 @@ def _check_disk(member: Member, oplog: OplogFacts, size_bytes: int, hours: float
         yield Check(name=name, ok=False, value="the disk or the rate of writes is not measured", limit="known")
         return
     growth_bytes = max(0, max(size_bytes, int(rate * hours * 3600)) - oplog.used_bytes)
-    free_bytes, reserve_bytes = member.disk_bytes - member.disk_used_bytes, int(member.disk_bytes * RESERVED_DISK_SHARE)
+    free_bytes, reserve_bytes = (
+        member.disk_bytes - member.disk_used_bytes,
+        int(member.disk_bytes * RESERVED_DISK_FRACTION),
+    )
     yield Check(
         name=name,
         ok=free_bytes >= growth_bytes + reserve_bytes,
@@ -166,27 +176,27 @@ def _check_disk(member: Member, oplog: OplogFacts, size_bytes: int, hours: float
 
 
 def _check_shrinking(
-    snapshot: Snapshot, member: Member, oplog: OplogFacts, size_bytes: int, hours: float
+    snapshot: Snapshot, member: Member, oplog: OplogInfo, size_bytes: int, hours: float
 ) -> Iterator[Check]:
     """No member may lose the entries that it has yet to copy."""
     copies = [other for other in snapshot.replica_set.members if other.configured and other.data_bearing]
-    absent = [m.name for m in copies if m.lag_s is None or not members.check_state(m, checks.SERVING_STATES).ok]
+    absent = [m.name for m in copies if m.lag_s is None or not members.check_member_state(m, checks.SERVING_STATES).ok]
     yield Check(name="members that do not replicate", ok=not absent, value=join_names(absent), limit="none")
     rate = _estimate_bytes_per_s(member, oplog)
     window_s = max(hours * 3600, size_bytes / rate if rate else 0.0)
-    needed_s = max(MIN_WINDOW_S, *(SAFETY_FACTOR * max(other.lag_s or 0.0, other.delay_s) for other in copies))
-    value, limit = format_span(window_s) if window_s else "unknown", f"at least {format_span(needed_s)}"
+    needed_s = max(MIN_WINDOW_S, *(WINDOW_SAFETY_FACTOR * max(other.lag_s or 0.0, other.delay_s) for other in copies))
+    value, limit = format_time_span(window_s) if window_s else "unknown", f"at least {format_time_span(needed_s)}"
     yield Check(name="oplog window afterwards", ok=window_s >= needed_s, value=value, limit=limit)
 
 
-def _make_steps(name: str, oplog: OplogFacts, size_bytes: int, hours: float, stores: bool) -> Iterator[Step]:
+def _make_steps(name: str, oplog: OplogInfo, size_bytes: int, hours: float, stores: bool) -> Iterator[Step]:
     if stores and not oplog.config_problem:
         yield Step(
             description=f"write {_format_limits(None, hours)} to {oplog.config_path} on {name}",
-            op=StoreRetention(name, oplog.config_path, hours or None),
+            op=SaveOplogRetention(name, oplog.config_path, hours or None),
             proof=HasStoredRetention(name, hours or None),
-            undo=StoreRetention(name, oplog.config_path, oplog.stored_hours),
-            undo_proof=HasStoredRetention(name, oplog.stored_hours),
+            undo=SaveOplogRetention(name, oplog.config_path, oplog.configured_retention_hours),
+            undo_proof=HasStoredRetention(name, oplog.configured_retention_hours),
             timeout_s=STEP_TIMEOUT_S,
         )
     resizes, retains = size_bytes != oplog.size_bytes, hours != oplog.retention_hours
@@ -205,7 +215,7 @@ def _make_steps(name: str, oplog: OplogFacts, size_bytes: int, hours: float, sto
         )
 
 
-def _estimate_bytes_per_s(member: Member, oplog: OplogFacts) -> float | None:
+def _estimate_bytes_per_s(member: Member, oplog: OplogInfo) -> float | None:
     return None if member.oplog_window_s is None else oplog.used_bytes / max(1.0, member.oplog_window_s)
 
 
@@ -219,8 +229,8 @@ def _format_limits(size_bytes: int | None, hours: float | None) -> str:
     return " and ".join(filter(None, (size, retention)))
 
 
-def _read_settings(snapshot: Snapshot, target: str, given: Mapping[str, Value]) -> CurrentSettings:
-    oplog = snapshot.get_inspection(InspectionRequest(Topic.OPLOG, target)).oplog
+def _read_settings(snapshot: Snapshot, target: str, given: Mapping[str, ParameterValue]) -> CurrentSettings:
+    oplog = snapshot.get_inspection(InspectionRequest(InspectionTopic.OPLOG, target)).oplog
     if oplog is None:
         return {p.name: CurrentSetting(value="", range_hint="", display_text="unknown") for p in PARAMETERS}
     return {
@@ -233,7 +243,7 @@ def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
     undo = plan.steps[-1].undo if plan.steps else None
     if not isinstance(undo, ResizeOplog):
         return None
-    values = (("size", undo.size_bytes), ("hours", undo.hours))
+    values = (("size", undo.size_bytes), ("hours", undo.retention_hours))
     parameters = tuple((name, value) for name, value in values if value is not None)
     return Reversal(action=plan.action, target=plan.target, parameters=parameters)
 
@@ -246,7 +256,7 @@ ACTION = Action(
     draft_plan=make_plan,
     find_reversal=_find_reversal,
     capabilities=(ResizesOplog,),
-    inspection=Topic.OPLOG,
+    inspection_topic=InspectionTopic.OPLOG,
     parameters=PARAMETERS,
     list_targets=checks.list_data_members,
     read_settings=_read_settings,

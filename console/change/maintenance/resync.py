@@ -6,48 +6,48 @@ from math import inf
 from msgspec.structs import replace
 
 from console.change.maintenance.checks import check_inspection, find_data_member, list_data_members
-from console.change.maintenance.data_proofs import DataDispensable, HasOldData, MemberResynced, check_dispensable
+from console.change.maintenance.data_proofs import DataIsRedundant, HasOldData, MemberResynced, check_data_is_redundant
 from console.change.maintenance.operations import MoveData
 from console.change.members import configuration as members
-from console.change.members.candidate import estimate_sync_s
-from console.change.model.action import Action, Value, make_deadline_parameters
+from console.change.members.candidate import estimate_sync_duration_s
+from console.change.model.action import Action, ParameterValue, make_deadline_parameters
 from console.change.model.plan import Check, Plan, Step, make_wait_step
 from console.change.nodes.checks import check_service, check_service_permission
 from console.change.nodes.operations import ControlService
 from console.change.nodes.proofs import HasServiceState
 from console.change.nodes.service import MIN_STOP_TIMEOUT_S, START_TIMEOUT_S, find_node
-from console.cluster.analysis.simulation import with_member_down
-from console.cluster.analysis.whatif import Grade, assess_impact
+from console.cluster.analysis.simulation import simulate_member_down
+from console.cluster.analysis.whatif import SafetyGrade, assess_impact
 from console.cluster.base.bytesize import format_bytes
-from console.cluster.base.duration import format_span
+from console.cluster.base.duration import format_time_span
 from console.cluster.snapshot import Health, Member, MemberState, Node, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import DataFacts, InspectionRequest, OldData, Topic
+from console.cluster.snapshot.inspection import DataDirectoryInfo, InspectionRequest, InspectionTopic, OldDataState
 from console.ports.protocols import MovesData
 
-TIMEOUT_CHOICES = ("wait", "extend")
-MOVE_TIMEOUT_S = 120.0
+CHOICES_ON_TIMEOUT = ("wait", "extend")
+DATA_MOVE_TIMEOUT_S = 120.0
 DISK_SAFETY_FACTOR = 1.2
 """Index builds need temporary files, and writes continue meanwhile."""
-JOURNAL_BYTES = 300 * 2**20
+PREALLOCATED_JOURNAL_BYTES = 300 * 2**20
 """The journal files that a new data directory gets at once."""
 RESYNCABLE_STATES = (MemberState.SECONDARY, MemberState.RECOVERING)
 
 PARAMETERS = make_deadline_parameters(
-    86400.0, "How long to wait for the initial sync", "the sync is not finished", TIMEOUT_CHOICES, max_s=604800
+    86400.0, "How long to wait for the initial sync", "the sync is not finished", CHOICES_ON_TIMEOUT, max_s=604800
 )
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Stop, move the data aside, start, and wait for the initial sync."""
     member, node = find_data_member(snapshot, target), find_node(snapshot, target)
-    inspection = snapshot.get_inspection(InspectionRequest(Topic.DATA, target))
+    inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.DATA, target))
     data = inspection.data
-    impact = assess_impact(snapshot, with_member_down(snapshot, target), tier="replica_set")
+    impact = assess_impact(snapshot, simulate_member_down(snapshot, target), tier="replica_set")
     return Plan(
         title=f"Resync {target}",
         checks=(
-            *check_dispensable(snapshot, target),
+            *check_data_is_redundant(snapshot, target),
             *_check_node(member, node),
             check_inspection(inspection, f"{data.directory.path}, in use by {target}" if data else ""),
             *(_check_directory(target, data) if data else ()),
@@ -55,10 +55,10 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
         steps=tuple(_make_steps(node, data, float(parameters["deadline"]))) if data else (),
         impact=replace(
             impact,
-            grade=Grade.DEGRADED if impact.grade is Grade.SAFE else impact.grade,
+            grade=SafetyGrade.DEGRADED if impact.grade is SafetyGrade.SAFE else impact.grade,
             summary=f"{target} has no data until its sync ends; {impact.summary}",
         ),
-        fingerprint=(*members.make_fingerprint(snapshot), (f"{target} process", member.process_id)),
+        fingerprint=(*members.make_state_fingerprint(snapshot), (f"{target} process", member.process_id)),
         notes=tuple(_list_notes(snapshot, member)),
     )
 
@@ -66,7 +66,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
 def _check_node(member: Member, node: Node) -> Iterator[Check]:
     fix = "start it: only a running member shows which directory is its own" if member.health is Health.DOWN else ""
     if not member.writable:  # another check refuses the Primary
-        yield replace(members.check_state(member, RESYNCABLE_STATES), fix=fix)
+        yield replace(members.check_member_state(member, RESYNCABLE_STATES), fix=fix)
     yield check_service(node, (ServiceState.RUNNING,))
     yield from check_service_permission(node)
     if set(node.roles) != {"member"}:
@@ -74,27 +74,27 @@ def _check_node(member: Member, node: Node) -> Iterator[Check]:
         yield Check(name=f"roles of {node.name}", ok=False, value=", ".join(node.roles), limit="only member", fix=fix)
 
 
-def _check_directory(name: str, data: DataFacts) -> Iterator[Check]:
-    if data.old_data is not OldData.NONE:
+def _check_directory(name: str, data: DataDirectoryInfo) -> Iterator[Check]:
+    if data.old_data is not OldDataState.NONE:
         fix = f"run `delete-old-data {name}` first"
         yield Check(name="data of an earlier resync", ok=False, value=data.old_data.value, limit="none", fix=fix)
     yield _check_free_space(name, data)
 
 
-def _check_free_space(name: str, data: DataFacts) -> Check:
+def _check_free_space(name: str, data: DataDirectoryInfo) -> Check:
     label, free = f"free disk space of {name}", format_bytes(data.free_bytes)
-    if data.source_bytes is None:
+    if data.primary_data_bytes is None:
         return Check(name=label, ok=False, value=free, limit="the size of the Primary's data, which is unknown")
-    needed_bytes = int(data.source_bytes * DISK_SAFETY_FACTOR) + JOURNAL_BYTES
+    needed_bytes = int(data.primary_data_bytes * DISK_SAFETY_FACTOR) + PREALLOCATED_JOURNAL_BYTES
     limit = f"at least {format_bytes(needed_bytes)}, as the old data stays"
     return Check(name=label, ok=data.free_bytes >= needed_bytes, value=free, limit=limit, fix="enlarge the disk first")
 
 
-def _make_steps(node: Node, data: DataFacts, deadline_s: float) -> Iterator[Step]:
+def _make_steps(node: Node, data: DataDirectoryInfo, deadline_s: float) -> Iterator[Step]:
     name, directory = node.name, data.directory
     yield Step(
         description=f"stop the service of {name}",
-        precondition=DataDispensable(name),
+        precondition=DataIsRedundant(name),
         op=ControlService(name, "stop"),
         proof=HasServiceState(name, ServiceState.STOPPED),
         undo=ControlService(name, "start"),
@@ -103,33 +103,33 @@ def _make_steps(node: Node, data: DataFacts, deadline_s: float) -> Iterator[Step
         timeout_s=max(MIN_STOP_TIMEOUT_S, node.stop_timeout_s or 0.0),
     )
     yield Step(
-        description=f"move the data of {name} to {data.old_path}",
-        precondition=DataDispensable(name, stopped=True),
+        description=f"move the data of {name} to {data.old_data_path}",
+        precondition=DataIsRedundant(name, must_be_stopped=True),
         op=MoveData(name, directory),
-        proof=HasOldData(name, directory, OldData.MOVED),
-        undo=MoveData(name, directory, back=True),
-        undo_proof=HasOldData(name, directory, OldData.NONE),
+        proof=HasOldData(name, directory, OldDataState.MOVED),
+        undo=MoveData(name, directory, is_restore=True),
+        undo_proof=HasOldData(name, directory, OldDataState.NONE),
         stops_rollback=True,
-        timeout_s=MOVE_TIMEOUT_S,
+        timeout_s=DATA_MOVE_TIMEOUT_S,
     )
     yield Step(
         description=f"start the service of {name}",
         op=ControlService(name, "start"),
-        proof=HasOldData(name, directory, OldData.MOVED, running=True),
+        proof=HasOldData(name, directory, OldDataState.MOVED, must_be_running=True),
         undo_note="none, as the new data may hold acknowledged writes; the old data is kept",
         timeout_s=START_TIMEOUT_S,
     )
     description = f"wait until {name} has copied all data and caught up"
     yield make_wait_step(
-        description, MemberResynced(name), deadline_s, stable_for_s=1.0, timeout_choices=TIMEOUT_CHOICES
+        description, MemberResynced(name), deadline_s, stable_for_s=1.0, timeout_choices=CHOICES_ON_TIMEOUT
     )
 
 
 def _list_notes(snapshot: Snapshot, member: Member) -> Iterator[str]:
     name, primary = member.name, snapshot.replica_set.primary
     yield f"There is no rollback once {name} has started again. Its old data stays until `delete-old-data {name}`."
-    if (estimate_s := estimate_sync_s(snapshot.replica_set)) is not None:
-        yield f"Estimated time: {format_span(estimate_s)}. It puts load on the member from which it copies."
+    if (estimate_s := estimate_sync_duration_s(snapshot.replica_set)) is not None:
+        yield f"Estimated time: {format_time_span(estimate_s)}. It puts load on the member from which it copies."
     yield "Its oplog starts again with the size in its configuration: repeat an earlier `resize-oplog --size`."
     if primary and member.priority > primary.priority:
         yield f"{name} has a higher priority than {primary.name}: it becomes Primary by an election after the sync."
@@ -140,11 +140,11 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     proof = next(step.proof for step in plan.steps if isinstance(step.proof, HasOldData))
     result, data = proof.evaluate(snapshot, inf), snapshot.get_inspection(proof.inspection).data
     name = f"data directory of {plan.target}"
-    directory = Check(name=name, ok=not result.no_data, value=result.message, limit="that of the plan")
+    directory = Check(name=name, ok=not result.is_data_missing, value=result.message, limit="that of the plan")
     node = find_node(snapshot, plan.target)
-    has_started = result.holds and node.service is ServiceState.RUNNING
+    has_started = result.is_satisfied and node.service is ServiceState.RUNNING
     # Without a Primary the size is unknown, and the member must be able to start: its vote may be needed.
-    if has_started or data is None or data.source_bytes is None:
+    if has_started or data is None or data.primary_data_bytes is None:
         return check_service(node), directory
     return check_service(node), directory, _check_free_space(plan.target, data)
 
@@ -157,7 +157,7 @@ ACTION = Action(
     draft_plan=make_plan,
     find_reversal=None,
     capabilities=(MovesData,),
-    inspection=Topic.DATA,
+    inspection_topic=InspectionTopic.DATA,
     parameters=PARAMETERS,
     list_targets=list_data_members,
     is_destructive=True,

@@ -7,17 +7,17 @@ from msgspec.structs import replace
 from console.change.maintenance import checks
 from console.change.maintenance.operations import RotateCertificates
 from console.change.members import configuration as members
-from console.change.model.action import Action, Value
+from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import Check, Plan, Step
 from console.change.model.proof import Proof, ProofResult, is_outdated
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import Certificate, CertificateFacts, InspectionRequest, Topic
+from console.cluster.snapshot.inspection import Certificate, CertificateInfo, InspectionRequest, InspectionTopic
 from console.ports.protocols import RotatesCertificates
 
-SHOWN_DIGITS = 16
+SHOWN_FINGERPRINT_DIGITS = 16
 STEP_TIMEOUT_S = 60.0
 
 
@@ -29,61 +29,66 @@ class ServesCertificate(Immutable, Proof, tag="ServesCertificate"):
 
     @property
     def inspection(self) -> InspectionRequest:
-        return InspectionRequest(Topic.CERTIFICATE, self.member)
+        return InspectionRequest(InspectionTopic.CERTIFICATE, self.member)
 
     @property
     def description(self) -> str:
-        return f"a new connection to {self.member} works, and gets certificate {self.fingerprint[:SHOWN_DIGITS]}"
+        return (
+            f"a new connection to {self.member} works, "
+            f"and gets certificate {self.fingerprint[:SHOWN_FINGERPRINT_DIGITS]}"
+        )
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         inspection = snapshot.get_inspection(self.inspection)
         if inspection.certificate is None or is_outdated(inspection.age_s, since_s):
-            return checks.report_unread(inspection)
-        served = inspection.certificate.served
+            return checks.report_failed_inspection(inspection)
+        served = inspection.certificate.in_use
         message = f"a new connection to {self.member} gets certificate {_describe(served)}"
         return ProofResult(served.fingerprint == self.fingerprint, message)
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Check the file, because MongoDB also loads one that every client rejects; then send one command."""
     member = checks.find_data_member(snapshot, target)
-    inspection = snapshot.get_inspection(InspectionRequest(Topic.CERTIFICATE, target))
+    inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.CERTIFICATE, target))
     facts = inspection.certificate
     fix = "no login is possible with an expired certificate: replace the file, and restart mongod on its host"
     plan = Plan(
         title=f"Rotate the certificates of {target}",
         checks=(
-            replace(members.check_state(member, checks.SERVING_STATES), fix=fix if member.certificate_expired else ""),
-            checks.check_inspection(inspection, _describe(facts.served) if facts else ""),
+            replace(
+                members.check_member_state(member, checks.SERVING_STATES), fix=fix if member.certificate_expired else ""
+            ),
+            checks.check_inspection(inspection, _describe(facts.in_use) if facts else ""),
         ),
-        impact=checks.assess_live_change(snapshot),
+        impact=checks.assess_online_change(snapshot),
     )
     if facts is None:
         return plan
-    if facts.stored == facts.served:
-        warnings = (replace(check, only_warns=True) for check in _check_file(facts) if not check.ok)
+    if facts.on_disk == facts.in_use:
+        warnings = (replace(check, is_warning_only=True) for check in _check_file(facts) if not check.ok)
         note = f"{target} already uses the certificate in {facts.path}. Replace that file first."
         return replace(plan, checks=(*plan.checks, *warnings), notes=(note,))
     step = Step(
         description=f"let {target} load {facts.path}",
-        op=RotateCertificates(target, facts.stored.fingerprint),
-        proof=ServesCertificate(target, facts.stored.fingerprint),
+        op=RotateCertificates(target, facts.on_disk.fingerprint),
+        proof=ServesCertificate(target, facts.on_disk.fingerprint),
         undo_note="none; put the old file back by hand, then rotate again or restart mongod",
         timeout_s=STEP_TIMEOUT_S,
     )
-    risk = "" if facts.stored.issuer == facts.served.issuer else "clients that do not trust the new issuer will fail"
+    risk = "" if facts.on_disk.issuer == facts.in_use.issuer else "clients that do not trust the new issuer will fail"
     return replace(
         plan,
         checks=(*plan.checks, *_check_file(facts)),
         steps=(step,),
-        impact=checks.assess_live_change(snapshot, risk),
-        fingerprint=((f"{target} certificate", facts.served.fingerprint), (facts.path, facts.stored.fingerprint)),
+        impact=checks.assess_online_change(snapshot, risk),
+        fingerprint=((f"{target} certificate", facts.in_use.fingerprint), (facts.path, facts.on_disk.fingerprint)),
         notes=("Open connections continue. Keep the old file until your applications have connected again.",),
     )
 
 
-def _check_file(facts: CertificateFacts) -> Iterator[Check]:
-    stored, served = facts.stored, facts.served
+def _check_file(facts: CertificateInfo) -> Iterator[Check]:
+    stored, served = facts.on_disk, facts.in_use
     yield Check(
         name=f"new certificate in {facts.path}",
         ok=not facts.defects,
@@ -93,14 +98,19 @@ def _check_file(facts: CertificateFacts) -> Iterator[Check]:
     )
     if stored.issuer != served.issuer:
         fix = "all members and clients must trust the new one; CAFile is loaded too, and must keep the old one"
-        yield Check(name="its issuer", ok=False, value=stored.issuer, limit=served.issuer, fix=fix, only_warns=True)
+        yield Check(
+            name="its issuer", ok=False, value=stored.issuer, limit=served.issuer, fix=fix, is_warning_only=True
+        )
     if stored.expires_at < served.expires_at:
         value = format_time(stored.expires_at, "minutes")
-        yield Check(name="its expiry", ok=False, value=value, limit="later than the current one", only_warns=True)
+        yield Check(name="its expiry", ok=False, value=value, limit="later than the current one", is_warning_only=True)
 
 
 def _describe(certificate: Certificate) -> str:
-    return f"{certificate.fingerprint[:SHOWN_DIGITS]}, valid until {format_time(certificate.expires_at, 'minutes')}"
+    return (
+        f"{certificate.fingerprint[:SHOWN_FINGERPRINT_DIGITS]}, "
+        f"valid until {format_time(certificate.expires_at, 'minutes')}"
+    )
 
 
 ACTION = Action(
@@ -111,6 +121,6 @@ ACTION = Action(
     draft_plan=make_plan,
     find_reversal=None,
     capabilities=(RotatesCertificates,),
-    inspection=Topic.CERTIFICATE,
+    inspection_topic=InspectionTopic.CERTIFICATE,
     list_targets=checks.list_data_members,
 )

@@ -10,7 +10,7 @@ from console.cluster.snapshot import Member, Snapshot
 from console.cluster.text import join_names
 
 VERSION_PATTERN = re.compile(r"[0-9]{1,3}\.[0-9]{1,3}(\.[0-9]{1,4})?")
-NEXT_SERIES = {
+UPGRADE_TARGETS_BY_VERSION = {
     "4.4": ("5.0",),
     "5.0": ("6.0",),
     "6.0": ("7.0",),
@@ -28,12 +28,12 @@ def parse_version(version: str) -> tuple[int, ...]:
     return tuple(map(int, match[0].split("."))) if match else ()
 
 
-def to_series(version: str) -> str:
+def to_release_series(version: str) -> str:
     """`8.0` for `8.0.23`."""
     return ".".join(map(str, parse_version(version)[:2]))
 
 
-def list_configured(snapshot: Snapshot) -> list[Member]:
+def list_configured_members(snapshot: Snapshot) -> list[Member]:
     return [member for member in snapshot.replica_set.members if member.configured]
 
 
@@ -51,7 +51,7 @@ def check_member_version(snapshot: Snapshot, name: str, version: str) -> Check:
 
 def check_all_versions(snapshot: Snapshot, version: str) -> Check:
     """The first member that does not run this version, if there is one."""
-    results = [check_member_version(snapshot, member.name, version) for member in list_configured(snapshot)]
+    results = [check_member_version(snapshot, member.name, version) for member in list_configured_members(snapshot)]
     found = join_names(result.value for result in results)
     summary = Check(name="version of every member", ok=bool(results), value=found, limit=version)
     return next((result for result in results if not result.ok), summary)
@@ -60,7 +60,7 @@ def check_all_versions(snapshot: Snapshot, version: str) -> Check:
 def check_upgrade_path(snapshot: Snapshot, version: str) -> Check:
     """Every member is healthy, and can start this version on its data; some may run it already."""
     problem = next(_list_obstacles(snapshot, version), "")
-    running = join_names(member.version for member in list_configured(snapshot))
+    running = join_names(member.version for member in list_configured_members(snapshot))
     return Check(name=f"upgrade to {version}", ok=not problem, value=problem or f"from {running}", limit="supported")
 
 
@@ -69,13 +69,13 @@ def _list_obstacles(snapshot: Snapshot, version: str) -> Iterator[str]:
         yield "that is not a version: give a series such as 8.0, or a release such as 8.0.23"
     if not members.check_primary(snapshot.replica_set).ok:
         yield "there is no single Primary"
-    for member in list_configured(snapshot):
+    for member in list_configured_members(snapshot):
         yield from _list_member_obstacles(member, version)
 
 
 def _list_member_obstacles(member: Member, version: str) -> Iterator[str]:
-    series, wanted = to_series(version), parse_version(version)
-    name, running, compatibility = member.name, to_series(member.version), member.compatibility
+    series, wanted = to_release_series(version), parse_version(version)
+    name, running, compatibility = member.name, to_release_series(member.version), member.compatibility
     if fault := _describe_fault(member):
         yield f"{name} is {fault}: repair it first"
     elif not running or not (compatibility or member.arbiter):
@@ -85,8 +85,8 @@ def _list_member_obstacles(member: Member, version: str) -> Iterator[str]:
     elif member.arbiter:
         if not _runs_version(member, version):
             yield f"upgrade the arbiter first: `stop {name}`, install the packages, `start {name}`"
-    elif running != series and series not in NEXT_SERIES.get(running, ()):
-        known = join_names(NEXT_SERIES.get(running, ("unknown to this console",)), "or")
+    elif running != series and series not in UPGRADE_TARGETS_BY_VERSION.get(running, ()):
+        known = join_names(UPGRADE_TARGETS_BY_VERSION.get(running, ("unknown to this console",)), "or")
         yield f"{name} runs {running}, and the next series is {known}"
     elif running not in (series, compatibility):
         yield f"{name} runs {running} with compatibility version {compatibility}: run `raise-compatibility` first"
@@ -98,7 +98,7 @@ def _runs_version(member: Member, version: str) -> bool:
 
 
 def _describe_fault(member: Member) -> str:
-    state = members.check_state(member, members.HEALTHY_STATES)
+    state = members.check_member_state(member, members.HEALTHY_STATES)
     if not state.ok:
         return state.value
     return "" if member.arbiter or is_caught_up(member) else "behind the Primary"

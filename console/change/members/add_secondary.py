@@ -3,20 +3,26 @@
 from collections.abc import Mapping
 
 from console.change.members import configuration as members
-from console.change.members.candidate import check_candidate, estimate_sync_s
+from console.change.members.candidate import check_candidate, estimate_sync_duration_s
 from console.change.members.configuration_proofs import HasConfiguration, MemberSynced
-from console.change.model.action import Action, Parameter, Value, make_deadline_parameters, make_reversal_finder
+from console.change.model.action import (
+    Action,
+    Parameter,
+    ParameterValue,
+    make_deadline_parameters,
+    make_reversal_finder,
+)
 from console.change.model.plan import Check, Plan, PlanError, Step, make_wait_step
-from console.cluster.analysis.simulation import with_member_added
+from console.cluster.analysis.simulation import simulate_member_added
 from console.cluster.analysis.whatif import Impact, assess_impact
-from console.cluster.base.duration import format_span
+from console.cluster.base.duration import format_time_span
 from console.cluster.configuration import MemberConfigs
 from console.cluster.snapshot import Snapshot, SpareMember
 from console.cluster.snapshot.activity import Effect
 from console.cluster.views import MemberConfig
 from console.ports.protocols import Reconfigures
 
-TIMEOUT_CHOICES = ("wait", "extend", "undo")
+CHOICES_ON_TIMEOUT = ("wait", "extend", "undo")
 """The possible actions if the initial sync is not finished at the deadline."""
 
 PARAMETERS = (
@@ -29,27 +35,27 @@ PARAMETERS = (
         maximum=1,
     ),
     *make_deadline_parameters(
-        3600.0, "How long to wait for the initial sync", "the sync is not finished", TIMEOUT_CHOICES, max_s=604800
+        3600.0, "How long to wait for the initial sync", "the sync is not finished", CHOICES_ON_TIMEOUT, max_s=604800
     ),
 )
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Add it without a vote, wait until it is SECONDARY and has caught up, then give it its vote."""
     spare, votes = _find_spare(snapshot, target), int(parameters["votes"])
     replica_set = snapshot.replica_set
     checks: tuple[Check, ...] = (
         *members.check_reconfig(replica_set, _with_vote(_without_vote(snapshot, spare), spare.address, votes)),
-        *(members.check_state(m, members.HEALTHY_STATES) for m in replica_set.members if m.configured),
+        *(members.check_member_state(m, members.HEALTHY_STATES) for m in replica_set.members if m.configured),
         *check_candidate(replica_set, spare, votes),
-        *((members.check_odd_voters(replica_set.votes, replica_set.votes + votes),) if votes else ()),
+        *((members.check_voter_count_is_odd(replica_set.votes, replica_set.votes + votes),) if votes else ()),
     )
     return Plan(
         title=f"Add {spare.name} to the replica set" + ("" if votes else " without a vote"),
         checks=checks,
         steps=_make_steps(snapshot, spare, votes, float(parameters["deadline"])),
         impact=_assess_impact(snapshot, spare, votes),
-        fingerprint=(*members.make_fingerprint(snapshot), (f"{spare.name} process", spare.process_id)),
+        fingerprint=(*members.make_state_fingerprint(snapshot), (f"{spare.name} process", spare.process_id)),
         notes=_list_notes(snapshot, spare),
     )
 
@@ -82,7 +88,7 @@ def _make_steps(snapshot: Snapshot, spare: SpareMember, votes: int, deadline_s: 
         MemberSynced(spare.name, spare.address),
         deadline_s,
         stable_for_s=1.0,
-        timeout_choices=TIMEOUT_CHOICES,
+        timeout_choices=CHOICES_ON_TIMEOUT,
     )
     if not votes:
         return add_step, sync_step
@@ -119,15 +125,15 @@ def _make_vote_steps(spare: SpareMember, without_vote: MemberConfigs) -> tuple[S
 
 
 def _assess_impact(snapshot: Snapshot, spare: SpareMember, votes: int) -> Impact:
-    after = with_member_added(snapshot, spare.name, votes)
+    after = simulate_member_added(snapshot, spare.name, votes)
     result = assess_impact(snapshot, after, tier="replica_set")
     return members.warn_if_even_voters(result, after.replica_set.votes) if votes else result
 
 
 def _list_notes(snapshot: Snapshot, spare: SpareMember) -> tuple[str, ...]:
     estimate = ""
-    if (estimate_s := estimate_sync_s(snapshot.replica_set)) is not None:
-        estimate = f" Estimated time: {format_span(estimate_s)}. It puts load on the member from which it copies."
+    if (estimate_s := estimate_sync_duration_s(snapshot.replica_set)) is not None:
+        estimate = f" Estimated time: {format_time_span(estimate_s)}. It puts load on the member from which it copies."
     data_note = (
         f"{spare.name} was a member of this set: it continues from its data if the oplog still reaches back far enough."
         if spare.former
@@ -152,7 +158,7 @@ ACTION = Action(
     description="Add a spare member to the replica set, wait for its initial sync, then give it a vote",
     tier="replica_set",
     effect=Effect.ADD,
-    adds_role="member",
+    new_node_role="member",
     draft_plan=make_plan,
     find_reversal=make_reversal_finder("remove-member"),
     capabilities=(Reconfigures,),

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 from console.change.model.plan import Check
 from console.cluster.analysis import oplog
-from console.cluster.base.duration import format_span
-from console.cluster.base.freshness import describe_reading
+from console.cluster.base.duration import format_time_span
+from console.cluster.base.freshness import describe_last_observation
 from console.cluster.diagnoses.progress import format_data_size
 from console.cluster.observed import split
 from console.cluster.snapshot import Health, Member, ReplicaSet, SpareMember
@@ -15,14 +15,14 @@ SYNC_BYTES_PER_S = 20 * 2**20
 """Estimated speed of an initial sync, in bytes per second; a fast disk is many times faster."""
 MIN_SYNC_DURATION_S = 10.0
 """The shortest estimate for an initial sync: it takes time to start and to finish."""
-MAX_SPARE_AGE_S = 15.0
+MAX_CANDIDATE_STATE_AGE_S = 15.0
 """The maximum age of its state: a read includes logins to other hosts, and everything is read again before a start."""
 MAX_CLOCK_SKEW_S = 5.0
 MAX_VOTERS = 7
 MAX_MEMBERS = 50
 
 
-def estimate_sync_s(replica_set: ReplicaSet) -> float | None:
+def estimate_sync_duration_s(replica_set: ReplicaSet) -> float | None:
     """Estimated seconds for an initial sync; None while the size of the data is unknown."""
     sizes = [m.data_bytes for m in replica_set.members if m.data_bytes is not None]
     return max(MIN_SYNC_DURATION_S, max(sizes) / SYNC_BYTES_PER_S) if sizes else None
@@ -41,7 +41,7 @@ def check_candidate(replica_set: ReplicaSet, spare: SpareMember, votes: int) -> 
     yield _check_version(replica_set.primary, spare)
     yield _check_compatibility(replica_set.primary, spare)
     yield _check_clock(spare)
-    yield check_sync_oplog(replica_set, members)
+    yield check_oplog_covers_sync(replica_set, members)
     yield _check_set_size(members, replica_set, votes)
 
 
@@ -59,9 +59,9 @@ def _check_health(spare: SpareMember) -> Check:
 
     return Check(
         name=f"health of {spare.name}",
-        ok=spare.health is Health.UP and spare.age_s is not None and spare.age_s <= MAX_SPARE_AGE_S,
-        value=describe_reading(spare.health, spare.age_s, spare.reason),
-        limit=f"up, seen within {MAX_SPARE_AGE_S:g} s",
+        ok=spare.health is Health.UP and spare.age_s is not None and spare.age_s <= MAX_CANDIDATE_STATE_AGE_S,
+        value=describe_last_observation(spare.health, spare.age_s, spare.reason),
+        limit=f"up, seen within {MAX_CANDIDATE_STATE_AGE_S:g} s",
     )
 
 
@@ -163,18 +163,18 @@ def _check_clock(spare: SpareMember) -> Check:
     )
 
 
-def check_sync_oplog(replica_set: ReplicaSet, sources: list[Member]) -> Check:
+def check_oplog_covers_sync(replica_set: ReplicaSet, sources: list[Member]) -> Check:
     """Checks the shortest window, because the member itself chooses from which member it copies."""
-    label, estimate_s = "oplog window for the initial sync", estimate_sync_s(replica_set)
+    label, estimate_s = "oplog window for the initial sync", estimate_sync_duration_s(replica_set)
     window_s = oplog.find_min_window_s(sources)
     if estimate_s is None:
         return Check(name=label, ok=False, value="the size of the data is unknown", limit="known")
     size = format_data_size(max(m.data_bytes or 0 for m in replica_set.members))
     return Check(
         name=label,
-        ok=oplog.is_long_enough(window_s, estimate_s),
-        value="unknown for a member" if window_s is None else f"{format_span(window_s)} with a full oplog",
-        limit=f"at least {format_span(oplog.SAFETY_FACTOR * estimate_s)}, "
+        ok=oplog.is_window_long_enough(window_s, estimate_s),
+        value="unknown for a member" if window_s is None else f"{format_time_span(window_s)} with a full oplog",
+        limit=f"at least {format_time_span(oplog.WINDOW_SAFETY_FACTOR * estimate_s)}, "
         f"twice the time for {size} at {SYNC_BYTES_PER_S // 2**20} MiB/s",
     )
 

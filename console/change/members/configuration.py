@@ -10,11 +10,15 @@ from console.change.model.plan import Check, PlanError, Step
 from console.change.model.proof import Proof
 from console.cluster.analysis.absence import is_lost
 from console.cluster.analysis.primary import explain_unknown_primary
-from console.cluster.analysis.reachability import applies_writes, describe_split
+from console.cluster.analysis.reachability import describe_network_partition, is_applying_writes
 from console.cluster.analysis.redundancy import measure_quorum
-from console.cluster.analysis.whatif import Grade, Impact
-from console.cluster.analysis.write_concern import LOWER_DEFAULT_COMMAND, SET_DEFAULT_COMMAND, find_default_change
-from console.cluster.base.freshness import MAX_AGE_S, describe_age, describe_reading, is_fresh
+from console.cluster.analysis.whatif import Impact, SafetyGrade
+from console.cluster.analysis.write_concern import (
+    LOWER_WRITE_CONCERN_COMMAND,
+    SET_WRITE_CONCERN_COMMAND,
+    find_write_concern_change,
+)
+from console.cluster.base.freshness import MAX_AGE_S, describe_age, describe_last_observation, is_fresh
 from console.cluster.configuration import MemberConfigs, list_changed_addresses, list_member_configs
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
 from console.cluster.text import join_names, pluralize
@@ -48,14 +52,14 @@ def read_config(snapshot: Snapshot) -> MemberConfigs:
     return list_member_configs(snapshot.replica_set)
 
 
-def mark_stale_unknown(snapshot: Snapshot) -> Snapshot:
+def mark_outdated_members_unknown(snapshot: Snapshot) -> Snapshot:
     """The same snapshot, with the health of members whose data is too old set to unknown."""
     members = snapshot.replica_set.members
     recent = (m if is_fresh(m.age_s) else replace(m, health=Health.UNKNOWN, writable=False) for m in members)
     return replace(snapshot, replica_set=replace(snapshot.replica_set, members=tuple(recent)))
 
 
-def make_fingerprint(snapshot: Snapshot) -> tuple[tuple[str, str], ...]:
+def make_state_fingerprint(snapshot: Snapshot) -> tuple[tuple[str, str], ...]:
     """The state that a plan is valid for: Primary, term and configuration, but not the configuration's version."""
     replica_set = snapshot.replica_set
     state = [("Primary", replica_set.primary.name if replica_set.primary else "none"), ("term", str(replica_set.term))]
@@ -81,7 +85,9 @@ def make_reconfig_step(
         op=Reconfigure(before, after, term),
         proof=proof or HasConfiguration(expected, after),
         undo=Reconfigure(after, before, best_effort=True),
-        undo_proof=HasConfiguration(f"previous configuration of {join_names(changed)}", before, only_addresses=changed),
+        undo_proof=HasConfiguration(
+            f"previous configuration of {join_names(changed)}", before, compared_addresses=changed
+        ),
         timeout_s=RECONFIGURE_TIMEOUT_S,
     )
 
@@ -106,12 +112,14 @@ def check_reconfig(replica_set: ReplicaSet, *after: MemberConfigs) -> tuple[Chec
 
 def check_write_concern(replica_set: ReplicaSet, *after: MemberConfigs, forced: bool = False) -> tuple[Check, ...]:
     """A failed check if the change would alter the implicit default write concern, which MongoDB refuses."""
-    changed = next(filter(None, (find_default_change(replica_set, config, forced=forced) for config in after)), None)
+    changed = next(
+        filter(None, (find_write_concern_change(replica_set, config, forced=forced) for config in after)), None
+    )
     if changed is None:
         return ()
     unknown = "" if replica_set.write_concern else "; whether an administrator has set one is unknown"
     value = f"would change from {changed[0]} to {changed[1]}, which MongoDB refuses{unknown}"
-    fix = f"set it first: {SET_DEFAULT_COMMAND}"
+    fix = f"set it first: {SET_WRITE_CONCERN_COMMAND}"
     if forced:  # setting a default needs a Primary, which this replica set does not have
         fix = "restart a lost member, or start an empty mongod at its address"
     return (Check(name="implicit default write concern", ok=False, value=value, limit="unchanged", fix=fix),)
@@ -123,17 +131,17 @@ def check_writes_without_member(member: Member, after: ReplicaSet) -> tuple[Chec
     It is only a warning if the member acknowledges nothing now, so that it can be repaired or replaced.
     """
     remaining = measure_quorum(after)
-    if remaining.concern_met or not 0 < remaining.write_majority <= remaining.data_voters_up:
+    if remaining.is_write_concern_met or not 0 < remaining.write_majority <= remaining.data_voters_up:
         return ()
-    name, value = f"writes without {member.name}", remaining.concern_description
-    fix = f"start or add a member, or lower the default first: {LOWER_DEFAULT_COMMAND}"
-    is_idle = not applies_writes(member) and (member.health is Health.UP or not member.may_vote or is_lost(member))
-    return (Check(name=name, ok=False, value=value, limit="acknowledged", fix=fix, only_warns=is_idle),)
+    name, value = f"writes without {member.name}", remaining.write_concern_description
+    fix = f"start or add a member, or lower the default first: {LOWER_WRITE_CONCERN_COMMAND}"
+    is_idle = not is_applying_writes(member) and (member.health is Health.UP or not member.may_vote or is_lost(member))
+    return (Check(name=name, ok=False, value=value, limit="acknowledged", fix=fix, is_warning_only=is_idle),)
 
 
 def check_election(after: ReplicaSet) -> tuple[Check, ...]:
     """A failed check if broken links keep every member of a new configuration from being elected."""
-    split = describe_split(after)
+    split = describe_network_partition(after)
     if not split:
         return ()
     limit, fix = "an electable member reaches a majority", "repair the network first"
@@ -168,26 +176,26 @@ def check_reconfig_permission(replica_set: ReplicaSet) -> tuple[Check, ...]:
     return (Check(name="permission to change the configuration", ok=False, value="no", limit="yes", fix=fix),)
 
 
-def check_state(member: Member, states: Sequence[MemberState]) -> Check:
+def check_member_state(member: Member, states: Sequence[MemberState]) -> Check:
     """The member answered recently and is in one of these states."""
     state = member.state if member.health is Health.UP else member.health
     wanted = " or ".join(states)
     return Check(
         name=f"state of {member.name}",
         ok=member.health is Health.UP and is_fresh(member.age_s) and member.state in states,
-        value=describe_reading(state, member.age_s, member.reason),
+        value=describe_last_observation(state, member.age_s, member.reason),
         limit=f"{wanted}, seen within {MAX_AGE_S:g} s",
     )
 
 
-def check_odd_voters(before: int, after: int) -> Check:
+def check_voter_count_is_odd(before: int, after: int) -> Check:
     """A warning for an even number of voters, which tolerates no more failures than one voter less."""
     return Check(
         name="number of voters afterwards",
         ok=after % 2 == 1,
         value=f"{after}, {describe_quorum(after)}; now {before}, {describe_quorum(before)}",
         limit="odd, as an even number tolerates no more failures than one less",
-        only_warns=True,
+        is_warning_only=True,
     )
 
 
@@ -201,7 +209,7 @@ def warn_if_even_voters(impact: Impact, voters: int) -> Impact:
     """The impact with a warning for an even number of voters, and then at least DEGRADED."""
     if voters % 2:
         return impact
-    grade = Grade.DEGRADED if impact.grade is Grade.SAFE else impact.grade
+    grade = SafetyGrade.DEGRADED if impact.grade is SafetyGrade.SAFE else impact.grade
     summary = f"{impact.summary}; {voters} voters is an even number: {describe_quorum(voters)}"
     return replace(impact, grade=grade, summary=summary)
 

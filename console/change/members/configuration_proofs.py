@@ -17,7 +17,7 @@ class HasConfiguration(Immutable, Proof, tag="ConfigurationIs"):
 
     description: Uncompared[str] = field(name="says")
     members: tuple[MemberConfig, ...] = field(name="lines")
-    only_addresses: tuple[str, ...] = field(name="only", default=())
+    compared_addresses: tuple[str, ...] = field(name="only", default=())
     """Compare only the members with these addresses; empty: all."""
     required_voter: str = field(name="counted", default="")
     """The address whose vote must be active; the vote of a new member is not until it has caught up."""
@@ -44,7 +44,9 @@ class HasConfiguration(Immutable, Proof, tag="ConfigurationIs"):
         return ProofResult(True, f"{self.description} (configuration {replica_set.config_version} on {total})")
 
     def _select_compared(self, members: tuple[MemberConfig, ...]) -> tuple[MemberConfig, ...]:
-        return tuple(member for member in members if not self.only_addresses or member.address in self.only_addresses)
+        return tuple(
+            member for member in members if not self.compared_addresses or member.address in self.compared_addresses
+        )
 
 
 class MemberSynced(Immutable, Proof, tag="Synced"):
@@ -87,7 +89,7 @@ class MemberRemoved(Immutable, Proof, tag="Outside"):
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         result = HasConfiguration(f"{self.member} is removed", self.members).evaluate(snapshot, since_s)
-        if not result.holds:
+        if not result.is_satisfied:
             return result
         member = snapshot.member(self.address)
         if member and member.health is Health.UP and member.state is not MemberState.REMOVED:

@@ -4,10 +4,10 @@ from msgspec import field
 
 from console.change.members.configuration_proofs import was_seen_within
 from console.change.model.proof import Proof, ProofResult
-from console.cluster.analysis.candidates import LAG_LIMIT_S, list_candidates, list_up_to_date
+from console.cluster.analysis.candidates import LAG_LIMIT_S, list_candidates, list_up_to_date_members
 from console.cluster.analysis.redundancy import measure_quorum
 from console.cluster.base.immutable import Immutable
-from console.cluster.merging.elections import describe_primary_gap
+from console.cluster.merging.elections import describe_time_without_primary
 from console.cluster.snapshot import MemberState, Snapshot
 from console.cluster.text import choose_is_or_are, join_names, pluralize
 
@@ -26,11 +26,11 @@ class CanHandOver(Immutable, Proof, tag="CanHandOver"):
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         needed = measure_quorum(snapshot.replica_set).write_majority
         candidates = [c for c in list_candidates(snapshot) if self.successor in ("", c.member)]
-        if not any(candidate.eligible for candidate in candidates):
+        if not any(candidate.is_eligible for candidate in candidates):
             reasons = "; ".join(f"{c.member}: {c.rejection_reason}" for c in candidates) or "there is no other member"
             subject = f"{self.successor} cannot" if self.successor else "no secondary can"
             return ProofResult(False, f"{subject} take over ({reasons})")
-        current = list_up_to_date(snapshot.replica_set)
+        current = list_up_to_date_members(snapshot.replica_set)
         if len(current) < needed:
             subject = pluralize(len(current), "member has", "members have")
             return ProofResult(False, f"{subject} the newest writes, {choose_is_or_are(needed)} needed")
@@ -55,7 +55,7 @@ class HasNewPrimary(Immutable, Proof, tag="NewPrimary"):
         members = [m for m in data_members if was_seen_within(m, since_s)]
         writable = [m for m in members if m.writable]
         if not writable:
-            return ProofResult(False, "no member accepts writes", no_data=True)
+            return ProofResult(False, "no member accepts writes", is_data_missing=True)
         if len(writable) > 1:
             return ProofResult(False, f"{join_names(m.name for m in writable)} accept writes")
         primary = writable[0]
@@ -68,4 +68,4 @@ class HasNewPrimary(Immutable, Proof, tag="NewPrimary"):
             if member.state is not MemberState.REMOVED and member.believes_primary != primary.address:
                 return ProofResult(False, f"{member.name} does not see {primary.name} as Primary yet")
         message = f"{primary.name} is Primary in term {primary.term}, confirmed by {pluralize(len(members), 'member')}"
-        return ProofResult(True, message + describe_primary_gap(snapshot.replica_set))
+        return ProofResult(True, message + describe_time_without_primary(snapshot.replica_set))

@@ -8,10 +8,10 @@ from msgspec.structs import replace
 from console.change.members import configuration as members
 from console.change.members.configuration_proofs import HasConfiguration
 from console.change.members.operations import ForceReconfigure
-from console.change.model.action import Action, Value
+from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import Check, Plan, Step
-from console.cluster.analysis.simulation import with_member_removed
-from console.cluster.analysis.whatif import Grade, Impact, assess_impact
+from console.cluster.analysis.simulation import simulate_member_removed
+from console.cluster.analysis.whatif import Impact, SafetyGrade, assess_impact
 from console.cluster.base.freshness import MAX_AGE_S, describe_age, is_fresh
 from console.cluster.configuration import MemberConfigs
 from console.cluster.diagnoses.replica_set import find_peers_that_reach_member
@@ -24,13 +24,13 @@ ELECTION_TIMEOUT_S = 60.0
 """The time limit for an election among the remaining members: an election timeout and a second attempt."""
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """One forced reconfiguration on the target that keeps every member that answers. It cannot be rolled back."""
     survivor, before = members.find_member(snapshot, target), members.read_config(snapshot)
     lost = [m for m in snapshot.replica_set.members if m.configured and not _is_up(m)]
     removed = {member.address for member in lost}
     after = tuple(member for member in before if member.address not in removed)
-    predicted = reduce(with_member_removed, (member.name for member in lost), snapshot)
+    predicted = reduce(simulate_member_removed, (member.name for member in lost), snapshot)
     kept = [m.name for m in snapshot.replica_set.members if m.configured and m.address not in removed]
     return Plan(
         title=f"Force {snapshot.replica_set.name} to continue with only {join_names(kept)}",
@@ -47,7 +47,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
         steps=(_make_step(survivor, lost, before, after),),
         impact=_assess_impact(snapshot, predicted, lost),
         fingerprint=(
-            *members.make_fingerprint(snapshot),
+            *members.make_state_fingerprint(snapshot),
             *((f"{m.name} answers", "yes" if _is_up(m) else "no") for m in snapshot.replica_set.members),
         ),
         notes=_list_notes(lost),
@@ -71,7 +71,7 @@ def _is_up(member: Member) -> bool:
 
 
 def _check_survivor(survivor: Member) -> Check:
-    check = members.check_state(survivor, (MemberState.SECONDARY,))
+    check = members.check_member_state(survivor, (MemberState.SECONDARY,))
     return replace(check, ok=check.ok and survivor.data_bearing)
 
 
@@ -110,7 +110,7 @@ def _check_lost_members(snapshot: Snapshot, lost: list[Member]) -> tuple[Check, 
             value=join_names(m.name for m in lost if m.health is not Health.DOWN),
             limit="none",
             fix="make sure on each host that mongod is stopped",
-            only_warns=True,
+            is_warning_only=True,
         ),
     )
 
@@ -129,7 +129,7 @@ def _assess_impact(snapshot: Snapshot, predicted: Snapshot, lost: list[Member]) 
     result = assess_impact(snapshot, predicted, tier="replica_set")
     names = join_names(member.name for member in lost)
     summary = f"writes that only {names} had are lost, including majority writes; {result.summary}"
-    return replace(result, grade=Grade.UNSAFE, summary=summary)
+    return replace(result, grade=SafetyGrade.UNSAFE, summary=summary)
 
 
 def _list_notes(lost: list[Member]) -> tuple[str, ...]:

@@ -7,9 +7,9 @@ from msgspec.structs import replace
 from console.change.members import configuration as members
 from console.change.members.configuration_proofs import StaysSecondary
 from console.change.members.operations import Freeze
-from console.change.model.action import Action, Parameter, Value, make_reversal_finder
+from console.change.model.action import Action, Parameter, ParameterValue, make_reversal_finder
 from console.change.model.plan import Plan, Step
-from console.cluster.analysis.simulation import with_priority
+from console.cluster.analysis.simulation import simulate_priority
 from console.cluster.analysis.whatif import assess_impact
 from console.cluster.base.duration import Duration
 from console.cluster.snapshot import MemberState, Snapshot
@@ -28,7 +28,7 @@ PARAMETERS = (
 )
 
 
-def plan_unfreeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def plan_unfreeze(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """One command; its answer is the proof, because a freeze cannot be read back."""
     member = members.find_member(snapshot, target)
     step = Step(
@@ -39,7 +39,10 @@ def plan_unfreeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Valu
     )
     return Plan(
         title=f"Unfreeze {member.name}",
-        checks=(members.check_state(member, (MemberState.SECONDARY,)), members.check_permission(snapshot.replica_set)),
+        checks=(
+            members.check_member_state(member, (MemberState.SECONDARY,)),
+            members.check_permission(snapshot.replica_set),
+        ),
         steps=(step,),
         impact=assess_impact(snapshot, snapshot, tier="replica_set"),
         fingerprint=((f"{member.name} state", str(member.state)),),
@@ -47,7 +50,7 @@ def plan_unfreeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Valu
     )
 
 
-def plan_freeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def plan_freeze(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """The checks and the proof of an unfreeze, whose command is the rollback."""
     member, seconds = members.find_member(snapshot, target), int(parameters["seconds"])
     unfreeze = plan_unfreeze(snapshot, target, parameters)
@@ -58,7 +61,7 @@ def plan_freeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]
         unfreeze,
         title=f"Freeze {member.name} for {seconds} s",
         steps=(replace(step, undo_note="end the freeze"),),
-        impact=assess_impact(snapshot, with_priority(snapshot, member.name, 0), tier="replica_set"),
+        impact=assess_impact(snapshot, simulate_priority(snapshot, member.name, 0), tier="replica_set"),
         notes=(
             f"The freeze ends after {seconds} s, or when the member restarts. A freeze cannot be read back: the only "
             "evidence is MongoDB's answer, which is recorded in the journal.",

@@ -9,7 +9,7 @@ from console.change.members.configuration_proofs import HasConfiguration
 from console.change.model.operation import Operation
 from console.change.model.proof import Proof
 from console.cluster.analysis.candidates import can_take_over, rank_for_election
-from console.cluster.analysis.simulation import simulate_election, with_primary
+from console.cluster.analysis.simulation import simulate_election, simulate_new_primary
 from console.cluster.base.immutable import Immutable
 from console.cluster.configuration import MemberConfigs, list_changed_addresses
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
@@ -24,33 +24,37 @@ class StepDown(Immutable, Operation, tag="StepDown"):
     causes_election = True
     address: str
     period_s: int
-    catch_up_s: int
+    catch_up_timeout_s: int = field(name="catch_up_s")
     term: int
     sync_sources: tuple[tuple[str, str], ...] = field(name="follow", default=())
     """(member, sync source) to set before the step-down, so that a majority replicates from the new Primary at once."""
 
     async def apply(self, plugins: PluginInstances) -> None:
         """Send the command once; a lost answer raises Unclear, and the command is never repeated."""
-        await plugins.require(StepsDown).step_down(
-            self.address, period_s=self.period_s, catch_up_s=self.catch_up_s, term=self.term, follow=self.sync_sources
+        await plugins.require_capability(StepsDown).step_down(
+            self.address,
+            period_s=self.period_s,
+            catch_up_s=self.catch_up_timeout_s,
+            term=self.term,
+            follow=self.sync_sources,
         )
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require(StepsDown).step_down_command(
-            self.address, period_s=self.period_s, catch_up_s=self.catch_up_s, follow=self.sync_sources
+        return plugins.require_capability(StepsDown).step_down_command(
+            self.address, period_s=self.period_s, catch_up_s=self.catch_up_timeout_s, follow=self.sync_sources
         )
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         """The expected successor is Primary; without one, the member most likely to be elected."""
         ready = (m for m in snapshot.replica_set.members if can_take_over(m) and m.address != self.address)
         favourite = next((m.address for m in sorted(ready, key=rank_for_election)), "")
         successor = self.sync_sources[0][0] if self.sync_sources else favourite
-        return replace(snapshot, replica_set=with_primary(snapshot.replica_set, successor))
+        return replace(snapshot, replica_set=simulate_new_primary(snapshot.replica_set, successor))
 
-    def list_election_blocks(self) -> tuple[tuple[str, int], ...]:
+    def list_election_freezes(self) -> tuple[tuple[str, int], ...]:
         return ((self.address, self.period_s),)
 
-    def make_lasting_proof(self, proof: Proof) -> None:
+    def make_lasting_effect_proof(self, proof: Proof) -> None:
         return None  # any later election may move the Primary
 
 
@@ -62,14 +66,14 @@ class _ConfigurationChange:
     before: MemberConfigs
     after: MemberConfigs
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         return _predict_configuration(snapshot, self.after)
 
-    def list_reconfigured(self) -> tuple[str, ...]:
+    def list_reconfigured_members(self) -> tuple[str, ...]:
         return list_changed_addresses(self.before, self.after)
 
-    def make_lasting_proof(self, proof: Proof) -> Proof:
-        return HasConfiguration(proof.description, self.after, only_addresses=self.list_reconfigured())
+    def make_lasting_effect_proof(self, proof: Proof) -> Proof:
+        return HasConfiguration(proof.description, self.after, compared_addresses=self.list_reconfigured_members())
 
 
 class Reconfigure(Immutable, _ConfigurationChange, Operation, tag="Reconfigure"):
@@ -84,11 +88,11 @@ class Reconfigure(Immutable, _ConfigurationChange, Operation, tag="Reconfigure")
 
     async def apply(self, plugins: PluginInstances) -> None:
         """Send nothing if the configuration already has these members."""
-        plugin = plugins.require(Reconfigures)
+        plugin = plugins.require_capability(Reconfigures)
         await plugin.reconfigure(self.before, self.after, term=self.term, thorough=self.best_effort)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require(Reconfigures).reconfigure_command(self.before, self.after)
+        return plugins.require_capability(Reconfigures).reconfigure_command(self.before, self.after)
 
 
 class ForceReconfigure(Immutable, _ConfigurationChange, Operation, tag="ForceReconfigure"):
@@ -100,10 +104,10 @@ class ForceReconfigure(Immutable, _ConfigurationChange, Operation, tag="ForceRec
 
     async def apply(self, plugins: PluginInstances) -> None:
         """Send nothing if the configuration already has these members."""
-        await plugins.require(Reconfigures).force_reconfigure(self.address, self.before, self.after)
+        await plugins.require_capability(Reconfigures).force_reconfigure(self.address, self.before, self.after)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require(Reconfigures).force_reconfigure_command(self.address, self.before, self.after)
+        return plugins.require_capability(Reconfigures).force_reconfigure_command(self.address, self.before, self.after)
 
 
 class Freeze(Immutable, Operation, tag="Freeze"):
@@ -116,17 +120,17 @@ class Freeze(Immutable, Operation, tag="Freeze"):
     async def apply(self, plugins: PluginInstances) -> None:
         """Send the command; a lost answer raises Refused, because the result cannot be read back."""
         try:
-            await plugins.require(Freezes).freeze(self.address, self.seconds)
+            await plugins.require_capability(Freezes).freeze(self.address, self.seconds)
         except Unclear as error:
             raise Refused(f"{error}; whether the freeze is active cannot be read back") from None
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require(Freezes).freeze_command(self.address, self.seconds)
+        return plugins.require_capability(Freezes).freeze_command(self.address, self.seconds)
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         return snapshot
 
-    def list_election_blocks(self) -> tuple[tuple[str, int], ...]:
+    def list_election_freezes(self) -> tuple[tuple[str, int], ...]:
         return ((self.address, self.seconds),)
 
 

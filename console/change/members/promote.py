@@ -2,18 +2,18 @@
 
 from collections.abc import Mapping
 
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.model.plan import PlanError
 
-PROMOTE = "promote"
+PROMOTE_ACTION_NAME = "promote"
 PROMOTE_DESCRIPTION = "Promote this secondary: the Primary steps down in its favour"
 
 
-def resolve_promote(
-    action: str, targets: tuple[str, ...], values: Mapping[str, Value]
-) -> tuple[str, tuple[str, ...], Mapping[str, Value]]:
+def resolve_promote_alias(
+    action: str, targets: tuple[str, ...], values: Mapping[str, ParameterValue]
+) -> tuple[str, tuple[str, ...], Mapping[str, ParameterValue]]:
     """The action to plan, with its targets and values; other actions are unchanged. Raises PlanError."""
-    if action != PROMOTE:
+    if action != PROMOTE_ACTION_NAME:
         return action, targets, values
     if len(targets) != 1:
         raise PlanError("promote needs exactly one member: promote MEMBER")

@@ -4,22 +4,22 @@ from collections.abc import Mapping
 
 from console.change.members import configuration as members
 from console.change.members.configuration_proofs import MemberRemoved
-from console.change.model.action import Action, Value, make_reversal_finder
+from console.change.model.action import Action, ParameterValue, make_reversal_finder
 from console.change.model.plan import Check, Plan
-from console.cluster.analysis.candidates import can_take_over, list_electable
+from console.cluster.analysis.candidates import can_take_over, list_electable_members
 from console.cluster.analysis.redundancy import measure_redundancy
-from console.cluster.analysis.simulation import with_member_removed
+from console.cluster.analysis.simulation import simulate_member_removed
 from console.cluster.analysis.whatif import assess_impact
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import Reconfigures
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """One reconfiguration; the rollback adds the member again with its previous settings."""
     member, before = members.find_member(snapshot, target), members.read_config(snapshot)
     after = tuple(config for config in before if config.address != member.address)
-    predicted = with_member_removed(snapshot, member.name)
+    predicted = simulate_member_removed(snapshot, member.name)
     votes = predicted.replica_set.votes
     result = assess_impact(snapshot, predicted, tier="replica_set")
     title, proof = f"remove {member.name} ({member.address})", MemberRemoved(member.name, member.address, after)
@@ -28,12 +28,12 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
         checks=(
             _check_not_primary(snapshot, member),
             *members.check_reconfig(snapshot.replica_set, after),
-            *_check_remaining(members.mark_stale_unknown(predicted), member, snapshot.replica_set.primary),
-            *((members.check_odd_voters(snapshot.replica_set.votes, votes),) if member.voting else ()),
+            *_check_remaining(members.mark_outdated_members_unknown(predicted), member, snapshot.replica_set.primary),
+            *((members.check_voter_count_is_odd(snapshot.replica_set.votes, votes),) if member.voting else ()),
         ),
         steps=(members.make_reconfig_step(title, "", before, after, term=snapshot.replica_set.term, proof=proof),),
         impact=members.warn_if_even_voters(result, votes) if member.voting else result,
-        fingerprint=members.make_fingerprint(snapshot),
+        fingerprint=members.make_state_fingerprint(snapshot),
         notes=(
             *([f"{member.name} keeps running with its data but no longer serves clients."] if member.up else ()),
             f"Clients with {member.name} in their connection string use the other members; remove it there too.",
@@ -54,7 +54,7 @@ def _check_not_primary(snapshot: Snapshot, member: Member) -> Check:
 
 def _check_remaining(after: Snapshot, member: Member, primary: Member | None) -> tuple[Check, ...]:
     remaining, current = measure_redundancy(after), primary.name if primary else ""
-    others = [m.name for m in list_electable(after.replica_set) if m.name != current]
+    others = [m.name for m in list_electable_members(after.replica_set) if m.name != current]
     return (
         Check(
             name=f"votes up without {member.name}",

@@ -3,10 +3,10 @@
 from collections.abc import Mapping
 
 from console.change.members import configuration as members
-from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, Reversal, Value
+from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, ParameterValue, Reversal
 from console.change.model.plan import Check, Plan
-from console.cluster.analysis.candidates import list_electable
-from console.cluster.analysis.simulation import with_priority
+from console.cluster.analysis.candidates import list_electable_members
+from console.cluster.analysis.simulation import simulate_priority
 from console.cluster.analysis.whatif import assess_impact
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -24,7 +24,7 @@ PARAMETERS = (
 )
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """One reconfiguration; the rollback restores the previous value."""
     member, priority = members.find_member(snapshot, target), float(parameters["priority"])
     before = members.read_config(snapshot)
@@ -36,13 +36,13 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
         title=f"Set the priority of {member.name} to {priority:g}",
         checks=(*members.check_reconfig(snapshot.replica_set, after), *_check_priority(snapshot, member, priority)),
         steps=() if member.priority == priority else (step,),
-        impact=assess_impact(snapshot, with_priority(snapshot, member.name, priority), tier="replica_set"),
-        fingerprint=members.make_fingerprint(snapshot),
+        impact=assess_impact(snapshot, simulate_priority(snapshot, member.name, priority), tier="replica_set"),
+        fingerprint=members.make_state_fingerprint(snapshot),
         notes=_list_notes(snapshot, member, priority),
     )
 
 
-def read_settings(snapshot: Snapshot, target: str, _: Mapping[str, Value]) -> CurrentSettings:
+def read_settings(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentSettings:
     """Its priority, and that of the Primary."""
     member, primary = members.find_member(snapshot, target), snapshot.replica_set.primary
     if primary is None or primary is member:
@@ -79,7 +79,7 @@ def _list_notes(snapshot: Snapshot, member: Member, priority: float) -> tuple[st
     primary = snapshot.replica_set.primary
     if primary is None:
         return ()
-    priorities = {m.name: priority if m is member else m.priority for m in list_electable(snapshot.replica_set)}
+    priorities = {m.name: priority if m is member else m.priority for m in list_electable_members(snapshot.replica_set)}
     best = max(priorities, key=lambda name: (priorities[name], name == primary.name), default=primary.name)
     if best == primary.name:
         return ()

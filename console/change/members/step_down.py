@@ -6,16 +6,16 @@ from console.change.members import configuration as members
 from console.change.members import step_down_to
 from console.change.members.election_proofs import CanHandOver, HasNewPrimary
 from console.change.members.operations import StepDown
-from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, Reversal, Value
+from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, ParameterValue, Reversal
 from console.change.model.plan import Check, Plan, PlanError, Step
 from console.cluster.analysis.candidates import (
     LAG_LIMIT_S,
     Candidate,
+    ignore_transient_lag,
     list_candidates,
-    list_up_to_date,
-    without_transient_lag,
+    list_up_to_date_members,
 )
-from console.cluster.analysis.reachability import find_broken_links, list_cut_off_peers
+from console.cluster.analysis.reachability import find_broken_links, list_unreachable_peers
 from console.cluster.analysis.redundancy import measure_quorum
 from console.cluster.analysis.whatif import assess_impact
 from console.cluster.base.duration import Duration
@@ -44,11 +44,11 @@ PARAMETERS = (
         minimum=1,
         maximum=29,
     ),
-    step_down_to.PARAMETER,
+    step_down_to.SUCCESSOR_PARAMETER,
 )
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """One step; the proof is one new writable Primary in a higher term, confirmed by every reachable member."""
     replica_set = snapshot.replica_set
     primary = replica_set.primary
@@ -59,9 +59,9 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
         names = ", ".join(member.name for member in replica_set.members)
         raise PlanError(f"no member '{target}'; there are: {names or 'none'}", unknown_name=target)
     chosen = members.find_member(snapshot, str(parameters["to"])).name if parameters["to"] else ""
-    candidates, later = step_down_to.sort_candidates(list_candidates(snapshot), chosen), without_transient_lag(snapshot)
-    ready_soon = [c.member for c in step_down_to.sort_candidates(list_candidates(later), chosen) if c.eligible]
-    eligible = [c.member for c in candidates if c.eligible]
+    candidates, later = step_down_to.sort_candidates(list_candidates(snapshot), chosen), ignore_transient_lag(snapshot)
+    ready_soon = [c.member for c in step_down_to.sort_candidates(list_candidates(later), chosen) if c.is_eligible]
+    eligible = [c.member for c in candidates if c.is_eligible]
     successors = ready_soon if chosen in ready_soon and chosen not in eligible else eligible or ready_soon
     steps = (_make_step(primary, parameters, _plan_sync_sources(replica_set, primary, successors)),) if primary else ()
     plan = Plan(
@@ -78,19 +78,19 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
         ),
         steps=steps,
         impact=assess_impact(snapshot, snapshot, tier="replica_set"),
-        fingerprint=make_fingerprint(replica_set),
+        fingerprint=make_state_fingerprint(replica_set),
         notes=_list_notes(replica_set, successors, parameters),
     )
     return step_down_to.add_handover_steps(plan, snapshot, chosen, candidates, ready_soon) if chosen else plan
 
 
-def _make_step(primary: Member, parameters: Mapping[str, Value], sources: tuple[tuple[str, str], ...]) -> Step:
+def _make_step(primary: Member, parameters: Mapping[str, ParameterValue], sources: tuple[tuple[str, str], ...]) -> Step:
     return Step(
         description=f"ask {primary.name} to step down and hand over",
         op=StepDown(
             address=primary.address,
             period_s=int(parameters["period"]),
-            catch_up_s=int(parameters["catch-up"]),
+            catch_up_timeout_s=int(parameters["catch-up"]),
             term=primary.term or 0,
             sync_sources=sources,
         ),
@@ -125,13 +125,13 @@ def _plan_sync_sources(replica_set: ReplicaSet, primary: Member, successors: lis
 
 def _check_majority(replica_set: ReplicaSet, later: ReplicaSet) -> Check:
     """The Primary steps down only if a majority gets its newest write within the catch-up time."""
-    current, needed = list_up_to_date(replica_set), measure_quorum(replica_set).write_majority
+    current, needed = list_up_to_date_members(replica_set), measure_quorum(replica_set).write_majority
     return Check(
         name="members with the newest writes",
         ok=len(current) >= needed,
         value=join_names(m.name for m in current),
         limit=f"at least {needed}, at most {LAG_LIMIT_S:g} s behind",
-        only_warns=len(current) < needed <= len(list_up_to_date(later)),
+        is_warning_only=len(current) < needed <= len(list_up_to_date_members(later)),
     )
 
 
@@ -139,7 +139,7 @@ def _check_cut_off(replica_set: ReplicaSet, successor: str) -> tuple[Check, ...]
     """The Primary does not know of broken links between secondaries, and could hand over to one of them."""
     primary, broken = replica_set.primary, find_broken_links(replica_set)
     rivals = [m for m in replica_set.members if primary and m is not primary and (primary.name, m.name) not in broken]
-    names = [member.name for member in rivals if member.electable and list_cut_off_peers(replica_set, member)]
+    names = [member.name for member in rivals if member.electable and list_unreachable_peers(replica_set, member)]
     if not names:
         return ()
     value, fix = join_names(names), f"repair the network, or run `step-down --to {successor}`"
@@ -147,28 +147,30 @@ def _check_cut_off(replica_set: ReplicaSet, successor: str) -> tuple[Check, ...]
 
 
 def _check_eligible(candidates: list[Candidate], ready_soon: list[str]) -> Check:
-    eligible = [candidate.member for candidate in candidates if candidate.eligible]
-    reasons = "; ".join(f"{c.member}: {c.rejection_reason}" for c in candidates if not c.eligible)
+    eligible = [candidate.member for candidate in candidates if candidate.is_eligible]
+    reasons = "; ".join(f"{c.member}: {c.rejection_reason}" for c in candidates if not c.is_eligible)
     return Check(
         name="secondaries that can take over",
         ok=bool(eligible),
         value=join_names(eligible) if eligible else f"none ({reasons or 'there is no other member'})",
         limit="at least 1",
-        only_warns=not eligible and bool(ready_soon),
+        is_warning_only=not eligible and bool(ready_soon),
     )
 
 
 def _check_candidate(candidate: Candidate) -> Check:
     return Check(
         name=f"candidate {candidate.member}",
-        ok=candidate.eligible,
+        ok=candidate.is_eligible,
         value=", ".join(f"{p.name} {p.value}" for p in candidate.criteria),
         limit=", ".join(f"{p.name} {p.limit}" for p in candidate.criteria if p.limit),
-        only_warns=True,
+        is_warning_only=True,
     )
 
 
-def _list_notes(replica_set: ReplicaSet, successors: list[str], parameters: Mapping[str, Value]) -> tuple[str, ...]:
+def _list_notes(
+    replica_set: ReplicaSet, successors: list[str], parameters: Mapping[str, ParameterValue]
+) -> tuple[str, ...]:
     primary = replica_set.primary
     if primary is None or not successors:
         return ()
@@ -181,7 +183,7 @@ def _list_notes(replica_set: ReplicaSet, successors: list[str], parameters: Mapp
     return tuple(notes)
 
 
-def make_fingerprint(replica_set: ReplicaSet) -> tuple[tuple[str, str], ...]:
+def make_state_fingerprint(replica_set: ReplicaSet) -> tuple[tuple[str, str], ...]:
     """The state that a plan with a step-down is valid for."""
     primary = replica_set.primary
     return (
@@ -204,10 +206,10 @@ def _list_targets(snapshot: Snapshot) -> tuple[str, ...]:
     return (primary.name,) if primary else ()
 
 
-def _read_settings(snapshot: Snapshot, _: str, given: Mapping[str, Value]) -> CurrentSettings:
+def _read_settings(snapshot: Snapshot, _: str, given: Mapping[str, ParameterValue]) -> CurrentSettings:
     """The Primary, and which members can take over."""
     primary = snapshot.replica_set.primary
-    eligible = [candidate.member for candidate in list_candidates(snapshot) if candidate.eligible]
+    eligible = [candidate.member for candidate in list_candidates(snapshot) if candidate.is_eligible]
     hint = f"{join_names(eligible, 'or')}; empty: by election" if eligible else "no member can take over"
     return {"to": CurrentSetting(value="", range_hint=hint, display_text=primary.name if primary else "none")}
 

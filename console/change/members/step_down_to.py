@@ -17,7 +17,7 @@ MAX_PRIORITY = 1000.0
 HANDOVER_DURATION_S = 8.0
 """Time from the raised priority to the step-down: a heartbeat, a check, and new sync sources of the others."""
 
-PARAMETER = Parameter(
+SUCCESSOR_PARAMETER = Parameter(
     name="to", value_type=str, default="", description="Member that becomes Primary; if empty, the election decides"
 )
 
@@ -60,7 +60,7 @@ def add_handover_steps(
             *(check for check in reconfig_checks if not check.ok),
         ),
         steps=steps,
-        fingerprint=(*plan.fingerprint, *members.make_fingerprint(snapshot)),
+        fingerprint=(*plan.fingerprint, *members.make_state_fingerprint(snapshot)),
         notes=(*plan.notes, *(_list_notes(successor, highest) if len(steps) > 1 else ())),
     )
 
@@ -88,10 +88,10 @@ def _check_eligible(candidates: list[Candidate], chosen: str, soon: list[str]) -
     match = next((candidate for candidate in candidates if candidate.member == chosen), None)
     return Check(
         name=f"chosen successor {chosen}",
-        ok=match is not None and match.eligible,
+        ok=match is not None and match.is_eligible,
         value=(match.rejection_reason or "can take over") if match else "not a candidate",
         limit="can take over",
-        only_warns=match is not None and not match.eligible and chosen in soon,
+        is_warning_only=match is not None and not match.is_eligible and chosen in soon,
     )
 
 

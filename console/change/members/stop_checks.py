@@ -3,10 +3,10 @@
 from console.change.members import configuration as members
 from console.change.model.plan import Check
 from console.cluster.analysis.absence import is_lost, list_other_voters, list_unready_voters
-from console.cluster.analysis.candidates import without_transient_lag
+from console.cluster.analysis.candidates import ignore_transient_lag
 from console.cluster.analysis.reachability import describe_broken_links
 from console.cluster.analysis.redundancy import measure_quorum, measure_redundancy
-from console.cluster.analysis.simulation import with_member_down
+from console.cluster.analysis.simulation import simulate_member_down
 from console.cluster.analysis.whatif import can_catch_up, check_oplog_window
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.text import join_names, pluralize
@@ -15,8 +15,8 @@ from console.cluster.text import join_names, pluralize
 def check_member_can_stop(snapshot: Snapshot, member: Member, absence_s: float) -> list[Check]:
     """The other members are up, can accept writes without it, and keep enough oplog for it to catch up."""
     voters, behind = list_other_voters(snapshot, member.name), list_unready_voters(snapshot, member.name)
-    after, later = measure_redundancy(with_member_down(snapshot, member.name)), without_transient_lag(snapshot)
-    state = members.check_state(member, members.HEALTHY_STATES)
+    after, later = measure_redundancy(simulate_member_down(snapshot, member.name)), ignore_transient_lag(snapshot)
+    state = members.check_member_state(member, members.HEALTHY_STATES)
     quorum = _format_quorum(after.votes_up, after.data_voters_up, after.electable)
     return [
         members.check_primary(snapshot.replica_set),
@@ -31,14 +31,15 @@ def check_member_can_stop(snapshot: Snapshot, member: Member, absence_s: float) 
             ok=not behind and bool(voters),
             value=f"down or behind: {', '.join(behind)}" if behind else f"{len(voters)} up and caught up",
             limit="all up and caught up",
-            only_warns=bool(behind) and not list_unready_voters(later, member.name),
+            is_warning_only=bool(behind) and not list_unready_voters(later, member.name),
         ),
         Check(
             name=f"majority writes without {member.name}",
-            ok=after.majority_met,
+            ok=after.is_majority_met,
             value="; ".join((quorum, *_list_obstacles(snapshot))),
             limit=f"at least {_format_quorum(after.majority, after.write_majority, 1)}",
-            only_warns=not after.majority_met and measure_redundancy(with_member_down(later, member.name)).majority_met,
+            is_warning_only=not after.is_majority_met
+            and measure_redundancy(simulate_member_down(later, member.name)).is_majority_met,
         ),
         *((_check_oplog(snapshot, member, absence_s),) if member.data_bearing else ()),
     ]
@@ -52,8 +53,8 @@ def check_data_safety(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
     if not member.configured:
         return members.check_backup_lock(member)
     # If recent data alone shows no majority, only the older data shows whether the default needs this member.
-    recent = with_member_down(members.mark_stale_unknown(snapshot), name).replica_set
-    known = with_member_down(snapshot, name).replica_set
+    recent = simulate_member_down(members.mark_outdated_members_unknown(snapshot), name).replica_set
+    known = simulate_member_down(snapshot, name).replica_set
     return (
         *members.check_backup_lock(member),
         *(members.check_writes_without_member(member, recent) or members.check_writes_without_member(member, known)),
@@ -63,8 +64,8 @@ def check_data_safety(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
 
 def is_needed_for_write_concern(snapshot: Snapshot, name: str) -> bool:
     """Whether the default write concern has no spare member without this one, even if it has no vote."""
-    before = measure_quorum(snapshot.replica_set).concern_margin
-    after = measure_quorum(with_member_down(snapshot, name).replica_set).concern_margin
+    before = measure_quorum(snapshot.replica_set).write_concern_margin
+    after = measure_quorum(simulate_member_down(snapshot, name).replica_set).write_concern_margin
     return before is not None and after is not None and after < min(before, 1)
 
 
@@ -75,7 +76,7 @@ def _check_index_builds(snapshot: Snapshot, member: Member) -> tuple[Check, ...]
     if not collections:
         return ()
     value = f"running on {join_names(collections)}; a build may not finish until {member.name} is back"
-    return (Check(name="index builds", ok=False, value=value, limit="none", only_warns=True),)
+    return (Check(name="index builds", ok=False, value=value, limit="none", is_warning_only=True),)
 
 
 def _list_obstacles(snapshot: Snapshot) -> list[str]:
@@ -96,5 +97,5 @@ def _check_oplog(snapshot: Snapshot, member: Member, absence_s: float) -> Check:
         ok=coverage.ok,
         value=coverage.value,
         limit=coverage.limit if suffices and not coverage.ok else f"{coverage.limit}, twice the absence",
-        only_warns=suffices and not coverage.ok,
+        is_warning_only=suffices and not coverage.ok,
     )

@@ -13,15 +13,15 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.base.number import parse_number
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import InspectionRequest, Topic
+from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
 
-Value = str | int | float
+ParameterValue = str | int | float
 Tier = Literal["app", "balancer", "replica_set", "node"]
-EXPECTED_INPUT: Mapping[type, str] = {
+INPUT_HINT_BY_TYPE: Mapping[type, str] = {
     int: "a whole number",
     float: "a number",
-    ByteSize: bytesize.SIZE_HINT,
-    Duration: duration.DURATION_HINT,
+    ByteSize: bytesize.SIZE_FORMAT_HINT,
+    Duration: duration.DURATION_FORMAT_HINT,
 }
 """What an operator may type, by the type of the parameter."""
 
@@ -30,10 +30,10 @@ class Parameter(Immutable, kw_only=True):
     """One parameter of an action: an option of the command line, a field of the dialog."""
 
     name: str
-    value_type: type[Value]
-    default: Value
+    value_type: type[ParameterValue]
+    default: ParameterValue
     description: str
-    default_meaning: str = ""
+    default_description: str = ""
     """The meaning of a default that is not a real value, such as 0 for `unchanged`."""
     choices: tuple[str, ...] = ()
     hint: str = ""
@@ -44,17 +44,17 @@ class Parameter(Immutable, kw_only=True):
     """Applies to targets of this tier only; None: to all."""
     applies_to: Callable[[Snapshot, str], bool] = lambda snapshot, target: True
     """Whether it applies to a target in the current state of the cluster."""
-    omits_default: bool = False
+    omit_default_from_plan: bool = False
     """Its default is left out of plans, so that their hashes are the same as without this parameter."""
 
     @property
     def help(self) -> str:
         """The description, with the meaning of the default."""
-        if not self.default_meaning:
+        if not self.default_description:
             return self.description
-        return f"{self.description}; {self.format_value(self.default)}: {self.default_meaning}"
+        return f"{self.description}; {self.format_value(self.default)}: {self.default_description}"
 
-    def parse(self, text: Value) -> Value:
+    def parse(self, text: ParameterValue) -> ParameterValue:
         """The value of the same type as the default. Raises PlanError with what was expected."""
         try:
             value = parse_number(text) if self.value_type is float and isinstance(text, str) else self.value_type(text)
@@ -62,14 +62,16 @@ class Parameter(Immutable, kw_only=True):
             if parsed != value:
                 raise ValueError(text)
         except (ValueError, OverflowError):  # an infinite number
-            raise PlanError(f"expected {EXPECTED_INPUT[self.value_type]}, got '{text}'", parameter=self.name) from None
+            raise PlanError(
+                f"expected {INPUT_HINT_BY_TYPE[self.value_type]}, got '{text}'", parameter=self.name
+            ) from None
         if self.choices and parsed not in self.choices:
             raise PlanError(f"expected one of {', '.join(self.choices)}, got '{text}'", parameter=self.name)
         if not isinstance(parsed, str) and not self._is_in_range(parsed):
             raise PlanError(f"expected {self.minimum:g} to {self.maximum:g}, got {text}", parameter=self.name)
         return parsed
 
-    def format_value(self, value: Value) -> str:
+    def format_value(self, value: ParameterValue) -> str:
         """The value as an operator types it: `60s`, `8GiB`."""
         if isinstance(value, str):
             return value
@@ -98,12 +100,12 @@ def make_deadline_parameters(
 class CurrentSetting(Immutable, kw_only=True):
     """The current value of what a parameter changes."""
 
-    value: Value
+    value: ParameterValue
     range_hint: str
     """The possible values, such as `0 to 256`."""
     display_text: str = ""
     """The current state as text, if it is not `value`."""
-    derived_value: Value | None = None
+    derived_value: ParameterValue | None = None
     """The value that it gets if the parameter is not given, because another parameter changes it."""
 
 
@@ -116,7 +118,7 @@ class Reversal(Immutable, kw_only=True):
 
     action: str
     target: str
-    parameters: tuple[tuple[str, Value], ...] = ()
+    parameters: tuple[tuple[str, ParameterValue], ...] = ()
 
     def __str__(self) -> str:
         return " ".join((self.action, self.target, *(f"--{name} {value}" for name, value in self.parameters)))
@@ -134,28 +136,30 @@ class Action(Immutable, kw_only=True):
     description: str
     tier: Tier
     effect: Effect
-    draft_plan: Callable[[Snapshot, str, Mapping[str, Value]], Plan]
+    draft_plan: Callable[[Snapshot, str, Mapping[str, ParameterValue]], Plan]
     """Drafts the plan for a target and the values of all parameters; `make_plan` adds what is declared here."""
     find_reversal: Callable[[Plan, Snapshot], Reversal | None] | None
     """Finds what restores the snapshot from before a completed plan; None: nothing does."""
     capabilities: tuple[type, ...] = ()
     """The protocols that the plugins of its tier must have."""
-    inspection: Topic | None = None
+    inspection_topic: InspectionTopic | None = None
     """What is read from its target only for its plans."""
-    narrow_request: Callable[[InspectionRequest, Mapping[str, Value]], InspectionRequest | None] | None = None
+    narrow_request: Callable[[InspectionRequest, Mapping[str, ParameterValue]], InspectionRequest | None] | None = None
     """Adds the given parameters to that request; returns None if they are invalid."""
     needs_target: bool = True
     parameters: tuple[Parameter, ...] = ()
     list_targets: Callable[[Snapshot], tuple[str, ...]]
-    read_settings: Callable[[Snapshot, str, Mapping[str, Value]], CurrentSettings] = lambda snapshot, target, given: {}
+    read_settings: Callable[[Snapshot, str, Mapping[str, ParameterValue]], CurrentSettings] = (
+        lambda snapshot, target, given: {}
+    )
     """What it changes on a target, with the given parameters; empty if that is unknown, or if it needs no value."""
-    is_fix_for: Callable[[Snapshot, str], bool] = lambda snapshot, target: False
+    repairs_target: Callable[[Snapshot, str], bool] = lambda snapshot, target: False
     """Whether it repairs a target, as `ready` does for a drained server: preselected in menus."""
     is_live: Callable[[Plan], bool] = lambda plan: False
     """Whether this plan keeps its target in service; its effect is then OTHER, so a loss does not count as planned."""
     is_destructive: bool = False
     """Removes or forces something: last in menus, and never preselected."""
-    adds_role: str = ""
+    new_node_role: str = ""
     """The role that its target gets if that is not in the cluster file; empty: it must be there."""
     repairs_replica_set: bool = False
     """Repairs a set that takes no writes: allowed without the lease, which such a set cannot store."""
@@ -167,20 +171,22 @@ class Action(Immutable, kw_only=True):
         """Whether it is refused without the lease, whatever is confirmed."""
         return self.tier not in ("app", "balancer") and not self.repairs_replica_set
 
-    def make_plan(self, snapshot: Snapshot, target: str, values: Mapping[str, Value]) -> Plan:
+    def make_plan(self, snapshot: Snapshot, target: str, values: Mapping[str, ParameterValue]) -> Plan:
         """The plan, without the checks and commands that the planner adds to every plan. Raises PlanError."""
         draft = self.draft_plan(snapshot, target, values)
-        omitted = {(parameter.name, parameter.default) for parameter in self.parameters if parameter.omits_default}
+        omitted = {
+            (parameter.name, parameter.default) for parameter in self.parameters if parameter.omit_default_from_plan
+        }
         kept = {name: value for name, value in values.items() if (name, value) not in omitted}
         target, cluster = draft.target or target, snapshot.cluster
         effect = Effect.OTHER if self.is_live(draft) else self.effect
         return replace(draft, action=self.name, effect=effect, target=target, parameters=kept, cluster=cluster)
 
-    def make_request(self, target: str, given: Mapping[str, Value] | None = None) -> InspectionRequest | None:
+    def make_request(self, target: str, given: Mapping[str, ParameterValue] | None = None) -> InspectionRequest | None:
         """The inspection that a plan for this target needs."""
-        if self.inspection is None or (self.needs_target and not target):
+        if self.inspection_topic is None or (self.needs_target and not target):
             return None
-        request = InspectionRequest(self.inspection, target if self.needs_target else "")
+        request = InspectionRequest(self.inspection_topic, target if self.needs_target else "")
         return self.narrow_request(request, given or {}) if self.narrow_request else request
 
     def list_parameters(self, snapshot: Snapshot, target: str) -> tuple[Parameter, ...]:
@@ -193,7 +199,9 @@ class Action(Immutable, kw_only=True):
         of_tier = (p for p in self.parameters if p.tier is None or roles.get(p.tier) or not any(roles.values()))
         return tuple(p for p in of_tier if p.applies_to(snapshot, target))
 
-    def with_current_values(self, snapshot: Snapshot, target: str, given: Mapping[str, Value]) -> dict[str, Value]:
+    def with_current_values(
+        self, snapshot: Snapshot, target: str, given: Mapping[str, ParameterValue]
+    ) -> dict[str, ParameterValue]:
         """The given parameters; if they change no setting, also the current value of each one."""
         settings = self.read_settings(snapshot, target, {})
         if settings.keys() & given.keys():
@@ -202,7 +210,7 @@ class Action(Immutable, kw_only=True):
         current = {name: defaults[name] if setting.value == "" else setting.value for name, setting in settings.items()}
         return {**current, **given}
 
-    def parse_parameters(self, given: Mapping[str, Value]) -> dict[str, Value]:
+    def parse_parameters(self, given: Mapping[str, ParameterValue]) -> dict[str, ParameterValue]:
         """Every parameter's value, defaults filled in. Raises PlanError."""
         known = {parameter.name: parameter for parameter in self.parameters}
         for name in given:

@@ -17,7 +17,7 @@ class Operation:
     """It causes an election, or a reconfiguration that can lead to one: this must not happen twice in a short time."""
 
     def __init_subclass__(cls) -> None:
-        required = ("apply", "causes_election", "format_command", "predict")
+        required = ("apply", "causes_election", "format_command", "predict_snapshot")
         if missing := [name for name in required if getattr(cls, name, None) is getattr(Operation, name, None)]:
             raise TypeError(f"the operation {cls.__name__} must define {', '.join(missing)}")
 
@@ -30,18 +30,18 @@ class Operation:
         """The exact commands that would be sent, one per line. Raises Refused if they cannot be."""
 
     @abstractmethod
-    def predict(self, snapshot: Snapshot) -> Snapshot:
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         """The snapshot afterwards, without effects that end by themselves."""
 
-    def list_reconfigured(self) -> tuple[str, ...]:
+    def list_reconfigured_members(self) -> tuple[str, ...]:
         """The addresses of the members whose configuration it changes."""
         return ()
 
-    def list_election_blocks(self) -> tuple[tuple[str, int], ...]:
+    def list_election_freezes(self) -> tuple[tuple[str, int], ...]:
         """(address, seconds) of members that then cannot be elected for that time; 0: they can again."""
         return ()
 
-    def make_lasting_proof(self, proof: Proof) -> Proof | None:
+    def make_lasting_effect_proof(self, proof: Proof) -> Proof | None:
         """The part of its step's proof that must still hold after changes to other nodes; None: nothing."""
         return proof
 
@@ -51,10 +51,10 @@ class Inspected:
 
     __slots__ = ()
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         return snapshot
 
-    def make_lasting_proof(self, proof: Proof) -> Proof | None:
+    def make_lasting_effect_proof(self, proof: Proof) -> Proof | None:
         return None
 
 
@@ -69,5 +69,5 @@ class Wait(Immutable, Operation, tag="Wait"):
     def format_command(self, plugins: PluginInstances) -> str:
         return ""
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         return snapshot

@@ -14,7 +14,7 @@ from msgspec import field
 
 from console.change.model.operation import Operation, Wait
 from console.change.model.proof import Proof
-from console.cluster.analysis.whatif import Grade, Impact
+from console.cluster.analysis.whatif import Impact, SafetyGrade
 from console.cluster.base.immutable import Immutable, list_compared_fields
 from console.cluster.snapshot import Admin
 from console.cluster.snapshot.activity import Effect
@@ -46,7 +46,7 @@ class Check(Immutable, kw_only=True):
     value: str
     limit: str
     fix: str = ""
-    only_warns: bool = field(name="warns", default=False)
+    is_warning_only: bool = field(name="warns", default=False)
     skipped_balancer: str = ""
     """A load balancer that the plan does not change, because this check has found it down."""
 
@@ -63,7 +63,7 @@ class Check(Immutable, kw_only=True):
     @property
     def result(self) -> str:
         """`ok`, `warning` or `failed`, as every output calls it."""
-        return "ok" if self.ok else "warning" if self.only_warns else "failed"
+        return "ok" if self.ok else "warning" if self.is_warning_only else "failed"
 
     def describe(self) -> str:
         """`NAME: FOUND (expected: EXPECTED)`."""
@@ -91,7 +91,7 @@ class Step(Immutable, kw_only=True):
     """Choices for the operator at the timeout; empty: the plan is rolled back."""
     stops_rollback: bool = field(name="bears", default=False)
     """If the rollback of this step fails, earlier steps are not rolled back."""
-    end_sessions_op: Operation | None = field(name="ends", default=None)
+    end_sessions_operation: Operation | None = field(name="ends", default=None)
     """Operation of the choice `end-sessions`."""
     command: str = ""
     """The exact command, filled in by the plugin that would send it."""
@@ -106,7 +106,7 @@ def make_wait_step(description: str, proof: Proof, timeout_s: float, **fields: A
 class PlannedHold(Immutable, kw_only=True, tag="Holding"):
     """The hold that is recorded for the target when its plan is done."""
 
-    admin: Admin
+    admin_state: Admin = field(name="admin")
     """READY: ends an earlier hold."""
     duration_s: float | None = field(name="for_s", default=None)
     """None: until the server is set to ready."""
@@ -133,7 +133,7 @@ class Plan(Immutable, kw_only=True):
     """Facts to know before confirming, such as what a drain does not stop."""
     hold: PlannedHold | None = None
     """None: no hold is recorded."""
-    held_by: str = ""
+    hold_owner: str = field(name="held_by", default="")
     """Another operator, whose stop or hold of the target this plan ends."""
     new_node: NewNode | None = None
     """The lines for a target that is not in the cluster file."""
@@ -150,7 +150,7 @@ class Plan(Immutable, kw_only=True):
         """Identity of the steps and of the state that they were made from: 16 hex digits."""
         return self._compute_hash(self.hash_version)
 
-    def has_hash(self, plan_hash: str) -> bool:
+    def matches_hash(self, plan_hash: str) -> bool:
         """Whether this is its hash, as this version or an earlier one prints it."""
         return plan_hash in (self.hash, self._compute_hash(1))
 
@@ -170,28 +170,28 @@ class Plan(Immutable, kw_only=True):
     @property
     def refusals(self) -> tuple[Check, ...]:
         """Failed checks; a plan with any is not run."""
-        return tuple(check for check in self.checks if not check.ok and not check.only_warns)
+        return tuple(check for check in self.checks if not check.ok and not check.is_warning_only)
 
     @property
     def has_warnings(self) -> bool:
         """The impact is safe, but a check has failed, at least with a warning: then it is not called safe."""
-        return self.impact.grade is Grade.SAFE and not all(check.ok for check in self.checks)
+        return self.impact.grade is SafetyGrade.SAFE and not all(check.ok for check in self.checks)
 
     @property
     def confirm_text(self) -> str | None:
         """What must be typed: nothing for a safe plan, the target for a degraded one, the cluster for an unsafe one."""
         texts = {
-            Grade.SAFE: self.target if self.held_by else None,
-            Grade.DEGRADED: self.target,
-            Grade.UNSAFE: self.cluster,
+            SafetyGrade.SAFE: self.target if self.hold_owner else None,
+            SafetyGrade.DEGRADED: self.target,
+            SafetyGrade.UNSAFE: self.cluster,
         }
         return texts[self.impact.grade]
 
     @property
     def confirmation_reason(self) -> str:
         """Completes "This plan …"."""
-        if self.held_by:
-            return f"ends the stop or hold of {self.target} by {self.held_by}"
+        if self.hold_owner:
+            return f"ends the stop or hold of {self.target} by {self.hold_owner}"
         return f"is {self.impact.grade}: {self.impact.summary}"
 
     @property

@@ -10,13 +10,13 @@ from console.cluster.snapshot.inspection import InspectionRequest
 class ProofResult(Immutable):
     """Whether a proof holds, and what was found."""
 
-    holds: bool
+    is_satisfied: bool
     message: str
-    unchanged: bool = False
+    is_unchanged: bool = False
     """The state is still that from before the operation."""
-    no_data: bool = False
+    is_data_missing: bool = False
     """There is no data yet to decide it."""
-    final: bool = False
+    is_final: bool = False
     """It cannot hold any more: waiting is pointless."""
 
 
@@ -27,7 +27,7 @@ def is_outdated(age_s: float | None, since_s: float) -> bool:
 
 def report_no_data(source: str) -> ProofResult:
     """The result while data is missing or outdated; `source` is a phrase such as `from db1`."""
-    return ProofResult(False, f"no new data {source} yet", no_data=True)
+    return ProofResult(False, f"no new data {source} yet", is_data_missing=True)
 
 
 class Proof:

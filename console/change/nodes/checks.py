@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 
 from console.change.balancers.checks import check_handover, check_writable
 from console.change.members import stop_checks
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.model.plan import Check, Plan
 from console.change.nodes.service import NodeRoles, find_roles, plan_step_down
 from console.change.pools.checks import check_backends, check_capacity
@@ -14,7 +14,7 @@ from console.cluster.snapshot import Admin, Health, Node, ServiceState, Snapshot
 from console.cluster.text import join_names
 
 
-def check_stop(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[str, Value]) -> tuple[Check, ...]:
+def check_stop(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[str, ParameterValue]) -> tuple[Check, ...]:
     """The service can be stopped and started, and the cluster can do without the node meanwhile."""
     absence_checks = (
         stop_checks.check_member_can_stop(snapshot, roles.member, float(parameters["absence"])) if roles.member else ()

@@ -27,15 +27,15 @@ class ExitDetector:
     def describe_exit(self, snapshot: Snapshot) -> str:
         """The failure, if the service has exited; otherwise empty."""
         node = snapshot.node(self._node)
-        if node is None or node.service_age_s is None:
+        if node is None or node.service_state_age_s is None:
             return ""
-        read_after_s = time.monotonic() - node.service_age_s - self._answered_s
+        read_after_s = time.monotonic() - node.service_state_age_s - self._answered_s
         if read_after_s < 0:
             return ""
         self._has_run |= node.service is ServiceState.RUNNING
         should_run = self._has_run or (self._confirmed and read_after_s >= STARTUP_GRACE_S)
         if should_run and (node.service in (ServiceState.STOPPED, ServiceState.PARTIAL) or node.service_restarting):
-            return f"the service of {node.name} exited during its start ({node.service_reason or node.service})"
+            return f"the service of {node.name} exited during its start ({node.service_state_reason or node.service})"
         return ""
 
 

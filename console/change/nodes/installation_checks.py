@@ -6,17 +6,17 @@ from msgspec.structs import replace
 
 from console.change.model.plan import Check, Plan
 from console.change.nodes.operations import ControlService
-from console.cluster.analysis.installations import join_servers, list_differences, list_servers_with
-from console.cluster.base.freshness import NOT_READ_YET
+from console.cluster.analysis.installations import join_server_names, list_differences, list_servers_with_item
+from console.cluster.base.freshness import NOT_READ_YET_REASON
 from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.installation import Installation, ItemKind
+from console.cluster.snapshot.installation import ComparedItemKind, Installation
 from console.ports.instances import PluginInstances
 from console.ports.protocols import DescribesApplication
 
 NO_SHELL = "the cluster file gives no SSH access to it"
-EXPECTED = "the same on all servers"
-JOINING_EFFECTS = (Effect.READY, Effect.ADD, Effect.START)
+EXPECTED_VALUE_TEXT = "the same on all servers"
+EFFECTS_THAT_ADD_TRAFFIC = (Effect.READY, Effect.ADD, Effect.START)
 
 
 def add_installation_checks(snapshot: Snapshot, plan: Plan, plugins: PluginInstances) -> Plan:
@@ -25,13 +25,13 @@ def add_installation_checks(snapshot: Snapshot, plan: Plan, plugins: PluginInsta
         if plan.effect is Effect.ADD and isinstance(plugins.health, DescribesApplication):
             return replace(plan, notes=(_describe_unchecked_key(plan.target, NO_SHELL), *plan.notes))
         return plan
-    unread = NOT_READ_YET if plan.target in plugins.installations else NO_SHELL
+    unread = NOT_READ_YET_REASON if plan.target in plugins.installations else NO_SHELL
     own = snapshot.find_installation(plan.target) or Installation(node=plan.target, reason=unread)
-    if own.runs_tasks and any(step.op == ControlService(plan.target, "stop") for step in plan.steps):
+    if own.runs_background_tasks and any(step.op == ControlService(plan.target, "stop") for step in plan.steps):
         return replace(plan, checks=(*plan.checks, _check_other_task_servers(snapshot, plan.target)))
     if not _gives_traffic(snapshot, plan):
         return plan
-    absent = [item for item in own.items if item.is_optional and not list_servers_with(snapshot, item)]
+    absent = [item for item in own.items if item.is_optional and not list_servers_with_item(snapshot, item)]
     notes = [_describe_unchecked_key(own.node, reason) for reason in _list_key_problems(snapshot, own)]
     checks = _check_items(snapshot, replace(own, items=tuple(item for item in own.items if item not in absent)))
     return replace(plan, checks=(*plan.checks, *checks), notes=(*notes, *plan.notes))
@@ -44,10 +44,12 @@ def _describe_unchecked_key(server: str, reason: str) -> str:
 
 def _list_key_problems(snapshot: Snapshot, own: Installation) -> Iterator[str]:
     """Why a key of this server was not compared with that of another one."""
-    if own.reason and any(item.kind is ItemKind.KEY for other in snapshot.installations for item in other.items):
+    if own.reason and any(
+        item.kind is ComparedItemKind.KEY for other in snapshot.installations for item in other.items
+    ):
         yield own.reason
-    for item in (item for item in own.items if item.kind is ItemKind.KEY):
-        servers = list_servers_with(snapshot, item)
+    for item in (item for item in own.items if item.kind is ComparedItemKind.KEY):
+        servers = list_servers_with_item(snapshot, item)
         if item.is_optional and not servers:
             yield f"no server has {item.path}"
         elif item.problem or servers == [own.node]:
@@ -56,7 +58,7 @@ def _list_key_problems(snapshot: Snapshot, own: Installation) -> Iterator[str]:
 
 def _gives_traffic(snapshot: Snapshot, plan: Plan) -> bool:
     if plan.effect is not Effect.START:
-        return plan.effect in JOINING_EFFECTS
+        return plan.effect in EFFECTS_THAT_ADD_TRAFFIC
     server = snapshot.app_server(plan.target)
     return bool(server and plan.steps and (plan.hold or Admin.READY in server.admin_states))
 
@@ -68,28 +70,30 @@ def _check_items(snapshot: Snapshot, own: Installation) -> Iterator[Check]:
     for item in own.items:
         name, difference = f"{item.title} of {own.node}", differences.get(item.title)
         equal = [other.node for other in snapshot.installations if other.node != own.node and item in other.items]
-        if difference and item.kind is ItemKind.KEY and not difference.is_undecided:
+        if difference and item.kind is ComparedItemKind.KEY and not difference.is_expected_value_unknown:
             fix = "save the wrong key, then replace it with the one that the data was written with"
-            yield Check(name=name, ok=False, value=difference.description, limit=EXPECTED, fix=fix)
+            yield Check(name=name, ok=False, value=difference.description, limit=EXPECTED_VALUE_TEXT, fix=fix)
         elif difference:
             yield _make_warning(name, difference.description)
         elif item.problem or not equal:
             yield _make_warning(name, f"not checked: {item.problem or 'not read on another server in service'}")
         else:
-            yield Check(name=name, ok=True, value=f"the same as on {join_servers(equal)}", limit=EXPECTED)
+            yield Check(
+                name=name, ok=True, value=f"the same as on {join_server_names(equal)}", limit=EXPECTED_VALUE_TEXT
+            )
 
 
 def _make_warning(name: str, value: str) -> Check:
-    return Check(name=name, ok=False, value=value, limit=EXPECTED, only_warns=True)
+    return Check(name=name, ok=False, value=value, limit=EXPECTED_VALUE_TEXT, is_warning_only=True)
 
 
 def _check_other_task_servers(snapshot: Snapshot, target: str) -> Check:
     up = {server.name for server in (*snapshot.app_servers, *snapshot.spare_servers) if server.health is Health.UP}
-    others = [i.node for i in snapshot.installations if i.runs_tasks and i.node != target and i.node in up]
+    others = [i.node for i in snapshot.installations if i.runs_background_tasks and i.node != target and i.node in up]
     return Check(
         name="other servers that run the background tasks",
         ok=bool(others),
-        value=join_servers(others) if others else f"none known; the tasks may not run until {target} is back",
+        value=join_server_names(others) if others else f"none known; the tasks may not run until {target} is back",
         limit="at least 1",
-        only_warns=True,
+        is_warning_only=True,
     )

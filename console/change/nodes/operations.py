@@ -3,7 +3,7 @@
 from msgspec.structs import replace
 
 from console.change.model.operation import Operation
-from console.cluster.analysis.simulation import with_node_started, with_node_stopped
+from console.cluster.analysis.simulation import simulate_node_started, simulate_node_stopped
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Size, Snapshot
 from console.ports.instances import PluginInstances
@@ -24,8 +24,8 @@ class ControlService(Immutable, Operation, tag="TurnService"):
     def format_command(self, plugins: PluginInstances) -> str:
         return f"{self.node}: {plugins.get_service(self.node).command(self.verb)}"
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
-        return (with_node_started if self.verb == "start" else with_node_stopped)(snapshot, self.node)
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
+        return (simulate_node_started if self.verb == "start" else simulate_node_stopped)(snapshot, self.node)
 
 
 class Resize(Immutable, Operation, tag="Resize"):
@@ -37,12 +37,12 @@ class Resize(Immutable, Operation, tag="Resize"):
 
     async def apply(self, plugins: PluginInstances) -> None:
         """Send the command; the proof reads the new size inside the node."""
-        await plugins.get_size(self.node).resize(self.size)
+        await plugins.get_size_plugin(self.node).resize(self.size)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return f"{self.node}: {plugins.get_size(self.node).resize_command(self.size)}"
+        return f"{self.node}: {plugins.get_size_plugin(self.node).resize_command(self.size)}"
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         nodes = (
             replace(node, size=replace(node.size or Size(), **self.size.known)) if node.name == self.node else node
             for node in snapshot.nodes

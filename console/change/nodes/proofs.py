@@ -6,7 +6,7 @@ from console.change.model.proof import Proof, ProofResult, is_outdated, report_n
 from console.cluster.analysis.absence import is_lost, list_unready_voters
 from console.cluster.analysis.candidates import LAG_LIMIT_S
 from console.cluster.analysis.redundancy import measure_redundancy
-from console.cluster.analysis.simulation import with_member_down
+from console.cluster.analysis.simulation import simulate_member_down
 from console.cluster.base.bytesize import format_exact_bytes
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health, Member, MemberState, ServiceState, Size, Snapshot
@@ -25,7 +25,7 @@ class HasServiceState(Immutable, Proof, tag="ServiceIs"):
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         node = snapshot.node(self.node)
-        if node is None or is_outdated(node.service_age_s, since_s):
+        if node is None or is_outdated(node.service_state_age_s, since_s):
             return report_no_data(f"on the service of {self.node}")
         return ProofResult(node.service is self.state, f"the service of {self.node} is {node.service_status}")
 
@@ -42,10 +42,10 @@ class HasSize(Immutable, Proof, tag="SizeIs"):
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         node = snapshot.node(self.node)
-        if node is None or is_outdated(node.size_age_s, since_s):
+        if node is None or is_outdated(node.size_reading_age_s, since_s):
             return report_no_data(f"on the size of {self.node}")
         if node.size is None:
-            reason = node.size_reason or "no reason given"
+            reason = node.size_read_error or "no reason given"
             return ProofResult(False, f"the size of {self.node} cannot be read: {reason}")
         for name in Size.__struct_fields__:
             wanted, actual = getattr(self.size, name), getattr(node.size, name)
@@ -117,7 +117,7 @@ class MemberRejoined(Immutable, Proof, tag="Rejoined"):
         if member.health is not Health.UP:
             return ProofResult(False, f"{self.member} is {member.health}: {member.reason or 'no reason given'}")
         if member.too_stale:
-            return ProofResult(False, f"{self.member} is too stale to catch up and needs a full resync", final=True)
+            return ProofResult(False, f"{self.member} is too stale to catch up and needs a full resync", is_final=True)
         working = (MemberState.SECONDARY, MemberState.PRIMARY, MemberState.ARBITER)
         return ProofResult(member.state in working, f"{self.member} is {member.state}")
 
@@ -134,20 +134,20 @@ class MemberCanStop(Immutable, Proof, tag="Spared"):
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         member = snapshot.member(self.member)
         if member is None or (member.votes and not _is_state_known(snapshot, member, since_s)):
-            return ProofResult(False, f"no data from {self.member} for {since_s:g} s", no_data=True)
+            return ProofResult(False, f"no data from {self.member} for {since_s:g} s", is_data_missing=True)
         if member.writable:
             return ProofResult(False, f"{self.member} is Primary")
-        if failed := [check for check in check_data_safety(snapshot, self.member) if not check.only_warns]:
+        if failed := [check for check in check_data_safety(snapshot, self.member) if not check.is_warning_only]:
             return ProofResult(False, describe_refusals(failed))
         if not member.votes:
             return ProofResult(True, self.description)
         if behind := list_unready_voters(snapshot, self.member):
             return ProofResult(False, f"down or behind, but needed without {self.member}: {join_names(behind)}")
-        after = measure_redundancy(with_member_down(snapshot, self.member))
+        after = measure_redundancy(simulate_member_down(snapshot, self.member))
         if after.votes_up < after.majority:
             votes = f"{after.votes_up}, {after.majority} are needed"
             return ProofResult(False, f"votes left without {self.member}: {votes}")
-        if not after.majority_met:
+        if not after.is_majority_met:
             return ProofResult(False, f"without {self.member}, no Primary could get a majority write acknowledged")
         return ProofResult(True, self.description)
 

@@ -6,10 +6,10 @@ from msgspec.structs import replace
 
 from console.change.balancers import handover
 from console.change.balancers.checks import check_handover, check_writable, find_balancer
-from console.change.balancers.operations import ReloadBalancer, RestorePools, identify_worker
-from console.change.balancers.pool_state import list_closed_entries, make_view
-from console.change.balancers.proofs import Reloaded
-from console.change.model.action import Action, Value
+from console.change.balancers.operations import ReloadBalancer, RestorePools, get_worker_id
+from console.change.balancers.pool_state import list_disabled_servers, make_balancer_view
+from console.change.balancers.proofs import BalancerReloaded
+from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import Check, Plan, PlanError, Step
 from console.change.nodes.checks import check_service
 from console.change.nodes.service import find_node
@@ -17,26 +17,29 @@ from console.change.pools.checks import check_health
 from console.change.pools.configuration_operations import LineEdit
 from console.change.pools.operations import BackendServer
 from console.change.pools.persist import make_write_step
-from console.cluster.analysis.whatif import Grade, assess_impact
+from console.cluster.analysis.whatif import SafetyGrade, assess_impact
 from console.cluster.snapshot import Health, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import InspectionRequest, Topic
+from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
 from console.cluster.text import join_names
 from console.cluster.views import BalancerView
 
 RELOAD_TIMEOUT_S = 45.0
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Reload it, and restore the states of its servers."""
     find_balancer(snapshot, target)
     if target not in _list_targets(snapshot):
         raise PlanError(f"{target} needs a [[nodes]] table with the role balancer only, and with its `service`")
-    view, restore = make_view(snapshot, target), RestorePools(target, "", list_closed_entries(snapshot, target))
+    view, restore = (
+        make_balancer_view(snapshot, target),
+        RestorePools(target, "", list_disabled_servers(snapshot, target)),
+    )
     step = Step(
         description=f"test the configuration of {target} again, and reload it",
-        op=ReloadBalancer(target, restore.closed),
-        proof=Reloaded(target, identify_worker(view)),
+        op=ReloadBalancer(target, restore.disabled_servers),
+        proof=BalancerReloaded(target, get_worker_id(view)),
         undo_note="none: restore the previous configuration file, and reload again",
         timeout_s=RELOAD_TIMEOUT_S,
     )
@@ -45,11 +48,14 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
         title=f"Reload {target}",
         checks=(*_check_reload(snapshot, target), *_check_resets(view)),
         steps=(step, *handover.make_restore_steps(restore)),
-        impact=replace(impact, grade=Grade.SAFE, summary="no connection is closed", considerations=()),
+        impact=replace(impact, grade=SafetyGrade.SAFE, summary="no connection is closed", considerations=()),
     )
     plan = _protect_closed_servers(snapshot, plan, restore)
-    state = ((f"{target} out of service", join_names(map(str, restore.closed))), ("impact", str(plan.impact.grade)))
-    return replace(plan, fingerprint=(*plan.fingerprint, *state), impact=replace(plan.impact, is_brief=True))
+    state = (
+        (f"{target} out of service", join_names(map(str, restore.disabled_servers))),
+        ("impact", str(plan.impact.grade)),
+    )
+    return replace(plan, fingerprint=(*plan.fingerprint, *state), impact=replace(plan.impact, is_temporary=True))
 
 
 def _protect_closed_servers(snapshot: Snapshot, plan: Plan, restore: RestorePools) -> Plan:
@@ -57,41 +63,48 @@ def _protect_closed_servers(snapshot: Snapshot, plan: Plan, restore: RestorePool
     name, edits = restore.balancer, _list_line_edits(snapshot, restore)
     if edits == []:
         return plan
-    own, servers = find_balancer(snapshot, name).failover, join_names(entry.server for entry in restore.closed)
+    own, servers = (
+        find_balancer(snapshot, name).failover,
+        join_names(entry.server for entry in restore.disabled_servers),
+    )
     plan = replace(plan, checks=(*plan.checks, *check_writable(snapshot, name)))
     if edits:
         first = make_write_step(f"disable {servers} in the configuration of {name}", edits)
         reverse = [LineEdit(edit.location, edit.after, edit.before) for edit in edits]
         return replace(plan, steps=(first, *plan.steps, make_write_step(f"restore the lines of {servers}", reverse)))
     if own and own.is_known and not own.held_addresses:
-        return replace(plan, fingerprint=handover.make_fingerprint(snapshot, name))
+        return replace(plan, fingerprint=handover.make_state_fingerprint(snapshot, name))
     fix = f"allow this console to write the configuration of {name}, as for --persist"
     if own and handover.can_hand_over(snapshot, own):
-        first_steps = handover.make_withdraw_steps(snapshot, own)
+        first_steps = handover.make_address_release_steps(snapshot, own)
         return replace(
             plan,
             checks=(*plan.checks, *check_handover(snapshot, own)),
-            steps=(*first_steps, plan.steps[0], *handover.make_return_steps(snapshot, own, restore)),
-            impact=handover.assess_absence(snapshot, own),
-            fingerprint=handover.make_fingerprint(snapshot, name),
+            steps=(*first_steps, plan.steps[0], *handover.make_rejoin_steps(snapshot, own, restore)),
+            impact=handover.assess_downtime(snapshot, own),
+            fingerprint=handover.make_state_fingerprint(snapshot, name),
             notes=(
                 f"The address moves so that no request reaches {servers}. To avoid the move, {fix}.",
-                *handover.list_notes(own),
+                *handover.list_plan_notes(own),
             ),
         )
     summary = f"requests can reach {servers} for a moment after the reload"
     return replace(
-        plan, impact=replace(plan.impact, grade=Grade.DEGRADED, summary=summary), notes=(f"To avoid this, {fix}.",)
+        plan,
+        impact=replace(plan.impact, grade=SafetyGrade.DEGRADED, summary=summary),
+        notes=(f"To avoid this, {fix}.",),
     )
 
 
 def _list_line_edits(snapshot: Snapshot, restore: RestorePools) -> list[LineEdit] | None:
     """The lines with which closed servers start in maintenance; None if they cannot be written."""
     removed = {
-        (entry.backend, entry.server) for entry in make_view(snapshot, restore.balancer).servers if entry.dynamic
+        (entry.backend, entry.server)
+        for entry in make_balancer_view(snapshot, restore.balancer).servers
+        if entry.dynamic
     }
     edits = []
-    for entry in restore.closed:
+    for entry in restore.disabled_servers:
         backend = snapshot.backend(restore.balancer, entry.backend)
         written = backend.line_written(entry.server) if backend else None
         is_disabled = written.line == written.maint if written else (entry.backend, entry.server) in removed
@@ -108,13 +121,13 @@ def _list_line_edits(snapshot: Snapshot, restore: RestorePools) -> list[LineEdit
 def _check_reload(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
     balancer, problem = (
         find_balancer(snapshot, name),
-        snapshot.get_inspection(InspectionRequest(Topic.RELOAD, name)).problem,
+        snapshot.get_inspection(InspectionRequest(InspectionTopic.RELOAD, name)).problem,
     )
     return (
         Check(name=f"configuration of {name}", ok=not problem, value=problem or "valid", limit="can be loaded"),
         check_service(find_node(snapshot, name), (ServiceState.RUNNING,)),
         # Its state can be unknown just because it has not loaded its files.
-        replace(check_health(balancer), only_warns=balancer.health is Health.UNKNOWN),
+        replace(check_health(balancer), is_warning_only=balancer.health is Health.UNKNOWN),
     )
 
 
@@ -122,11 +135,11 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     """A reload that is still to come must not end a drain that began after its plan."""
     step, view = (
         next(step for step in plan.steps if isinstance(step.op, ReloadBalancer)),
-        make_view(snapshot, plan.target),
+        make_balancer_view(snapshot, plan.target),
     )
-    if step.proof != Reloaded(plan.target, identify_worker(view)):
+    if step.proof != BalancerReloaded(plan.target, get_worker_id(view)):
         return ()
-    closed = list_closed_entries(snapshot, plan.target)
+    closed = list_disabled_servers(snapshot, plan.target)
     unchanged = Check(
         name=f"servers out of service on {plan.target}",
         ok=step.op == ReloadBalancer(plan.target, closed),
@@ -157,7 +170,7 @@ def _check_resets(view: BalancerView) -> Iterator[Check]:
     if changes:
         value = f"the configuration {join_names(changes)}"
         yield Check(
-            name=f"changes of the pools of {view.balancer}", ok=False, value=value, limit="none", only_warns=True
+            name=f"changes of the pools of {view.balancer}", ok=False, value=value, limit="none", is_warning_only=True
         )
 
 
@@ -173,7 +186,7 @@ ACTION = Action(
     effect=Effect.OTHER,
     draft_plan=make_plan,
     find_reversal=None,
-    inspection=Topic.RELOAD,
+    inspection_topic=InspectionTopic.RELOAD,
     check_resume=_check_resume,
     list_targets=_list_targets,
 )

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from console.change.model.action import Action, Value
+from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import Plan
 from console.change.nodes import service
 from console.change.nodes.checks import check_resume, check_stop
@@ -11,7 +11,7 @@ from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Drain the server or step down the Primary, then stop, start, verify, and put back into service."""
     roles = service.find_roles(snapshot, target)
     return Plan(
@@ -19,8 +19,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
         checks=check_stop(snapshot, roles, parameters),
         steps=service.make_restart_steps(snapshot, roles, parameters),
         impact=service.assess_downtime(snapshot, roles, parameters),
-        fingerprint=service.make_fingerprint(snapshot, roles),
-        notes=service.list_notes(snapshot, roles),
+        fingerprint=service.make_state_fingerprint(snapshot, roles),
+        notes=service.list_plan_notes(snapshot, roles),
     )
 
 

@@ -10,9 +10,9 @@ from collections.abc import Mapping
 from msgspec.structs import replace
 
 from console.change.balancers import handover as addresses
-from console.change.balancers.proofs import BalancerUp, OthersCanServe
+from console.change.balancers.proofs import BalancerUp, OtherBalancersCanServe
 from console.change.members import step_down, stop_checks
-from console.change.model.action import Parameter, Value
+from console.change.model.action import Parameter, ParameterValue
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, PlanError, Step
 from console.change.model.proof import Proof
@@ -22,7 +22,7 @@ from console.change.pools import abilities, drain
 from console.change.pools import servers as pool
 from console.change.pools.proofs import HasAdminState
 from console.cluster.analysis.absence import is_lost
-from console.cluster.analysis.simulation import with_member_down, with_server_in_maint
+from console.cluster.analysis.simulation import simulate_member_down, simulate_server_in_maint
 from console.cluster.analysis.virtual_addresses import find_failover
 from console.cluster.analysis.whatif import Impact, assess_impact
 from console.cluster.base.duration import Duration
@@ -34,7 +34,7 @@ MIN_STOP_TIMEOUT_S = 60.0
 """The shortest time limit for a clean stop, in which mongod writes and closes its files."""
 START_TIMEOUT_S = 90.0
 """The time limit for a start, until the node is in service again."""
-STABLE_FOR_S = 1.0
+MIN_STABLE_TIME_S = 1.0
 
 PARAMETERS = (
     *(replace(parameter, tier="app") for parameter in drain.DEADLINE_PARAMETERS),
@@ -113,7 +113,7 @@ def find_roles(snapshot: Snapshot, name: str) -> NodeRoles:
 def make_restart_steps(
     snapshot: Snapshot,
     roles: NodeRoles,
-    parameters: Mapping[str, Value],
+    parameters: Mapping[str, ParameterValue],
     between: tuple[Step, ...] = (),
     after_start: tuple[Step, ...] = (),
 ) -> tuple[Step, ...]:
@@ -123,14 +123,14 @@ def make_restart_steps(
     return (*stop_steps, *between, _make_start_step(roles, between), *after_start, *last_steps)
 
 
-def make_stop_steps(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[str, Value]) -> tuple[Step, ...]:
+def make_stop_steps(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[str, ParameterValue]) -> tuple[Step, ...]:
     """Take it out of service and stop it."""
     deadline_s = float(parameters["deadline"])
     handover = plan_step_down(snapshot, roles)
     return (
         *(pool.make_maint_steps(snapshot, roles.server, deadline_s, stops=True) if roles.server else ()),
         *(handover.steps if handover else ()),
-        *(addresses.make_withdraw_steps(snapshot, roles.failover) if roles.failover else ()),
+        *(addresses.make_address_release_steps(snapshot, roles.failover) if roles.failover else ()),
         _make_stop_step(roles),
     )
 
@@ -146,42 +146,48 @@ def _make_start_step(roles: NodeRoles, between: tuple[Step, ...]) -> Step:
         stops_rollback=True,
         undo_proof=HasServiceState(name, ServiceState.STOPPED),
         timeout_s=START_TIMEOUT_S,
-        stable_for_s=STABLE_FOR_S,
+        stable_for_s=MIN_STABLE_TIME_S,
     )
     return step if between else replace(step, undo=Wait(), undo_proof=None, undo_note="the service keeps running")
 
 
-def list_notes(snapshot: Snapshot, roles: NodeRoles) -> tuple[str, ...]:
+def list_plan_notes(snapshot: Snapshot, roles: NodeRoles) -> tuple[str, ...]:
     """Notes on sticky sessions, on the next Primary, and on virtual addresses."""
     if roles.failover:
-        return tuple(addresses.list_notes(roles.failover))
+        return tuple(addresses.list_plan_notes(roles.failover))
     handover = plan_step_down(snapshot, roles)
     notes = handover.notes if handover else ()
     if roles.server is None:
         return notes
-    return (*pool.list_drain_notes(roles.server), *abilities.list_no_drain_notes(snapshot, roles.server), *notes)
+    return (
+        *pool.list_drain_notes(roles.server),
+        *abilities.list_drain_unsupported_notes(snapshot, roles.server),
+        *notes,
+    )
 
 
-def assess_downtime(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[str, Value]) -> Impact:
+def assess_downtime(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[str, ParameterValue]) -> Impact:
     """The impact while the node is out of service."""
     if roles.failover:
-        return addresses.assess_absence(snapshot, roles.failover)
+        return addresses.assess_downtime(snapshot, roles.failover)
     if roles.member or (roles.in_replica_set and stop_checks.is_needed_for_write_concern(snapshot, roles.node.name)):
-        after, absence_s = with_member_down(snapshot, roles.node.name), float(parameters["absence"])
+        after, absence_s = simulate_member_down(snapshot, roles.node.name), float(parameters["absence"])
         return assess_impact(snapshot, after, tier="replica_set", absence_s=absence_s)
-    result = assess_impact(snapshot, with_server_in_maint(snapshot, roles.node.name), tier="app")
-    return result if result.before.servers_known else replace(result, summary="unknown: no load balancer can be read")
+    result = assess_impact(snapshot, simulate_server_in_maint(snapshot, roles.node.name), tier="app")
+    return (
+        result if result.before.are_servers_known else replace(result, summary="unknown: no load balancer can be read")
+    )
 
 
-def make_fingerprint(snapshot: Snapshot, roles: NodeRoles) -> tuple[tuple[str, str], ...]:
+def make_state_fingerprint(snapshot: Snapshot, roles: NodeRoles) -> tuple[tuple[str, str], ...]:
     """The state that the plan is valid for."""
     state = [(f"{roles.node.name} service", str(roles.node.service)), (f"{roles.node.name} size", str(roles.node.size))]
     if roles.server:
-        state += pool.make_fingerprint(roles.server)
+        state += pool.make_state_fingerprint(roles.server)
     if roles.member:
-        state += step_down.make_fingerprint(snapshot.replica_set)
+        state += step_down.make_state_fingerprint(snapshot.replica_set)
     if roles.failover:
-        state += addresses.make_fingerprint(snapshot, roles.node.name)
+        state += addresses.make_state_fingerprint(snapshot, roles.node.name)
     return tuple(state)
 
 
@@ -225,25 +231,27 @@ def _make_stop_precondition(roles: NodeRoles) -> Proof | None:
         return MemberCanStop(roles.node.name)
     if roles.server:
         return HasAdminState(_list_maint_states(roles.server))
-    return OthersCanServe(roles.node.name, is_done=True) if roles.failover else None
+    return OtherBalancersCanServe(roles.node.name, is_after_handover=True) if roles.failover else None
 
 
 def _make_restore_steps(snapshot: Snapshot, roles: NodeRoles) -> tuple[Step, ...]:
     """Restore the previous state in each backend; if all were ready, the proof is every health check."""
     name, server = roles.node.name, roles.server
     if roles.failover:
-        restore = addresses.plan_restore(snapshot, name)
+        restore = addresses.plan_pool_restore(snapshot, name)
         if roles.failover.is_running:
-            return addresses.make_return_steps(snapshot, roles.failover, restore)
+            return addresses.make_rejoin_steps(snapshot, roles.failover, restore)
         return addresses.make_restore_steps(restore)
     if not server or server.admin_states == {Admin.MAINT}:
         return ()
-    previous = tuple((pool.locate_entry(entry), entry.admin) for entry in server.entries)
-    step = pool.make_admin_step(f"restore the state of {name} in every pool", _list_maint_states(server), previous)
+    previous = tuple((pool.to_backend_server(entry), entry.admin) for entry in server.entries)
+    step = pool.make_admin_state_step(
+        f"restore the state of {name} in every pool", _list_maint_states(server), previous
+    )
     if server.admin_states == {Admin.READY}:
         step = replace(step, description=f"make {name} ready in every pool", proof=pool.make_serving_proof(server))
-    return (replace(step, timeout_s=30.0, stable_for_s=STABLE_FOR_S),)
+    return (replace(step, timeout_s=30.0, stable_for_s=MIN_STABLE_TIME_S),)
 
 
 def _list_maint_states(server: AppServer) -> pool.AdminStates:
-    return tuple((pool.locate_entry(entry), Admin.MAINT) for entry in server.entries)
+    return tuple((pool.to_backend_server(entry), Admin.MAINT) for entry in server.entries)

@@ -5,8 +5,8 @@ from collections.abc import Iterator, Mapping
 from msgspec.structs import replace
 
 from console.change.balancers.proofs import BalancerUp
-from console.change.balancers.start import add_handover
-from console.change.model.action import Action, Reversal, Value, make_deadline_parameters
+from console.change.balancers.start import add_handover_steps
+from console.change.model.action import Action, ParameterValue, Reversal, make_deadline_parameters
 from console.change.model.plan import Check, Plan, PlannedHold, Step, make_wait_step
 from console.change.model.proof import Proof
 from console.change.nodes.checks import check_service
@@ -17,35 +17,35 @@ from console.change.nodes.start_checks import NodeToStart, check_start, find_nod
 from console.change.pools import ready, reload
 from console.change.pools import servers as pool
 from console.change.pools.down_balancers import skip_down_balancers
-from console.cluster.analysis.simulation import with_node_started, with_server_ready
+from console.cluster.analysis.simulation import simulate_node_started, simulate_server_ready
 from console.cluster.analysis.virtual_addresses import find_failover
-from console.cluster.analysis.whatif import Grade, Impact, assess_impact
+from console.cluster.analysis.whatif import Impact, SafetyGrade, assess_impact
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names, pluralize
 
-TIMEOUT_CHOICES = ("wait", "extend", "undo")
+CHOICES_ON_TIMEOUT = ("wait", "extend", "undo")
 """The possible actions if the node does not work at the deadline."""
 
 PARAMETERS = make_deadline_parameters(
     300.0,
     "How long the start may take, until the node works; a rollback stops it again",
     "the node does not work",
-    TIMEOUT_CHOICES,
+    CHOICES_ON_TIMEOUT,
 )
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Start the service, wait until the node works, and end the hold of a stop."""
     roles = find_node_to_start(snapshot, target)
     ready_step = roles.server_to_enable and ready.make_step(roles.server_to_enable)
     start_steps = () if roles.is_running else tuple(_make_start_steps(roles, float(parameters["deadline"])))
-    has_stop = snapshot.find_stop(target) is not None
+    has_stop = snapshot.find_planned_stop(target) is not None
     if has_stop and roles.is_running and not ready_step:  # a reboot has started it
         description = f"check that {target} runs, and record the end of its stop"
         start_steps = (make_wait_step(description, HasServiceState(target, ServiceState.RUNNING), 15.0),)
     entries = roles.server.entries if roles.server else ()
-    admin_states = ((str(pool.locate_entry(entry)), str(entry.admin)) for entry in entries)
+    admin_states = ((str(pool.to_backend_server(entry)), str(entry.admin)) for entry in entries)
     plan = Plan(
         title=f"Start {target}",
         checks=tuple(check_start(snapshot, roles)),
@@ -53,10 +53,10 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
         impact=_assess_impact(snapshot, roles),
         fingerprint=((f"{target} service", str(roles.node.service)), *admin_states),
         notes=tuple(_list_notes(snapshot, roles)),
-        hold=PlannedHold(admin=Admin.READY) if roles.server_to_enable or (has_stop and not roles.hold) else None,
+        hold=PlannedHold(admin_state=Admin.READY) if roles.server_to_enable or (has_stop and not roles.hold) else None,
     )
     failover = find_failover(snapshot, target)
-    return add_handover(snapshot, plan, failover, service_runs=roles.is_running) if failover else plan
+    return add_handover_steps(snapshot, plan, failover, service_runs=roles.is_running) if failover else plan
 
 
 def _make_start_steps(roles: NodeToStart, deadline_s: float) -> Iterator[Step]:
@@ -74,7 +74,7 @@ def _make_start_steps(roles: NodeToStart, deadline_s: float) -> Iterator[Step]:
     )
     if proof := _make_health_proof(roles):
         description = f"wait until {proof.description}"
-        yield make_wait_step(description, proof, deadline_s, stable_for_s=1.0, timeout_choices=TIMEOUT_CHOICES)
+        yield make_wait_step(description, proof, deadline_s, stable_for_s=1.0, timeout_choices=CHOICES_ON_TIMEOUT)
 
 
 def _make_health_proof(roles: NodeToStart) -> Proof | None:
@@ -92,16 +92,16 @@ def _make_health_proof(roles: NodeToStart) -> Proof | None:
 
 def _assess_impact(snapshot: Snapshot, roles: NodeToStart) -> Impact:
     """A start takes nothing out of service, so it is safe even where too little works afterwards."""
-    after = with_node_started(snapshot, roles.node.name)
+    after = simulate_node_started(snapshot, roles.node.name)
     if roles.server_to_enable:
-        after = with_server_ready(after, roles.node.name)
+        after = simulate_server_ready(after, roles.node.name)
     result = assess_impact(snapshot, after, tier="replica_set" if roles.member else "app")
     redundancy = result.after
     if roles.member:
         summary = f"{pluralize(redundancy.votes_up, 'vote')} will be up, {redundancy.majority} are needed"
     else:
         summary = f"{redundancy.servers_up} of {redundancy.app_servers} application servers will serve"
-    return replace(result, grade=Grade.SAFE, summary=f"nothing is taken out of service; {summary}")
+    return replace(result, grade=SafetyGrade.SAFE, summary=f"nothing is taken out of service; {summary}")
 
 
 def _list_notes(snapshot: Snapshot, roles: NodeToStart) -> Iterator[str]:
@@ -149,6 +149,6 @@ ACTION = Action(
     check_resume=_check_resume,
     parameters=PARAMETERS,
     list_targets=lambda snapshot: tuple(node.name for node in snapshot.nodes if node.has_service),
-    is_fix_for=lambda snapshot, target: _may_be_stopped(snapshot, find_node_to_start(snapshot, target)),
+    repairs_target=lambda snapshot, target: _may_be_stopped(snapshot, find_node_to_start(snapshot, target)),
     repairs_replica_set=True,
 )

@@ -56,7 +56,7 @@ def check_start(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
         up = node.health is Health.UP
         value = f"{node.health}" + (f": {node.reason}" if node.reason else "")
         # A stopped container or virtual machine does not answer, but its platform can start it.
-        yield Check(name=f"host of {node.name}", ok=up, value=value, limit="up", only_warns=True)
+        yield Check(name=f"host of {node.name}", ok=up, value=value, limit="up", is_warning_only=True)
     yield check_service(node)
     yield from check_service_permission(node)
     if node.service not in (ServiceState.RUNNING, ServiceState.PARTIAL):
@@ -71,7 +71,7 @@ def check_start(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
         yield Check(name=name, ok=False, value="not configured", limit="configured", fix=fix)
     if roles.hold:
         name = f"reason why {node.name} is out of service"
-        yield Check(name=name, ok=False, value=roles.hold.describe(), limit="none", only_warns=True)
+        yield Check(name=name, ok=False, value=roles.hold.describe(), limit="none", is_warning_only=True)
 
 
 def _check_other_process(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
@@ -89,5 +89,5 @@ def _check_other_process(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Che
                 ok=health is Health.DOWN,
                 value=f"{answers} ({reason})" if reason else answers,
                 limit="no",
-                only_warns=health is Health.UNKNOWN,
+                is_warning_only=health is Health.UNKNOWN,
             )

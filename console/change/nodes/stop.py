@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 
 from console.change.balancers.checks import check_handover
-from console.change.balancers.handover import make_withdraw_steps
-from console.change.model.action import Action, Reversal, Value
+from console.change.balancers.handover import make_address_release_steps
+from console.change.model.action import Action, ParameterValue, Reversal
 from console.change.model.plan import Plan, PlannedHold
 from console.change.nodes import service
 from console.change.nodes.checks import check_resume, check_stop
@@ -14,7 +14,7 @@ from console.cluster.snapshot import Admin, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Drain the server or step down the Primary, then stop the service; nothing if it is stopped already."""
     roles = service.find_roles(snapshot, target)
     stopped = roles.node.service is ServiceState.STOPPED
@@ -22,20 +22,20 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
     checks = () if stopped else check_stop(snapshot, roles, parameters)
     steps = () if stopped else service.make_stop_steps(snapshot, roles, parameters)
     if stopped and (own := roles.failover) and own.is_known and not own.is_withdrawn:  # a reboot would bring clients
-        checks, steps = check_handover(snapshot, own), make_withdraw_steps(snapshot, own)
+        checks, steps = check_handover(snapshot, own), make_address_release_steps(snapshot, own)
     needs_hold = bool(steps) and not held
     return Plan(
         title=f"Stop {target}",
         checks=checks,
         steps=steps,
         impact=service.assess_downtime(snapshot, roles, parameters),
-        fingerprint=service.make_fingerprint(snapshot, roles),
+        fingerprint=service.make_state_fingerprint(snapshot, roles),
         notes=(
-            *service.list_notes(snapshot, roles),
+            *service.list_plan_notes(snapshot, roles),
             f"It stays out of service until `start {target}`.",
             *(reload.list_state_notes(snapshot, roles.server, Admin.MAINT, parameters) if roles.server else ()),
         ),
-        hold=PlannedHold(admin=Admin.MAINT, service_stopped=True) if needs_hold else None,
+        hold=PlannedHold(admin_state=Admin.MAINT, service_stopped=True) if needs_hold else None,
     )
 
 

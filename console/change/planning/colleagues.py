@@ -18,8 +18,8 @@ def add_hold_warning(snapshot: Snapshot, plan: Plan) -> Plan:
     if not colleague:
         return plan
     name, fix = f"work of other operators on {hold.target}", f"ask {colleague} first"
-    check = Check(name=name, ok=False, value=hold.describe(), limit="none", fix=fix, only_warns=True)
-    return replace(plan, held_by=colleague, checks=(*plan.checks, check))
+    check = Check(name=name, ok=False, value=hold.describe(), limit="none", fix=fix, is_warning_only=True)
+    return replace(plan, hold_owner=colleague, checks=(*plan.checks, check))
 
 
 def _list_overruled_owners(plan: Plan, hold: Hold) -> tuple[str, ...]:
@@ -28,4 +28,4 @@ def _list_overruled_owners(plan: Plan, hold: Hold) -> tuple[str, ...]:
     if plan.hold is None or plan.effect is Effect.STOP:
         return ()
     owners = (hold.stop.owner,) if hold.stop else ()  # a new hold replaces the record of a stop
-    return (*owners, hold.owner) if plan.hold.admin is Admin.READY else owners
+    return (*owners, hold.owner) if plan.hold.admin_state is Admin.READY else owners

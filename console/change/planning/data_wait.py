@@ -6,26 +6,26 @@ from typing import TypeVar
 
 from msgspec.structs import replace
 
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
-from console.change.sizes.cache import has_own_cache
-from console.cluster.analysis.whatif import Grade
-from console.cluster.base.freshness import is_fresh, is_unread
+from console.change.sizes.cache import needs_separate_cache_resize
+from console.cluster.analysis.whatif import SafetyGrade
+from console.cluster.base.freshness import is_fresh, is_not_read_yet
 from console.cluster.snapshot import AppServer, Balancer, Member, ServiceState, Snapshot, SpareMember
-from console.cluster.snapshot.inspection import InspectionRequest, Topic
+from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
 
 MAX_WAIT_S = 10.0
 """Longer than one complete read; after this time, old data counts as a failed check."""
 
-Planner = Callable[[Snapshot, str, str, Mapping[str, Value]], Plan]
-Part = TypeVar("Part", AppServer, Balancer, Member, SpareMember)
+PlanFactory = Callable[[Snapshot, str, str, Mapping[str, ParameterValue]], Plan]
+ClusterComponentT = TypeVar("ClusterComponentT", AppServer, Balancer, Member, SpareMember)
 
 
-class DataWait:
+class FreshDataWaiter:
     """Follows one plan on screen. It only delays what is shown: a run repeats all checks on fresh data."""
 
-    def __init__(self, planner: Planner) -> None:
+    def __init__(self, planner: PlanFactory) -> None:
         self._planner = planner
         self._since_s: float | None = None
 
@@ -38,7 +38,7 @@ class DataWait:
         return time.monotonic() - self._since_s < MAX_WAIT_S
 
     def _depends_on_age(self, plan: Plan, snapshot: Snapshot) -> bool:
-        if plan.impact.grade is Grade.SAFE and not plan.has_warnings:
+        if plan.impact.grade is SafetyGrade.SAFE and not plan.has_warnings:
             return False
         renewed = replace(
             snapshot,
@@ -47,7 +47,7 @@ class DataWait:
             balancers=_reset_ages(snapshot.balancers),
             spare_members=_reset_ages(snapshot.spare_members),
             replica_set=replace(snapshot.replica_set, members=_reset_ages(snapshot.replica_set.members)),
-            nodes=tuple(replace(n, size_age_s=0.0) if n.name == plan.target else n for n in snapshot.nodes),
+            nodes=tuple(replace(n, size_reading_age_s=0.0) if n.name == plan.target else n for n in snapshot.nodes),
         )
         try:
             fresh = self._planner(renewed, plan.action, plan.target, plan.parameters)
@@ -60,16 +60,20 @@ def find_unread_inspection(plan: Plan, snapshot: Snapshot) -> InspectionRequest 
     """The inspection that the plan needs, if its first read has not ended."""
     request = find_action(plan.action).make_request(plan.target, plan.parameters)
     node = snapshot.node(plan.target)
-    if request and request.topic is Topic.SIZE and not (node and (node.has_disk or has_own_cache(snapshot, node))):
+    if (
+        request
+        and request.topic is InspectionTopic.SIZE
+        and not (node and (node.has_disk or needs_separate_cache_resize(snapshot, node)))
+    ):
         return None
     return None if any(inspection.request == request for inspection in snapshot.inspections) else request
 
 
-def _summarize(plan: Plan) -> tuple[bool, Grade, bool]:
+def _summarize(plan: Plan) -> tuple[bool, SafetyGrade, bool]:
     return bool(plan.refusals), plan.impact.grade, plan.has_warnings
 
 
-def _reset_ages(parts: tuple[Part, ...]) -> tuple[Part, ...]:
+def _reset_ages(parts: tuple[ClusterComponentT, ...]) -> tuple[ClusterComponentT, ...]:
     return tuple(part if part.age_s is None or is_fresh(part.age_s) else replace(part, age_s=0.0) for part in parts)
 
 
@@ -80,13 +84,13 @@ def _has_unread_parts(plan: Plan, snapshot: Snapshot) -> bool:
     if find_unread_inspection(plan, snapshot):
         return True
     if node := snapshot.node(plan.target):
-        if node.has_service and node.service is ServiceState.UNKNOWN and node.service_age_s is None:
+        if node.has_service and node.service is ServiceState.UNKNOWN and node.service_state_age_s is None:
             return True
-        if node.has_size and node.size is None and node.size_age_s is None:
+        if node.has_size and node.size is None and node.size_reading_age_s is None:
             return True
-    if snapshot.balancer(plan.target) and any(b.failover and is_unread(b.failover) for b in snapshot.balancers):
+    if snapshot.balancer(plan.target) and any(b.failover and is_not_read_yet(b.failover) for b in snapshot.balancers):
         return True
     targets = (snapshot.app_servers, snapshot.spare_servers, snapshot.spare_members)
-    if any(is_unread(part) for tier in targets for part in tier if part.name == plan.target):
+    if any(is_not_read_yet(part) for tier in targets for part in tier if part.name == plan.target):
         return True
-    return any(is_unread(part) for tier in (snapshot.balancers, snapshot.replica_set.members) for part in tier)
+    return any(is_not_read_yet(part) for tier in (snapshot.balancers, snapshot.replica_set.members) for part in tier)

@@ -13,7 +13,7 @@ from console.change.model.plan import Plan
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot.activity import read_effect
 
-TAG_KEY = "is"
+TYPE_TAG_KEY = "is"
 
 
 class PlanDecodeError(Exception):
@@ -36,7 +36,7 @@ def decode_plan(data: object) -> Plan:
         raise PlanDecodeError(f"cannot read the plan from the journal: {error}") from None
 
 
-def index_by_tag(base: type[Any]) -> dict[str, type[Any]]:
+def index_classes_by_tag(base: type[Any]) -> dict[str, type[Any]]:
     """All operations or all proofs, by their tags."""
     import_module("console.change.planning.registry")  # which imports each of them
     return {kind.__struct_config__.tag: kind for kind in base.__subclasses__()}
@@ -46,7 +46,7 @@ def _encode_value(value: Any) -> Any:
     if isinstance(value, Immutable):
         tag = str(value.__struct_config__.tag or type(value).__name__)
         fields = zip(value.__struct_encode_fields__, msgspec.structs.astuple(value), strict=True)
-        return {TAG_KEY: tag, **{name: _encode_value(item) for name, item in fields}}
+        return {TYPE_TAG_KEY: tag, **{name: _encode_value(item) for name, item in fields}}
     if isinstance(value, tuple | list):
         return [_encode_value(item) for item in value]
     if isinstance(value, Mapping):
@@ -55,8 +55,8 @@ def _encode_value(value: Any) -> Any:
 
 
 def _decode_tagged(kind: type[Any], data: Any) -> Any:
-    classes = index_by_tag(kind)
-    tag = str(data.get(TAG_KEY)) if isinstance(data, Mapping) else ""
+    classes = index_classes_by_tag(kind)
+    tag = str(data.get(TYPE_TAG_KEY)) if isinstance(data, Mapping) else ""
     if tag not in classes:
         raise NotImplementedError(f"this version has no {kind.__name__.lower()} '{tag}'")
     return msgspec.convert(data, classes[tag], dec_hook=_decode_tagged)

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
-from console.change.model.action import Reversal, Value
+from console.change.model.action import ParameterValue, Reversal
 from console.change.model.plan import Check, Plan, PlanError
 from console.change.nodes.installation_checks import add_installation_checks
 from console.change.planning.colleagues import add_hold_warning
@@ -12,7 +12,7 @@ from console.change.planning.registry import find_action
 from console.change.pools import persist
 from console.change.pools.abilities import check_capabilities
 from console.change.pools.down_balancers import drop_skipped_pools
-from console.cluster.identity import find_neighbours
+from console.cluster.identity import find_servers_on_same_host
 from console.cluster.snapshot import Lease, Snapshot
 from console.cluster.text import clean, inflect, join_names, pluralize
 from console.ports.instances import PluginInstances
@@ -20,11 +20,11 @@ from console.ports.protocols import Holder, Refused
 
 MAX_RECENT_ELECTIONS = 2
 """Elections in the last minute above which no further election is caused."""
-MAX_LISTED_NEIGHBOURS = 5
+MAX_LISTED_COLOCATED_SERVERS = 5
 
 
 def make_plan(
-    plugins: PluginInstances, snapshot: Snapshot, name: str, target: str, parameters: Mapping[str, Value]
+    plugins: PluginInstances, snapshot: Snapshot, name: str, target: str, parameters: Mapping[str, ParameterValue]
 ) -> Plan:
     """What an action would do in an observed or predicted snapshot. Raises PlanError."""
     action = find_action(name)
@@ -48,9 +48,9 @@ def find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
     """The action that restores the state before the plan; None if there is none, or if that state was mixed."""
     reverse = find_action(plan.action).find_reversal
     reversal = reverse(plan, drop_skipped_pools(before)) if reverse else None
-    persists = persist.is_requested(plan.parameters)
-    if reversal and persists and persist.PARAMETER in find_action(reversal.action).parameters:
-        return replace(reversal, parameters=(*reversal.parameters, (persist.PARAMETER.name, persist.YES)))
+    persists = persist.is_persist_requested(plan.parameters)
+    if reversal and persists and persist.PERSIST_PARAMETER in find_action(reversal.action).parameters:
+        return replace(reversal, parameters=(*reversal.parameters, (persist.PERSIST_PARAMETER.name, persist.YES)))
     return reversal
 
 
@@ -61,28 +61,28 @@ def _warn_of_neighbours(snapshot: Snapshot, plan: Plan) -> Plan:
         return plan
     serving = {
         other.name: backends
-        for other in find_neighbours(server, snapshot.app_servers)
+        for other in find_servers_on_same_host(server, snapshot.app_servers)
         if (backends := {entry.backend for entry in other.entries if entry.serving})
     }
     if not serving:
         return plan
     names = [f"{name} ({', '.join(sorted(backends))})" for name, backends in serving.items()]
-    if len(names) > MAX_LISTED_NEIGHBOURS:
-        names[MAX_LISTED_NEIGHBOURS:] = [pluralize(len(names) - MAX_LISTED_NEIGHBOURS, "other node")]
+    if len(names) > MAX_LISTED_COLOCATED_SERVERS:
+        names[MAX_LISTED_COLOCATED_SERVERS:] = [pluralize(len(names) - MAX_LISTED_COLOCATED_SERVERS, "other node")]
     fact = f"{join_names(names)} {inflect(len(serving), 'keeps', 'keep')} serving"
     own = {entry.backend for entry in server.entries}
     if all(backends & own for backends in serving.values()):  # several instances of one application
         return replace(plan, notes=(*plan.notes, f"{fact} at the address of {server.name}."))
     fix = "take them out too, or give the machine one node without `port` in the cluster file"
     label = f"other nodes with the address of {server.name}"
-    check = Check(name=label, ok=False, value=fact, limit="none in service", fix=fix, only_warns=True)
+    check = Check(name=label, ok=False, value=fact, limit="none in service", fix=fix, is_warning_only=True)
     return replace(plan, checks=(*plan.checks, check))
 
 
 def check_lease_takeover(holder: Lease | Holder) -> Check:
     """The warning that a plan takes over the expired lease of an unfinished change."""
     value = f"{clean(holder.says)} by {holder.owner} (run {holder.run}); its expired lease will be taken over"
-    return Check(name="unfinished changes of other consoles", ok=False, value=value, limit="none", only_warns=True)
+    return Check(name="unfinished changes of other consoles", ok=False, value=value, limit="none", is_warning_only=True)
 
 
 def _check_common(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
@@ -90,12 +90,14 @@ def _check_common(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     checks = [check_lease_takeover(snapshot.expired_lease)] if snapshot.expired_lease else []
     if (lease := snapshot.lease) and not lease.ours:
         value = f"{lease.says} by {lease.owner} (run {lease.run}, {snapshot.lease_expiry_text})"
-        checks.append(Check(name="other running changes", ok=False, value=value, limit="none", only_warns=True))
+        checks.append(Check(name="other running changes", ok=False, value=value, limit="none", is_warning_only=True))
     if (node := snapshot.node(plan.target)) and node.identity_problem:
         label = f"member or pool server of {node.name}"
         checks.append(Check(name=label, ok=False, value=node.identity_problem, limit="exactly one"))
     if snapshot.lease_error:
-        checks.append(Check(name="lease", ok=False, value=snapshot.lease_error, limit="available", only_warns=True))
+        checks.append(
+            Check(name="lease", ok=False, value=snapshot.lease_error, limit="available", is_warning_only=True)
+        )
     if plan.causes_election:
         elections = snapshot.replica_set.elections_last_minute
         is_stable, limit = elections <= MAX_RECENT_ELECTIONS, f"at most {MAX_RECENT_ELECTIONS}"

@@ -11,17 +11,17 @@ from msgspec.structs import replace
 from console.change.model.plan import Plan, Step
 from console.change.nodes.operations import ControlService
 from console.cluster.analysis.redundancy import measure_redundancy
-from console.cluster.merging.observation_store import judge_snapshot
+from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Admin, Snapshot
 
 
 def predict_snapshot(snapshot: Snapshot, plan: Plan) -> Snapshot:
     """The snapshot after all steps of the plan."""
-    if plan.hold and plan.hold.admin is Admin.READY:
+    if plan.hold and plan.hold.admin_state is Admin.READY:
         snapshot = replace(snapshot, holds=tuple(hold for hold in snapshot.holds if hold.target != plan.target))
     # A service that is stopped and started again is as before.
     lasting = (step.op for step in plan.steps if not (plan.effect.is_temporary and isinstance(step.op, ControlService)))
-    return judge_snapshot(reduce(lambda before, op: op.predict(before), lasting, snapshot))
+    return assess_snapshot(reduce(lambda before, op: op.predict_snapshot(before), lasting, snapshot))
 
 
 def predict_rollback_outage(snapshot: Snapshot, steps: Iterable[Step]) -> str:
@@ -30,7 +30,7 @@ def predict_rollback_outage(snapshot: Snapshot, steps: Iterable[Step]) -> str:
     for step in steps:
         if step.undo is None:
             continue
-        snapshot = judge_snapshot(step.undo.predict(snapshot))
+        snapshot = assess_snapshot(step.undo.predict_snapshot(snapshot))
         after = measure_redundancy(snapshot)
         stops = [
             *(["service"] if before.servers_up and not after.servers_up else ()),

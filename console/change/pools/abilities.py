@@ -7,9 +7,9 @@ from console.change.model.plan import Check, Plan
 from console.change.pools.down_balancers import list_backend_servers
 from console.change.pools.operations import BackendServer
 from console.change.pools.session_wait import GRACE_PERIOD_S
-from console.cluster.diagnoses.pools import join_backends
+from console.cluster.diagnoses.pools import join_backend_names
 from console.cluster.snapshot import AppServer, PoolMember, Snapshot
-from console.ports.capabilities import find_refusal
+from console.ports.capabilities import find_unsupported_reason
 from console.ports.protocols.declaration import CAPABILITIES
 
 
@@ -28,11 +28,11 @@ def survives_reload(snapshot: Snapshot, pool: PoolMember) -> bool:
 def check_capabilities(snapshot: Snapshot, plan: Plan, protocols: Iterable[type]) -> Iterator[Check]:
     """A failed check for each capability that a backend of the plan lacks; without steps, a backend of its target."""
     server = snapshot.app_server(plan.target)
-    entries = list(list_backend_servers(plan.steps)) or (server.known_entries if server else [])
+    entries = list(list_backend_servers(plan.steps)) or (server.known_pool_entries if server else [])
     backends = dict.fromkeys((entry.balancer, entry.backend) for entry in entries)
     for protocol, (balancer, backend) in product(protocols, backends):
-        if reason := find_refusal(snapshot.backend(balancer, backend), protocol):
-            name = f"{balancer} can {CAPABILITIES[protocol].task} in {backend} without a reload"
+        if reason := find_unsupported_reason(snapshot.backend(balancer, backend), protocol):
+            name = f"{balancer} can {CAPABILITIES[protocol].action_description} in {backend} without a reload"
             yield Check(name=name, ok=False, value=reason, limit="yes")
 
 
@@ -51,7 +51,7 @@ def check_drain_support(snapshot: Snapshot, server: AppServer) -> tuple[Check, .
     )
 
 
-def list_no_drain_notes(snapshot: Snapshot, server: AppServer) -> tuple[str, ...]:
+def list_drain_unsupported_notes(snapshot: Snapshot, server: AppServer) -> tuple[str, ...]:
     """The backends in which maintenance starts without a drain or without a count of sessions, and why."""
     undrained: dict[str, list[PoolMember]] = {}
     for pool in server.entries:
@@ -59,12 +59,12 @@ def list_no_drain_notes(snapshot: Snapshot, server: AppServer) -> tuple[str, ...
             undrained.setdefault(backend.refuses_drain, []).append(pool)
     uncounted = [pool for pool in server.entries if pool.sessions is None]
     notes = [
-        f"No drain in {join_backends(pools)}: {reason}. "
+        f"No drain in {join_backend_names(pools)}: {reason}. "
         f"Maintenance stops new requests to {server.name} and lets requests in flight finish."
         for reason, pools in undrained.items()
     ]
     if uncounted:
-        backends = join_backends(uncounted)
+        backends = join_backend_names(uncounted)
         notes.append(
             f"The number of sessions of {server.name} in {backends} is unknown: the plan waits for the old workers of "
             f"the load balancer or, if they cannot be seen, for a grace period of up to {GRACE_PERIOD_S:g} s."

@@ -7,7 +7,7 @@ from socket import AF_INET6, inet_ntop, inet_pton
 
 from msgspec.structs import replace
 
-from console.change.model.action import Action, Parameter, Reversal, Value
+from console.change.model.action import Action, Parameter, ParameterValue, Reversal
 from console.change.model.plan import Check, Plan, PlanError, PlannedHold
 from console.change.pools import persist, ramp
 from console.change.pools import servers as pool
@@ -15,7 +15,7 @@ from console.change.pools.abilities import check_capabilities
 from console.change.pools.checks import check_balancers, check_health
 from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.operations import AddServers, BackendServer, ServerSpec
-from console.cluster.analysis.simulation import with_server_added
+from console.cluster.analysis.simulation import simulate_server_added
 from console.cluster.analysis.whatif import assess_impact
 from console.cluster.base.duration import Duration
 from console.cluster.observed import split
@@ -30,7 +30,7 @@ PARAMETERS = (
         value_type=int,
         default=0,
         description="Final weight",
-        default_meaning="same as the other servers",
+        default_description="same as the other servers",
         minimum=0,
         maximum=256,
     ),
@@ -42,7 +42,7 @@ PARAMETERS = (
         minimum=1,
         maximum=3600,
     ),
-    persist.PARAMETER,
+    persist.PERSIST_PARAMETER,
 )
 
 
@@ -82,11 +82,11 @@ def list_backend_notes(snapshot: Snapshot, entries: tuple[ServerSpec, ...], *, p
     return tuple(notes)
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Add it in maintenance, test it without traffic, make it ready at a low weight, and raise the weight in steps."""
     server = _find_candidate(snapshot, target)
     entries = _make_entries(snapshot, server, int(parameters["weight"]))
-    locations, persists = [entry.location for entry in entries], persist.is_requested(parameters)
+    locations, persists = [entry.location for entry in entries], persist.is_persist_requested(parameters)
     persist_steps = persist.make_steps(snapshot, locations, parameters, partial(format_server_line, snapshot, entries))
     ramp_steps = ramp.make_steps(snapshot, target, entries, float(parameters["hold"])) if entries else ()
     serving = (replace(entry.make_pool_member(), admin=Admin.READY, check=Health.UP) for entry in entries)
@@ -100,14 +100,14 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
             *persist.check_writable(snapshot, locations, parameters),
         ),
         steps=(*ramp_steps, *persist_steps),
-        impact=assess_impact(snapshot, with_server_added(snapshot, after), tier="app"),
+        impact=assess_impact(snapshot, simulate_server_added(snapshot, after), tier="app"),
         fingerprint=(
-            *pool.make_fingerprint(server),
+            *pool.make_state_fingerprint(server),
             *((str(entry.location), "absent") for entry in entries),
             *((f"{balancer.name} process", str(balancer.process_id)) for balancer in snapshot.balancers),
         ),
-        notes=(*list_backend_notes(snapshot, entries, persists=persists), *ramp.list_notes(snapshot, entries)),
-        hold=PlannedHold(admin=Admin.READY),
+        notes=(*list_backend_notes(snapshot, entries, persists=persists), *ramp.list_plan_notes(snapshot, entries)),
+        hold=PlannedHold(admin_state=Admin.READY),
     )
 
 
@@ -121,7 +121,7 @@ def list_missing_backends(snapshot: Snapshot, name: str) -> list[tuple[str, str]
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     """The checks of a new plan, ignoring the entries that the interrupted run has already added."""
-    entries = [entry for step in plan.steps if isinstance(step.op, AddServers) for entry in step.op.entries]
+    entries = [entry for step in plan.steps if isinstance(step.op, AddServers) for entry in step.op.server_specs]
     joined = {(entry.location.balancer, entry.location.backend) for entry in entries}
 
     def remove_added(server: AppServer) -> AppServer:
@@ -199,7 +199,7 @@ ACTION = Action(
     description="Add a spare application server to every pool, and raise its weight in steps while no request fails",
     tier="app",
     effect=Effect.ADD,
-    adds_role="app",
+    new_node_role="app",
     draft_plan=skip_down_balancers(make_plan),
     find_reversal=_find_reversal,
     capabilities=(AddsServers,),

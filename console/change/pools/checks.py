@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator
 from console.change.model.plan import Check
 from console.change.pools.down_balancers import find_skipped_balancers
 from console.cluster.analysis.serving import BackendKey, ServerEntry, group_by_backend, is_serving, list_standby_backups
-from console.cluster.base.freshness import MAX_AGE_S, describe_age, describe_reading, get_reason, is_fresh
+from console.cluster.base.freshness import MAX_AGE_S, describe_age, describe_last_observation, get_reason, is_fresh
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, PoolMember, Snapshot
 from console.cluster.text import join_names
 
@@ -27,7 +27,9 @@ def check_balancers(snapshot: Snapshot) -> Iterator[Check]:
         name, health = balancer.name, check_health(balancer)
         if name in skipped:
             value = f"down, so it is not changed: {get_reason(balancer)}"
-            health = Check(name=health.name, ok=False, value=value, limit="up", only_warns=True, skipped_balancer=name)
+            health = Check(
+                name=health.name, ok=False, value=value, limit="up", is_warning_only=True, skipped_balancer=name
+            )
         yield health
         if health.ok:
             reason = balancer.read_only_reason or "the socket is read-only"
@@ -40,7 +42,7 @@ def check_health(server: AppServer | Balancer) -> Check:
     return Check(
         name=f"health of {server.name}",
         ok=_is_healthy(server),
-        value=describe_reading(server.health, server.age_s, server.reason),
+        value=describe_last_observation(server.health, server.age_s, server.reason),
         limit=f"up, seen within {MAX_AGE_S:g} s",
     )
 
@@ -52,7 +54,7 @@ def check_capacity(snapshot: Snapshot, server: AppServer, admin: Admin = Admin.D
     others = {key: [s for s, p in pool if s is not server and is_serving(s, p)] for key, pool in pools.items()}
     fewest = min((sum(is_fresh(s.age_s) for s in serving) for serving in others.values()), default=None)
     ignored = {f"{s.name} {describe_age(s.age_s)}" for pool in others.values() for s in pool if not is_fresh(s.age_s)}
-    impaired = {key: [(s, p) for s, p in pool if p.serving and p.impaired] for key, pool in pools.items()}
+    impaired = {key: [(s, p) for s, p in pool if p.serving and p.is_impaired] for key, pool in pools.items()}
     impaired_others = [(s, p) for pool in impaired.values() for s, p in pool if s is not server]
     ignored |= {f"{s.name} {'fails requests' if p.fault else 'is saturated'}" for s, p in impaired_others}
     # If all servers fail or are saturated, one must be the first to be repaired; the plan is then unsafe.
@@ -66,7 +68,7 @@ def check_capacity(snapshot: Snapshot, server: AppServer, admin: Admin = Admin.D
     return Check(
         name=f"other servers in service in every backend of {server.name}",
         ok=not unread and (fewest is None or fewest >= 1),
-        only_warns=fewest == 0 and all_fail,
+        is_warning_only=fewest == 0 and all_fail,
         value="unknown" if unread else backups or value + (f" (not counted: {join_names(ignored)})" if ignored else ""),
         limit="at least 1",
         fix=_suggest_ready_commands(server, [pools[key] for key, serving in others.items() if not serving]),

@@ -3,7 +3,7 @@
 from msgspec import field
 
 from console.change.model.operation import Operation
-from console.change.pools.operations import BackendServer, apply_in_order, mark_missing
+from console.change.pools.operations import BackendServer, apply_in_order, mark_server_missing
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 from console.ports.instances import PluginInstances
@@ -33,20 +33,23 @@ class WriteConfigLines(Immutable, Operation, tag="WriteLines"):
         return WriteConfigLines(edits, best_effort=True)
 
     async def apply(self, plugins: PluginInstances) -> None:
-        writes = (plugins.require(Persists, name).write_lines(lines) for name, lines in self._group_changes().items())
+        writes = (
+            plugins.require_capability(Persists, name).write_lines(lines)
+            for name, lines in self._group_changes().items()
+        )
         await apply_in_order(writes, self.best_effort)
 
     def format_command(self, plugins: PluginInstances) -> str:
         return "\n".join(
             f"{balancer}: {line}"
             for balancer, changes in self._group_changes().items()
-            for line in plugins.require(Persists, balancer).write_lines_command(changes).splitlines()
+            for line in plugins.require_capability(Persists, balancer).write_lines_command(changes).splitlines()
         )
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         for line in self.lines:
             if line.after is None:
-                snapshot = mark_missing(snapshot, line.location, missing=False)
+                snapshot = mark_server_missing(snapshot, line.location, missing=False)
         return snapshot
 
     def _group_changes(self) -> dict[str, list[LineChange]]:

@@ -25,7 +25,7 @@ class HasConfigLines(Immutable, Proof, tag="LinesRead"):
         for entry, wanted in self.lines:
             actual, reason = _read_line(snapshot, entry, since_s)
             if reason:
-                return ProofResult(False, reason, no_data=True)
+                return ProofResult(False, reason, is_data_missing=True)
             if actual != wanted:
                 return ProofResult(False, f"{entry}: found {actual or 'no line'}, expected {wanted or 'no line'}")
         return ProofResult(True, self.description)
@@ -46,7 +46,7 @@ class ConfigLinesReverted(Immutable, Proof, tag="LinesUndone"):
         for entry, unwanted in self.lines:
             actual, reason = _read_line(snapshot, entry, since_s)
             if reason:
-                return ProofResult(False, reason, no_data=True)
+                return ProofResult(False, reason, is_data_missing=True)
             if actual == unwanted:
                 return ProofResult(False, f"{entry}: still {actual or 'no line'}")
         return ProofResult(True, self.description)

@@ -6,12 +6,12 @@ from typing import Any
 
 from msgspec.structs import asdict, astuple, replace
 
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, Step
-from console.change.pools.operations import BackendServer, change_entries
+from console.change.pools.operations import BackendServer, update_pool_members
 from console.change.pools.proofs import HasAdminState
-from console.cluster.analysis.whatif import Grade
+from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.base.freshness import is_fresh
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health, Snapshot
@@ -19,7 +19,7 @@ from console.cluster.text import inflect, join_names
 from console.ports.instances import PluginInstances
 from console.ports.protocols import Refused
 
-Planner = Callable[[Snapshot, str, Mapping[str, Value]], Plan]
+PlanFactory = Callable[[Snapshot, str, Mapping[str, ParameterValue]], Plan]
 
 
 def find_skipped_balancers(snapshot: Snapshot) -> tuple[str, ...]:
@@ -35,13 +35,13 @@ def drop_skipped_pools(snapshot: Snapshot) -> Snapshot:
     skipped = find_skipped_balancers(snapshot)
     if not skipped:
         return snapshot
-    return change_entries(snapshot, lambda location, entry: None if location.balancer in skipped else entry)
+    return update_pool_members(snapshot, lambda location, entry: None if location.balancer in skipped else entry)
 
 
-def skip_down_balancers(planner: Planner) -> Planner:
+def skip_down_balancers(planner: PlanFactory) -> PlanFactory:
     """The same planner, for the load balancers that are not skipped."""
 
-    def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+    def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
         plan = planner(drop_skipped_pools(snapshot), target, parameters)
         skipped = tuple(check.skipped_balancer for check in plan.checks if check.skipped_balancer)
         return _mark_skipped(replace(plan, target=target), skipped) if skipped and plan.steps else plan
@@ -61,7 +61,7 @@ def adapt_stored_plan(plan: Plan, snapshot: Snapshot, plugins: PluginInstances) 
 
 def _mark_skipped(plan: Plan, skipped: tuple[str, ...]) -> Plan:
     names = join_names(skipped)
-    grade = Grade.DEGRADED if plan.impact.grade is Grade.SAFE else plan.impact.grade
+    grade = SafetyGrade.DEGRADED if plan.impact.grade is SafetyGrade.SAFE else plan.impact.grade
     summary = f"{plan.impact.summary}; {names} {inflect(len(skipped), 'is', 'are')} down and will not be changed"
     note = (
         f"After a start, {names} will use the configured state of {plan.target}. The console then reports any "
@@ -112,7 +112,7 @@ def _adapt_step(step: Step, skipped: tuple[str, ...], plugins: PluginInstances) 
         precondition=adapt(step.precondition, still_down),
         undo=adapt(step.undo, Wait()),
         undo_proof=adapt(step.undo_proof, still_down),
-        end_sessions_op=adapt(step.end_sessions_op, None),
+        end_sessions_operation=adapt(step.end_sessions_operation, None),
         command=text,
     )
 

@@ -4,34 +4,36 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
-from console.change.model.action import Action, Value, make_deadline_parameters
+from console.change.model.action import Action, ParameterValue, make_deadline_parameters
 from console.change.model.plan import Plan, PlannedHold
 from console.change.pools import abilities, reload, until
 from console.change.pools import servers as pool
 from console.change.pools.checks import check_backends, check_capacity
 from console.change.pools.down_balancers import skip_down_balancers
-from console.cluster.analysis.simulation import with_server_in_maint
+from console.cluster.analysis.simulation import simulate_server_in_maint
 from console.cluster.analysis.whatif import assess_impact
-from console.cluster.diagnoses.pools import join_backends
+from console.cluster.diagnoses.pools import join_backend_names
 from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import SetsAdmin
 
 DEADLINE_PARAMETERS = make_deadline_parameters(
-    60.0, "How long to wait for sessions to end", "sessions remain", pool.TIMEOUT_CHOICES
+    60.0, "How long to wait for sessions to end", "sessions remain", pool.CHOICES_ON_TIMEOUT
 )
-PARAMETERS = (*DEADLINE_PARAMETERS, until.PARAMETER)
+PARAMETERS = (*DEADLINE_PARAMETERS, until.UNTIL_PARAMETER)
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Drain on all load balancers or on none, then wait until no session is left."""
     server = pool.find_server(snapshot, target)
     in_maint = [entry for entry in server.entries if entry.admin is Admin.MAINT]
     kept = in_maint if server.health is Health.DOWN and any(entry.sticky for entry in in_maint) else []
-    kept_note = f"{target} is down and stays in maintenance in {join_backends(kept)}, or sticky clients would return."
+    kept_note = (
+        f"{target} is down and stays in maintenance in {join_backend_names(kept)}, or sticky clients would return."
+    )
     drained = replace(server, entries=tuple(entry for entry in server.entries if entry not in kept))
     drain_step = pool.make_drain_step(snapshot, server, drained.entries)
-    wait_step = pool.make_session_wait(snapshot, server, server.entries, float(parameters["deadline"]))
+    wait_step = pool.make_session_wait_step(snapshot, server, server.entries, float(parameters["deadline"]))
     return Plan(
         title=f"Drain {target}",
         checks=(
@@ -40,15 +42,15 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
             check_capacity(snapshot, server),
         ),
         steps=tuple(step for step in (drain_step, wait_step) if step) if drain_step else (),
-        impact=assess_impact(snapshot, with_server_in_maint(snapshot, target)),
-        fingerprint=pool.make_fingerprint(server),
+        impact=assess_impact(snapshot, simulate_server_in_maint(snapshot, target)),
+        fingerprint=pool.make_state_fingerprint(server),
         notes=(
             *([kept_note] if kept else ()),
             *pool.list_drain_notes(drained, then_maint=False),
-            *until.list_notes(str(parameters["until"])),
+            *until.list_plan_notes(str(parameters["until"])),
             *reload.list_state_notes(snapshot, server, Admin.DRAIN, parameters),
         ),
-        hold=PlannedHold(admin=Admin.DRAIN, duration_s=until.parse_seconds(str(parameters["until"]))),
+        hold=PlannedHold(admin_state=Admin.DRAIN, duration_s=until.parse_seconds(str(parameters["until"]))),
     )
 
 

@@ -9,9 +9,9 @@ from console.change.pools.operations import BackendServer, ServerSpec
 from console.change.pools.proofs import (
     HasWeight,
     explain_missing_data,
-    find_entry,
-    find_fresh_entry,
+    find_fresh_pool_member,
     find_health_failure,
+    find_pool_member,
     format_backends,
 )
 from console.cluster.base.immutable import Immutable
@@ -24,18 +24,18 @@ MAX_LATENCY_FACTOR, LATENCY_MARGIN_MS = 3.0, 50.0
 class ServerPresent(Immutable, Proof, tag="Stands"):
     """The server is in every backend with the expected address and weight, and its health check is enabled."""
 
-    entries: tuple[ServerSpec, ...]
+    server_specs: tuple[ServerSpec, ...] = field(name="entries")
 
     @property
     def description(self) -> str:
-        locations = [entry.location for entry in self.entries]
+        locations = [entry.location for entry in self.server_specs]
         return f"{locations[0].server} is present on {format_backends(locations)}"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        for entry in self.entries:
-            pool, reason = find_fresh_entry(snapshot, entry.location, since_s)
+        for entry in self.server_specs:
+            pool, reason = find_fresh_pool_member(snapshot, entry.location, since_s)
             if pool is None:
-                return ProofResult(False, reason, no_data=True)
+                return ProofResult(False, reason, is_data_missing=True)
             actual, wanted = f"{pool.address} with weight {pool.weight}", f"{entry.address} with weight {entry.weight}"
             if actual != wanted:
                 return ProofResult(False, f"{entry.location}: found {actual}, expected {wanted}")
@@ -47,17 +47,17 @@ class ServerPresent(Immutable, Proof, tag="Stands"):
 class ServerDeleted(Immutable, Proof, tag="Gone"):
     """The server is in none of these backends."""
 
-    entries: tuple[BackendServer, ...] = field(name="places")
+    backend_servers: tuple[BackendServer, ...] = field(name="places")
 
     @property
     def description(self) -> str:
-        return f"{self.entries[0].server} is deleted from {format_backends(self.entries)}"
+        return f"{self.backend_servers[0].server} is deleted from {format_backends(self.backend_servers)}"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        for entry in self.entries:
+        for entry in self.backend_servers:
             if reason := explain_missing_data(snapshot, entry, since_s):
-                return ProofResult(False, reason, no_data=True)
-            if find_entry(snapshot, entry):
+                return ProofResult(False, reason, is_data_missing=True)
+            if find_pool_member(snapshot, entry):
                 return ProofResult(False, f"{entry} still exists")
         return ProofResult(True, self.description)
 
@@ -66,14 +66,14 @@ class PassesHealthChecks(Immutable, Proof, tag="Passes"):
     """The server passes its own health check and those of the load balancers, and receives no traffic yet."""
 
     server: str
-    entries: tuple[BackendServer, ...] = field(name="places")
+    backend_servers: tuple[BackendServer, ...] = field(name="places")
 
     @property
     def description(self) -> str:
-        return f"{self.server} passes the health checks of {format_backends(self.entries)}, without traffic"
+        return f"{self.server} passes the health checks of {format_backends(self.backend_servers)}, without traffic"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        failure = find_health_failure(snapshot, self.server, self.entries, Admin.DRAIN, since_s)
+        failure = find_health_failure(snapshot, self.server, self.backend_servers, Admin.DRAIN, since_s)
         return failure or ProofResult(True, self.description)
 
 
@@ -82,7 +82,7 @@ class ServesWithoutErrors(Immutable, Proof, tag="ServesWell"):
 
     server: str
     weights: tuple[tuple[BackendServer, int], ...]
-    agent_entries: tuple[BackendServer, ...] = field(name="agents", default=())
+    servers_with_agent_check: tuple[BackendServer, ...] = field(name="agents", default=())
     """Backends in which an agent check may change the weight."""
 
     @property
@@ -93,15 +93,15 @@ class ServesWithoutErrors(Immutable, Proof, tag="ServesWell"):
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         """A failed request is final; every other condition may still be met."""
         entries = tuple(entry for entry, _ in self.weights)
-        for pool in filter(None, (find_entry(snapshot, entry) for entry in entries)):
+        for pool in filter(None, (find_pool_member(snapshot, entry) for entry in entries)):
             if pool.errors or pool.errors_s:  # counted since the server was added
                 failed = f"{pool.errors} of {pool.requests} requests to {self.server} failed"
-                return ProofResult(False, f"{failed} in {pool.backend} on {pool.balancer}", final=True)
+                return ProofResult(False, f"{failed} in {pool.backend} on {pool.balancer}", is_final=True)
         if failure := find_health_failure(snapshot, self.server, entries, Admin.READY, since_s):
             return failure
-        fixed_weights = tuple(pair for pair in self.weights if pair[0] not in self.agent_entries)
+        fixed_weights = tuple(pair for pair in self.weights if pair[0] not in self.servers_with_agent_check)
         result = HasWeight(fixed_weights).evaluate(snapshot, since_s)
-        if not result.holds:
+        if not result.is_satisfied:
             return result
         latency_ms, limit_ms = _read_latency_ms(snapshot, self.server)
         if latency_ms is not None and limit_ms is not None and latency_ms > limit_ms:

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
-from console.change.model.action import Action, Value
+from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import Plan, PlannedHold
 from console.change.pools import abilities, drain, persist, reload, until
 from console.change.pools import servers as pool
@@ -15,11 +15,11 @@ from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import SetsAdmin
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """The steps of a drain, then maintenance on all load balancers or on none."""
     server = pool.find_server(snapshot, target)
     drain_plan = drain.make_plan(snapshot, target, parameters)
-    entries = [pool.locate_entry(entry) for entry in server.entries]
+    entries = [pool.to_backend_server(entry) for entry in server.entries]
     maint_steps = pool.make_maint_steps(snapshot, server, float(parameters["deadline"]))
     persist_steps = persist.make_steps(snapshot, entries, parameters, lambda line, _: line.maint if line else None)
     return replace(
@@ -31,11 +31,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
             *persist.check_writable(snapshot, entries, parameters),
         ),
         steps=(*maint_steps, *persist_steps),
-        hold=PlannedHold(admin=Admin.MAINT, duration_s=until.parse_seconds(str(parameters["until"]))),
+        hold=PlannedHold(admin_state=Admin.MAINT, duration_s=until.parse_seconds(str(parameters["until"]))),
         notes=(
             *pool.list_drain_notes(server),
-            *until.list_notes(str(parameters["until"])),
-            *abilities.list_no_drain_notes(snapshot, server),
+            *until.list_plan_notes(str(parameters["until"])),
+            *abilities.list_drain_unsupported_notes(snapshot, server),
             f"The load balancers do not check {target} during maintenance; `ready {target}` checks its health first.",
             *reload.list_state_notes(snapshot, server, Admin.MAINT, parameters),
         ),
@@ -50,6 +50,6 @@ ACTION = Action(
     draft_plan=skip_down_balancers(make_plan),
     find_reversal=pool.find_state_reversal,
     capabilities=(SetsAdmin,),
-    parameters=(*drain.PARAMETERS, persist.PARAMETER),
+    parameters=(*drain.PARAMETERS, persist.PERSIST_PARAMETER),
     list_targets=pool.list_servers,
 )

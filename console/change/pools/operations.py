@@ -66,39 +66,47 @@ class SetAdminState(Immutable, Operation, tag="SetAdmin"):
 
     async def apply(self, plugins: PluginInstances) -> None:
         changes = (
-            plugins.require(SetsAdmin, entry.balancer).set_admin(entry.backend, entry.server, admin)
+            plugins.require_capability(SetsAdmin, entry.balancer).set_admin(entry.backend, entry.server, admin)
             for entry, admin in self.states
         )
         await apply_in_order(changes, self.best_effort)
 
     def format_command(self, plugins: PluginInstances) -> str:
         return _join_commands(
-            (entry, plugins.require(SetsAdmin, entry.balancer).admin_command(entry.backend, entry.server, admin))
+            (
+                entry,
+                plugins.require_capability(SetsAdmin, entry.balancer).admin_command(entry.backend, entry.server, admin),
+            )
             for entry, admin in self.states
         )
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         admins = dict(self.states)
-        return change_entries(snapshot, lambda key, pool: _set_state(pool, admins[key]) if key in admins else pool)
+        return update_pool_members(snapshot, lambda key, pool: _set_state(pool, admins[key]) if key in admins else pool)
 
 
 class EndSessions(Immutable, Operation, tag="EndSessions"):
     """End all sessions of a server; requests in flight fail."""
 
     causes_election = False
-    entries: tuple[BackendServer, ...] = field(name="places")
+    backend_servers: tuple[BackendServer, ...] = field(name="places")
 
     async def apply(self, plugins: PluginInstances) -> None:
-        for entry in self.entries:
-            await plugins.require(EndsSessions, entry.balancer).end_sessions(entry.backend, entry.server)
+        for entry in self.backend_servers:
+            await plugins.require_capability(EndsSessions, entry.balancer).end_sessions(entry.backend, entry.server)
 
     def format_command(self, plugins: PluginInstances) -> str:
         return _join_commands(
-            (entry, plugins.require(EndsSessions, entry.balancer).end_sessions_command(entry.backend, entry.server))
-            for entry in self.entries
+            (
+                entry,
+                plugins.require_capability(EndsSessions, entry.balancer).end_sessions_command(
+                    entry.backend, entry.server
+                ),
+            )
+            for entry in self.backend_servers
         )
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         return snapshot
 
 
@@ -111,66 +119,78 @@ class SetWeights(Immutable, Operation, tag="SetWeights"):
 
     async def apply(self, plugins: PluginInstances) -> None:
         changes = (
-            plugins.require(SetsWeight, entry.balancer).set_weight(entry.backend, entry.server, weight)
+            plugins.require_capability(SetsWeight, entry.balancer).set_weight(entry.backend, entry.server, weight)
             for entry, weight in self.weights
         )
         await apply_in_order(changes, self.best_effort)
 
     def format_command(self, plugins: PluginInstances) -> str:
         return _join_commands(
-            (entry, plugins.require(SetsWeight, entry.balancer).weight_command(entry.backend, entry.server, weight))
+            (
+                entry,
+                plugins.require_capability(SetsWeight, entry.balancer).weight_command(
+                    entry.backend, entry.server, weight
+                ),
+            )
             for entry, weight in self.weights
         )
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         weights = dict(self.weights)
-        return change_entries(snapshot, lambda entry, pool: replace(pool, weight=weights.get(entry, pool.weight)))
+        return update_pool_members(snapshot, lambda entry, pool: replace(pool, weight=weights.get(entry, pool.weight)))
 
 
 class AddServers(Immutable, Operation, tag="AddServers"):
     """Add a server in maintenance, with its health check enabled."""
 
     causes_election = False
-    entries: tuple[ServerSpec, ...]
+    server_specs: tuple[ServerSpec, ...] = field(name="entries")
     best_effort: bool = field(name="thorough", default=False)
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await apply_in_order((_add_server(plugins, entry) for entry in self.entries), self.best_effort)
+        await apply_in_order((_add_server(plugins, entry) for entry in self.server_specs), self.best_effort)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        commands = ((entry.location, line) for entry in self.entries for line in _list_add_commands(plugins, entry))
+        commands = (
+            (entry.location, line) for entry in self.server_specs for line in _list_add_commands(plugins, entry)
+        )
         return _join_commands(commands)
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
-        return reduce(_predict_entry, self.entries, snapshot)
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
+        return reduce(_predict_entry, self.server_specs, snapshot)
 
 
 class DeleteServers(Immutable, Operation, tag="DeleteServers"):
     """Delete a server that is in maintenance."""
 
     causes_election = False
-    entries: tuple[BackendServer, ...] = field(name="places")
+    backend_servers: tuple[BackendServer, ...] = field(name="places")
 
     async def apply(self, plugins: PluginInstances) -> None:
         """In all backends at once, because each command waits until the last connection to the server has closed."""
 
         async def delete(entry: BackendServer) -> None:
-            await plugins.require(AddsServers, entry.balancer).delete_server(entry.backend, entry.server)
+            await plugins.require_capability(AddsServers, entry.balancer).delete_server(entry.backend, entry.server)
 
-        _raise_first(await asyncio.gather(*map(delete, self.entries), return_exceptions=True))
+        _raise_first(await asyncio.gather(*map(delete, self.backend_servers), return_exceptions=True))
 
     def format_command(self, plugins: PluginInstances) -> str:
         return _join_commands(
-            (entry, plugins.require(AddsServers, entry.balancer).delete_server_command(entry.backend, entry.server))
-            for entry in self.entries
+            (
+                entry,
+                plugins.require_capability(AddsServers, entry.balancer).delete_server_command(
+                    entry.backend, entry.server
+                ),
+            )
+            for entry in self.backend_servers
         )
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         """A server stays in the configuration files; a prepared one without any backend is a spare again."""
         for pool in (pool for server in snapshot.app_servers for pool in server.entries if pool.dynamic is False):
-            if (entry := BackendServer(pool.balancer, pool.backend, pool.server)) in self.entries:
-                snapshot = mark_missing(snapshot, entry, missing=True)
-        snapshot = change_entries(snapshot, lambda entry, pool: None if entry in self.entries else pool)
+            if (entry := BackendServer(pool.balancer, pool.backend, pool.server)) in self.backend_servers:
+                snapshot = mark_server_missing(snapshot, entry, missing=True)
+        snapshot = update_pool_members(snapshot, lambda entry, pool: None if entry in self.backend_servers else pool)
         spare = {node.name for node in snapshot.nodes if node.spare}
         removed = tuple(server for server in snapshot.app_servers if not server.entries and server.name in spare)
         kept = tuple(server for server in snapshot.app_servers if server not in removed)
@@ -200,7 +220,7 @@ def _raise_first(results: Iterable[BaseException | None]) -> None:
 
 
 async def _add_server(plugins: PluginInstances, entry: ServerSpec) -> None:
-    plugin = plugins.require(AddsServers, entry.location.balancer)
+    plugin = plugins.require_capability(AddsServers, entry.location.balancer)
     backend, server = entry.location.backend, entry.location.server
     try:
         await plugin.add_server(backend, server, address=entry.address, weight=entry.weight, options=entry.options)
@@ -214,7 +234,7 @@ async def _add_server(plugins: PluginInstances, entry: ServerSpec) -> None:
 
 
 def _list_add_commands(plugins: PluginInstances, entry: ServerSpec) -> Iterator[str]:
-    plugin = plugins.require(AddsServers, entry.location.balancer)
+    plugin = plugins.require_capability(AddsServers, entry.location.balancer)
     backend, server = entry.location.backend, entry.location.server
     yield plugin.add_server_command(backend, server, address=entry.address, weight=entry.weight, options=entry.options)
     if entry.has_health_check:
@@ -230,7 +250,9 @@ def _set_state(pool: PoolMember, admin: Admin) -> PoolMember:
     return replace(pool, admin=admin, agent=None if pool.agent is None else admin is Admin.READY)
 
 
-def change_entries(snapshot: Snapshot, change: Callable[[BackendServer, PoolMember], PoolMember | None]) -> Snapshot:
+def update_pool_members(
+    snapshot: Snapshot, change: Callable[[BackendServer, PoolMember], PoolMember | None]
+) -> Snapshot:
     """The snapshot with `change` applied to each pool entry; None removes the entry."""
 
     def update(server: AppServer) -> AppServer:
@@ -251,7 +273,7 @@ def _predict_entry(snapshot: Snapshot, entry: ServerSpec) -> Snapshot:
     )
 
 
-def mark_missing(snapshot: Snapshot, entry: BackendServer, *, missing: bool) -> Snapshot:
+def mark_server_missing(snapshot: Snapshot, entry: BackendServer, *, missing: bool) -> Snapshot:
     """Note whether a server is only in the configuration file: deleted at run time, while its line remains."""
 
     def mark(balancer: str, pool: Backend) -> Backend:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Mapping
 
-from console.change.model.action import Parameter, Value
+from console.change.model.action import Parameter, ParameterValue
 from console.change.model.plan import Check, Step
 from console.change.pools.configuration_operations import LineEdit, WriteConfigLines
 from console.change.pools.configuration_proofs import ConfigLinesReverted, HasConfigLines
@@ -19,7 +19,7 @@ def _is_writable(snapshot: Snapshot, target: str) -> bool:
     return any(not pool.refuses_lines and not pool.lasts for balancer in snapshot.balancers for pool in balancer.pools)
 
 
-PARAMETER = Parameter(
+PERSIST_PARAMETER = Parameter(
     name="persist",
     value_type=str,
     default=NO,
@@ -27,23 +27,23 @@ PARAMETER = Parameter(
     choices=(NO, YES),
     hint="yes: also write it to the load balancer's configuration, so a reload keeps it",
     applies_to=_is_writable,
-    omits_default=True,
+    omit_default_from_plan=True,
 )
 
 LineEditor = Callable[[WrittenLine | None, BackendServer], str | None]
 """Makes the new line of a server from the current one."""
 
 
-def is_requested(parameters: Mapping[str, Value]) -> bool:
+def is_persist_requested(parameters: Mapping[str, ParameterValue]) -> bool:
     """Whether the change is also written to the configuration."""
-    return parameters.get(PARAMETER.name) == YES
+    return parameters.get(PERSIST_PARAMETER.name) == YES
 
 
 def check_writable(
-    snapshot: Snapshot, entries: Iterable[BackendServer], parameters: Mapping[str, Value]
+    snapshot: Snapshot, entries: Iterable[BackendServer], parameters: Mapping[str, ParameterValue]
 ) -> tuple[Check, ...]:
     """The configuration of every load balancer can be written, if --persist was given."""
-    if not is_requested(parameters):
+    if not is_persist_requested(parameters):
         return ()
     return tuple(
         Check(
@@ -57,10 +57,10 @@ def check_writable(
 
 
 def make_steps(
-    snapshot: Snapshot, entries: Iterable[BackendServer], parameters: Mapping[str, Value], edit: LineEditor
+    snapshot: Snapshot, entries: Iterable[BackendServer], parameters: Mapping[str, ParameterValue], edit: LineEditor
 ) -> tuple[Step, ...]:
     """The step that writes every line that changes; none without --persist."""
-    if not is_requested(parameters):
+    if not is_persist_requested(parameters):
         return ()
     lines = []
     for entry, backend in _list_volatile_backends(snapshot, entries):

@@ -34,9 +34,9 @@ class HasAdminState(Immutable, Proof, tag="AdminIs"):
             if balancer.health is not Health.DOWN:
                 return ProofResult(False, f"{balancer.name} is no longer down and lacks this change: run it again")
         for entry, admin in self.states:
-            pool, reason = find_fresh_entry(snapshot, entry, since_s)
+            pool, reason = find_fresh_pool_member(snapshot, entry, since_s)
             if pool is None:
-                return ProofResult(False, reason, no_data=True)
+                return ProofResult(False, reason, is_data_missing=True)
             if pool.admin is not admin:
                 return ProofResult(False, f"{entry} is {STATE_LABELS[pool.admin]}, not yet {STATE_LABELS[admin]}")
         return ProofResult(True, self.description)
@@ -48,14 +48,14 @@ class NoSessions(Immutable, Proof, tag="NoSessions"):
     A snapshot shows only counted sessions; during a run, `SessionWait` adds the others.
     """
 
-    entries: tuple[BackendServer, ...] = field(name="places")
-    uncounted_entries: tuple[BackendServer, ...] = field(name="uncounted", default=())
+    backend_servers: tuple[BackendServer, ...] = field(name="places")
+    servers_without_counters: tuple[BackendServer, ...] = field(name="uncounted", default=())
     """The entries whose load balancer does not count sessions."""
 
     @property
     def description(self) -> str:
-        uncounted = {entry.balancer for entry in self.uncounted_entries}
-        counted = {entry.balancer for entry in self.entries} - uncounted
+        uncounted = {entry.balancer for entry in self.servers_without_counters}
+        counted = {entry.balancer for entry in self.backend_servers} - uncounted
         clauses = [f"no session left on {join_names(counted)}"] if counted else []
         if uncounted:
             clauses.append(f"the old workers of {join_names(uncounted)} have ended, or the grace period is over")
@@ -63,17 +63,17 @@ class NoSessions(Immutable, Proof, tag="NoSessions"):
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         remaining: dict[str, int] = {}
-        for entry in self.entries:
-            pool, reason = find_fresh_entry(snapshot, entry, since_s)
+        for entry in self.backend_servers:
+            pool, reason = find_fresh_pool_member(snapshot, entry, since_s)
             if pool is None:
-                return ProofResult(False, reason, no_data=True)
+                return ProofResult(False, reason, is_data_missing=True)
             if pool.admin is Admin.READY:
                 # After a reload the server may be ready again: no sessions at this moment prove nothing.
                 return ProofResult(False, f"{entry} is ready again and receives new traffic")
-            if pool.sessions is None and entry in self.uncounted_entries:
+            if pool.sessions is None and entry in self.servers_without_counters:
                 continue
             if pool.sessions is None:
-                return ProofResult(False, f"the number of sessions of {entry} is unknown", no_data=True)
+                return ProofResult(False, f"the number of sessions of {entry} is unknown", is_data_missing=True)
             if pool.sessions + pool.queue:
                 remaining[entry.balancer] = remaining.get(entry.balancer, 0) + pool.sessions + pool.queue
         if not remaining:
@@ -86,14 +86,14 @@ class ServesTraffic(Immutable, Proof, tag="Serves"):
     """The server passes its own health check and those of the load balancers, and receives traffic."""
 
     server: str
-    entries: tuple[BackendServer, ...] = field(name="places")
-    unchecked_entries: tuple[BackendServer, ...] = field(name="unchecked", default=())
+    backend_servers: tuple[BackendServer, ...] = field(name="places")
+    servers_without_checks: tuple[BackendServer, ...] = field(name="unchecked", default=())
     """The backends without a health check: there it only has to be ready."""
 
     @property
     def description(self) -> str:
-        checked = sorted({entry.balancer for entry in self.entries if entry not in self.unchecked_entries})
-        unchecked = sorted({entry.balancer for entry in self.unchecked_entries})
+        checked = sorted({entry.balancer for entry in self.backend_servers if entry not in self.servers_without_checks})
+        unchecked = sorted({entry.balancer for entry in self.servers_without_checks})
         ready = f"ready on {join_names(unchecked)} (no health check there)"
         if not checked and unchecked:
             return f"{self.server} is healthy and {ready}"
@@ -101,7 +101,7 @@ class ServesTraffic(Immutable, Proof, tag="Serves"):
         return f"{up}, and {ready}" if unchecked else up
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        failure = find_health_failure(snapshot, self.server, self.entries, Admin.READY, since_s)
+        failure = find_health_failure(snapshot, self.server, self.backend_servers, Admin.READY, since_s)
         return failure or ProofResult(True, self.description)
 
 
@@ -121,9 +121,9 @@ class HasWeight(Immutable, Proof, tag="WeightIs"):
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         for entry, weight in self.weights:
-            pool, reason = find_fresh_entry(snapshot, entry, since_s)
+            pool, reason = find_fresh_pool_member(snapshot, entry, since_s)
             if pool is None:
-                return ProofResult(False, reason, no_data=True)
+                return ProofResult(False, reason, is_data_missing=True)
             if pool.weight != weight:
                 return ProofResult(False, f"{entry} has weight {pool.weight}, not yet {weight}")
         return ProofResult(True, self.description)
@@ -138,9 +138,9 @@ def find_health_failure(
         reason = (server.reason or server.health) if server else "not found"
         return ProofResult(False, f"{name} is not healthy: {reason}")
     for entry in entries:
-        pool, reason = find_fresh_entry(snapshot, entry, since_s)
+        pool, reason = find_fresh_pool_member(snapshot, entry, since_s)
         if pool is None:
-            return ProofResult(False, reason, no_data=True)
+            return ProofResult(False, reason, is_data_missing=True)
         down = pool.check is Health.DOWN or (pool.checked and pool.check is not Health.UP)
         if pool.admin is not admin or down:
             check = pool.check_says or pool.check
@@ -166,16 +166,16 @@ def explain_missing_data(snapshot: Snapshot, entry: BackendServer, since_s: floa
     return f"no new data from {entry.balancer} yet" if is_outdated(balancer.age_s, since_s) else ""
 
 
-def find_entry(snapshot: Snapshot, entry: BackendServer) -> PoolMember | None:
+def find_pool_member(snapshot: Snapshot, entry: BackendServer) -> PoolMember | None:
     """The latest data on a server in a backend; None if it is not there."""
     entries = (pool for server in snapshot.app_servers for pool in server.entries)
     wanted = (entry.balancer, entry.backend, entry.server)
     return next((pool for pool in entries if (pool.balancer, pool.backend, pool.server) == wanted), None)
 
 
-def find_fresh_entry(snapshot: Snapshot, entry: BackendServer, since_s: float) -> tuple[PoolMember | None, str]:
+def find_fresh_pool_member(snapshot: Snapshot, entry: BackendServer, since_s: float) -> tuple[PoolMember | None, str]:
     """The server in the backend as read within `since_s` seconds, or the reason why it is unknown."""
     if reason := explain_missing_data(snapshot, entry, since_s):
         return None, reason
-    pool = find_entry(snapshot, entry)
+    pool = find_pool_member(snapshot, entry)
     return pool, "" if pool else f"{entry} does not exist"

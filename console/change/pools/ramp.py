@@ -15,17 +15,17 @@ from console.change.pools.operations import (
     SetWeights,
 )
 from console.change.pools.proofs import HasAdminState, format_backends
-from console.change.pools.servers import make_admin_step
+from console.change.pools.servers import make_admin_state_step
 from console.cluster.snapshot import Admin, Snapshot
 
 WEIGHT_FRACTIONS = (0.1, 0.5, 1.0)
 """The share of its final weight in each step."""
-HEALTHY_FOR_S = 2.0
+MIN_HEALTHY_TIME_S = 2.0
 """How long the health checks must pass before the server receives traffic."""
 PROOF_TIMEOUT_S = 30.0
 """The time limit of a proof, without the time for which a weight is watched."""
 
-Weights = tuple[tuple[BackendServer, int], ...]
+ServerWeights = tuple[tuple[BackendServer, int], ...]
 
 
 def make_steps(snapshot: Snapshot, name: str, entries: tuple[ServerSpec, ...], hold_s: float) -> tuple[Step, ...]:
@@ -39,7 +39,7 @@ def make_steps(snapshot: Snapshot, name: str, entries: tuple[ServerSpec, ...], h
     ready = tuple((location, Admin.READY) for location in locations)
     disabled = tuple((location, Admin.DRAIN if location in drainable else Admin.MAINT) for location in locations)
 
-    def make_step(verb: str, op: Operation, weights: Weights) -> Step:
+    def make_step(verb: str, op: Operation, weights: ServerWeights) -> Step:
         return Step(
             description=f"{verb} {_format_weights(weights)} and watch it for {hold_s:g} s",
             op=op,
@@ -67,8 +67,10 @@ def make_steps(snapshot: Snapshot, name: str, entries: tuple[ServerSpec, ...], h
 
 def _make_trial_step(name: str, entries: tuple[BackendServer, ...]) -> Step:
     before, after = (tuple((entry, admin) for entry in entries) for admin in (Admin.MAINT, Admin.DRAIN))
-    step = make_admin_step(f"health-check {name} on every load balancer, without traffic", before, after)
-    return replace(step, proof=PassesHealthChecks(name, entries), timeout_s=PROOF_TIMEOUT_S, stable_for_s=HEALTHY_FOR_S)
+    step = make_admin_state_step(f"health-check {name} on every load balancer, without traffic", before, after)
+    return replace(
+        step, proof=PassesHealthChecks(name, entries), timeout_s=PROOF_TIMEOUT_S, stable_for_s=MIN_HEALTHY_TIME_S
+    )
 
 
 def _list_agent_entries(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> tuple[BackendServer, ...]:
@@ -77,7 +79,7 @@ def _list_agent_entries(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> 
     return tuple(location for location, pool in pools if pool and pool.agents)
 
 
-def _compute_ramp(entries: tuple[ServerSpec, ...], agents: tuple[BackendServer, ...]) -> list[Weights]:
+def _compute_ramp(entries: tuple[ServerSpec, ...], agents: tuple[BackendServer, ...]) -> list[ServerWeights]:
     """The rising weights of each step, never 0; the final weight at once where an agent check changes it."""
 
     def scale(entry: ServerSpec, share: float) -> int:
@@ -87,12 +89,12 @@ def _compute_ramp(entries: tuple[ServerSpec, ...], agents: tuple[BackendServer, 
     return [weights for before, weights in zip((None, *steps), steps, strict=False) if weights != before]
 
 
-def _format_weights(weights: Weights) -> str:
+def _format_weights(weights: ServerWeights) -> str:
     lowest, highest = min(weight for _, weight in weights), max(weight for _, weight in weights)
     return f"weight {lowest}" if lowest == highest else f"weights from {lowest} to {highest}"
 
 
-def list_notes(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> tuple[str, ...]:
+def list_plan_notes(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> tuple[str, ...]:
     """Why the server gets its full weight at once, if it does."""
     agents = _list_agent_entries(snapshot, entries)
     if agents:

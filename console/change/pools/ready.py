@@ -4,25 +4,25 @@ from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
-from console.change.model.action import Action, Value
+from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import Plan, PlannedHold, Step, make_wait_step
 from console.change.pools import persist, reload
 from console.change.pools import servers as pool
 from console.change.pools.checks import check_backends, check_health
 from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.proofs import HasAdminState
-from console.cluster.analysis.simulation import with_server_ready
+from console.cluster.analysis.simulation import simulate_server_ready
 from console.cluster.analysis.whatif import assess_impact
-from console.cluster.diagnoses.pools import join_backends
+from console.cluster.diagnoses.pools import join_backend_names
 from console.cluster.snapshot import Admin, AppServer, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import SetsAdmin
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Ready on all load balancers or on none; the proof is every health check."""
     server = pool.find_server(snapshot, target)
-    entries = [pool.locate_entry(entry) for entry in server.entries]
+    entries = [pool.to_backend_server(entry) for entry in server.entries]
     persist_steps = persist.make_steps(snapshot, entries, parameters, lambda line, _: line.ready if line else None)
     step = make_step(server)
     hold = snapshot.find_hold(target)
@@ -38,26 +38,26 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
             *persist.check_writable(snapshot, entries, parameters),
         ),
         steps=(*([step] if step else []), *persist_steps),
-        impact=assess_impact(snapshot, with_server_ready(snapshot, target)),
-        fingerprint=pool.make_fingerprint(server),
+        impact=assess_impact(snapshot, simulate_server_ready(snapshot, target)),
+        fingerprint=pool.make_state_fingerprint(server),
         notes=(*_list_notes(server), *reload.list_state_notes(snapshot, server, Admin.READY, parameters)),
-        hold=PlannedHold(admin=Admin.READY),
+        hold=PlannedHold(admin_state=Admin.READY),
     )
 
 
 def make_step(server: AppServer) -> Step | None:
     """The step that makes it ready, proved by every health check; None if it is ready everywhere."""
-    step = pool.plan_admin_change(server.entries, Admin.READY, f"make {server.name} ready on every load balancer")
+    step = pool.plan_admin_state_change(server.entries, Admin.READY, f"make {server.name} ready on every load balancer")
     return replace(step, proof=pool.make_serving_proof(server), timeout_s=30.0, stable_for_s=1.0) if step else None
 
 
 def _list_notes(server: AppServer) -> Iterator[str]:
     """Which agent checks are turned on, and which may take the server out of service again."""
     if agents_off := [entry for entry in server.entries if entry.agent is False]:
-        yield f"The agent check of {server.name} in {join_backends(agents_off)} is turned on again."
+        yield f"The agent check of {server.name} in {join_backend_names(agents_off)} is turned on again."
     if agents_on := [entry for entry in server.entries if entry.agent and entry.admin is not Admin.READY]:
         yield (
-            f"The agent check of {server.name} in {join_backends(agents_on)} is on: if the agent requested "
+            f"The agent check of {server.name} in {join_backend_names(agents_on)} is on: if the agent requested "
             f"{agents_on[0].admin}, it will request it again within seconds."
         )
 
@@ -76,7 +76,7 @@ ACTION = Action(
     draft_plan=skip_down_balancers(make_plan),
     find_reversal=pool.find_state_reversal,
     capabilities=(SetsAdmin,),
-    parameters=(persist.PARAMETER,),
+    parameters=(persist.PERSIST_PARAMETER,),
     list_targets=pool.list_servers,
-    is_fix_for=_is_out_of_service,
+    repairs_target=_is_out_of_service,
 )

@@ -2,19 +2,19 @@
 
 from collections.abc import Iterable, Mapping
 
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.pools import abilities, persist
 from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot
 from console.cluster.text import join_names
 
-REVERT_MESSAGES = {Admin.READY: "makes {} ready again", Admin.MAINT: "puts {} into maintenance again"}
+RELOAD_EFFECT_BY_STATE = {Admin.READY: "makes {} ready again", Admin.MAINT: "puts {} into maintenance again"}
 
 
 def list_state_notes(
-    snapshot: Snapshot, server: AppServer, admin: Admin, parameters: Mapping[str, Value]
+    snapshot: Snapshot, server: AppServer, admin: Admin, parameters: Mapping[str, ParameterValue]
 ) -> tuple[str, ...]:
     """The load balancers whose next reload ends this state of a server."""
-    if persist.is_requested(parameters):
+    if persist.is_persist_requested(parameters):
         return ()
     reverted: dict[Admin, list[PoolMember]] = {}
     for entry in _list_volatile_entries(snapshot, server):
@@ -22,16 +22,19 @@ def list_state_notes(
             reverted.setdefault(configured, []).append(entry)
     return tuple(
         f"The next reload of {join_names(entry.balancer for entry in entries)} "
-        f"{REVERT_MESSAGES[configured].format(server.name)}." + _suggest_persist(snapshot, entries, parameters)
+        f"{RELOAD_EFFECT_BY_STATE[configured].format(server.name)}." + _suggest_persist(snapshot, entries, parameters)
         for configured, entries in reverted.items()
     )
 
 
 def list_weight_notes(
-    snapshot: Snapshot, server: AppServer, weights: Mapping[tuple[str, str], int], parameters: Mapping[str, Value]
+    snapshot: Snapshot,
+    server: AppServer,
+    weights: Mapping[tuple[str, str], int],
+    parameters: Mapping[str, ParameterValue],
 ) -> tuple[str, ...]:
     """The weights that the next reload sets again; `weights` has the new ones by load balancer and backend."""
-    if persist.is_requested(parameters):
+    if persist.is_persist_requested(parameters):
         return ()
     entries = _list_volatile_entries(snapshot, server)
     changed = [e for e in entries if e.written_weight not in (None, weights[e.balancer, e.backend])]
@@ -59,8 +62,10 @@ def _read_configured_state(snapshot: Snapshot, entry: PoolMember) -> Admin:
     return Admin.MAINT if config and config.line == config.maint else Admin.READY
 
 
-def _suggest_persist(snapshot: Snapshot, entries: Iterable[PoolMember], parameters: Mapping[str, Value]) -> str:
+def _suggest_persist(
+    snapshot: Snapshot, entries: Iterable[PoolMember], parameters: Mapping[str, ParameterValue]
+) -> str:
     """How to keep the change, if the action and the load balancers support it."""
     backends = [snapshot.backend(entry.balancer, entry.backend) for entry in entries]
     writable = all(backend and not backend.refuses_lines for backend in backends)
-    return " `--persist` prevents this." if writable and persist.PARAMETER.name in parameters else ""
+    return " `--persist` prevents this." if writable and persist.PERSIST_PARAMETER.name in parameters else ""

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
-from console.change.model.action import Action, Reversal, Value
+from console.change.model.action import Action, ParameterValue, Reversal
 from console.change.model.plan import Check, Plan, PlannedHold, Step
 from console.change.pools import abilities, drain, maint, persist
 from console.change.pools import servers as pool
@@ -12,7 +12,7 @@ from console.change.pools.add_server import list_missing_backends
 from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.join_proofs import ServerDeleted, ServerPresent
 from console.change.pools.operations import AddServers, DeleteServers, ServerSpec
-from console.cluster.analysis.simulation import with_server_removed
+from console.cluster.analysis.simulation import simulate_server_removed
 from console.cluster.analysis.whatif import assess_impact
 from console.cluster.snapshot import Admin, AppServer, Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -23,28 +23,28 @@ DELETE_TIMEOUT_S = 30.0
 """The time limit for the last connection to close."""
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """The steps of maintenance, a wait for remaining sessions, then deletion on all load balancers or on none."""
     server = pool.find_server(snapshot, target)
-    maint_plan = maint.make_plan(snapshot, target, {**parameters, persist.PARAMETER.name: persist.NO})
-    entries = [pool.locate_entry(entry) for entry in server.entries]
+    maint_plan = maint.make_plan(snapshot, target, {**parameters, persist.PERSIST_PARAMETER.name: persist.NO})
+    entries = [pool.to_backend_server(entry) for entry in server.entries]
     persist_steps = persist.make_steps(snapshot, entries, parameters, lambda line, entry: None)
-    wait = pool.make_session_wait(snapshot, server, server.entries, float(parameters["deadline"]), last=True)
+    wait = pool.make_session_wait_step(snapshot, server, server.entries, float(parameters["deadline"]), last=True)
     steps = (*maint_plan.steps, wait) if wait and wait not in maint_plan.steps else maint_plan.steps
-    weights = ((f"{pool.locate_entry(entry)} weight", str(entry.weight)) for entry in server.entries)
+    weights = ((f"{pool.to_backend_server(entry)} weight", str(entry.weight)) for entry in server.entries)
     return replace(
         maint_plan,
         title=f"Remove {target} from the pools",
         checks=(*maint_plan.checks, *_check_deletable(server), *persist.check_writable(snapshot, entries, parameters)),
         steps=(*steps, _make_delete_step(server), *persist_steps) if server.entries else (),
-        impact=assess_impact(snapshot, with_server_removed(snapshot, target), tier="app"),
+        impact=assess_impact(snapshot, simulate_server_removed(snapshot, target), tier="app"),
         fingerprint=(*maint_plan.fingerprint, *weights),
         notes=(
             *pool.list_drain_notes(server),
-            *abilities.list_no_drain_notes(snapshot, server),
-            *(() if persist.is_requested(parameters) else _list_reload_notes(snapshot, server)),
+            *abilities.list_drain_unsupported_notes(snapshot, server),
+            *(() if persist.is_persist_requested(parameters) else _list_reload_notes(snapshot, server)),
         ),
-        hold=PlannedHold(admin=Admin.READY),  # a deleted server needs no hold
+        hold=PlannedHold(admin_state=Admin.READY),  # a deleted server needs no hold
     )
 
 
@@ -58,10 +58,10 @@ def _check_deletable(server: AppServer) -> Iterator[Check]:
 
 
 def _make_delete_step(server: AppServer) -> Step:
-    entries = tuple(pool.locate_entry(entry) for entry in server.entries)
+    entries = tuple(pool.to_backend_server(entry) for entry in server.entries)
     before = tuple(
         ServerSpec(
-            location=pool.locate_entry(entry),
+            location=pool.to_backend_server(entry),
             address=entry.address,
             weight=entry.weight,
             options=entry.options,
@@ -110,7 +110,7 @@ ACTION = Action(
     find_reversal=_find_reversal,
     check_resume=_check_resume,
     capabilities=(AddsServers,),
-    parameters=(*drain.PARAMETERS, persist.PARAMETER),
+    parameters=(*drain.PARAMETERS, persist.PERSIST_PARAMETER),
     list_targets=pool.list_servers,
     is_destructive=True,
 )

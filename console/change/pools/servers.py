@@ -8,13 +8,13 @@ from console.change.model.plan import Plan, PlanError, Step, make_wait_step
 from console.change.pools.abilities import can_drain
 from console.change.pools.operations import BackendServer, EndSessions, SetAdminState
 from console.change.pools.proofs import HasAdminState, NoSessions, ServesTraffic
-from console.cluster.diagnoses.pools import join_backends
+from console.cluster.diagnoses.pools import join_backend_names
 from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot, sum_sessions
 from console.cluster.text import join_names, pluralize
 
 MIN_IDLE_TIME_S = 1.0
 """How long a server must have no sessions before it counts as drained."""
-TIMEOUT_CHOICES = ("wait", "extend", "end-sessions", "undo")
+CHOICES_ON_TIMEOUT = ("wait", "extend", "end-sessions", "undo")
 """The possible actions if sessions remain at the deadline."""
 AdminStates = tuple[tuple[BackendServer, Admin], ...]
 
@@ -32,16 +32,16 @@ def find_server(snapshot: Snapshot, name: str) -> AppServer:
     return server
 
 
-def locate_entry(pool: PoolMember) -> BackendServer:
+def to_backend_server(pool: PoolMember) -> BackendServer:
     """The load balancer, backend and server name of a pool entry."""
     return BackendServer(pool.balancer, pool.backend, pool.server)
 
 
-def make_fingerprint(server: AppServer) -> tuple[tuple[str, str], ...]:
+def make_state_fingerprint(server: AppServer) -> tuple[tuple[str, str], ...]:
     """The state that a pool plan is valid for."""
     return (
         (f"{server.name} health", str(server.health)),
-        *((str(locate_entry(pool)), f"{pool.admin}, check {pool.check}") for pool in server.entries),
+        *((str(to_backend_server(pool)), f"{pool.admin}, check {pool.check}") for pool in server.entries),
     )
 
 
@@ -56,7 +56,7 @@ def find_median_weight(snapshot: Snapshot, balancer: str, backend: str, excluded
 def list_drain_notes(server: AppServer, *, then_maint: bool = True) -> tuple[str, ...]:
     """What can work against a drain: sticky sessions and agent checks; with `then_maint`, maintenance follows it."""
     agents = [pool for pool in server.entries if pool.agent is not None]
-    note = f"The agent check of {server.name} in {join_backends(agents)} is turned off until `ready {server.name}`"
+    note = f"The agent check of {server.name} in {join_backend_names(agents)} is turned off until `ready {server.name}`"
     agent = (f"{note}, so that it cannot end this state.",) if agents else ()
     pinned = [pool for pool in server.entries if pool.sticky]
     if not pinned:
@@ -80,8 +80,8 @@ def make_maint_steps(
     A server that is already in maintenance needs no step; if it `stops` next, its sessions are still waited for.
     """
     description = f"put {server.name} into maintenance on every load balancer"
-    maint_step = plan_admin_change(server.entries, Admin.MAINT, description)
-    last_wait = make_session_wait(snapshot, server, server.entries, deadline_s, last=True)
+    maint_step = plan_admin_state_change(server.entries, Admin.MAINT, description)
+    last_wait = make_session_wait_step(snapshot, server, server.entries, deadline_s, last=True)
     if maint_step is None:
         return (last_wait,) if stops and last_wait else ()
     counted = [pool for pool in server.entries if can_drain(snapshot, pool) and pool.sessions is not None]
@@ -90,7 +90,7 @@ def make_maint_steps(
     steps = (
         # From maintenance, a drain would bring sticky clients back.
         make_drain_step(snapshot, server, [pool for pool in server.entries if pool.admin is not Admin.MAINT]),
-        make_session_wait(snapshot, server, counted, deadline_s),
+        make_session_wait_step(snapshot, server, counted, deadline_s),
         maint_step,
         None if drain_suffices else last_wait,
     )
@@ -102,19 +102,19 @@ def make_drain_step(snapshot: Snapshot, server: AppServer, pools: Sequence[PoolM
     draining = [pool for pool in pools if can_drain(snapshot, pool)]
     balancers = join_names(pool.balancer for pool in draining)
     scope = "every load balancer" if len(draining) == len(server.entries) else balancers
-    return plan_admin_change(draining, Admin.DRAIN, f"drain {server.name} on {scope}")
+    return plan_admin_state_change(draining, Admin.DRAIN, f"drain {server.name} on {scope}")
 
 
-def plan_admin_change(pools: Sequence[PoolMember], admin: Admin, description: str) -> Step | None:
+def plan_admin_state_change(pools: Sequence[PoolMember], admin: Admin, description: str) -> Step | None:
     """The step that sets one state in all these backends; None if all have it already."""
     if all(pool.admin is admin and not _agent_differs(pool, admin) for pool in pools):
         return None
-    after = tuple((locate_entry(pool), admin) for pool in pools)
-    before = tuple((locate_entry(pool), pool.admin) for pool in pools)
-    return make_admin_step(description, before, after)
+    after = tuple((to_backend_server(pool), admin) for pool in pools)
+    before = tuple((to_backend_server(pool), pool.admin) for pool in pools)
+    return make_admin_state_step(description, before, after)
 
 
-def make_admin_step(description: str, before: AdminStates, after: AdminStates) -> Step:
+def make_admin_state_step(description: str, before: AdminStates, after: AdminStates) -> Step:
     """The step from one administrative state to another, with its rollback."""
     op, undo = SetAdminState(after), SetAdminState(before, best_effort=True)
     return Step(description=description, op=op, proof=HasAdminState(after), undo=undo, undo_proof=HasAdminState(before))
@@ -127,11 +127,11 @@ def _agent_differs(pool: PoolMember, admin: Admin) -> bool:
 
 def make_serving_proof(server: AppServer) -> ServesTraffic:
     """The proof that the server is healthy and receives traffic in each of its backends."""
-    unchecked = tuple(locate_entry(pool) for pool in server.entries if not pool.checked)
-    return ServesTraffic(server.name, tuple(locate_entry(pool) for pool in server.entries), unchecked)
+    unchecked = tuple(to_backend_server(pool) for pool in server.entries if not pool.checked)
+    return ServesTraffic(server.name, tuple(to_backend_server(pool) for pool in server.entries), unchecked)
 
 
-def make_session_wait(
+def make_session_wait_step(
     snapshot: Snapshot, server: AppServer, pools: Sequence[PoolMember], deadline_s: float, *, last: bool = False
 ) -> Step | None:
     """The step that waits for sessions to end, and asks what to do at the deadline; None without backends.
@@ -142,18 +142,20 @@ def make_session_wait(
         return None
     counted = [pool for pool in pools if pool.sessions is not None]
     endable = tuple(
-        locate_entry(pool)
+        to_backend_server(pool)
         for pool in counted
         if (backend := snapshot.backend(pool.balancer, pool.backend)) is None or not backend.refuses_ending
     )
-    uncounted = tuple(locate_entry(pool) for pool in pools if pool.sessions is None)
+    uncounted = tuple(to_backend_server(pool) for pool in pools if pool.sessions is None)
     return make_wait_step(
         f"wait until {server.name} has no {'requests in flight' if last else 'sessions'}",
-        NoSessions(tuple(map(locate_entry, pools)), uncounted),
+        NoSessions(tuple(map(to_backend_server, pools)), uncounted),
         deadline_s,
         stable_for_s=MIN_IDLE_TIME_S,
-        timeout_choices=tuple(choice for choice in TIMEOUT_CHOICES if choice != "end-sessions" or endable or uncounted),
-        end_sessions_op=EndSessions(endable) if endable else None,
+        timeout_choices=tuple(
+            choice for choice in CHOICES_ON_TIMEOUT if choice != "end-sessions" or endable or uncounted
+        ),
+        end_sessions_operation=EndSessions(endable) if endable else None,
     )
 
 

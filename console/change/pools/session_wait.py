@@ -5,7 +5,7 @@ import time
 from collections.abc import Sequence
 
 from console.change.model.proof import ProofResult
-from console.change.pools.proofs import NoSessions, find_entry
+from console.change.pools.proofs import NoSessions, find_pool_member
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, PoolMember, Snapshot
 from console.cluster.text import clean, join_names, pluralize
@@ -39,10 +39,10 @@ class SessionWait:
     async def evaluate(self, snapshot: Snapshot, since_s: float, *, sessions_ended: bool = False) -> ProofResult:
         """The result after `since_s` seconds; with `sessions_ended`, the operator has accepted that requests fail."""
         result = self._proof.evaluate(snapshot, since_s)
-        if not result.holds:
+        if not result.is_satisfied:
             return result
         pools: dict[str, list[PoolMember]] = {}
-        for pool in filter(None, (find_entry(snapshot, entry) for entry in self._proof.entries)):
+        for pool in filter(None, (find_pool_member(snapshot, entry) for entry in self._proof.backend_servers)):
             pools.setdefault(pool.balancer, []).append(pool)
         if time.monotonic() - self._last_read_s >= POLL_INTERVAL_S:
             await asyncio.gather(*(self._read_workers(name, entries) for name, entries in pools.items()))
@@ -56,9 +56,9 @@ class SessionWait:
         return ProofResult(False, text)
 
     def _describe_success(self) -> str:
-        if not self._proof.uncounted_entries:
+        if not self._proof.servers_without_counters:
             return self._proof.description
-        names = join_names(entry.balancer for entry in self._proof.uncounted_entries)
+        names = join_names(entry.balancer for entry in self._proof.servers_without_counters)
         return f"no request in flight: the old workers of {names} have ended"
 
     async def _read_workers(self, name: str, pools: Sequence[PoolMember]) -> None:

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 
-from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, Reversal, Value
+from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, ParameterValue, Reversal
 from console.change.model.plan import Plan, Step
 from console.change.pools import persist, reload
 from console.change.pools import servers as pool
@@ -10,9 +10,9 @@ from console.change.pools.checks import check_backends, check_capacity
 from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.operations import BackendServer, SetWeights
 from console.change.pools.proofs import HasWeight
-from console.cluster.analysis.simulation import with_weight
+from console.cluster.analysis.simulation import simulate_weight
 from console.cluster.analysis.whatif import assess_impact
-from console.cluster.diagnoses.pools import join_backends
+from console.cluster.diagnoses.pools import join_backend_names
 from console.cluster.snapshot import AppServer, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names
@@ -25,19 +25,19 @@ PARAMETERS = (
         value_type=int,
         default=AUTO_WEIGHT,
         description="Weight, 0 to 256",
-        default_meaning="same as the other servers",
+        default_description="same as the other servers",
         minimum=AUTO_WEIGHT,
         maximum=256,
     ),
-    persist.PARAMETER,
+    persist.PERSIST_PARAMETER,
 )
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """In all backends or in none; weight 0 needs another server in service, like a drain."""
     server = pool.find_server(snapshot, target)
     wanted = int(parameters["weight"])
-    before = tuple((pool.locate_entry(entry), entry.weight) for entry in server.entries)
+    before = tuple((pool.to_backend_server(entry), entry.weight) for entry in server.entries)
     entries = [entry for entry, _ in before]
     weights, label = dict.fromkeys(entries, wanted), str(wanted)
     if wanted == AUTO_WEIGHT:
@@ -65,8 +65,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
             *persist.check_writable(snapshot, entries, parameters),
         ),
         steps=(*([step] if before != after else []), *persist_steps),
-        impact=assess_impact(snapshot, with_weight(snapshot, target, 0) if wanted == 0 else snapshot, tier="app"),
-        fingerprint=(*pool.make_fingerprint(server), *((f"{entry} weight", str(weight)) for entry, weight in before)),
+        impact=assess_impact(snapshot, simulate_weight(snapshot, target, 0) if wanted == 0 else snapshot, tier="app"),
+        fingerprint=(
+            *pool.make_state_fingerprint(server),
+            *((f"{entry} weight", str(weight)) for entry, weight in before),
+        ),
         notes=(
             *_list_notes(server, weights),
             *reload.list_weight_notes(snapshot, server, {(p.balancer, p.backend): w for p, w in after}, parameters),
@@ -74,7 +77,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
     )
 
 
-def read_settings(snapshot: Snapshot, target: str, _: Mapping[str, Value]) -> CurrentSettings:
+def read_settings(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentSettings:
     """Its weight, and that of the others; where its weights differ, the lowest one."""
     pools = pool.find_server(snapshot, target).entries
     weights = sorted({entry.weight for entry in pools})
@@ -87,7 +90,10 @@ def read_settings(snapshot: Snapshot, target: str, _: Mapping[str, Value]) -> Cu
 
 def _list_notes(server: AppServer, after: Mapping[BackendServer, int]) -> Iterator[str]:
     if agents := [entry for entry in server.entries if entry.agent]:
-        yield f"The agent check of {server.name} may change its weight in {join_backends(agents)} again within seconds."
+        yield (
+            f"The agent check of {server.name} may change its weight "
+            f"in {join_backend_names(agents)} again within seconds."
+        )
     if 0 in after.values():
         yield (
             f"With weight 0, {server.name} gets no new clients but is still shown as ready. `drain {server.name}` also "

@@ -7,7 +7,7 @@ from console.cluster.base.duration import Duration, format_duration
 NO_END_TIME = "open"
 MAX_DURATION_S = 90 * 86400
 
-PARAMETER = Parameter(
+UNTIL_PARAMETER = Parameter(
     name="until",
     value_type=str,
     default=NO_END_TIME,
@@ -29,7 +29,7 @@ def parse_seconds(text: str) -> float | None:
     return float(duration)
 
 
-def list_notes(text: str) -> tuple[str, ...]:
+def list_plan_notes(text: str) -> tuple[str, ...]:
     """The duration as it was understood; none for `open`."""
     seconds = parse_seconds(text)
     return () if seconds is None else (f"Out of service for {format_duration(seconds)}; other operators see this.",)

@@ -8,7 +8,7 @@ from console.change.model.action import Reversal
 from console.change.model.plan import Plan
 from console.change.planning.planner import find_reversal
 from console.cluster.analysis.candidates import LAG_LIMIT_S
-from console.cluster.base.duration import format_span
+from console.cluster.base.duration import format_time_span
 from console.cluster.base.immutable import Immutable
 from console.cluster.history.samples import SAMPLE_INTERVAL_S, Sample
 from console.cluster.service.meter import RATE_WINDOW_S
@@ -17,7 +17,7 @@ from console.cluster.text import join_names
 
 COMPARISON_WINDOW_S = 180.0
 """Length of each of the two periods that are compared."""
-MIN_WINDOW_S = 3 * SAMPLE_INTERVAL_S
+MIN_COMPARISON_WINDOW_S = 3 * SAMPLE_INTERVAL_S
 """Shortest period that can be compared."""
 ERROR_RATE_MARGIN = 0.2
 """A smaller rise of errors per second is ignored."""
@@ -47,7 +47,7 @@ class MetricChange(Immutable, kw_only=True):
     before: float | None
     after: float | None
     unit: str
-    worse: bool | None
+    is_worse: bool | None
 
     def __str__(self) -> str:
         old, new = ("unknown" if v is None else f"{round(v, 1):g}{self.unit}" for v in (self.before, self.after))
@@ -60,7 +60,7 @@ class PostChangeReport(Immutable, kw_only=True):
     title: str
     verdict: ChangeVerdict
     summary: str
-    watched_s: float
+    observed_duration_s: float
     metrics: tuple[MetricChange, ...]
     reversal: Reversal | None
 
@@ -80,25 +80,25 @@ def compare_with_baseline(
         title=plan.title,
         verdict=verdict,
         summary=f"{plan.title}: {summary}",
-        watched_s=watched_s,
+        observed_duration_s=watched_s,
         metrics=metrics,
         reversal=find_reversal(plan, baseline.snapshot),
     )
 
 
 def _judge(metrics: tuple[MetricChange, ...], before_s: float, after_s: float) -> tuple[ChangeVerdict, str]:
-    if before_s < MIN_WINDOW_S or after_s < MIN_WINDOW_S:
-        data = f"{format_span(before_s)} before the change and {format_span(after_s)} after it"
+    if before_s < MIN_COMPARISON_WINDOW_S or after_s < MIN_COMPARISON_WINDOW_S:
+        data = f"{format_time_span(before_s)} before the change and {format_time_span(after_s)} after it"
         return ChangeVerdict.UNKNOWN, f"effect unknown, because there is too little data: {data}"
-    period = f"in the {format_span(after_s)} after the change"
-    if worse := [metric for metric in metrics if metric.worse]:
+    period = f"in the {format_time_span(after_s)} after the change"
+    if worse := [metric for metric in metrics if metric.is_worse]:
         return ChangeVerdict.WORSE, f"worse {period}: {', '.join(map(str, worse))}"
     if missing := [metric.name for metric in metrics if metric.before is not None and metric.after is None]:
         names = join_names(missing)
         return ChangeVerdict.UNKNOWN, f"effect unknown, because there is no data after the change on {names}"
-    if all(metric.worse is None for metric in metrics):
+    if all(metric.is_worse is None for metric in metrics):
         return ChangeVerdict.UNKNOWN, "effect unknown, because nothing was measured"
-    compared = ", ".join(str(metric) for metric in metrics if metric.worse is not None)
+    compared = ", ".join(str(metric) for metric in metrics if metric.is_worse is not None)
     return ChangeVerdict.SAME, f"nothing got worse {period}: {compared}"
 
 
@@ -113,7 +113,7 @@ def _compare_metrics(before: list[Sample], after: list[Sample]) -> tuple[MetricC
         series = ([value for value in map(read, samples) if value is not None] for samples in (before, after))
         old, new = (aggregate(values) if values else None for values in series)
         worse = None if old is None or new is None else new > limit(old)
-        return MetricChange(name=name, before=old, after=new, unit=unit, worse=worse)
+        return MetricChange(name=name, before=old, after=new, unit=unit, is_worse=worse)
 
     return (
         compare("errors", "/s", lambda sample: sample.errors_per_s, fmean, lambda old: 2 * old + ERROR_RATE_MARGIN),

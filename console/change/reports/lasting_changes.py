@@ -28,7 +28,7 @@ def list_lasting_changes(
     return tuple(_iter_lasting_changes(changes, snapshot, stopped))
 
 
-def describe_leftovers(run: Run) -> str:
+def describe_lasting_changes(run: Run) -> str:
     """What a run leaves if it is stopped during its current step, or was; empty if nothing, or if it completes."""
     if run.outcome is Outcome.UNKNOWN:
         return f"{run.plan.title}: the result is unknown; press u after the next start"
@@ -47,9 +47,9 @@ def _predict_state(plan: Plan, sent: Iterable[Operation]) -> str:
     service, admin = "", ""
     for op in sent:
         if isinstance(op, ControlService) and op.node == plan.target:
-            service = Effect(op.verb).lasting_state
+            service = Effect(op.verb).resulting_state
         elif isinstance(op, SetAdminState):
-            admin = Effect(op.states[-1][1]).lasting_state
+            admin = Effect(op.states[-1][1]).resulting_state
     return service or admin
 
 
@@ -63,7 +63,7 @@ def _iter_lasting_changes(changes: Iterable[PastChange], snapshot: Snapshot, sto
         if unfinished and change.operator == identify_operator():
             yield f"{change.subject} of {since} is not finished ({change.outcome})"
         state, ends_state = (
-            change.effect.lasting_state,
+            change.effect.resulting_state,
             change.effect.returns_to_service or change.effect is Effect.UNFREEZE,
         )
         if change.outcome != "done" or not (state or ends_state) or change.target in seen:

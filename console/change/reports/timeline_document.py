@@ -6,16 +6,21 @@ from pathlib import Path
 
 from console.change.journal.files import write_atomically
 from console.change.runbook.markdown_report import escape
-from console.cluster.base.times import format_clock, format_time
+from console.cluster.base.times import format_time, format_time_of_day
 from console.cluster.incidents.incident import Incident
 from console.cluster.text import clean
 
-CLOCK_NOTE = "All times are by the clock of the host that runs this console."
+TIME_SOURCE_NOTE = "All times are by the clock of the host that runs this console."
 
 
 def render_markdown(cluster: str, incidents: Sequence[Incident], now: datetime, since: str) -> str:
     """One document, newest incident first; the same incidents give the same text."""
-    head = [f"# Timeline of {escape(clean(cluster))}", "", f"Created at {format_time(now)}. {since} {CLOCK_NOTE}", ""]
+    head = [
+        f"# Timeline of {escape(clean(cluster))}",
+        "",
+        f"Created at {format_time(now)}. {since} {TIME_SOURCE_NOTE}",
+        "",
+    ]
     parts = [line for incident in incidents for line in _render_incident(incident)]
     return "\n".join([*head, *(parts or ["No incidents.", ""])])
 
@@ -54,6 +59,6 @@ def _render_incident(incident: Incident) -> Iterator[str]:
         yield "| t+ s | UTC | event |"
         yield "|---:|---|---|"
         for at, text in sorted(rows, key=lambda row: row[0]):
-            clock = format_clock(at, "milliseconds", zone=False)
-            yield f"| {incident.get_offset_s(at):.1f} | {clock} | {escape(clean(text, limit=400))} |"
+            clock = format_time_of_day(at, "milliseconds", zone=False)
+            yield f"| {incident.get_seconds_since_start(at):.1f} | {clock} | {escape(clean(text, limit=400))} |"
         yield ""

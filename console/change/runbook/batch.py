@@ -68,6 +68,6 @@ def _make_field(parameter: Parameter) -> tuple[str, str]:
     """Default and description, as in the form for one target; `0: unchanged` becomes an empty field."""
     default = parameter.format_value(parameter.default)
     description = parameter.hint or ", ".join(parameter.choices) or parameter.description
-    if parameter.default_meaning:
-        return _quote(""), f"{description}; empty: {parameter.default_meaning}"
+    if parameter.default_description:
+        return _quote(""), f"{description}; empty: {parameter.default_description}"
     return default if parameter.value_type in (int, float) else _quote(default), description

@@ -6,9 +6,9 @@ from functools import partial
 from console.change.maintenance.versions import check_all_versions, check_member_version, check_upgrade_path
 from console.change.model.plan import Check
 from console.cluster.analysis.candidates import LAG_LIMIT_S
-from console.cluster.analysis.redundancy import count_serving, measure_quorum
+from console.cluster.analysis.redundancy import count_serving_servers, measure_quorum
 from console.cluster.base.freshness import MAX_AGE_S, is_fresh
-from console.cluster.snapshot import Health, MemberState, Result, Severity, Snapshot
+from console.cluster.snapshot import Health, MemberState, Severity, Snapshot, SuccessState
 
 Condition = Callable[[Snapshot], Check]
 TargetCondition = Callable[[Snapshot, str, str], Check]
@@ -19,7 +19,7 @@ def _check_servers(snapshot: Snapshot) -> Check:
     servers = [server for server in snapshot.app_servers if server.entries]
     healthy = [server for server in servers if server.serving and is_fresh(server.age_s)]
     unhealthy = ", ".join(server.name for server in servers if server not in healthy)
-    if not unhealthy and snapshot.service.requests.failing:
+    if not unhealthy and snapshot.service.requests.is_failing:
         return _check_answer("requests", snapshot)
     return Check(
         name="application servers in service",
@@ -39,7 +39,7 @@ def _check_members(snapshot: Snapshot) -> Check:
         and (member.writable or (member.lag_s is not None and member.lag_s <= LAG_LIMIT_S))
     ]
     unhealthy = ", ".join(f"{member.name} {member.state}" for member in members if member not in healthy)
-    if not unhealthy and snapshot.service.writes.failing:
+    if not unhealthy and snapshot.service.writes.is_failing:
         return _check_answer("writes", snapshot)
     return Check(
         name="members that are PRIMARY or up to date",
@@ -66,21 +66,21 @@ def _check_member_redundancy(snapshot: Snapshot) -> Check:
 
 
 def _check_server_redundancy(snapshot: Snapshot) -> Check:
-    spare = max(0, count_serving(snapshot) - 1)
+    spare = max(0, count_serving_servers(snapshot) - 1)
     name = "application servers that can fail while service continues"
     return Check(name=name, ok=spare >= 1, value=str(spare), limit="at least 1")
 
 
 def _check_findings(snapshot: Snapshot) -> Check:
     critical = [finding.message for finding in snapshot.findings if finding.severity is Severity.CRITICAL]
-    critical = critical or [answer.evidence for answer in snapshot.service.answers.values() if answer.failing]
+    critical = critical or [answer.evidence for answer in snapshot.service.by_name.values() if answer.is_failing]
     value = "; ".join(critical) or "none"
     return Check(name="critical findings", ok=not critical, value=value, limit="none")
 
 
 def _check_answer(name: str, snapshot: Snapshot) -> Check:
-    answer = snapshot.service.answers[name]
-    return Check(name=f"{name} succeed", ok=answer.result is Result.YES, value=answer.describe(), limit="yes")
+    answer = snapshot.service.by_name[name]
+    return Check(name=f"{name} succeed", ok=answer.result is SuccessState.YES, value=answer.describe(), limit="yes")
 
 
 def _check_balancers(snapshot: Snapshot) -> Check:
@@ -131,8 +131,11 @@ CONDITIONS: Mapping[str, Condition] = {
     "an app server may be lost": _check_server_redundancy,
 }
 """By the name that runbooks use; the last two are the older names of `one … can fail`."""
-HOST_REBOOTED = "the host was rebooted"
-TARGET_CONDITIONS: Mapping[str, TargetCondition] = {"the host answers": _check_host, HOST_REBOOTED: _check_rebooted}
+HOST_REBOOTED_CONDITION = "the host was rebooted"
+TARGET_CONDITIONS: Mapping[str, TargetCondition] = {
+    "the host answers": _check_host,
+    HOST_REBOOTED_CONDITION: _check_rebooted,
+}
 """Conditions of the current target: only within an `each`."""
 VERSION_PARAMETER = "version"
 MEMBER_UPGRADED, ALL_UPGRADED = "the member runs the version", "every member runs the version"

@@ -29,11 +29,11 @@ class RunbookContext(Immutable):
         return capture_state(self.session.snapshot)
 
     async def record(self, kind: str, **detail: object) -> None:
-        """Append a record to the journal, update the progress, and share it. Raises JournalError or TakenOver."""
+        """Append a record to the journal, update the progress, and share it. Raises JournalError or RunTakenOver."""
         record = await self.journal.append(kind, detail={"runbook_run": self.progress.id, **detail})
-        self.progress.apply(kind, detail, record.at)  # not `record.detail`, in which texts may be masked or cut
+        self.progress.apply_record(kind, detail, record.at)  # not `record.detail`, in which texts may be masked or cut
         if self.session.sharing:
-            await self.session.sharing.share(self.progress.id)
+            await self.session.sharing.share_run(self.progress.id)
 
     async def select_targets(self, key: str, selector: str, only: str = "") -> tuple[str, ...]:
         """The targets of a selector, chosen when the stage is first reached; a resumed run keeps them."""

@@ -5,11 +5,11 @@ from typing import Literal
 
 from msgspec.structs import replace
 
-from console.change.model.action import Tier, Value
+from console.change.model.action import ParameterValue, Tier
 from console.change.model.plan import Check, Plan, PlanError, describe_refusals
 from console.change.planning.prediction import predict_snapshot
 from console.change.planning.registry import find_action
-from console.change.runbook.conditions import ALL_UPGRADED, HOST_REBOOTED, MEMBER_UPGRADED
+from console.change.runbook.conditions import ALL_UPGRADED, HOST_REBOOTED_CONDITION, MEMBER_UPGRADED
 from console.change.runbook.format import Runbook, StageTable, fill_placeholders
 from console.change.runbook.operator import Task, expand_tasks
 from console.change.runbook.progress import Progress
@@ -17,11 +17,11 @@ from console.change.runbook.selectors import SELECTORS, select_nodes
 from console.change.runbook.stage_keys import list_stages
 from console.change.runbook.target import check_condition
 from console.cluster.analysis.redundancy import Quorum, Redundancy
-from console.cluster.analysis.whatif import Grade, Impact
+from console.cluster.analysis.whatif import Impact, SafetyGrade
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, Snapshot
 
-Planner = Callable[[Snapshot, str, str, Mapping[str, Value]], Plan]
+PlanFactory = Callable[[Snapshot, str, str, Mapping[str, ParameterValue]], Plan]
 """Makes a plan from a snapshot, an action, its target and its parameters. Raises PlanError."""
 DryRunStatus = Literal["ok", "asked", "so already", "left out", "refused", "not reached"]
 
@@ -47,21 +47,23 @@ class DryRunStage(Immutable, kw_only=True):
 
 def dry_run(
     runbook: Runbook,
-    values: Mapping[str, Value],
+    values: Mapping[str, ParameterValue],
     snapshot: Snapshot,
-    planner: Planner,
+    planner: PlanFactory,
     progress: Progress | None = None,
 ) -> tuple[DryRunStage, ...]:
     """Every stage in order; none is reached after a refused one.
 
     With the run to resume in `progress`, its completed stages are omitted; one that is being rolled back has no others.
     """
-    if progress and progress.rolling_back:
+    if progress and progress.is_rolling_back:
         return ()
     return tuple(_predict_stages(runbook, values, snapshot, planner, progress))
 
 
-def check_plans(runbook: Runbook, values: Mapping[str, Value], snapshot: Snapshot, planner: Planner) -> None:
+def check_plans(
+    runbook: Runbook, values: Mapping[str, ParameterValue], snapshot: Snapshot, planner: PlanFactory
+) -> None:
     """Check the names and parameters in all stages before the first change. Raises RunbookError."""
     for index, stage in enumerate(runbook.table.stages):
         tasks = _list_tasks(str(index + 1), stage, values, snapshot, None)
@@ -74,7 +76,7 @@ def check_plans(runbook: Runbook, values: Mapping[str, Value], snapshot: Snapsho
                 raise runbook.make_error(f"{path}.{error[0]}", error[1])
 
 
-def _find_error(task: Task, snapshot: Snapshot, planner: Planner) -> tuple[str, str] | None:
+def _find_error(task: Task, snapshot: Snapshot, planner: PlanFactory) -> tuple[str, str] | None:
     """The field with an invalid name or parameter, and the error; None if an earlier stage may make a plan possible."""
     on, parameters = task.fill_placeholders(task.stage.on), task.parameters
     for target in SELECTORS[on](snapshot)[:1] if on in SELECTORS else (on,):
@@ -116,7 +118,7 @@ def combine_impacts(stages: Iterable[DryRunStage]) -> Impact | None:
     ]
     worst = tiers or [max(impacts, key=_rank_risk)]
     return Impact(
-        grade=max((impact.grade for impact in impacts), key=list(Grade).index),
+        grade=max((impact.grade for impact in impacts), key=list(SafetyGrade).index),
         summary="; ".join(dict.fromkeys(impact.summary for impact in worst)),
         before=impacts[0].before,
         after=_merge_redundancy(app.after, members.after),
@@ -132,11 +134,15 @@ def _merge_redundancy(app: Redundancy, members: Redundancy) -> Redundancy:
 
 def _rank_risk(impact: Impact) -> tuple[int, ...]:
     worst, after = impact.after_next_loss, impact.after
-    return list(Grade).index(impact.grade), -worst.servers_up, -worst.votes_up, -after.servers_up, -after.votes_up
+    return list(SafetyGrade).index(impact.grade), -worst.servers_up, -worst.votes_up, -after.servers_up, -after.votes_up
 
 
 def _predict_stages(
-    runbook: Runbook, values: Mapping[str, Value], snapshot: Snapshot, planner: Planner, progress: Progress | None
+    runbook: Runbook,
+    values: Mapping[str, ParameterValue],
+    snapshot: Snapshot,
+    planner: PlanFactory,
+    progress: Progress | None,
 ) -> Iterator[DryRunStage]:
     reached, current, done = True, snapshot, list[Plan]()
     for number, stage in list_stages(runbook, values):
@@ -172,7 +178,7 @@ def _get_state(snapshot: Snapshot, name: str) -> object:
 
 
 def _list_tasks(
-    key: str, stage: StageTable, values: Mapping[str, Value], snapshot: Snapshot, progress: Progress | None
+    key: str, stage: StageTable, values: Mapping[str, ParameterValue], snapshot: Snapshot, progress: Progress | None
 ) -> Iterator[Task]:
     if not stage.each:
         yield Task(key=key, stage=stage, values=values)
@@ -184,7 +190,7 @@ def _list_tasks(
 
 
 def _predict_task(
-    task: Task, snapshot: Snapshot, planner: Planner, progress: Progress | None
+    task: Task, snapshot: Snapshot, planner: PlanFactory, progress: Progress | None
 ) -> Iterator[tuple[DryRunStage, Snapshot]]:
     """Predicted results of one stage, one per target, each with the snapshot after it."""
     stage = task.stage
@@ -194,7 +200,7 @@ def _predict_task(
         check = check_condition(condition, snapshot, task, progress)
         status: DryRunStatus = "ok" if check.ok else "refused"
         message = f"{check.name}: {check.value}" if check.ok else describe_refusals([check])
-        if condition == HOST_REBOOTED and not check.ok:
+        if condition == HOST_REBOOTED_CONDITION and not check.ok:
             status, message = "asked", f"reboot the host of {task.target}"
         elif stage.wait in (MEMBER_UPGRADED, ALL_UPGRADED) and not check.ok:
             status, message = "asked", "depends on the packages that you install"
@@ -209,7 +215,7 @@ def _predict_task(
         yield DryRunStage(key=task.key, title=task.title, status="asked", message=message), snapshot
 
 
-def _predict_action(task: Task, target: str, snapshot: Snapshot, planner: Planner) -> tuple[DryRunStage, Snapshot]:
+def _predict_action(task: Task, target: str, snapshot: Snapshot, planner: PlanFactory) -> tuple[DryRunStage, Snapshot]:
     def make_result(status: DryRunStatus, message: str, plan: Plan | None = None) -> DryRunStage:
         return DryRunStage(key=task.key, title=task.title, status=status, message=message, plan=plan)
 
@@ -227,6 +233,6 @@ def _predict_action(task: Task, target: str, snapshot: Snapshot, planner: Planne
 
 def _drop_ended_hold(snapshot: Snapshot, plan: Plan) -> Snapshot:
     """The snapshot without the hold that the plan ends: a server that is ready again would seem to violate it."""
-    if plan.hold is None or plan.hold.admin is not Admin.READY:
+    if plan.hold is None or plan.hold.admin_state is not Admin.READY:
         return snapshot
     return replace(snapshot, holds=tuple(hold for hold in snapshot.holds if hold.target != plan.target))

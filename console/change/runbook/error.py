@@ -15,7 +15,7 @@ class StageError(Exception):
         self.summary, self.differences = summary, differences
 
 
-class ChangedDuringQuestion(StageError):
+class ClusterChangedWhileAsking(StageError):
     """A node that the runbook keeps out of service was changed; a retry repeats the earlier stage too."""
 
 

@@ -6,7 +6,7 @@ from datetime import datetime
 from statistics import median
 
 from console.change.journal import Record
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.runbook.format import Runbook, StageTable, fill_placeholders
 from console.change.runbook.progress import (
     CHANGE_STARTED,
@@ -17,7 +17,7 @@ from console.change.runbook.progress import (
 )
 from console.change.runbook.selectors import SELECTORS, select_nodes
 from console.change.runbook.stage_keys import StagePosition, find_position, get_selector, list_positions, list_stages
-from console.cluster.base.duration import format_span
+from console.cluster.base.duration import format_time_span
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 
@@ -110,10 +110,10 @@ def estimate_duration(
     runbook: Runbook,
     snapshot: Snapshot | None = None,
     cluster: str = "",
-    values: Mapping[str, Value] | None = None,
+    values: Mapping[str, ParameterValue] | None = None,
 ) -> Estimate:
     """Estimate from earlier runs on `cluster`, or on any; without a snapshot, targets are those of the newest run."""
-    trusted = [r for r in records if not r.corruption and (not cluster or r.body.get("cluster") == cluster)]
+    trusted = [r for r in records if not r.corruption_reason and (not cluster or r.body.get("cluster") == cluster)]
     earlier, counts = _read_stage_durations(trusted, runbook)
     if snapshot:
         counts = {name: len(choose(snapshot)) for name, choose in SELECTORS.items()}
@@ -124,7 +124,9 @@ def estimate_duration(
     actions = _read_action_durations(trusted)
     defaults = {parameter.name: parameter.default or "" for parameter in runbook.table.parameters}
     stages = [stage for _, stage in list_stages(runbook, {**defaults, **(values or {})})]
-    positions = (position for position in list_positions(runbook) if (position.group or position.stage) in stages)
+    positions = (
+        position for position in list_positions(runbook) if (position.parent_stage or position.stage) in stages
+    )
     return Estimate(tuple(_estimate_stage(position, earlier, actions, counts) for position in positions))
 
 
@@ -134,7 +136,7 @@ def _estimate_stage(
     actions: Mapping[str, list[float]],
     counts: Mapping[str, int],
 ) -> StageEstimate:
-    stage, group = position.stage, position.group
+    stage, group = position.stage, position.parent_stage
     own = DurationStats.from_samples(earlier.get(_identify_stage(position), ()))
     fallback = DurationStats.from_samples(actions.get(stage.action, ()))
     count = counts.get(group.each + group.only, counts.get(group.each)) if group else 1
@@ -153,7 +155,12 @@ def _estimate_stage(
 
 def _identify_stage(position: StagePosition) -> StageIdentity:
     stage = position.stage
-    return (position.group.each if position.group else "", stage.name, stage.kind, str(getattr(stage, stage.kind)))
+    return (
+        position.parent_stage.each if position.parent_stage else "",
+        stage.name,
+        stage.kind,
+        str(getattr(stage, stage.kind)),
+    )
 
 
 def _read_stage_durations(
@@ -204,4 +211,4 @@ def _format_range(min_s: float, max_s: float) -> str:
 
 
 def _format_seconds(seconds: float) -> str:
-    return format_span(seconds) if seconds >= 1 else "under 1 s"
+    return format_time_span(seconds) if seconds >= 1 else "under 1 s"

@@ -12,12 +12,12 @@ from contextlib import nullcontext
 from functools import reduce
 from itertools import dropwhile, takewhile
 
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.model.events import join_sentences
 from console.change.model.plan import PlanError
 from console.change.runbook.context import RunbookContext, require_journal
 from console.change.runbook.error import (
-    ChangedDuringQuestion,
+    ClusterChangedWhileAsking,
     RecheckRequested,
     RollbackRequested,
     RunStopped,
@@ -25,9 +25,9 @@ from console.change.runbook.error import (
 )
 from console.change.runbook.format import Runbook, StageTable, fill_placeholders
 from console.change.runbook.operator import (
-    CONTINUE,
-    Choice,
+    CONTINUE_CHOICE,
     Operator,
+    OperatorChoice,
     RunbookEvent,
     RunbookSession,
     StageQuestion,
@@ -43,17 +43,17 @@ from console.change.runbook.progress import (
     RUN_PAUSED,
     RUN_RESUMED,
     STAGE_PROBLEM,
-    STAGE_REPEATED,
+    STAGE_REPEATED_EVENT,
     Progress,
     get_runbook_run,
     read_changes,
     read_progress,
 )
-from console.change.runbook.rollback import find_lost_effect, list_newest_changes, list_rollbacks
-from console.change.runbook.selectors import list_unavailable
+from console.change.runbook.rollback import find_reverted_change, list_newest_changes, list_rollbacks
+from console.change.runbook.selectors import list_unavailable_nodes
 from console.change.runbook.stage import StageRunner
 from console.change.runbook.stage_keys import list_stages
-from console.change.team.sharing import TakenOver
+from console.change.team.sharing import RunTakenOver
 
 
 class RunbookRun:
@@ -70,7 +70,12 @@ class RunbookRun:
 
     @classmethod
     async def start(
-        cls, session: RunbookSession, operator: Operator, runbook: Runbook, values: Mapping[str, Value], reason: str
+        cls,
+        session: RunbookSession,
+        operator: Operator,
+        runbook: Runbook,
+        values: Mapping[str, ParameterValue],
+        reason: str,
     ) -> "RunbookRun":
         """Start a new run and journal it. Raises JournalError or PlanError."""
         journal, id, file = require_journal(session), secrets.token_hex(4), runbook.path.name
@@ -80,13 +85,13 @@ class RunbookRun:
 
     @classmethod
     async def resume(cls, session: RunbookSession, operator: Operator, id: str) -> "RunbookRun":
-        """Resume a run that has not finished. Raises JournalError, PlanError or TakenOver."""
+        """Resume a run that has not finished. Raises JournalError, PlanError or RunTakenOver."""
         journal = require_journal(session)
         progress = read_progress(journal, id)
         if progress.cluster != journal.cluster:
             raise PlanError(f"{progress.summary}. It cannot be resumed on {journal.cluster}: select its cluster")
-        if work := session.team.find_foreign_work(id):
-            raise TakenOver(work)
+        if work := session.team.find_run_of_others(id):
+            raise RunTakenOver(work)
         if progress.is_finished:
             raise PlanError(f"{progress.summary}. It has ended and cannot be resumed")
         if progress.is_running_elsewhere:
@@ -127,24 +132,24 @@ class RunbookRun:
     async def execute(self) -> AsyncGenerator[RunbookEvent]:
         """Run the stages, and yield every event until the run has ended or stopped. Raises JournalError."""
         sharing = self._context.session.sharing
-        async with sharing.track(self.progress.id) if sharing else nullcontext():
+        async with sharing.track_run(self.progress.id) if sharing else nullcontext():
             try:
                 async for event in self._run_to_end():
                     yield event
-            except TakenOver as takeover:
+            except RunTakenOver as takeover:
                 self.progress.outcome = "stopped"
                 yield RunbookEvent(kind="stopped", message=str(takeover))
 
     async def _run_to_end(self) -> AsyncIterator[RunbookEvent]:
         try:
-            if not self.progress.rolling_back:
+            if not self.progress.is_rolling_back:
                 try:
                     async for event in self._run_stages():
                         yield event
                 except RollbackRequested as reason:
                     await self._context.record(ROLLBACK_STARTED, says=str(reason))
                     self._stage.cancelled = bool(self._stopped_by)  # a rollback is confirmed like any other change
-            if self.progress.rolling_back:
+            if self.progress.is_rolling_back:
                 yield RunbookEvent(kind="unwinding", message="rolling back completed changes, newest first")
                 async for event in self._roll_back():
                     yield event
@@ -155,7 +160,7 @@ class RunbookRun:
                 kind="stopped", message=reduce(join_sentences, [str(stop), *self.progress.drill_summaries, hint])
             )
             return
-        outcome, label = ("unwound", "rolled back") if self.progress.rolling_back else ("done", "done")
+        outcome, label = ("unwound", "rolled back") if self.progress.is_rolling_back else ("done", "done")
         await self._record_end(outcome)
         sentences = [f"{self.progress.runbook.table.title}: {label}", *self.progress.drill_summaries]
         yield RunbookEvent(kind="finished", message=reduce(join_sentences, sentences))
@@ -193,9 +198,9 @@ class RunbookRun:
         snapshot = await self._context.session.refresh(*(target for _, target, _ in newest))
         since_s = time.monotonic() - started_s
         for key, target, plan in newest:
-            if reason := find_lost_effect(plan, self.progress, snapshot, since_s):
+            if reason := find_reverted_change(plan, self.progress, snapshot, since_s):
                 stages = self._list_repeated_stages(key)
-                await self._context.record(STAGE_REPEATED, stage=key, target=target, stages=stages, says=reason)
+                await self._context.record(STAGE_REPEATED_EVENT, stage=key, target=target, stages=stages, says=reason)
                 message = f"{plan.title} (stage {key}) is no longer in effect: {reason}. The stage is repeated"
                 yield RunbookEvent(kind="check", message=message)
 
@@ -218,7 +223,7 @@ class RunbookRun:
 
     async def _check_available(self, stage: StageTable, only: str) -> None:
         """Raises RunStopped if a node that the operator named is missing, so that it is not left out silently."""
-        if missing := list_unavailable(await self._context.session.refresh(), only):
+        if missing := list_unavailable_nodes(await self._context.session.refresh(), only):
             raise RunStopped(f"{stage.name}: {', '.join(missing)} is down, or no longer in the cluster")
 
     async def _run_stage(self, task: Task, undo_id: str = "") -> AsyncIterator[RunbookEvent]:
@@ -245,16 +250,16 @@ class RunbookRun:
             await self._unpaused.wait()
             await self._context.record(RUN_CONTINUED, stage=task.key)
             yield RunbookEvent(kind="continued", task=task)
-        if self._rollback_by and not self.progress.rolling_back:
+        if self._rollback_by and not self.progress.is_rolling_back:
             raise RollbackRequested(f"requested by {self._rollback_by} before {task.title}")
         if self._stopped_by:
             raise RunStopped(f"stopped by {self._stopped_by} before {task.title}")
 
     async def _resolve(self, task: Task, problem: StageError, message: str) -> AsyncIterator[RunbookEvent]:
         """Ask the operator how to handle a problem. Raises RunStopped or RollbackRequested."""
-        choices: tuple[Choice, ...] = ("again", "skip", "stop")
-        choices = (CONTINUE, *choices) if problem.differences else choices
-        choices = choices if self.progress.rolling_back else (*choices, "unwind")
+        choices: tuple[OperatorChoice, ...] = ("again", "skip", "stop")
+        choices = (CONTINUE_CHOICE, *choices) if problem.differences else choices
+        choices = choices if self.progress.is_rolling_back else (*choices, "unwind")
         if self._stage.cancelled:
             return
         question = StageQuestion(
@@ -262,7 +267,7 @@ class RunbookRun:
             task=task,
             message=message,
             problem=problem.summary,
-            differences=problem.differences,
+            regressions=problem.differences,
             choices=choices,
         )
         answer = await self._context.operator.answer(question)
@@ -276,8 +281,8 @@ class RunbookRun:
             raise RollbackRequested(message)
         if answer.choice == "skip":
             yield await self._context.record_skip(task, answer)
-        if not isinstance(problem, ChangedDuringQuestion):
-            self._stage.state_accepted = answer.choice == CONTINUE
+        if not isinstance(problem, ClusterChangedWhileAsking):
+            self._stage.state_accepted = answer.choice == CONTINUE_CHOICE
         elif answer.choice == "again":
             raise RecheckRequested
 

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import msgspec
 
-from console.change.model.action import Action, Value
+from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import PlanError
 from console.change.planning.registry import find_action
 from console.change.runbook.conditions import (
@@ -29,7 +29,7 @@ from console.change.runbook.conditions import (
 from console.change.runbook.error import RunbookError
 from console.change.runbook.markdown import MARKDOWN_SUFFIX, TextSection, split_front_matter
 from console.change.runbook.parameters import ParameterTable
-from console.change.runbook.selectors import NODE_LIST_TYPES, SELECTORS
+from console.change.runbook.selectors import NODE_LIST_PARAMETER_TYPES, SELECTORS
 from console.change.runbook.toml_lines import describe_path, find_line
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import suggest_name
@@ -39,7 +39,7 @@ from console.ports.toml.textfile import decode_text, parse_toml
 
 STAGE_KINDS = ("action", "check", "wait", "question", "manual", "each")
 """Kinds of stages; each stage has exactly one."""
-KINDS_BY_FIELD: Mapping[str, tuple[str, ...]] = {
+STAGE_KINDS_BY_FIELD: Mapping[str, tuple[str, ...]] = {
     "on": ("action",),
     "with": ("action",),
     "without_lease": ("action",),
@@ -50,7 +50,7 @@ KINDS_BY_FIELD: Mapping[str, tuple[str, ...]] = {
     "unless": tuple(kind for kind in STAGE_KINDS if kind != "each"),
 }
 """Kinds that each field can be combined with; with others it would have no effect."""
-PLACEHOLDER = re.compile(r"{([a-z_-]*)}")
+PLACEHOLDER_PATTERN = re.compile(r"{([a-z_-]*)}")
 MAX_FILE_BYTES = 32 * 1024
 """Limit of a journal record: a runbook that was cut could not be resumed."""
 TARGET_PARAMETER = "target"
@@ -195,18 +195,20 @@ class Runbook:
         """An error in the field at a path such as `$.stages[1].on`, with its line."""
         return _locate_error(self.path, find_line(self.text, field), field, message)
 
-    def check_names(self, values: Mapping[str, Value], snapshot: Snapshot) -> None:
+    def check_names(self, values: Mapping[str, ParameterValue], snapshot: Snapshot) -> None:
         """Check node names in parameters. Raises RunbookError with the nearest name."""
         for parameter in self.table.parameters:
             parameter.check_name(values[parameter.name], snapshot)
 
-    def resolve_rehearsal_values(self, given: Mapping[str, Value], snapshot: Snapshot) -> dict[str, Value]:
+    def resolve_rehearsal_values(
+        self, given: Mapping[str, ParameterValue], snapshot: Snapshot
+    ) -> dict[str, ParameterValue]:
         """Parameter values for a rehearsal: given, from the runbook, or the first suitable node."""
         values = {**self.table.rehearsal.parameters, **given}
         suggested = {p.name: p.suggest_node(snapshot) for p in self.table.parameters if p.name not in values}
         return self.resolve_values(values | {name: value for name, value in suggested.items() if value is not None})
 
-    def resolve_values(self, given: Mapping[str, Value]) -> dict[str, Value]:
+    def resolve_values(self, given: Mapping[str, ParameterValue]) -> dict[str, ParameterValue]:
         """Values of all parameters. Raises RunbookError."""
         known = {parameter.name: parameter for parameter in self.table.parameters}
         # Earlier versions wrote `at_deadline` for several targets.
@@ -219,9 +221,9 @@ class Runbook:
         return {name: parameter.resolve_value(given) for name, parameter in known.items()}
 
 
-def fill_placeholders(text: str, values: Mapping[str, Value]) -> str:
+def fill_placeholders(text: str, values: Mapping[str, ParameterValue]) -> str:
     """The text with `{name}` replaced."""
-    return PLACEHOLDER.sub(lambda match: str(values.get(match[1], match[0])), text)
+    return PLACEHOLDER_PATTERN.sub(lambda match: str(values.get(match[1], match[0])), text)
 
 
 def _locate_error(path: Path, line: int | None, field: str, message: str) -> RunbookError:
@@ -229,7 +231,9 @@ def _locate_error(path: Path, line: int | None, field: str, message: str) -> Run
     return RunbookError(": ".join(filter(None, (location, describe_path(field), message))))
 
 
-def _list_literals(table: RunbookTable) -> Iterator[tuple[str, Callable[[Value], Value], Value]]:
+def _list_literals(
+    table: RunbookTable,
+) -> Iterator[tuple[str, Callable[[ParameterValue], ParameterValue], ParameterValue]]:
     """Each literal value of the file, with its path and its parser. Raises ValueError or PlanError."""
     known = {parameter.name: parameter for parameter in table.parameters}
     for index, parameter in enumerate(table.parameters):
@@ -239,7 +243,7 @@ def _list_literals(table: RunbookTable) -> Iterator[tuple[str, Callable[[Value],
         yield f"$.rehearsal.with.{name}", known[name].parse, value
     for path, stage in _walk_stages("$", table.stages):
         for option in find_action(stage.action).parameters if stage.action else ():
-            if option.name in stage.parameters and not PLACEHOLDER.search(str(stage.parameters[option.name])):
+            if option.name in stage.parameters and not PLACEHOLDER_PATTERN.search(str(stage.parameters[option.name])):
                 yield f"{path}.with.{option.name}", option.parse, stage.parameters[option.name]
 
 
@@ -288,7 +292,7 @@ def _validate(table: RunbookTable) -> None:
         _check_known("$.rehearsal.until", table.rehearsal.until, CONDITIONS, "condition")
     for name in table.rehearsal.parameters:
         _check_known("$.rehearsal.with", name, names, "parameter")
-    lists = [f"{{{parameter.name}}}" for parameter in table.parameters if parameter.type in NODE_LIST_TYPES]
+    lists = [f"{{{parameter.name}}}" for parameter in table.parameters if parameter.type in NODE_LIST_PARAMETER_TYPES]
     for index, stage in enumerate(table.stages):
         _check_stage(stage, f"$.stages[{index}]", set(names))
         if stage.only:
@@ -306,7 +310,7 @@ def _check_stage(stage: StageTable, path: str, names: set[str]) -> None:
     for field in ("check", "wait", "unless"):
         if condition := getattr(stage, field):
             _check_known(f"{path}.{field}", condition, _list_conditions(names), "condition")
-    for field, kinds in KINDS_BY_FIELD.items():
+    for field, kinds in STAGE_KINDS_BY_FIELD.items():
         if getattr(stage, "parameters" if field == "with" else field) and stage.kind not in kinds:
             raise InvalidValueError(
                 f"{path}.{field}", f"allowed only with {' or '.join(kinds)}; this stage has {stage.kind}"
@@ -335,7 +339,7 @@ def _check_group(stage: StageTable, path: str, names: set[str]) -> None:
 
 def _list_placeholders(text: str, names: Collection[str]) -> list[str]:
     """Names in braces; an unknown one with a dash is plain text, such as `{a-z}` in a command."""
-    return [name for name in PLACEHOLDER.findall(text) if "-" not in name or name in names]
+    return [name for name in PLACEHOLDER_PATTERN.findall(text) if "-" not in name or name in names]
 
 
 def _list_templates(stage: StageTable) -> Iterator[tuple[str, str]]:

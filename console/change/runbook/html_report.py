@@ -9,9 +9,9 @@ from markupsafe import Markup
 
 from console.change.runbook.markdown_report import (
     describe_effects,
-    describe_integrity,
+    describe_journal_integrity,
     describe_outcome,
-    list_run_facts,
+    list_run_details,
 )
 from console.change.runbook.report_model import ReportFigure, RunReport
 from console.cluster.base.times import format_time
@@ -36,10 +36,10 @@ def render_html(report: RunReport, drawings: Sequence[tuple[ReportFigure, str]] 
     """Render the document; `drawings` are trusted SVG. The same input gives the same text."""
     return load_template(Path(__file__).with_name(TEMPLATE_FILE)).render(
         run=report,
-        facts=list(list_run_facts(report)),
+        facts=list(list_run_details(report)),
         drawings=[(figure, Markup(drawing)) for figure, drawing in drawings],
         describe_outcome=describe_outcome,
         describe_effects=describe_effects,
-        integrity=describe_integrity(report),
+        integrity=describe_journal_integrity(report),
         time=partial(format_time, zone=False),
     )

@@ -12,7 +12,7 @@ from markdown_it import MarkdownIt
 from console.cluster.base.immutable import Immutable
 from console.ports.toml.decode import InvalidValueError
 
-TOML_FENCE = "+++"
+FRONT_MATTER_DELIMITER = "+++"
 MARKDOWN_SUFFIX = ".md"
 
 
@@ -34,11 +34,14 @@ class TextSection(Immutable):
 def split_front_matter(text: str) -> tuple[str, tuple[TextSection, ...]]:
     """Split a file into TOML, with unchanged line numbers, and texts. Raises InvalidValueError."""
     lines = [line.rstrip("\r") for line in text.split("\n")]
-    fences = [index for index, line in enumerate(lines) if line.rstrip() == TOML_FENCE]
+    fences = [index for index, line in enumerate(lines) if line.rstrip() == FRONT_MATTER_DELIMITER]
     if not fences or fences[0] != 0:
-        raise InvalidValueError("$", f"expected a first line {TOML_FENCE}, then TOML, then another line {TOML_FENCE}")
+        raise InvalidValueError(
+            "$",
+            f"expected a first line {FRONT_MATTER_DELIMITER}, then TOML, then another line {FRONT_MATTER_DELIMITER}",
+        )
     if len(fences) < 2:
-        raise InvalidValueError("$", f"expected another line {TOML_FENCE} after the TOML")
+        raise InvalidValueError("$", f"expected another line {FRONT_MATTER_DELIMITER} after the TOML")
     return "\n".join(["", *lines[1 : fences[1]]]), tuple(_split_sections(lines, fences[1] + 1))
 
 

@@ -6,7 +6,7 @@ Names, reasons and other external texts are escaped, so that they cannot become 
 import re
 from collections.abc import Iterable, Iterator
 
-from console.change.runbook.measurements import format_primary_gap
+from console.change.runbook.measurements import format_time_without_primary
 from console.change.runbook.report_model import ChangeReport, ReportLine, RunReport, StageReport
 from console.cluster.base.times import format_time
 
@@ -21,7 +21,7 @@ def render_markdown(report: RunReport) -> str:
     return "\n".join([*lines, *_render_footer(report)]) + "\n"
 
 
-def list_run_facts(report: RunReport) -> Iterator[tuple[str, str]]:
+def list_run_details(report: RunReport) -> Iterator[tuple[str, str]]:
     """Facts for the top of the report, as label and text."""
     yield "purpose", report.purpose
     yield "runbook", f"{report.runbook}, run {report.id}"
@@ -36,20 +36,20 @@ def list_run_facts(report: RunReport) -> Iterator[tuple[str, str]]:
     yield "time", f"started {format_time(report.started_at)}; {ended}"
     yield from report.interruptions
     yield "requests", report.request_counts.summary
-    yield "writes", describe_writes(report)
+    yield "writes", describe_write_outages(report)
     yield from (("drill", summary) for summary in report.drill_summaries)
 
 
-def describe_writes(report: RunReport) -> str:
+def describe_write_outages(report: RunReport) -> str:
     """Interruptions of writes, as far as measured."""
     count = len(report.primary_changes)
     if not count:
         return "not interrupted: no change of the Primary"
     changes = f"{count} change{'s' * (count > 1)} of the Primary"
-    longest_s = report.max_primary_gap_s
+    longest_s = report.max_time_without_primary_s
     if longest_s is None:
         return f"{changes}; time without a Primary not measured for each"
-    return f"{changes}; no Primary for {'up to ' if count > 1 else ''}{format_primary_gap(longest_s)}"
+    return f"{changes}; no Primary for {'up to ' if count > 1 else ''}{format_time_without_primary(longest_s)}"
 
 
 def describe_effects(stage: StageReport) -> Iterator[str]:
@@ -73,18 +73,18 @@ def format_elapsed(seconds: float | None) -> str:
     return f"{minutes} min {rest_s:02} s" if minutes else f"{seconds:.1f} s"
 
 
-def describe_integrity(report: RunReport) -> str:
-    if report.is_from_replica_set:
+def describe_journal_integrity(report: RunReport) -> str:
+    if report.is_from_shared_records:
         return "read from the replica set and numbered from 1; the hashes are those in the operators' journals"
-    if report.corrupt_seqs:
-        return f"CORRUPT records: {', '.join(map(str, report.corrupt_seqs))}"
+    if report.corrupt_record_numbers:
+        return f"CORRUPT records: {', '.join(map(str, report.corrupt_record_numbers))}"
     return "all records are intact"
 
 
 def _render_header(report: RunReport) -> Iterator[str]:
     yield f"# {escape(report.title)}"
     yield ""
-    for label, text in list_run_facts(report):
+    for label, text in list_run_details(report):
         yield f"- {label}: {escape(text)}"
     yield f"- outcome: **{escape(report.outcome)}**{escape(f': {report.end_message}') if report.end_message else ''}"
 
@@ -128,7 +128,7 @@ def _render_footer(report: RunReport) -> Iterator[str]:
     yield ""
     yield f"- from record {report.first_record.seq}, hash `{report.first_record.hash}`"
     yield f"- to record {report.last_record.seq}, hash `{report.last_record.hash}`"
-    yield f"- {describe_integrity(report)}; `watchkeeper journal verify` checks the chain"
+    yield f"- {describe_journal_integrity(report)}; `watchkeeper journal verify` checks the chain"
 
 
 def escape(text: str) -> str:

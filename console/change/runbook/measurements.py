@@ -42,12 +42,12 @@ class RequestCounts(Immutable):
     requests: int | None = None
     """None if the requests were not measured."""
     failed: int | None = None
-    omissions: tuple[str, ...] = ()
+    missing_data_notes: tuple[str, ...] = ()
     """What the figures do not include, and why."""
 
     @property
     def summary(self) -> str:
-        missing = f"not measured: {', '.join(self.omissions)}" if self.omissions else ""
+        missing = f"not measured: {', '.join(self.missing_data_notes)}" if self.missing_data_notes else ""
         if self.failed is None or self.requests is None:
             return missing or "not measured"
         figures = f"{self.failed} of {self.requests} requests failed" if self.requests else "no requests"
@@ -60,13 +60,14 @@ class PrimaryChange(Immutable, kw_only=True):
     old_primary: str
     new_primary: str
     term: int
-    gap_s: float | None
+    time_without_primary_s: float | None
     """Time without a Primary, as measured by the console; None: not measured."""
 
     @property
     def summary(self) -> str:
         change = f"Primary is {self.new_primary or 'none'} in term {self.term}, was {self.old_primary or 'none'}"
-        return f"{change}; no Primary for {'an unknown time' if self.gap_s is None else format_primary_gap(self.gap_s)}"
+        gap_s = self.time_without_primary_s
+        return f"{change}; no Primary for {'an unknown time' if gap_s is None else format_time_without_primary(gap_s)}"
 
 
 class RequestCounter(msgspec.Struct):
@@ -74,38 +75,38 @@ class RequestCounter(msgspec.Struct):
 
     requests: int = 0
     failed: int = 0
-    known: bool = False
-    omissions: set[str] = msgspec.field(default_factory=set)
+    has_measurements: bool = False
+    missing_data_notes: set[str] = msgspec.field(default_factory=set)
 
     def add(self, before: ClusterState | None, after: ClusterState | None) -> None:
         """Add the requests between two states."""
         if before is None or after is None or before.counters is None or after.counters is None:
-            self.omissions.add("load balancer counters were not recorded")
+            self.missing_data_notes.add("load balancer counters were not recorded")
             return
         for name in before.counters.keys() | after.counters.keys():
             self._add_balancer(name, before.counters.get(name), after.counters.get(name))
 
     def _add_balancer(self, name: str, before: BalancerCounters | None, after: BalancerCounters | None) -> None:
         if not before or not after or before.entries is None or after.entries is None:
-            self.omissions.add(f"{name} did not answer")
+            self.missing_data_notes.add(f"{name} did not answer")
         elif before.process != after.process:
-            self.omissions.add(f"{name} was restarted")
+            self.missing_data_notes.add(f"{name} was restarted")
         else:
             self._add_entries(name, before.entries, after.entries)
 
     def _add_entries(self, name: str, before: ServerCounters, after: ServerCounters) -> None:
         for entry in sorted(before.keys() - after.keys()):
-            self.omissions.add(f"{entry} was removed from {name}")
+            self.missing_data_notes.add(f"{entry} was removed from {name}")
         for entry, (requests, errors) in after.items():
             old_requests, old_errors = before.get(entry, (0, 0))
             if None in (requests, errors, old_requests, old_errors):
-                self.omissions.add(f"{name} has no counters")
+                self.missing_data_notes.add(f"{name} has no counters")
                 continue
             added, failed = (requests or 0) - (old_requests or 0), (errors or 0) - (old_errors or 0)
             if min(added, failed) < 0:
-                self.omissions.add(f"{name} reset the counters of {entry}")
+                self.missing_data_notes.add(f"{name} reset the counters of {entry}")
                 continue
-            self.known, self.requests, self.failed = True, self.requests + added, self.failed + failed
+            self.has_measurements, self.requests, self.failed = True, self.requests + added, self.failed + failed
 
 
 def read_state(detail: Mapping[str, Any]) -> ClusterState | None:
@@ -121,8 +122,8 @@ def count_requests(states: Iterable[ClusterState | None]) -> RequestCounts:
     counter = RequestCounter()
     for before, after in pairwise(states):
         counter.add(before, after)
-    requests, failed = (counter.requests, counter.failed) if counter.known else (None, None)
-    return RequestCounts(requests, failed, tuple(sorted(counter.omissions)))
+    requests, failed = (counter.requests, counter.failed) if counter.has_measurements else (None, None)
+    return RequestCounts(requests, failed, tuple(sorted(counter.missing_data_notes)))
 
 
 def find_primary_change(before: ClusterState | None, after: ClusterState | None) -> PrimaryChange | None:
@@ -130,7 +131,10 @@ def find_primary_change(before: ClusterState | None, after: ClusterState | None)
     if before is None or after is None or before.term is None or after.term is None or after.term <= before.term:
         return None
     return PrimaryChange(
-        old_primary=before.primary, new_primary=after.primary, term=after.term, gap_s=after.primary_gap_s
+        old_primary=before.primary,
+        new_primary=after.primary,
+        term=after.term,
+        time_without_primary_s=after.primary_gap_s,
     )
 
 
@@ -142,6 +146,6 @@ def _clean(value: Any) -> Any:
     return value
 
 
-def format_primary_gap(seconds: float) -> str:
+def format_time_without_primary(seconds: float) -> str:
     """A time without a Primary, as text."""
     return f"{seconds * 1000:.0f} ms" if seconds < 10 else f"{seconds:.0f} s"

@@ -5,7 +5,7 @@ from typing import Final, Literal, Protocol, runtime_checkable
 
 from console.change.engine.run import Confirmation, Run
 from console.change.journal import Journal, RecordedRun
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.model.events import Event
 from console.change.model.plan import Check, Plan
 from console.change.runbook.format import TARGET_PARAMETER, StageTable, fill_placeholders
@@ -33,10 +33,10 @@ RunbookEventKind = Literal[
     "finished",
 ]
 QuestionKind = Literal["plan", "question", "manual", "problem"]
-Choice = Literal["go on", "again", "skip", "stop", "unwind"]
-CONTINUE: Final = "go on"
+OperatorChoice = Literal["go on", "again", "skip", "stop", "unwind"]
+CONTINUE_CHOICE: Final = "go on"
 """The answer that continues; the journal stores it under this name."""
-DEFAULT_CHOICES: tuple[Choice, ...] = (CONTINUE, "skip", "stop")
+DEFAULT_CHOICES: tuple[OperatorChoice, ...] = (CONTINUE_CHOICE, "skip", "stop")
 
 
 class Task(Immutable, kw_only=True):
@@ -46,7 +46,7 @@ class Task(Immutable, kw_only=True):
     """`2`, or `3/app1/1` within an `each`; stays the same when the run is resumed."""
     stage: StageTable
     target: str = ""
-    values: Mapping[str, Value]
+    values: Mapping[str, ParameterValue]
 
     @property
     def is_first_for_target(self) -> bool:
@@ -61,7 +61,7 @@ class Task(Immutable, kw_only=True):
         return fill_placeholders(template, self.values)
 
     @property
-    def parameters(self) -> dict[str, Value]:
+    def parameters(self) -> dict[str, ParameterValue]:
         """Parameters of its action, without those that an empty parameter of the runbook leaves out."""
         filled_in = {
             name: self.fill_placeholders(value) if isinstance(value, str) else value
@@ -70,7 +70,9 @@ class Task(Immutable, kw_only=True):
         return {name: value for name, value in filled_in.items() if value != "" or not self.stage.parameters[name]}
 
 
-def expand_tasks(key: str, stage: StageTable, values: Mapping[str, Value], targets: Iterable[str]) -> Iterator[Task]:
+def expand_tasks(
+    key: str, stage: StageTable, values: Mapping[str, ParameterValue], targets: Iterable[str]
+) -> Iterator[Task]:
     """The stages of an `each`, for one target after the other."""
     for target in targets:
         target_values = {**values, TARGET_PARAMETER: target}
@@ -98,10 +100,10 @@ class StageQuestion(Immutable, kw_only=True):
     plan: Plan | None = None
     problem: str = ""
     """What went wrong, without the title of the task and the differences."""
-    differences: tuple[str, ...] = ()
+    regressions: tuple[str, ...] = ()
     """What has become worse since the previous stage."""
-    choices: tuple[Choice, ...] = DEFAULT_CHOICES
-    target_facts: tuple[str, ...] = ()
+    choices: tuple[OperatorChoice, ...] = DEFAULT_CHOICES
+    target_details: tuple[str, ...] = ()
     """What to know about the target of a manual task."""
 
     @property
@@ -115,7 +117,7 @@ class StageQuestion(Immutable, kw_only=True):
 class Answer(Immutable, kw_only=True):
     """Answer of the operator."""
 
-    choice: Choice
+    choice: OperatorChoice
     reason: str = ""
     """Reason for skipping a stage."""
     confirmation: Confirmation | None = None
@@ -130,7 +132,7 @@ class Operator(Protocol):
 
 
 @runtime_checkable
-class ShowsNotices(Protocol):
+class NoticeDisplay(Protocol):
     """An operator who can read events while a question is open."""
 
     def show_notice(self, event: RunbookEvent) -> None: ...
@@ -150,8 +152,10 @@ class RunbookSession(Protocol):
     @property
     def sharing(self) -> WorkSharing | None: ...
     async def refresh(self, *nodes: str) -> Snapshot: ...
-    async def refresh_for_plan(self, action: str, target: str, parameters: Mapping[str, Value]) -> Snapshot: ...
-    def make_plan(self, action: str, target: str, parameters: Mapping[str, Value] | None = None) -> Plan: ...
+    async def refresh_for_plan(
+        self, action: str, target: str, parameters: Mapping[str, ParameterValue]
+    ) -> Snapshot: ...
+    def make_plan(self, action: str, target: str, parameters: Mapping[str, ParameterValue] | None = None) -> Plan: ...
     def start(self, plan: Plan, confirmation: Confirmation) -> Run: ...
     def resume(self, run: str, confirmation: Confirmation) -> Run: ...
     def undo(self, run: str, confirmation: Confirmation) -> Run: ...

@@ -8,23 +8,23 @@ from contextlib import suppress
 from console.change.journal import JournalError
 from console.change.runbook.cluster_state import list_regressions
 from console.change.runbook.context import RunbookContext
-from console.change.runbook.operator import Answer, RunbookEvent, ShowsNotices, StageQuestion, Task
+from console.change.runbook.operator import Answer, NoticeDisplay, RunbookEvent, StageQuestion, Task
 from console.change.runbook.progress import CHANGE_NOTICED, QUESTION_ANSWERED, read_changes
-from console.change.runbook.rollback import find_lost_effect, list_newest_changes
-from console.change.team.sharing import TakenOver
+from console.change.runbook.rollback import find_reverted_change, list_newest_changes
+from console.change.team.sharing import RunTakenOver
 from console.cluster.text import clean
 
 CHECK_INTERVAL_S = 2.0
 
 
-class QuestionWatch:
+class OutsideChangeWatcher:
     """Compares the cluster with its state when a question was asked."""
 
     def __init__(self, context: RunbookContext, task: Task, own_nodes: Collection[str] = ()) -> None:
         """`own_nodes` are those on which the operator works. Raises JournalError."""
         self._context, self._task, self._own_nodes = context, task, own_nodes
         self._state = context.cluster_state
-        self._known_runs = {line.run for work in context.session.team.list_work() for line in work.lines}
+        self._known_runs = {line.run for work in context.session.team.list_runs() for line in work.all_changes}
         self._reported: set[str] = set()
         self._regressions: set[str] = set()
         progress, snapshot = context.progress, context.session.snapshot
@@ -32,12 +32,12 @@ class QuestionWatch:
         self._holding_plans = [
             plan
             for _, _, plan in list_newest_changes(progress, records)
-            if plan.effect.takes_out_of_service and not find_lost_effect(plan, progress, snapshot, math.inf)
+            if plan.effect.takes_out_of_service and not find_reverted_change(plan, progress, snapshot, math.inf)
         ]
         """The changes of this run that keep nodes out of service."""
 
     async def ask(self, question: StageQuestion) -> Answer:
-        """Ask the operator, show changes until the answer, and record both. Raises JournalError or TakenOver."""
+        """Ask the operator, show changes until the answer, and record both. Raises JournalError or RunTakenOver."""
         watching = asyncio.create_task(self._keep_reporting())
         try:
             answer = await self._context.operator.answer(question)
@@ -54,7 +54,7 @@ class QuestionWatch:
         return *(text for target, text in self._list_other_runs() if target in nodes), *self._list_lost_effects()
 
     async def _keep_reporting(self) -> None:
-        with suppress(JournalError, TakenOver):  # the record of the answer raises it again
+        with suppress(JournalError, RunTakenOver):  # the record of the answer raises it again
             while True:
                 await asyncio.sleep(CHECK_INTERVAL_S)
                 await self._report()
@@ -63,12 +63,12 @@ class QuestionWatch:
         context = self._context
         regressions = await self._read_lasting_regressions()
         changes = [*(text for _, text in self._list_other_runs()), *self._list_lost_effects(), *regressions]
-        if work := context.session.team.find_foreign_work(context.progress.id):
-            changes = [str(TakenOver(work))]
+        if work := context.session.team.find_run_of_others(context.progress.id):
+            changes = [str(RunTakenOver(work))]
         for text in changes:
             if text not in self._reported:
                 self._reported.add(text)
-                if isinstance(context.operator, ShowsNotices):
+                if isinstance(context.operator, NoticeDisplay):
                     context.operator.show_notice(RunbookEvent(kind="changed", task=self._task, message=text))
                 await context.record(CHANGE_NOTICED, stage=self._task.key, says=text)
 
@@ -83,12 +83,12 @@ class QuestionWatch:
 
     def _list_other_runs(self) -> Iterator[tuple[str, str]]:
         """Target and description of each new run."""
-        others = (work for work in self._context.session.team.list_work() if work.id != self._context.progress.id)
-        for line in (line for work in others for line in work.lines if line.run not in self._known_runs):
+        others = (work for work in self._context.session.team.list_runs() if work.id != self._context.progress.id)
+        for line in (line for work in others for line in work.all_changes if line.run not in self._known_runs):
             yield line.target, clean(f"{line.operator} ran `{line.subject}` (reason: {line.reason})", 400)
 
     def _list_lost_effects(self) -> Iterator[str]:
         snapshot = self._context.session.snapshot
         for plan in self._holding_plans:
-            if reason := find_lost_effect(plan, self._context.progress, snapshot, math.inf, needs_data=True):
+            if reason := find_reverted_change(plan, self._context.progress, snapshot, math.inf, needs_data=True):
                 yield f"{plan.title} is no longer in effect: {reason}"

@@ -5,30 +5,36 @@ from typing import Literal
 
 import msgspec
 
-from console.change.model.action import EXPECTED_INPUT, Value
+from console.change.model.action import INPUT_HINT_BY_TYPE, ParameterValue
 from console.change.runbook.error import RunbookError
-from console.change.runbook.selectors import ALL_NODES, NO_NODES, NODE_LIST_TYPES, NODE_TYPES, split_names
+from console.change.runbook.selectors import (
+    ALL_NODES,
+    NO_NODES,
+    NODE_LIST_PARAMETER_TYPES,
+    SELECTOR_BY_PARAMETER_TYPE,
+    split_names,
+)
 from console.cluster.base.bytesize import ByteSize
 from console.cluster.base.duration import Duration
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import suggest_name
 
 
-def _parse_names(raw: Value) -> Value:
+def _parse_names(raw: ParameterValue) -> ParameterValue:
     """Several names, without spaces and duplicates. Raises ValueError if there is none."""
     if names := split_names(str(raw)):
         return ",".join(names)
     raise ValueError(raw)
 
 
-VALUE_PARSERS: Mapping[str, Callable[[Value], Value]] = {
+VALUE_PARSERS: Mapping[str, Callable[[ParameterValue], ParameterValue]] = {
     "text": str,
     "integer": int,
     "number": float,
     "size": lambda raw: int(ByteSize(raw)),
     "duration": lambda raw: float(Duration(raw)),
-    **dict.fromkeys(NODE_TYPES, str),
-    **dict.fromkeys(NODE_LIST_TYPES, _parse_names),
+    **dict.fromkeys(SELECTOR_BY_PARAMETER_TYPE, str),
+    **dict.fromkeys(NODE_LIST_PARAMETER_TYPES, _parse_names),
 }
 
 NUMERIC_TYPES: Mapping[str, type] = {"integer": int, "number": float, "size": ByteSize, "duration": Duration}
@@ -69,7 +75,7 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     choices: list[str] = msgspec.field(default_factory=list)
     required_unless: list[str] = msgspec.field(default_factory=list)
 
-    def resolve_value(self, given: Mapping[str, Value]) -> Value:
+    def resolve_value(self, given: Mapping[str, ParameterValue]) -> ParameterValue:
         """The given value or the default. Raises RunbookError."""
         raw = given.get(self.name, self.default)
         if self.required_unless and not any(
@@ -86,36 +92,42 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         except ValueError as error:
             raise ParameterError(f"--param {self.name}", str(error)) from None
 
-    def parse(self, raw: Value) -> Value:
+    def parse(self, raw: ParameterValue) -> ParameterValue:
         """The value in the type of this parameter. Raises ValueError with what was expected."""
         if self.default == "" and not str(raw).strip():
             return ""
         try:
             value = VALUE_PARSERS[self.type](raw)
         except (ValueError, OverflowError):  # an infinite number
-            expected = EXPECTED_INPUT[NUMERIC_TYPES[self.type]] if self.type in NUMERIC_TYPES else self.type
+            expected = INPUT_HINT_BY_TYPE[NUMERIC_TYPES[self.type]] if self.type in NUMERIC_TYPES else self.type
             raise ValueError(f"expected {expected}, got '{raw}'") from None
         if self.choices and str(value) not in self.choices:
             raise ValueError(f"expected one of {', '.join(self.choices)}, got '{raw}'")
         return value
 
-    def check_name(self, raw: Value, snapshot: Snapshot) -> None:
+    def check_name(self, raw: ParameterValue, snapshot: Snapshot) -> None:
         """Check that each named node exists. Raises RunbookError with the nearest name."""
         known = self.list_nodes(snapshot)
-        named = split_names(str(raw)) if self.type in NODE_LIST_TYPES else (raw,) if self.type in NODE_TYPES else ()
-        kind = f"available {self.type.removesuffix('s')}" if self.type in NODE_LIST_TYPES else self.type
-        if self.type in NODE_LIST_TYPES and raw in (ALL_NODES, NO_NODES):
+        named = (
+            split_names(str(raw))
+            if self.type in NODE_LIST_PARAMETER_TYPES
+            else (raw,)
+            if self.type in SELECTOR_BY_PARAMETER_TYPE
+            else ()
+        )
+        kind = f"available {self.type.removesuffix('s')}" if self.type in NODE_LIST_PARAMETER_TYPES else self.type
+        if self.type in NODE_LIST_PARAMETER_TYPES and raw in (ALL_NODES, NO_NODES):
             return
         for name in named:
             if name not in known:
                 hint, names = suggest_name(str(name), known), ", ".join(known) or "none"
                 raise ParameterError(f"--param {self.name}", f"no {kind} '{name}'; {hint}there are: {names}")
 
-    def suggest_node(self, snapshot: Snapshot) -> Value | None:
+    def suggest_node(self, snapshot: Snapshot) -> ParameterValue | None:
         """The first possible node; None if there is none, or if the value can be left out."""
         return None if self.default in ("", NO_NODES) else next(iter(self.list_nodes(snapshot)), None)
 
     def list_nodes(self, snapshot: Snapshot) -> tuple[str, ...]:
         """Possible nodes; empty for other types."""
-        selector = NODE_TYPES.get(self.type) or NODE_LIST_TYPES.get(self.type)
+        selector = SELECTOR_BY_PARAMETER_TYPE.get(self.type) or NODE_LIST_PARAMETER_TYPES.get(self.type)
         return selector(snapshot) if selector else ()

@@ -11,7 +11,7 @@ import msgspec
 from console.change.journal import Journal, Record
 from console.change.journal.open_runs import FINAL_RUNBOOK_OUTCOMES
 from console.change.journal.process import is_alive
-from console.change.model.action import Reversal, Value
+from console.change.model.action import ParameterValue, Reversal
 from console.change.model.plan import PlanError
 from console.change.runbook.error import RunbookError
 from console.change.runbook.format import Runbook
@@ -24,9 +24,9 @@ RUN_BEGAN, RUN_RESUMED, TARGETS_CHOSEN, STAGE_REACHED, CHANGE_STARTED, STAGE_END
 STAGE_PROBLEM, PROBLEM_ANSWERED, RUN_PAUSED, RUN_CONTINUED, APPROVAL_ASKED, STAGE_APPROVED, ROLLBACK_STARTED = (
     f"runbook.{name}" for name in ("problem", "answered", "paused", "continued", "asked", "approved", "unwinding")
 )
-STAGE_MEASURED = "runbook.measured"
+STAGE_MEASURED_EVENT = "runbook.measured"
 RUN_TAKEN_OVER, QUESTION_ANSWERED, CHANGE_NOTICED = "runbook.taken_over", "runbook.replied", "runbook.noticed"
-STAGE_REPEATED = "runbook.repeated"
+STAGE_REPEATED_EVENT = "runbook.repeated"
 """A completed change is no longer in effect: its stage, and the checks after it, are repeated."""
 COMPLETED_OUTCOMES = ("done", "skipped", "left out")
 
@@ -36,12 +36,12 @@ class Progress(msgspec.Struct, kw_only=True):
 
     id: str
     runbook: Runbook
-    values: dict[str, Value]
+    values: dict[str, ParameterValue]
     cluster: str
     operator: str
     reason: str
     started_at: datetime
-    first_seq: int = 0
+    first_record_number: int = 0
     """Number of its first record."""
     targets: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
     """Targets of each `each` that was reached, by its key."""
@@ -65,7 +65,7 @@ class Progress(msgspec.Struct, kw_only=True):
     """The results of the stages with `measure`."""
     outcome: str = ""
     """Outcome of the run; empty while it has not ended."""
-    rolling_back: bool = False
+    is_rolling_back: bool = False
     """The run is being rolled back."""
     owner: Mapping[str, Any] = msgspec.field(default_factory=dict)
     """The process that started or resumed it."""
@@ -79,7 +79,7 @@ class Progress(msgspec.Struct, kw_only=True):
         """Whether the stage is completed, skipped or left out."""
         return self.stage_outcomes.get(key) in COMPLETED_OUTCOMES
 
-    def apply(self, kind: str, detail: Mapping[str, Any], at: datetime) -> None:
+    def apply_record(self, kind: str, detail: Mapping[str, Any], at: datetime) -> None:
         """Update the progress from one record, when it is written or read."""
         key, target = str(detail.get("stage", "")), str(detail.get("target", ""))
         if kind == TARGETS_CHOSEN:
@@ -94,7 +94,7 @@ class Progress(msgspec.Struct, kw_only=True):
             self.run_ids[key, target] = str(detail.get("run", ""))
             self.reversals.setdefault((key, target), _decode_reversal(detail.get("way_back")))
             self.changed_at[target] = at
-        elif kind == STAGE_REPEATED:
+        elif kind == STAGE_REPEATED_EVENT:
             self.run_ids.pop((key, target), None)
             repeated = set(detail.get("stages") or ())
             self.stage_outcomes = {key: outcome for key, outcome in self.stage_outcomes.items() if key not in repeated}
@@ -102,15 +102,15 @@ class Progress(msgspec.Struct, kw_only=True):
             self.stage_outcomes[key] = str(detail.get("outcome", ""))
         elif kind in (RUN_FINISHED, RUN_RESUMED, RUN_TAKEN_OVER):
             self.outcome = str(detail.get("outcome", ""))
-        elif kind == STAGE_MEASURED:
+        elif kind == STAGE_MEASURED_EVENT:
             self.drill_summaries.append(str(detail.get("says", "")))
-        self.rolling_back |= kind == ROLLBACK_STARTED
+        self.is_rolling_back |= kind == ROLLBACK_STARTED
         self.changed_nodes.update(map(str, detail.get("ours") or ()))
         if detail.get("compared"):
             self.last_state, self.changed_nodes = detail.get("seen") or {}, set()
 
     @property
-    def resumable(self) -> bool:
+    def is_resumable(self) -> bool:
         """Whether it was interrupted or stopped, and no console runs it now."""
         return not self.is_finished and (bool(self.outcome) or not is_alive(self.owner))
 
@@ -122,7 +122,7 @@ class Progress(msgspec.Struct, kw_only=True):
     @property
     def summary(self) -> str:
         done = sum(self.is_completed(key) for key in self.stage_outcomes)
-        state = f"{'rollback ' if self.rolling_back else ''}not finished, {done} stage{'s' * (done != 1)} completed"
+        state = f"{'rollback ' if self.is_rolling_back else ''}not finished, {done} stage{'s' * (done != 1)} completed"
         state = "rolled back" if self.outcome == "unwound" else self.outcome or state
         started = format_time(self.started_at, "minutes")
         return f"{self.id}: {self.runbook.name} on {self.cluster} by {self.operator}, {started}: {state}"
@@ -132,14 +132,14 @@ def list_runbook_runs(records: Iterable[Record]) -> list[Progress]:
     """All runbook runs in the journal, oldest first, without unreadable ones."""
     runs: dict[str, Progress] = {}
     for record in records:
-        if not record.kind.startswith("runbook.") or record.corruption:
+        if not record.kind.startswith("runbook.") or record.corruption_reason:
             continue
         id = str(record.detail.get("runbook_run", ""))
         if record.kind == RUN_BEGAN and (run := _make_progress(id, record)):
             runs[id] = run
         elif id in runs:
             try:
-                runs[id].apply(record.kind, record.detail, record.at)
+                runs[id].apply_record(record.kind, record.detail, record.at)
             except MALFORMED:
                 del runs[id]
                 continue
@@ -166,9 +166,11 @@ def read_progress(journal: Journal, id: str) -> Progress:
 def read_changes(journal: Journal, run: Progress) -> list[Record]:
     """The records of the changes of a run, also of older ones that it has resumed. Raises JournalError."""
     ids = set(run.run_ids.values())
-    records = [record for record in journal.read_records(run.first_seq) if record.run in ids]
+    records = [record for record in journal.read_records(run.first_record_number) if record.run in ids]
     older_ids = ids - {record.run for record in records if record.kind == "plan.confirmed"}
-    return [record for id in older_ids for record in journal.read_run(id) if record.seq <= run.first_seq] + records
+    return [
+        record for id in older_ids for record in journal.read_run(id) if record.seq <= run.first_record_number
+    ] + records
 
 
 def decode_runbook(start: Record) -> Runbook:
@@ -193,7 +195,7 @@ def _make_progress(id: str, record: Record) -> Progress | None:
         operator=record.user,
         reason=record.reason or "",
         started_at=record.at,
-        first_seq=record.seq,
+        first_record_number=record.seq,
         owner=record.body,
     )
 

@@ -49,7 +49,7 @@ class StageReport(msgspec.Struct, kw_only=True):
     """Key of the stage; empty between two stages."""
     title: str = ""
     started_at: datetime
-    start_seq: int = 0
+    start_record_number: int = 0
     """Number of the record that started the stage; 0 if it had not started yet."""
     ended_at: datetime | None = None
     outcome: str = ""
@@ -103,7 +103,7 @@ class RunReport(Immutable, kw_only=True):
     end_message: str
     interruptions: tuple[tuple[str, str], ...] = ()
     """Stops, takeovers and requests for a rollback, as label and text."""
-    is_from_replica_set: bool = False
+    is_from_shared_records: bool = False
     stages: tuple[StageReport, ...]
     figures: tuple[ReportFigure, ...]
     request_counts: RequestCounts
@@ -111,7 +111,7 @@ class RunReport(Immutable, kw_only=True):
     drill_summaries: tuple[str, ...]
     first_record: ReportLine
     last_record: ReportLine
-    corrupt_seqs: tuple[int, ...]
+    corrupt_record_numbers: tuple[int, ...]
     """Numbers of corrupt records."""
 
     @property
@@ -120,7 +120,7 @@ class RunReport(Immutable, kw_only=True):
         return (self.ended_at - self.started_at).total_seconds() if self.ended_at else None
 
     @property
-    def max_primary_gap_s(self) -> float | None:
+    def max_time_without_primary_s(self) -> float | None:
         """Longest time without a Primary, in seconds; None if one was not measured."""
-        gaps = [change.gap_s for change in self.primary_changes]
+        gaps = [change.time_without_primary_s for change in self.primary_changes]
         return None if None in gaps else max((gap for gap in gaps if gap is not None), default=0.0)

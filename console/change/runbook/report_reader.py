@@ -24,7 +24,7 @@ from console.change.runbook.progress import (
     RUN_TAKEN_OVER,
     STAGE_APPROVED,
     STAGE_ENDED,
-    STAGE_MEASURED,
+    STAGE_MEASURED_EVENT,
     STAGE_PROBLEM,
     STAGE_REACHED,
     decode_runbook,
@@ -39,7 +39,7 @@ from console.ports.protocols import MALFORMED
 MAX_TEXT_LENGTH = 1000
 EVENT_LABELS = {
     RUN_RESUMED: "resumed by",
-    STAGE_MEASURED: "measured",
+    STAGE_MEASURED_EVENT: "measured",
     STAGE_PROBLEM: "problem",
     PROBLEM_ANSWERED: "answer",
     QUESTION_ANSWERED: "answer",
@@ -96,10 +96,10 @@ def _make_report(records: Sequence[Record], own: Sequence[Record], id: str) -> R
         figures=tuple(_list_figures(runbook, own)),
         request_counts=count_requests(states),
         primary_changes=tuple(change for pair in pairwise(states) if (change := find_primary_change(*pair))),
-        drill_summaries=tuple(_clean(r.detail.get("says", "")) for r in own if r.kind == STAGE_MEASURED),
+        drill_summaries=tuple(_clean(r.detail.get("says", "")) for r in own if r.kind == STAGE_MEASURED_EVENT),
         first_record=_make_line(first),
         last_record=_make_line(last),
-        corrupt_seqs=tuple(record.seq for record in between if record.corruption),
+        corrupt_record_numbers=tuple(record.seq for record in between if record.corruption_reason),
     )
 
 
@@ -118,12 +118,12 @@ def _group_stages(runbook: Runbook | None, own: Iterable[Record], between: Seque
         if record.kind not in (STAGE_REACHED, STAGE_ENDED, *EVENT_LABELS):
             continue
         key = _clean(record.detail.get("stage", ""))
-        if stage and (stage.key != key or (record.kind == STAGE_REACHED and stage.start_seq)):
+        if stage and (stage.key != key or (record.kind == STAGE_REACHED and stage.start_record_number)):
             yield _add_changes(stage, between, record.seq)
             stage = None
         stage = stage or StageReport(key=key, title=_clean(_format_title(runbook, key)), started_at=record.at)
         if record.kind == STAGE_REACHED:
-            stage.start_seq, stage.before = record.seq, read_state(record.detail)
+            stage.start_record_number, stage.before = record.seq, read_state(record.detail)
             continue
         stage.after = read_state(record.detail) or stage.after
         _add_changes(stage, between, record.seq)
@@ -139,8 +139,8 @@ def _group_stages(runbook: Runbook | None, own: Iterable[Record], between: Seque
 
 
 def _add_changes(stage: StageReport, between: Sequence[Record], last_seq: int) -> StageReport:
-    if stage.start_seq:
-        stage.changes = tuple(_read_changes(between, stage.start_seq, last_seq))
+    if stage.start_record_number:
+        stage.changes = tuple(_read_changes(between, stage.start_record_number, last_seq))
     return stage
 
 
@@ -192,7 +192,7 @@ def _read_checks(plan: Mapping[str, Any]) -> Iterator[Check]:
         if isinstance(check, Mapping):
             ok, warns = check.get("ok") is True, check.get("warns") is True
             label, value, limit, fix = (_clean(check.get(name, "")) for name in ("says", "value", "limit", "fix"))
-            yield Check(name=label, value=value, limit=limit, fix=fix, ok=ok, only_warns=warns)
+            yield Check(name=label, value=value, limit=limit, fix=fix, ok=ok, is_warning_only=warns)
 
 
 def _list_figures(runbook: Runbook | None, own: Sequence[Record]) -> Iterator[ReportFigure]:

@@ -9,7 +9,7 @@ from console.change.model.plan import Plan
 from console.change.nodes.operations import ControlService
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.planning.registry import find_action
-from console.change.runbook.conditions import HOST_REBOOTED, TARGET_CONDITIONS
+from console.change.runbook.conditions import HOST_REBOOTED_CONDITION, TARGET_CONDITIONS
 from console.change.runbook.format import StageTable
 from console.change.runbook.operator import Task
 from console.change.runbook.progress import Progress
@@ -29,7 +29,7 @@ class PendingRollback(Immutable, kw_only=True):
 
 def list_changed_nodes(plan: Plan, target: str, snapshot: Snapshot) -> set[str]:
     """Nodes that a plan changes: its target, and members whose configuration it changes."""
-    members = (snapshot.member(address) for step in plan.steps for address in step.op.list_reconfigured())
+    members = (snapshot.member(address) for step in plan.steps for address in step.op.list_reconfigured_members())
     return {target, *(member.name for member in members if member)}
 
 
@@ -42,7 +42,7 @@ def list_newest_changes(progress: Progress, records: Sequence[Record]) -> Iterat
                 yield key, target, decode_plan(find_confirmed_plan(records, id))
 
 
-def find_lost_effect(
+def find_reverted_change(
     plan: Plan, progress: Progress, snapshot: Snapshot, since_s: float, *, needs_data: bool = False
 ) -> str:
     """Why the lasting effect of a completed plan is gone, on data read within `since_s`; empty if it is not.
@@ -50,15 +50,17 @@ def find_lost_effect(
     With `needs_data`, an effect does not count as gone while that is unknown.
     """
     boot_id = progress.boot_ids.get(plan.target, "")
-    rebooted = TARGET_CONDITIONS[HOST_REBOOTED](snapshot, plan.target, boot_id).ok or (needs_data and not boot_id)
+    rebooted = TARGET_CONDITIONS[HOST_REBOOTED_CONDITION](snapshot, plan.target, boot_id).ok or (
+        needs_data and not boot_id
+    )
     node, stop = snapshot.node(plan.target), ControlService(plan.target, "stop")
     ends_stopped = bool(plan.steps) and plan.steps[-1].op == stop
     if ends_stopped and not rebooted and node and node.service is ServiceState.RUNNING:
         return f"the service of {plan.target} is running"
     steps = [step for step in plan.steps if step.op != stop]  # a reboot may start a service again
-    proof = steps[-1].op.make_lasting_proof(steps[-1].proof) if steps else None
+    proof = steps[-1].op.make_lasting_effect_proof(steps[-1].proof) if steps else None
     result = proof.evaluate(snapshot, since_s) if proof else None
-    return "" if result is None or result.holds or (needs_data and result.no_data) else result.message
+    return "" if result is None or result.is_satisfied or (needs_data and result.is_data_missing) else result.message
 
 
 def list_rollbacks(progress: Progress, records: Sequence[Record]) -> Iterator[PendingRollback]:

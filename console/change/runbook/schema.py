@@ -8,7 +8,7 @@ import msgspec
 from console.change.model.action import Action
 from console.change.planning.registry import ACTIONS
 from console.change.runbook.conditions import CONDITIONS, TARGET_CONDITIONS, VERSION_CONDITIONS
-from console.change.runbook.format import KINDS_BY_FIELD, STAGE_KINDS, RunbookTable
+from console.change.runbook.format import STAGE_KINDS, STAGE_KINDS_BY_FIELD, RunbookTable
 from console.change.runbook.selectors import SELECTORS
 from console.ports.toml.coercion import KEY_ALIASES
 
@@ -116,7 +116,10 @@ def _make_stage_schema(table: Schema, kinds: Iterable[str]) -> Schema:
         "allOf": [
             {"anyOf": [_forbid("action"), {"required": ["on"]}]},
             *([{"anyOf": [_forbid("each"), {"required": ["stages"]}]}] if "each" in kinds else []),
-            *({"anyOf": [_forbid(field), *_require_any(kinds, allowed)]} for field, allowed in KINDS_BY_FIELD.items()),
+            *(
+                {"anyOf": [_forbid(field), *_require_any(kinds, allowed)]}
+                for field, allowed in STAGE_KINDS_BY_FIELD.items()
+            ),
             {"$ref": "#/$defs/Parameters"},
         ],
     }

@@ -49,7 +49,7 @@ SELECTORS: Mapping[str, Selector] = {
 }
 """Secondaries first, the Primary last."""
 
-NODE_TYPES: Mapping[str, Selector] = {
+SELECTOR_BY_PARAMETER_TYPE: Mapping[str, Selector] = {
     "app server": _list_servers,
     "spare app server": _list_spare_servers,
     "member": lambda snapshot: tuple(m.name for m in snapshot.replica_set.members if m.configured),
@@ -59,10 +59,10 @@ NODE_TYPES: Mapping[str, Selector] = {
 }
 """Possible nodes by type of parameter."""
 
-NODE_LIST_TYPES: Mapping[str, Selector] = {
+NODE_LIST_PARAMETER_TYPES: Mapping[str, Selector] = {
     "app servers": _list_servers,
     "members": SELECTORS["each member"],
-    "balancers": NODE_TYPES["balancer"],
+    "balancers": SELECTOR_BY_PARAMETER_TYPE["balancer"],
     "nodes": lambda snapshot: (*_list_servers(snapshot), *SELECTORS["each member"](snapshot)),
 }
 """Possible nodes by type of parameter, for several names separated by commas."""
@@ -79,7 +79,7 @@ def select_nodes(snapshot: Snapshot, selector: str, only: str) -> tuple[str, ...
     return tuple(name for name in SELECTORS[selector](snapshot) if not named or name in named)
 
 
-def list_unavailable(snapshot: Snapshot, only: str) -> tuple[str, ...]:
+def list_unavailable_nodes(snapshot: Snapshot, only: str) -> tuple[str, ...]:
     """The names in `only` that no selector finds now, for example of a member that is down."""
-    available = (*NODE_LIST_TYPES["nodes"](snapshot), *_list_balancers(snapshot), ALL_NODES)
+    available = (*NODE_LIST_PARAMETER_TYPES["nodes"](snapshot), *_list_balancers(snapshot), ALL_NODES)
     return tuple(name for name in split_names(only) if name not in available)

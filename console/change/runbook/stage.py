@@ -16,15 +16,15 @@ from console.change.planning.planner import find_reversal
 from console.change.runbook.approval import request_approval
 from console.change.runbook.cluster_state import capture_state, list_regressions
 from console.change.runbook.context import RunbookContext
-from console.change.runbook.error import ChangedDuringQuestion, RollbackRequested, RunStopped, StageError
-from console.change.runbook.format import PLACEHOLDER
-from console.change.runbook.operator import DEFAULT_CHOICES, Answer, Choice, RunbookEvent, StageQuestion, Task
-from console.change.runbook.outside_changes import QuestionWatch
+from console.change.runbook.error import ClusterChangedWhileAsking, RollbackRequested, RunStopped, StageError
+from console.change.runbook.format import PLACEHOLDER_PATTERN
+from console.change.runbook.operator import DEFAULT_CHOICES, Answer, OperatorChoice, RunbookEvent, StageQuestion, Task
+from console.change.runbook.outside_changes import OutsideChangeWatcher
 from console.change.runbook.progress import (
     APPROVAL_ASKED,
     CHANGE_STARTED,
     STAGE_APPROVED,
-    STAGE_MEASURED,
+    STAGE_MEASURED_EVENT,
     STAGE_REACHED,
     encode_reversal,
     read_changes,
@@ -81,7 +81,7 @@ class StageRunner:
             message = f"{check.name}: {check.value}"
             yield RunbookEvent(kind="check", task=task, check=check)
         else:
-            named = (str(task.values.get(name, "")) for name in PLACEHOLDER.findall(stage.manual))
+            named = (str(task.values.get(name, "")) for name in PLACEHOLDER_PATTERN.findall(stage.manual))
             changed = {task.target, *named}
             answer = await self._ask(task, changed)
             if answer.choice == "skip":
@@ -131,16 +131,16 @@ class StageRunner:
         text = task.fill_placeholders(task.stage.question or task.stage.manual)
         kind: Final = "question" if task.stage.question else "manual"
         facts = describe_target(self._session.snapshot, task, self._progress)
-        question = StageQuestion(kind=kind, task=task, message=text, choices=self._choices, target_facts=facts)
-        watch = QuestionWatch(self._context, task, own_nodes)
+        question = StageQuestion(kind=kind, task=task, message=text, choices=self._choices, target_details=facts)
+        watch = OutsideChangeWatcher(self._context, task, own_nodes)
         answer = _raise_if_ended(task, await watch.ask(question))
         if answer.choice != "skip" and (conflicts := await watch.read_conflicts()):
-            raise ChangedDuringQuestion("the cluster has changed while the question was open: ", conflicts)
+            raise ClusterChangedWhileAsking("the cluster has changed while the question was open: ", conflicts)
         return answer
 
     @property
-    def _choices(self) -> tuple[Choice, ...]:
-        return DEFAULT_CHOICES if self._progress.rolling_back else (*DEFAULT_CHOICES, "unwind")
+    def _choices(self) -> tuple[OperatorChoice, ...]:
+        return DEFAULT_CHOICES if self._progress.is_rolling_back else (*DEFAULT_CHOICES, "unwind")
 
     async def _run_action(self, task: Task, undo_id: str) -> AsyncIterator[RunbookEvent]:
         """Run the action for each target. Raises StageError, RunStopped or RollbackRequested."""
@@ -171,9 +171,9 @@ class StageRunner:
                 async for event in self._follow_change(task, target, self._session.start(plan, confirmation)):
                     yield event
                 return
-            choices: tuple[Choice, ...] = ("again", *self._choices)
+            choices: tuple[OperatorChoice, ...] = ("again", *self._choices)
             question = StageQuestion(kind="plan", task=task, message=plan.title, plan=plan, choices=choices)
-            answer = _raise_if_ended(task, await QuestionWatch(self._context, task).ask(question))
+            answer = _raise_if_ended(task, await OutsideChangeWatcher(self._context, task).ask(question))
         if answer.choice == "skip" or answer.confirmation is None:
             yield await self._context.record_skip(task, answer)
             return
@@ -198,7 +198,7 @@ class StageRunner:
         if outcome is not Outcome.DONE:
             raise StageError(run.events[-1].message)
         if run.drill_summary:
-            await self._context.record(STAGE_MEASURED, stage=task.key, says=run.drill_summary)
+            await self._context.record(STAGE_MEASURED_EVENT, stage=task.key, says=run.drill_summary)
 
     def _start(self, plan: Plan, resume_id: str, undo_id: str, confirmation: Confirmation) -> Run:
         if undo_id:
@@ -249,7 +249,7 @@ class StageRunner:
 def _only_ends_own_hold(plan: Plan, snapshot: Snapshot) -> bool:
     """A reboot or a reload has already done the work, so there is no change to confirm or approve."""
     only_waits = all(isinstance(step.op, Wait) for step in plan.steps)
-    return plan.effect.returns_to_service and only_waits and not plan.held_by and snapshot.expired_lease is None
+    return plan.effect.returns_to_service and only_waits and not plan.hold_owner and snapshot.expired_lease is None
 
 
 def _raise_if_ended(task: Task, answer: Answer) -> Answer:

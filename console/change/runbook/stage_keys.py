@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.runbook.format import Runbook, StageTable, fill_placeholders
 from console.change.runbook.selectors import NO_NODES
 from console.cluster.text import parse_digits
@@ -14,12 +14,12 @@ class StagePosition(NamedTuple):
 
     number: str
     """Number as shown: `2`, or `3.1`."""
-    group: StageTable | None
+    parent_stage: StageTable | None
     """The `each` that contains it."""
     stage: StageTable
 
 
-def list_stages(runbook: Runbook, values: Mapping[str, Value]) -> list[tuple[int, StageTable]]:
+def list_stages(runbook: Runbook, values: Mapping[str, ParameterValue]) -> list[tuple[int, StageTable]]:
     """The stages of a run with their numbers; one that is only for `none` is no part of it."""
     numbered = enumerate(runbook.table.stages, 1)
     return [(number, stage) for number, stage in numbered if fill_placeholders(stage.only, values) != NO_NODES]

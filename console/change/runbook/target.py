@@ -6,7 +6,7 @@ from console.change.model.plan import Check
 from console.change.runbook.cluster_state import HEALTHY_STATES, capture_state
 from console.change.runbook.conditions import (
     CONDITIONS,
-    HOST_REBOOTED,
+    HOST_REBOOTED_CONDITION,
     TARGET_CONDITIONS,
     VERSION_CONDITIONS,
     VERSION_PARAMETER,
@@ -14,7 +14,7 @@ from console.change.runbook.conditions import (
 from console.change.runbook.operator import Task
 from console.change.runbook.progress import Progress
 from console.cluster.analysis import oplog
-from console.cluster.base.duration import format_span
+from console.cluster.base.duration import format_time_span
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import Snapshot
 
@@ -40,12 +40,14 @@ def _list_facts(snapshot: Snapshot, task: Task, progress: Progress) -> Iterator[
     state = cluster["members"].get(target) or cluster["servers"].get(target) or cluster["balancers"].get(target)
     if since and state and state not in HEALTHY_STATES:
         absence_s = max(0.0, (snapshot.at - since).total_seconds())
-        yield f"{target} has been out of service for {format_span(absence_s)}, since {format_time(since, 'minutes')}"
+        yield (
+            f"{target} has been out of service for {format_time_span(absence_s)}, since {format_time(since, 'minutes')}"
+        )
         member = snapshot.member(target)
         others = [other for other in snapshot.replica_set.members if other is not member]
         if member and member.data_bearing and (window_s := oplog.find_max_window_s(others)) is not None:
-            window = format_span(window_s)
+            window = format_time_span(window_s)
             yield f"the oplog covers {window}: if {target} is down for longer, it must copy all data again"
-    rebooted = check_condition(HOST_REBOOTED, snapshot, task, progress)
-    if rebooted.ok or task.stage.unless == HOST_REBOOTED:
+    rebooted = check_condition(HOST_REBOOTED_CONDITION, snapshot, task, progress)
+    if rebooted.ok or task.stage.unless == HOST_REBOOTED_CONDITION:
         yield f"{rebooted.name}: {rebooted.value}"

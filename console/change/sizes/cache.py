@@ -3,16 +3,16 @@
 from collections.abc import Iterator
 
 from console.change.model.plan import Check, Step
-from console.change.sizes.operations import SetCache, StoreCache
-from console.change.sizes.proofs import HasCache, HasStoredCache
+from console.change.sizes.operations import SaveCacheSize, SetCacheSize
+from console.change.sizes.proofs import HasCacheSize, HasStoredCacheSize
 from console.cluster.base.bytesize import format_exact_bytes
 from console.cluster.base.immutable import Immutable
-from console.cluster.sizing import compute_default_cache, compute_max_cache
+from console.cluster.sizing import compute_default_cache_bytes, compute_max_cache
 from console.cluster.snapshot import Health, Member, Node, Size, Snapshot
-from console.cluster.snapshot.inspection import CacheFacts, InspectionRequest, Topic
+from console.cluster.snapshot.inspection import CacheFacts, InspectionRequest, InspectionTopic
 
 STEP_TIMEOUT_S = 60.0
-MIN_VISIBLE_MEMORY_SHARE = 0.9
+MIN_VISIBLE_MEMORY_FRACTION = 0.9
 """A virtual machine sees a little less memory than it was given."""
 CACHE_OVERHEAD_FACTOR = 1.25
 """An estimate of the memory that each byte in the cache occupies."""
@@ -30,7 +30,7 @@ class CacheChange(Immutable, kw_only=True):
     steps: tuple[Step, ...] = ()
 
 
-def has_own_cache(snapshot: Snapshot, node: Node) -> bool:
+def needs_separate_cache_resize(snapshot: Snapshot, node: Node) -> bool:
     """Whether the node is a member with data whose size plugin does not set its cache."""
     member = snapshot.member(node.name)
     return member is not None and not member.arbiter and node.size is not None and node.size.cache_bytes is None
@@ -38,17 +38,17 @@ def has_own_cache(snapshot: Snapshot, node: Node) -> bool:
 
 def find_cache_bytes(snapshot: Snapshot, name: str) -> int | None:
     """The cache of a running member."""
-    facts, member = snapshot.get_inspection(InspectionRequest(Topic.CACHE, name)).cache, snapshot.member(name)
+    facts, member = snapshot.get_inspection(InspectionRequest(InspectionTopic.CACHE, name)).cache, snapshot.member(name)
     return facts.size_bytes if facts else member.cache_bytes if member else None
 
 
-def plan_cache(snapshot: Snapshot, node: Node, wanted: Size) -> CacheChange:
+def plan_cache_resize(snapshot: Snapshot, node: Node, wanted: Size) -> CacheChange:
     """The change for the requested cache, or else for the new memory."""
     member = snapshot.member(node.name)
-    new_bytes = wanted.cache_bytes or (wanted.memory_bytes and compute_default_cache(wanted.memory_bytes))
+    new_bytes = wanted.cache_bytes or (wanted.memory_bytes and compute_default_cache_bytes(wanted.memory_bytes))
     if member is None or not new_bytes:
         return CacheChange()
-    inspection = snapshot.get_inspection(InspectionRequest(Topic.CACHE, node.name))
+    inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.CACHE, node.name))
     facts, old_bytes = inspection.cache, find_cache_bytes(snapshot, node.name)
     is_stored = facts is None or facts.stored_bytes == new_bytes or not (facts.stored_bytes or wanted.memory_bytes)
     if new_bytes == old_bytes and is_stored:
@@ -79,9 +79,9 @@ def _plan_without_access(
         and not node.can_resize_live
         and _is_automatic(old_bytes, old_memory, facts)
     ):
-        new_bytes = compute_default_cache(memory)
+        new_bytes = compute_default_cache_bytes(memory)
         value = f"left to mongod, which chooses it at its start, because it cannot be changed: {problem}"
-        check = Check(name=f"cache of {node.name}", ok=False, value=value, limit="changeable", only_warns=True)
+        check = Check(name=f"cache of {node.name}", ok=False, value=value, limit="changeable", is_warning_only=True)
         freed_bytes = max(0, old_bytes - new_bytes)
         return CacheChange(old_bytes=old_bytes, new_bytes=new_bytes, freed_bytes=freed_bytes, checks=(check,))
     largest_bytes = max(old_bytes or 0, (facts and facts.stored_bytes) or 0)
@@ -91,15 +91,15 @@ def _plan_without_access(
         ok=False,
         value=f"cannot be changed{f' from {format_exact_bytes(old_bytes)}' if old_bytes else ''}: {problem}",
         limit="changeable",
-        only_warns=fits and wanted.cache_bytes in (None, old_bytes),
+        is_warning_only=fits and wanted.cache_bytes in (None, old_bytes),
     )
     return CacheChange(old_bytes=old_bytes, checks=(check,))
 
 
 def _is_automatic(cache_bytes: int, memory_bytes: int, facts: CacheFacts | None) -> bool:
     """Whether mongod seems to derive its cache from this memory; a step proves it after the start."""
-    lowest = compute_default_cache(int(memory_bytes * MIN_VISIBLE_MEMORY_SHARE))
-    return not (facts and facts.is_fixed) and lowest <= cache_bytes <= compute_default_cache(memory_bytes)
+    lowest = compute_default_cache_bytes(int(memory_bytes * MIN_VISIBLE_MEMORY_FRACTION))
+    return not (facts and facts.is_fixed) and lowest <= cache_bytes <= compute_default_cache_bytes(memory_bytes)
 
 
 def _make_steps(name: str, facts: CacheFacts, size_bytes: int) -> Iterator[Step]:
@@ -108,20 +108,20 @@ def _make_steps(name: str, facts: CacheFacts, size_bytes: int) -> Iterator[Step]
     if size_bytes != facts.size_bytes:
         yield Step(
             description=f"set the cache of {name} to {size}",
-            op=SetCache(name, size_bytes),
-            proof=HasCache(name, size_bytes),
-            undo=SetCache(name, facts.size_bytes),
-            undo_proof=HasCache(name, facts.size_bytes),
+            op=SetCacheSize(name, size_bytes),
+            proof=HasCacheSize(name, size_bytes),
+            undo=SetCacheSize(name, facts.size_bytes),
+            undo_proof=HasCacheSize(name, facts.size_bytes),
             stops_rollback=True,
             timeout_s=STEP_TIMEOUT_S,
         )
     if size_bytes != facts.stored_bytes:
         yield Step(
             description=f"write a cache of {size} to {facts.config_path} on {name}",
-            op=StoreCache(name, size_bytes),
-            proof=HasStoredCache(name, size_bytes),
-            undo=StoreCache(name, facts.stored_bytes),
-            undo_proof=HasStoredCache(name, facts.stored_bytes),
+            op=SaveCacheSize(name, size_bytes),
+            proof=HasStoredCacheSize(name, size_bytes),
+            undo=SaveCacheSize(name, facts.stored_bytes),
+            undo_proof=HasStoredCacheSize(name, facts.stored_bytes),
             stops_rollback=True,
             timeout_s=STEP_TIMEOUT_S,
         )

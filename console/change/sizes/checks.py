@@ -20,8 +20,8 @@ def check_size(node: Node, wanted: Size, cache: CacheChange | None = None) -> tu
 
     `cache` is given for a member whose size plugin does not set its cache.
     """
-    is_fresh = node.size_age_s is not None and node.size_age_s <= MAX_SIZE_AGE_S
-    reason = f": {node.size_reason}" if node.size_reason else ""
+    is_fresh = node.size_reading_age_s is not None and node.size_reading_age_s <= MAX_SIZE_AGE_S
+    reason = f": {node.size_read_error}" if node.size_read_error else ""
     known = Check(
         name=f"size of {node.name}",
         ok=node.has_size and node.size is not None and is_fresh,
@@ -91,7 +91,7 @@ def _check_memory(node: Node, current: Size, wanted: Size, own_cache: CacheChang
             value=format_bytes(memory),
             limit=f"at least {format_bytes(needed)}: "
             f"{format_bytes(cache)} of cache and {format_bytes(MONGOD_OVERHEAD_BYTES)} for the rest",
-            only_warns=memory < needed and (is_improvement or is_smallest),
+            is_warning_only=memory < needed and (is_improvement or is_smallest),
         )
     if wanted.cache_bytes is not None:
         yield Check(

@@ -6,23 +6,23 @@ from math import isclose
 from console.change.maintenance.checks import check_inspection
 from console.change.model.action import CurrentSetting
 from console.change.model.plan import Check, PlanError, Step
-from console.change.sizes.operations import GrowLayer
+from console.change.sizes.operations import GrowStorageLayer
 from console.change.sizes.proofs import HasLayerSize
 from console.cluster.base.bytesize import format_bytes, format_exact_bytes
 from console.cluster.base.immutable import Immutable
 from console.cluster.sizing import GIB, MIB
 from console.cluster.snapshot import Health, Node, Snapshot
 from console.cluster.snapshot.disk import DiskFacts, LayerKind, LayerSize
-from console.cluster.snapshot.inspection import InspectionRequest, Topic
+from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
 
 MAX_DISK_BYTES = 2**50
-SLACK_BYTES = 16 * MIB
+MAX_UNUSED_LAYER_BYTES = 16 * MIB
 """What a layer may leave unused at the end of the one below: for alignment, or a copy of the partition table."""
-USUAL_MAX_FACTOR = 10
+MAX_USUAL_GROWTH_FACTOR = 10
 """More growth than this may be a mistake in the unit."""
 STEP_TIMEOUT_S = 120.0
 
-Targets = list[tuple[LayerSize, int]]
+TargetLayerSizes = list[tuple[LayerSize, int]]
 """Layers with the sizes that they need, the lowest first."""
 
 
@@ -33,7 +33,7 @@ class DiskChange(Immutable):
     steps: tuple[Step, ...] = ()
 
 
-def plan_disk(snapshot: Snapshot, node: Node, size_bytes: int) -> DiskChange:
+def plan_disk_resize(snapshot: Snapshot, node: Node, size_bytes: int) -> DiskChange:
     """One step for each layer that is too small, so the same size completes a partial change. Raises PlanError."""
     if not 0 <= size_bytes <= MAX_DISK_BYTES:
         raise PlanError(f"expected a size up to 1024 TiB, got {format_bytes(size_bytes)}", parameter="disk")
@@ -42,7 +42,7 @@ def plan_disk(snapshot: Snapshot, node: Node, size_bytes: int) -> DiskChange:
     if not node.has_disk:
         limit = "configured with `disk` in its [[nodes]] table"
         return DiskChange((Check(name=f"disk of {node.name}", ok=False, value="not configured", limit=limit),))
-    inspection = snapshot.get_inspection(InspectionRequest(Topic.DISK, node.name))
+    inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.DISK, node.name))
     if (facts := inspection.disk) is None:
         return DiskChange((check_inspection(inspection, ""),))
     targets = _compute_targets(facts, size_bytes)
@@ -50,7 +50,7 @@ def plan_disk(snapshot: Snapshot, node: Node, size_bytes: int) -> DiskChange:
     layout = ", on ".join(str(found.layer) for found in reversed(facts.layers))
     checks = (
         check_inspection(inspection, layout),
-        *_check_size(facts.sized_layer, size_bytes),
+        *_check_size(facts.resize_target_layer, size_bytes),
         *(_check_identity(snapshot, node.name, facts, growing) if growing else ()),
         *_check_limits(growing),
     )
@@ -59,20 +59,20 @@ def plan_disk(snapshot: Snapshot, node: Node, size_bytes: int) -> DiskChange:
 
 def read_disk_setting(snapshot: Snapshot, name: str) -> CurrentSetting:
     """The field starts empty, because even the current size can enlarge a partition."""
-    facts = snapshot.get_inspection(InspectionRequest(Topic.DISK, name)).disk
+    facts = snapshot.get_inspection(InspectionRequest(InspectionTopic.DISK, name)).disk
     if facts is None:
         return CurrentSetting(value="", range_hint="can only grow", display_text="unknown")
     hint = f"{format_bytes(facts.used_bytes)} in use; can only grow"
-    return CurrentSetting(value="", range_hint=hint, display_text=format_bytes(facts.sized_layer.size_bytes))
+    return CurrentSetting(value="", range_hint=hint, display_text=format_bytes(facts.resize_target_layer.size_bytes))
 
 
-def _compute_targets(facts: DiskFacts, size_bytes: int) -> Targets:
-    sized = facts.sized_layer
+def _compute_targets(facts: DiskFacts, size_bytes: int) -> TargetLayerSizes:
+    sized = facts.resize_target_layer
     if size_bytes != sized.size_bytes:
         size_bytes = _round_up(size_bytes, max(MIB, sized.extent_bytes))
     position, targets = facts.layers.index(sized), [(sized, size_bytes)]
     for found in facts.layers[position + 1 :]:
-        targets.append((found, targets[-1][1] - found.offset_bytes - SLACK_BYTES))
+        targets.append((found, targets[-1][1] - found.offset_bytes - MAX_UNUSED_LAYER_BYTES))
     # The layers below a logical volume grow only by what its group lacks.
     missing_bytes = size_bytes - sized.size_bytes - sized.free_bytes
     if position and missing_bytes > 0:
@@ -80,7 +80,7 @@ def _compute_targets(facts: DiskFacts, size_bytes: int) -> Targets:
         for found in reversed(facts.layers[:position]):
             is_new_disk_size = found.layer.kind is LayerKind.DISK and needed > found.size_bytes
             targets.insert(0, (found, _round_up(needed, GIB) if is_new_disk_size else needed))
-            needed += found.offset_bytes + SLACK_BYTES
+            needed += found.offset_bytes + MAX_UNUSED_LAYER_BYTES
     return targets
 
 
@@ -89,12 +89,12 @@ def _check_size(sized: LayerSize, size_bytes: int) -> Iterator[Check]:
     is_smaller = _round_up(size_bytes, max(MIB, sized.extent_bytes)) < current
     limit = f"at least {format_exact_bytes(current)}, its current size"
     yield Check(name=name, ok=not is_smaller, value=value, limit=limit, fix="a disk is never made smaller")
-    if size_bytes > USUAL_MAX_FACTOR * current:
-        limit = f"at most {USUAL_MAX_FACTOR} times its current size"
-        yield Check(name=name, ok=False, value=value, limit=limit, fix="check the unit", only_warns=True)
+    if size_bytes > MAX_USUAL_GROWTH_FACTOR * current:
+        limit = f"at most {MAX_USUAL_GROWTH_FACTOR} times its current size"
+        yield Check(name=name, ok=False, value=value, limit=limit, fix="check the unit", is_warning_only=True)
 
 
-def _check_identity(snapshot: Snapshot, name: str, facts: DiskFacts, growing: Targets) -> Iterator[Check]:
+def _check_identity(snapshot: Snapshot, name: str, facts: DiskFacts, growing: TargetLayerSizes) -> Iterator[Check]:
     """mongod, the node and the hypervisor mean the same storage."""
     member, (lowest, needed) = snapshot.member(name), growing[0]
     if member and member.health is Health.UP and member.disk_bytes:
@@ -115,7 +115,7 @@ def _check_identity(snapshot: Snapshot, name: str, facts: DiskFacts, growing: Ta
         )
 
 
-def _check_limits(growing: Targets) -> Iterator[Check]:
+def _check_limits(growing: TargetLayerSizes) -> Iterator[Check]:
     for found, needed in growing:
         if found.max_bytes is not None and needed > found.max_bytes:
             name, limit = f"room for {found.layer}", f"at least {format_bytes(needed)}"
@@ -127,7 +127,7 @@ def _make_step(name: str, found: LayerSize, size_bytes: int) -> Step:
     goal = f"to {format_exact_bytes(size_bytes)}" if has_exact_size else "into the free space"
     return Step(
         description=f"grow {found.layer} of {name} {goal}",
-        op=GrowLayer(name, found.layer, size_bytes),
+        op=GrowStorageLayer(name, found.layer, size_bytes),
         proof=HasLayerSize(name, found.layer, size_bytes),
         undo_note="storage cannot be made smaller again",
         timeout_s=STEP_TIMEOUT_S,

@@ -10,7 +10,7 @@ from console.ports.instances import PluginInstances
 from console.ports.protocols import ResizesCache
 
 
-class SetCache(Immutable, Inspected, Operation, tag="SetCache"):
+class SetCacheSize(Immutable, Inspected, Operation, tag="SetCache"):
     """Set the cache of a running member, until its next start."""
 
     causes_election = False
@@ -18,12 +18,12 @@ class SetCache(Immutable, Inspected, Operation, tag="SetCache"):
     size_bytes: int
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.require(ResizesCache).set_cache(self.member, self.size_bytes)
+        await plugins.require_capability(ResizesCache).set_cache(self.member, self.size_bytes)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require(ResizesCache).set_cache_command(self.member, self.size_bytes)
+        return plugins.require_capability(ResizesCache).set_cache_command(self.member, self.size_bytes)
 
-    def predict(self, snapshot: Snapshot) -> Snapshot:
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         members = (
             replace(member, cache_bytes=self.size_bytes) if member.name == self.member else member
             for member in snapshot.replica_set.members
@@ -31,7 +31,7 @@ class SetCache(Immutable, Inspected, Operation, tag="SetCache"):
         return replace(snapshot, replica_set=replace(snapshot.replica_set, members=tuple(members)))
 
 
-class StoreCache(Immutable, Inspected, Operation, tag="StoreCache"):
+class SaveCacheSize(Immutable, Inspected, Operation, tag="StoreCache"):
     """Write the size of the cache to a member's configuration file; None removes it."""
 
     causes_election = False
@@ -39,13 +39,13 @@ class StoreCache(Immutable, Inspected, Operation, tag="StoreCache"):
     size_bytes: int | None
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.require(ResizesCache).store_cache(self.member, self.size_bytes)
+        await plugins.require_capability(ResizesCache).store_cache(self.member, self.size_bytes)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require(ResizesCache).store_cache_command(self.member, self.size_bytes)
+        return plugins.require_capability(ResizesCache).store_cache_command(self.member, self.size_bytes)
 
 
-class GrowLayer(Immutable, Inspected, Operation, tag="GrowLayer"):
+class GrowStorageLayer(Immutable, Inspected, Operation, tag="GrowLayer"):
     """Enlarge a disk or a logical volume to this size; any other layer fills the one below, and gets at least this."""
 
     causes_election = False

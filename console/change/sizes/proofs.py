@@ -1,15 +1,15 @@
 """Proofs that read the cache of a member, and the storage inside a node."""
 
-from console.change.maintenance.checks import report_unread
+from console.change.maintenance.checks import report_failed_inspection
 from console.change.model.proof import Proof, ProofResult, is_outdated, report_no_data
 from console.cluster.base.bytesize import format_bytes, format_exact_bytes
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.disk import Layer
-from console.cluster.snapshot.inspection import InspectionRequest, Topic
+from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
 
 
-class HasCache(Immutable, Proof, tag="HasCache"):
+class HasCacheSize(Immutable, Proof, tag="HasCache"):
     """A running member reports this cache."""
 
     member: str
@@ -17,7 +17,7 @@ class HasCache(Immutable, Proof, tag="HasCache"):
 
     @property
     def inspection(self) -> InspectionRequest:
-        return InspectionRequest(Topic.CACHE, self.member)
+        return InspectionRequest(InspectionTopic.CACHE, self.member)
 
     @property
     def description(self) -> str:
@@ -26,12 +26,12 @@ class HasCache(Immutable, Proof, tag="HasCache"):
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         inspection = snapshot.get_inspection(self.inspection)
         if inspection.cache is None or is_outdated(inspection.age_s, since_s):
-            return report_unread(inspection)
-        found = HasCache(self.member, inspection.cache.size_bytes)
+            return report_failed_inspection(inspection)
+        found = HasCacheSize(self.member, inspection.cache.size_bytes)
         return ProofResult(found == self, found.description)
 
 
-class HasStoredCache(Immutable, Proof, tag="HasStoredCache"):
+class HasStoredCacheSize(Immutable, Proof, tag="HasStoredCache"):
     """The configuration file of a member has this cache; None: it has none."""
 
     member: str
@@ -39,7 +39,7 @@ class HasStoredCache(Immutable, Proof, tag="HasStoredCache"):
 
     @property
     def inspection(self) -> InspectionRequest:
-        return InspectionRequest(Topic.CACHE, self.member)
+        return InspectionRequest(InspectionTopic.CACHE, self.member)
 
     @property
     def description(self) -> str:
@@ -49,14 +49,14 @@ class HasStoredCache(Immutable, Proof, tag="HasStoredCache"):
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         inspection = snapshot.get_inspection(self.inspection)
         if inspection.cache is None or is_outdated(inspection.age_s, since_s):
-            return report_unread(inspection)
+            return report_failed_inspection(inspection)
         if not inspection.cache.config_path:
-            return ProofResult(False, inspection.cache.problem, no_data=True)
-        found = HasStoredCache(self.member, inspection.cache.stored_bytes)
+            return ProofResult(False, inspection.cache.problem, is_data_missing=True)
+        found = HasStoredCacheSize(self.member, inspection.cache.stored_bytes)
         return ProofResult(found == self, found.description)
 
 
-class CacheFits(Immutable, Proof, tag="CacheFits"):
+class CacheWithinLimit(Immutable, Proof, tag="CacheFits"):
     """A restarted member has at most this cache. This needs only the privileges for monitoring."""
 
     member: str
@@ -74,7 +74,7 @@ class CacheFits(Immutable, Proof, tag="CacheFits"):
         if member.cache_bytes <= self.max_bytes:
             return ProofResult(True, found)
         fix = f"limit it to {format_exact_bytes(self.max_bytes)} in the configuration file that it uses"
-        return ProofResult(False, f"{found}: {fix}", final=True)
+        return ProofResult(False, f"{found}: {fix}", is_final=True)
 
 
 class HasLayerSize(Immutable, Proof, tag="HasLayerSize"):
@@ -86,7 +86,7 @@ class HasLayerSize(Immutable, Proof, tag="HasLayerSize"):
 
     @property
     def inspection(self) -> InspectionRequest:
-        return InspectionRequest(Topic.DISK, self.node)
+        return InspectionRequest(InspectionTopic.DISK, self.node)
 
     @property
     def description(self) -> str:
@@ -95,8 +95,10 @@ class HasLayerSize(Immutable, Proof, tag="HasLayerSize"):
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         inspection = snapshot.get_inspection(self.inspection)
         if inspection.disk is None or is_outdated(inspection.age_s, since_s):
-            return report_unread(inspection)
+            return report_failed_inspection(inspection)
         if (found := inspection.disk.find_layer(self.layer)) is None:
-            return ProofResult(False, f"{inspection.disk.path} is no longer on {self.layer}", no_data=True, final=True)
+            return ProofResult(
+                False, f"{inspection.disk.path} is no longer on {self.layer}", is_data_missing=True, is_final=True
+            )
         message = f"inside {self.node}, {self.layer} has {format_bytes(found.size_bytes)}"
         return ProofResult(found.size_bytes >= self.min_bytes, message)

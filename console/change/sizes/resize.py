@@ -5,29 +5,34 @@ from collections.abc import Callable, Mapping
 from msgspec.structs import replace
 
 from console.change.members.configuration import check_backup_lock
-from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, Reversal, Value
+from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, ParameterValue, Reversal
 from console.change.model.plan import Check, Plan, PlanError, Step, make_wait_step
 from console.change.nodes import service
 from console.change.nodes.checks import check_resume, check_stop
 from console.change.nodes.operations import ControlService, Resize
 from console.change.nodes.proofs import HasServiceState, HasSize, format_size
 from console.change.pools.down_balancers import skip_down_balancers
-from console.change.sizes.cache import CacheChange, find_cache_bytes, has_own_cache, plan_cache
+from console.change.sizes.cache import CacheChange, find_cache_bytes, needs_separate_cache_resize, plan_cache_resize
 from console.change.sizes.checks import check_memory_in_use, check_size
-from console.change.sizes.disk import plan_disk, read_disk_setting
-from console.change.sizes.proofs import CacheFits
-from console.cluster.analysis.whatif import Grade, Impact, assess_impact
+from console.change.sizes.disk import plan_disk_resize, read_disk_setting
+from console.change.sizes.proofs import CacheWithinLimit
+from console.cluster.analysis.whatif import Impact, SafetyGrade, assess_impact
 from console.cluster.base.bytesize import ByteSize, format_bytes, format_exact_bytes
-from console.cluster.sizing import MIB, compute_default_cache, compute_max_cache
+from console.cluster.sizing import MIB, compute_default_cache_bytes, compute_max_cache
 from console.cluster.snapshot import Node, ServiceState, Size, Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import InspectionRequest, Topic
+from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
 
 
 def _has_cache(snapshot: Snapshot, target: str) -> bool:
     """Also true while its size is unknown."""
     node = snapshot.node(target)
-    return node is None or node.size is None or node.size.cache_bytes is not None or has_own_cache(snapshot, node)
+    return (
+        node is None
+        or node.size is None
+        or node.size.cache_bytes is not None
+        or needs_separate_cache_resize(snapshot, node)
+    )
 
 
 def _has_workers(snapshot: Snapshot, target: str) -> bool:
@@ -37,14 +42,18 @@ def _has_workers(snapshot: Snapshot, target: str) -> bool:
 
 PARAMETERS = (
     Parameter(
-        name="memory", value_type=ByteSize, default=0, description="Memory, such as 8GiB", default_meaning="unchanged"
+        name="memory",
+        value_type=ByteSize,
+        default=0,
+        description="Memory, such as 8GiB",
+        default_description="unchanged",
     ),
     Parameter(
         name="cpus",
         value_type=float,
         default=0.0,
         description="Number of CPUs",
-        default_meaning="unchanged",
+        default_description="unchanged",
         minimum=0,
         maximum=1024,
     ),
@@ -53,7 +62,7 @@ PARAMETERS = (
         value_type=ByteSize,
         default=0,
         description="WiredTiger cache",
-        default_meaning="calculated from the memory",
+        default_description="calculated from the memory",
         tier="replica_set",
         applies_to=_has_cache,
     ),
@@ -62,7 +71,7 @@ PARAMETERS = (
         value_type=int,
         default=0,
         description="Number of workers (concurrent requests)",
-        default_meaning="unchanged",
+        default_description="unchanged",
         minimum=0,
         maximum=100_000,
         tier="app",
@@ -73,23 +82,23 @@ PARAMETERS = (
         value_type=ByteSize,
         default=0,
         description="Disk or logical volume of the data directory, such as 200GiB; it can only grow",
-        default_meaning="unchanged",
+        default_description="unchanged",
         applies_to=lambda snapshot, target: (node := snapshot.node(target)) is None or node.has_disk,
-        omits_default=True,
+        omit_default_from_plan=True,
     ),
     *service.PARAMETERS,
 )
 
 
-def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """The disk comes first: a restart may rename its devices, and needs free space."""
     roles, disk_bytes = service.find_roles(snapshot, target), int(parameters["disk"])
     node, wanted = roles.node, _compute_size_change(roles, parameters)
-    disk, cache = plan_disk(snapshot, node, disk_bytes), None
+    disk, cache = plan_disk_resize(snapshot, node, disk_bytes), None
     is_only_disk = wanted == Size() and (disk_bytes or (node.has_disk and not node.has_size))
     title_size = wanted
-    if has_own_cache(snapshot, node):
-        cache = plan_cache(snapshot, node, wanted)
+    if needs_separate_cache_resize(snapshot, node):
+        cache = plan_cache_resize(snapshot, node, wanted)
         wanted = replace(wanted, cache_bytes=None)
         title_size = title_size if cache.checks else wanted
     needs_release = _needs_release(node, wanted, cache)
@@ -106,8 +115,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
         ),
         steps=(*disk.steps, *_make_steps(snapshot, roles, parameters, wanted, cache or CacheChange(), restart=restart)),
         impact=_assess_impact(snapshot, roles, parameters, restart=restart, grows_disk=bool(disk.steps)),
-        fingerprint=service.make_fingerprint(snapshot, roles),
-        notes=(*(service.list_notes(snapshot, roles) if restart else ()), *_list_notes(wanted, needs_release)),
+        fingerprint=service.make_state_fingerprint(snapshot, roles),
+        notes=(*(service.list_plan_notes(snapshot, roles) if restart else ()), *_list_notes(wanted, needs_release)),
     )
 
 
@@ -119,17 +128,26 @@ def _needs_release(node: Node, wanted: Size, cache: CacheChange | None) -> bool:
 
 
 def _assess_impact(
-    snapshot: Snapshot, roles: service.NodeRoles, parameters: Mapping[str, Value], *, restart: bool, grows_disk: bool
+    snapshot: Snapshot,
+    roles: service.NodeRoles,
+    parameters: Mapping[str, ParameterValue],
+    *,
+    restart: bool,
+    grows_disk: bool,
 ) -> Impact:
     if restart:
         impact = service.assess_downtime(snapshot, roles, parameters)
     else:
         unchanged = assess_impact(snapshot, snapshot, tier="replica_set" if roles.in_replica_set else "app")
-        impact = replace(unchanged, grade=Grade.SAFE, summary="nothing is stopped", considerations=())
+        impact = replace(unchanged, grade=SafetyGrade.SAFE, summary="nothing is stopped", considerations=())
     if not grows_disk:
         return impact
     impact = replace(impact, summary=f"the disk cannot be made smaller again; {impact.summary}")
-    return replace(impact, grade=Grade.DEGRADED, is_final=True) if impact.grade is Grade.SAFE else impact
+    return (
+        replace(impact, grade=SafetyGrade.DEGRADED, is_irreversible=True)
+        if impact.grade is SafetyGrade.SAFE
+        else impact
+    )
 
 
 def _is_live(plan: Plan) -> bool:
@@ -145,14 +163,14 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     return (*in_use, *check_backup_lock(snapshot.member(plan.target)))
 
 
-def read_settings(snapshot: Snapshot, target: str, given: Mapping[str, Value]) -> CurrentSettings:
+def read_settings(snapshot: Snapshot, target: str, given: Mapping[str, ParameterValue]) -> CurrentSettings:
     """The current size, and how far each value can be changed."""
     host = service.find_roles(snapshot, target).node
     size, limit, settings = host.size, host.max_size, {}
     disk = {"disk": read_disk_setting(snapshot, target)} if host.has_disk else {}
     if size is None:
         return disk
-    if has_own_cache(snapshot, host):
+    if needs_separate_cache_resize(snapshot, host):
         size = replace(size, cache_bytes=find_cache_bytes(snapshot, target))
     if size.memory_bytes is not None:
         used = "" if host.service_memory_bytes is None else f"{format_bytes(host.service_memory_bytes)} in use; "
@@ -163,7 +181,7 @@ def read_settings(snapshot: Snapshot, target: str, given: Mapping[str, Value]) -
         settings["cpus"] = CurrentSetting(value=size.cpus, range_hint=_describe_limit(limit.cpus, host.cpus, size.cpus))
     if size.cache_bytes is not None:
         memory = int(given.get("memory", 0))
-        derived = compute_default_cache(memory) if memory not in (0, size.memory_bytes) else None
+        derived = compute_default_cache_bytes(memory) if memory not in (0, size.memory_bytes) else None
         text = format_bytes(size.cache_bytes)
         settings["cache"] = CurrentSetting(
             value=size.cache_bytes, range_hint="follows the memory", display_text=text, derived_value=derived
@@ -183,18 +201,18 @@ def _describe_limit(
     return "maximum unknown"
 
 
-def _format_title_size(wanted: Size, parameters: Mapping[str, Value]) -> str:
+def _format_title_size(wanted: Size, parameters: Mapping[str, ParameterValue]) -> str:
     """The new size for a title, without a cache that follows the memory."""
     cache = wanted.cache_bytes if parameters["cache"] or wanted.memory_bytes is None else None
     return format_size(replace(wanted, cache_bytes=cache), memory_suffix="")
 
 
-def _compute_size_change(roles: service.NodeRoles, parameters: Mapping[str, Value]) -> Size:
+def _compute_size_change(roles: service.NodeRoles, parameters: Mapping[str, ParameterValue]) -> Size:
     """The values that differ from the current ones."""
     size = roles.node.size
     memory, cache = int(parameters["memory"]), int(parameters["cache"])
     if not cache and memory and size and size.cache_bytes is not None:
-        cache = compute_default_cache(memory)
+        cache = compute_default_cache_bytes(memory)
     if size is None or cache != size.cache_bytes:
         cache = cache // MIB * MIB or cache  # as mongod rounds it
     requested = Size(
@@ -215,7 +233,7 @@ def _compute_size_change(roles: service.NodeRoles, parameters: Mapping[str, Valu
 def _make_steps(
     snapshot: Snapshot,
     roles: service.NodeRoles,
-    parameters: Mapping[str, Value],
+    parameters: Mapping[str, ParameterValue],
     wanted: Size,
     cache: CacheChange,
     *,
@@ -238,7 +256,7 @@ def _make_steps(
     verify = [make_wait_step(f"read the new size inside {name}", HasSize(name, wanted), 60.0)]
     shrinks = (wanted.memory_bytes or 0) < (before.memory_bytes or 0)
     if shrinks and cache.old_bytes:
-        fits = CacheFits(name, compute_max_cache(wanted.memory_bytes or 0))
+        fits = CacheWithinLimit(name, compute_max_cache(wanted.memory_bytes or 0))
         verify.append(make_wait_step(f"read the cache of {name}", fits, 60.0))
     steps = service.make_restart_steps(snapshot, roles, parameters, (resize,), tuple(verify)) if restart else (resize,)
     return (*cache.steps, *steps) if shrinks else (*steps, *cache.steps)
@@ -256,7 +274,7 @@ def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
     node = before.node(plan.target)
     size = (node.size if node else None) or Size()
     previous = {"memory": size.memory_bytes, "cpus": size.cpus, "cache": size.cache_bytes, "workers": size.workers}
-    cache = before.get_inspection(InspectionRequest(Topic.CACHE, plan.target)).cache
+    cache = before.get_inspection(InspectionRequest(InspectionTopic.CACHE, plan.target)).cache
     if size.cache_bytes is None and cache and not cache.problem:
         previous["cache"] = cache.size_bytes
     given = {name for name in previous if plan.parameters.get(name)}
@@ -275,7 +293,7 @@ ACTION = Action(
     draft_plan=skip_down_balancers(make_plan),
     find_reversal=_find_reversal,
     check_resume=_check_resume,
-    inspection=Topic.SIZE,
+    inspection_topic=InspectionTopic.SIZE,
     parameters=PARAMETERS,
     read_settings=read_settings,
     list_targets=lambda snapshot: tuple(

@@ -11,7 +11,7 @@ from console.change.maintenance.operations import EndOperation, ReleaseBackupLoc
 from console.change.model.plan import Plan, PlanError, describe_refusals
 from console.change.planning.planner import make_plan
 from console.change.pools.down_balancers import list_backend_servers
-from console.change.pools.servers import locate_entry
+from console.change.pools.servers import to_backend_server
 from console.change.team.plan_input import PlanInput, hash_steps
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
@@ -19,11 +19,11 @@ from console.cluster.text import join_names
 from console.ports.instances import PluginInstances
 from console.ports.protocols import Verb
 
-WORD = re.compile(r"[\w./-]+|[^\w :,\[\]]")
+COMMAND_TOKEN_PATTERN = re.compile(r"[\w./-]+|[^\w :,\[\]]")
 COMMAND_SEPARATORS = {";", "\n", "\r"}
 
 
-def plan_again(plugins: PluginInstances, cluster: str, action: str, target: str, given: PlanInput) -> Plan:
+def rebuild_plan(plugins: PluginInstances, cluster: str, action: str, target: str, given: PlanInput) -> Plan:
     """The plan for the state before the run, with the commands of this cluster file. Raises PlanError."""
     before = replace(given.snapshot, cluster=cluster)
     check_balancers(plugins, before)
@@ -41,14 +41,14 @@ def check_balancers(plugins: PluginInstances, before: Snapshot) -> None:
         raise PlanError(f"your cluster file lacks {join_names(unknown)}")
 
 
-def check_identities(plan: Plan, before: Snapshot, now: Snapshot) -> None:
+def check_node_identities(plan: Plan, before: Snapshot, now: Snapshot) -> None:
     """Raises PlanError unless the plan changes only what this console knows under the same names."""
-    operations = tuple((step.op, step.undo, step.end_sessions_op) for step in plan.steps)
+    operations = tuple((step.op, step.undo, step.end_sessions_operation) for step in plan.steps)
     entries = set(list_backend_servers(operations))
     if entries and (missing := [balancer.name for balancer in now.balancers if not before.balancer(balancer.name)]):
         raise PlanError(f"it was planned without {join_names(missing)}")
     for server in now.app_servers:
-        if server.name != plan.target and not entries.isdisjoint(map(locate_entry, server.entries)):
+        if server.name != plan.target and not entries.isdisjoint(map(to_backend_server, server.entries)):
             raise PlanError(f"its steps would change {server.name} instead of {plan.target}")
     addresses = dict(_list_addresses(now, plan.target))
     for name, address in _list_addresses(before, plan.target):
@@ -76,7 +76,7 @@ def _collect_words(value: object) -> set[str]:
     if isinstance(value, EndOperation | ReleaseBackupLock):
         value = value.member  # its ID is gone after the step, and the plugin compares it with the member before
     if isinstance(value, str) and not isinstance(value, Enum):
-        return {word for word in WORD.findall(value.lower()) if not re.fullmatch(r"\d{1,5}", word)}
+        return {word for word in COMMAND_TOKEN_PATTERN.findall(value.lower()) if not re.fullmatch(r"\d{1,5}", word)}
     parts = (
         astuple(value) if isinstance(value, Immutable) else tuple(value.items()) if isinstance(value, dict) else value
     )

@@ -6,21 +6,27 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from console.change.journal import RecordedRun, find_run
-from console.change.journal.open_runs import RUN_START_KINDS, read_run_id
+from console.change.journal.open_runs import RUN_START_RECORD_KINDS, read_run_id
 from console.change.model.action import Reversal
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.plan_storage import encode_plan
 from console.change.planning.planner import find_reversal
 from console.change.runbook.cluster_state import capture_state, list_regressions
 from console.change.runbook.progress import CHANGE_STARTED, Progress, encode_reversal, list_runbook_runs
-from console.change.takeover.replanning import check_balancers, check_identities, plan_again
+from console.change.takeover.replanning import check_balancers, check_node_identities, rebuild_plan
 from console.change.takeover.runbooks import check_change, check_parameters, check_runbook
-from console.change.team.content import SHARED_KINDS, SharedRecord, WorkContent, to_records, unpack
+from console.change.team.content import (
+    SHARED_RECORD_PREFIXES,
+    SharedRecord,
+    SharedRunContent,
+    decompress_json,
+    to_records,
+)
 from console.change.team.plan_input import PlanInput
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 from console.ports.instances import PluginInstances
-from console.ports.team.summaries import ALTERED, SharedWork
+from console.ports.team.summaries import ALTERED_DOCUMENT_MESSAGE, SharedRun
 
 FINAL_OUTCOMES = ("done", "failed", "abandoned")
 
@@ -39,11 +45,11 @@ class ReplannedRun(Immutable):
         return self.state.outcome not in FINAL_OUTCOMES
 
 
-class Review:
+class TakeoverReview:
     """A shared run that has passed the checks. Creating one raises PlanError, RunbookError or one of MALFORMED."""
 
     def __init__(
-        self, work: SharedWork, content: WorkContent, plugins: PluginInstances, snapshot: Snapshot, config_dir: Path
+        self, work: SharedRun, content: SharedRunContent, plugins: PluginInstances, snapshot: Snapshot, config_dir: Path
     ) -> None:
         self.work = work
         self.progress: Progress | None = None
@@ -91,13 +97,13 @@ class Review:
 
     def _replan(self, state: RecordedRun, stage_key: str) -> ReplannedRun:
         try:
-            given = unpack(self._content.plan_inputs.get(state.run, b""), PlanInput)
+            given = decompress_json(self._content.plan_inputs.get(state.run, b""), PlanInput)
         except ValueError:
             return ReplannedRun(state, problem="the state before it was not shared in a format that this version reads")
         try:
-            plan = plan_again(self._plugins, self._snapshot.cluster, state.action, state.target, given)
+            plan = rebuild_plan(self._plugins, self._snapshot.cluster, state.action, state.target, given)
             if state.outcome not in FINAL_OUTCOMES:
-                check_identities(plan, given.snapshot, self._snapshot)
+                check_node_identities(plan, given.snapshot, self._snapshot)
                 if self.progress:
                     check_parameters(self.progress, stage_key, plan)
         except PlanError as error:
@@ -106,20 +112,20 @@ class Review:
 
     def _check_records(self) -> None:
         """Raises ValueError unless the records are those of the run in the summary, and of no other."""
-        starts = [read_run_id(record) for record in self._records if record.kind in RUN_START_KINDS]
+        starts = [read_run_id(record) for record in self._records if record.kind in RUN_START_RECORD_KINDS]
         single = None if self.progress else self.runs[self.work.id].state
         subject = (
             f"{single.action} {single.target}" if single else f"runbook {self.progress and self.progress.runbook.name}"
         )
-        if sorted(starts) != sorted({self.work.id, *self.runs}) or subject.strip() != self.work.line.subject:
-            raise ValueError(ALTERED)
+        if sorted(starts) != sorted({self.work.id, *self.runs}) or subject.strip() != self.work.main_change.subject:
+            raise ValueError(ALTERED_DOCUMENT_MESSAGE)
         # The journal copies each id once. Without its end, a change could be resumed with a plan that was not checked.
         if len({record.hash for record in self._records}) != len(self._records):
-            raise ValueError(ALTERED)
+            raise ValueError(ALTERED_DOCUMENT_MESSAGE)
         for record in self._records:
             if record.kind.startswith("runbook."):
                 belongs = self.work.is_runbook and record.run is None and read_run_id(record) == self.work.id
             else:
-                belongs = record.kind.startswith(SHARED_KINDS) and record.run in self.runs
+                belongs = record.kind.startswith(SHARED_RECORD_PREFIXES) and record.run in self.runs
             if not belongs:
-                raise ValueError(ALTERED)
+                raise ValueError(ALTERED_DOCUMENT_MESSAGE)

@@ -61,7 +61,7 @@ def _find_task(progress: Progress, key: str) -> Task | None:
     position, target = find_position(progress.runbook, key), key.partition("/")[2].rpartition("/")[0]
     if position is None:
         return None
-    values = {**progress.values, TARGET_PARAMETER: target} if position.group else progress.values
+    values = {**progress.values, TARGET_PARAMETER: target} if position.parent_stage else progress.values
     return Task(key=key, stage=position.stage, target=target, values=values)
 
 

@@ -9,25 +9,31 @@ from typing import Any, Protocol
 from msgspec.structs import replace
 
 from console.change.journal import Journal, Record
-from console.change.journal.open_runs import RUN_START_KINDS, read_run_id
+from console.change.journal.open_runs import RUN_START_RECORD_KINDS, read_run_id
 from console.change.journal.record import format_owner
 from console.change.model.plan import PlanError
 from console.change.planning.plan_storage import encode_plan
 from console.change.planning.registry import find_action
 from console.change.runbook.progress import RUN_TAKEN_OVER
-from console.change.takeover.review import Review
-from console.change.team.content import WorkContent, to_records, unpack
+from console.change.takeover.review import TakeoverReview
+from console.change.team.content import SharedRunContent, decompress_json, to_records
 from console.change.team.sharing import WorkSharing
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
-from console.cluster.snapshot.inspection import Topic
+from console.cluster.snapshot.inspection import InspectionTopic
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.protocols import MALFORMED, Refused, Unclear
 from console.ports.system.error import OperatorError
-from console.ports.team.board import Entry, TeamBoard
-from console.ports.team.summaries import ALTERED, ChangeLine, SharedWork, compute_digest, decode_summary
+from console.ports.team.board import BoardEntry, TeamBoard
+from console.ports.team.summaries import (
+    ALTERED_DOCUMENT_MESSAGE,
+    ChangeSummary,
+    SharedRun,
+    compute_digest,
+    decode_summary,
+)
 from console.ports.watch.polling import Poller
 
 
@@ -52,32 +58,32 @@ class TeamSession(Protocol):
 class Takeover(Immutable):
     """A takeover that waits for the operator's confirmation."""
 
-    review: Review
-    entry: Entry
+    review: TakeoverReview
+    board_entry: BoardEntry
     """The document as it was reviewed."""
     sharing: WorkSharing
 
     @classmethod
-    async def prepare(cls, session: TeamSession, work: SharedWork, config_dir: Path) -> "Takeover":
+    async def prepare(cls, session: TeamSession, work: SharedRun, config_dir: Path) -> "Takeover":
         """Read, check and plan the run; this changes nothing. Raises TakeoverRefused."""
         with _explain_errors(f"Cannot take over run {work.id}"):
             if (sharing := session.sharing) is None:
                 raise PlanError("this console is read-only")
-            newest = work.lines[-1]
+            newest = work.all_changes[-1]
             if newest.outcome != "done" and (work.changes or not work.is_runbook):
                 await _inspect_target(session, newest)
             snapshot = await session.refresh(newest.target)
             entry, work, content, age_s = await _read_document(sharing.board, work.id)
             if not work.is_unfinished:
-                raise PlanError(f"{work.owner} has ended it: {work.line.outcome}")
+                raise PlanError(f"{work.owner} has ended it: {work.main_change.outcome}")
             lease = snapshot.lease
-            lease_left_s = lease.left_s if lease and any(line.run == lease.run for line in work.lines) else 0.0
-            if (left_s := max(work.running_for_s - age_s, lease_left_s)) > 0:
+            lease_left_s = lease.left_s if lease and any(line.run == lease.run for line in work.all_changes) else 0.0
+            if (left_s := max(work.heartbeat_ttl_s - age_s, lease_left_s)) > 0:
                 raise PlanError(
                     f"{work.owner} is running it. If that console has died, try again in {left_s + 1:.0f} s"
                 )
-            work = replace(work, running_for_s=0.0)
-            review = await asyncio.to_thread(Review, work, content, session.plugins, snapshot, config_dir)
+            work = replace(work, heartbeat_ttl_s=0.0)
+            review = await asyncio.to_thread(TakeoverReview, work, content, session.plugins, snapshot, config_dir)
             return cls(review, entry, sharing)
 
     def check_plans(self) -> None:
@@ -93,23 +99,23 @@ class Takeover(Immutable):
         sharing, board, old = self.sharing, self.sharing.board, self.review.work
         former_ids = (*old.former_journal_ids, old.journal_id)
         work = replace(
-            old, owner=format_owner(), journal_id="", former_journal_ids=former_ids, running_for_s=sharing.ttl_s
+            old, owner=format_owner(), journal_id="", former_journal_ids=former_ids, heartbeat_ttl_s=sharing.ttl_s
         )
         with _explain_errors(f"Cannot take over run {work.id}"):
             async with sharing.lock:
                 copies = await asyncio.to_thread(self._list_missing_records, sharing.journal)
                 # The run belongs to no journal until this one has all its records: this console may die, too.
-                entry = await self._write(work, self.entry)
+                entry = await self._write(work, self.board_entry)
                 await asyncio.to_thread(self._store, [*copies, *self._list_own_records(reason, len(former_ids))])
                 await self._write(replace(work, journal_id=sharing.journal.journal_id), entry)
                 board.journal_id = sharing.journal.journal_id
 
-    async def _write(self, work: SharedWork, previous: Entry) -> Entry:
+    async def _write(self, work: SharedRun, previous: BoardEntry) -> BoardEntry:
         board = self.sharing.board
         if entry := await board.write(work, previous):
             return entry
         await board.read(fully=True)
-        winner = board.find_foreign_work(work.id)
+        winner = board.find_run_of_others(work.id)
         raise PlanError(f"{winner.owner if winner else 'another console'} has continued it in the meantime")
 
     def _store(self, records: list[dict[str, Any]]) -> None:
@@ -124,11 +130,11 @@ class Takeover(Immutable):
         shared = {record.id: record for record in review.list_records()}
         ids = {review.work.id, *review.runs, *(review.progress.run_ids.values() if review.progress else ())}
         own = [record for record in journal.read_records() if read_run_id(record) in ids]
-        if any(record.kind in RUN_START_KINDS and record.original_hash not in shared for record in own):
-            raise ValueError(ALTERED)
+        if any(record.kind in RUN_START_RECORD_KINDS and record.original_hash not in shared for record in own):
+            raise ValueError(ALTERED_DOCUMENT_MESSAGE)
         known = {record.original_hash: (record.kind, record.run, record.outcome) for record in own}
         if any(id in known and known[id] != (record.kind, record.run, record.outcome) for id, record in shared.items()):
-            raise ValueError(ALTERED)
+            raise ValueError(ALTERED_DOCUMENT_MESSAGE)
         return [record.journal_fields for id, record in shared.items() if id not in known]
 
     def _list_own_records(self, reason: str, number: int) -> Iterator[dict[str, Any]]:
@@ -153,28 +159,33 @@ async def read_shared_records(board: TeamBoard, id: str, cluster: str) -> list[R
         return to_records(content.records, cluster)
 
 
-async def _inspect_target(session: TeamSession, change: ChangeLine) -> None:
+async def _inspect_target(session: TeamSession, change: ChangeSummary) -> None:
     """Read what only the plan of this change needs."""
     request = find_action(change.action).make_request(change.target)
     await session.watch.inspect(request)
     # A stopped member cannot report its directory, and a shared path is not trusted.
     path = next((node.data_path for node in session.file.layout.nodes if node.name == change.target), "")
-    if request and request.topic is Topic.DATA and path:
+    if request and request.topic is InspectionTopic.DATA and path:
         await session.watch.inspect(replace(request, path=path))
 
 
-async def _read_document(board: TeamBoard, id: str) -> tuple[Entry, SharedWork, WorkContent, float]:
+async def _read_document(board: TeamBoard, id: str) -> tuple[BoardEntry, SharedRun, SharedRunContent, float]:
     """The current document of a run, and its age in seconds."""
     entry = board.find_entry(id)
     document = await board.store.read_document(entry.key) if entry else None
     work = decode_summary(document.summary) if document else None
-    if entry is None or document is None or not isinstance(work, SharedWork) or work.id != id:
+    if entry is None or document is None or not isinstance(work, SharedRun) or work.id != id:
         raise PlanError(". ".join(["it is not shared any more", *board.list_problems()]))
     if not work.content_digest:
         raise PlanError(f"it is too large to be shared; only the journal of {work.owner} has its records")
     if not document.content or compute_digest(document.content) != work.content_digest:
-        raise ValueError(ALTERED)
-    return replace(entry, revision=document.revision), work, unpack(document.content, WorkContent), document.age_s
+        raise ValueError(ALTERED_DOCUMENT_MESSAGE)
+    return (
+        replace(entry, revision=document.revision),
+        work,
+        decompress_json(document.content, SharedRunContent),
+        document.age_s,
+    )
 
 
 @contextmanager
@@ -184,4 +195,6 @@ def _explain_errors(failure: str) -> Iterator[None]:
     except (OperatorError, Refused, Unclear) as error:
         raise TakeoverRefused(clean(f"{failure}: {error}", 1000)) from None
     except MALFORMED:
-        raise TakeoverRefused(f"{failure}: its shared document {ALTERED}. Its operator can still resume it") from None
+        raise TakeoverRefused(
+            f"{failure}: its shared document {ALTERED_DOCUMENT_MESSAGE}. Its operator can still resume it"
+        ) from None

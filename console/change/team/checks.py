@@ -9,17 +9,17 @@ from console.cluster.layout import Layout
 from console.cluster.text import clean, inflect, join_names
 from console.ports.team.board import TeamBoard
 
-FILES_CHECK = "cluster files of other operators"
+CLUSTER_FILES_CHECK_NAME = "cluster files of other operators"
 
 
 def add_team_checks(plan: Plan, board: TeamBoard, layout: Layout) -> Plan:
-    checks = (*check_files(board, layout), *_check_unfinished_work(board, plan.target))
+    checks = (*check_cluster_files_match(board, layout), *_check_unfinished_work(board, plan.target))
     return replace(plan, checks=(*plan.checks, *checks)) if checks else plan
 
 
-def check_files(board: TeamBoard, layout: Layout) -> Iterator[Check]:
+def check_cluster_files_match(board: TeamBoard, layout: Layout) -> Iterator[Check]:
     """A warning for each operator whose file names other load balancers or members."""
-    for file in board.list_other_files():
+    for file in board.list_other_cluster_files():
         balancers, members = {b.name for b in layout.balancers}, {node.name for node in layout.role("member")}
         differences = [
             *_describe_difference("load balancer", balancers, set(file.balancers), file.owner),
@@ -32,7 +32,14 @@ def check_files(board: TeamBoard, layout: Layout) -> Iterator[Check]:
                 clean("; ".join(differences), 1000),
                 "correct the file, or share one in /etc/watchkeeper/clusters",
             )
-            yield Check(name=FILES_CHECK, ok=False, value=value, limit="the same names", fix=fix, only_warns=True)
+            yield Check(
+                name=CLUSTER_FILES_CHECK_NAME,
+                ok=False,
+                value=value,
+                limit="the same names",
+                fix=fix,
+                is_warning_only=True,
+            )
 
 
 def _describe_difference(noun: str, ours: set[str], theirs: set[str], owner: str) -> Iterator[str]:
@@ -47,11 +54,11 @@ def _describe_difference(noun: str, ours: set[str], theirs: set[str], owner: str
 
 
 def _check_unfinished_work(board: TeamBoard, target: str) -> Iterator[Check]:
-    for work in board.list_unfinished_work():
+    for work in board.list_unfinished_runs():
         # A single run that is running holds the lease, which has its own warning.
-        if work.lines[-1].target == target and (work.is_runbook or not work.is_running):
+        if work.all_changes[-1].target == target and (work.is_runbook or not work.is_running):
             fix = "" if work.is_running else f"`{work.resume_command}` continues it"
             value = clean(work.summary, 1000)
             yield Check(
-                name=f"unfinished runs on {target}", ok=False, value=value, limit="none", fix=fix, only_warns=True
+                name=f"unfinished runs on {target}", ok=False, value=value, limit="none", fix=fix, is_warning_only=True
             )

@@ -7,19 +7,19 @@ from typing import Annotated, Any, TypeVar
 
 import msgspec
 
-from console.change.journal.process import ORIGIN_KEY
+from console.change.journal.process import RECORD_ORIGIN_KEY
 from console.change.journal.record import Record, make_record
 from console.cluster.base.immutable import Immutable
-from console.ports.team.summaries import ALTERED, RunId, UnixTime
+from console.ports.team.summaries import ALTERED_DOCUMENT_MESSAGE, RunId, UnixTime
 
-MAX_PLAIN_BYTES = 32 * 2**20
-MAX_PACKED_BYTES = 8 * 2**20
-SHARED_KINDS = ("plan.", "step.", "runbook.", "hold.", "session.lost")
-WRITER_PREFIXES = ("user.", "host.", "source.", "web.")
-HANDOVER_KEY = "taken_over_by"
+MAX_UNCOMPRESSED_BYTES = 32 * 2**20
+MAX_COMPRESSED_BYTES = 8 * 2**20
+SHARED_RECORD_PREFIXES = ("plan.", "step.", "runbook.", "hold.", "session.lost")
+AUTHOR_FIELD_PREFIXES = ("user.", "host.", "source.", "web.")
+TAKEN_OVER_BY_KEY = "taken_over_by"
 """In the record that ends a run in the journal of its former owner; that record is not shared."""
 
-Value = TypeVar("Value")
+DecodedT = TypeVar("DecodedT")
 
 
 class SharedRecord(Immutable, kw_only=True):
@@ -48,7 +48,9 @@ class SharedRecord(Immutable, kw_only=True):
         return cls(
             id=record.original_hash,
             at_s=record.at.timestamp(),
-            writer={name: str(value) for name, value in record.writer.items() if name.startswith(WRITER_PREFIXES)},
+            writer={
+                name: str(value) for name, value in record.writer.items() if name.startswith(AUTHOR_FIELD_PREFIXES)
+            },
             kind=record.kind,
             run=record.run,
             action=record.action,
@@ -76,11 +78,11 @@ class SharedRecord(Immutable, kw_only=True):
             "event.reason": self.reason,
             "plan.hash": self.plan_hash,
             "detail": self.detail,
-            ORIGIN_KEY: {**self.writer, "@timestamp": at, "hash": self.id},
+            RECORD_ORIGIN_KEY: {**self.writer, "@timestamp": at, "hash": self.id},
         }
 
 
-class WorkContent(Immutable):
+class SharedRunContent(Immutable):
     """Its format has the version of its summary."""
 
     records: tuple[SharedRecord, ...]
@@ -95,18 +97,18 @@ def to_records(shared: Iterable[SharedRecord], cluster: str) -> list[Record]:
     ]
 
 
-def pack(value: object, secrets: Iterable[str] = ()) -> bytes:
+def compress_json(value: object, secrets: Iterable[str] = ()) -> bytes:
     """Compressed JSON without the secrets; empty if it is too large."""
     plain = msgspec.json.encode(value, enc_hook=str.__str__)
     for secret in sorted(filter(None, secrets), key=len, reverse=True):
         plain = plain.replace(msgspec.json.encode(secret)[1:-1], b"***")
-    packed = zlib.compress(plain, level=1) if len(plain) <= MAX_PLAIN_BYTES else b""
-    return packed if len(packed) <= MAX_PACKED_BYTES else b""
+    packed = zlib.compress(plain, level=1) if len(plain) <= MAX_UNCOMPRESSED_BYTES else b""
+    return packed if len(packed) <= MAX_COMPRESSED_BYTES else b""
 
 
-def unpack(packed: bytes, kind: type[Value]) -> Value:
+def decompress_json(packed: bytes, kind: type[DecodedT]) -> DecodedT:
     """Raises ValueError."""
     try:
-        return msgspec.json.decode(zlib.decompressobj().decompress(packed, MAX_PLAIN_BYTES), type=kind)
+        return msgspec.json.decode(zlib.decompressobj().decompress(packed, MAX_UNCOMPRESSED_BYTES), type=kind)
     except (zlib.error, msgspec.DecodeError, RecursionError, UnicodeError):
-        raise ValueError(ALTERED) from None
+        raise ValueError(ALTERED_DOCUMENT_MESSAGE) from None

@@ -8,8 +8,8 @@ from pathlib import Path
 from console.change.journal import Journal, Record
 from console.change.journal.database import read_last_seq
 from console.change.journal.files import lock_folder, write_atomically
-from console.change.journal.open_runs import RUN_START_KINDS, find_run_records, read_run_id
-from console.change.team.content import MAX_PACKED_BYTES, SHARED_KINDS, pack
+from console.change.journal.open_runs import RUN_START_RECORD_KINDS, find_run_records, read_run_id
+from console.change.team.content import MAX_COMPRESSED_BYTES, SHARED_RECORD_PREFIXES, compress_json
 from console.cluster.text import parse_digits
 from console.ports.system.files import read_limited
 from console.ports.team.summaries import FORMAT_VERSION, compute_digest
@@ -34,12 +34,12 @@ class Outbox:
         first_seq = last_seq if self._saved_seq is None else min(self._saved_seq, last_seq)
         self._seq = max(first_seq, last_seq - MAX_BACKLOG_RECORDS)
         self._note_changes(journal.read_open_records())
-        self.save_position()
+        self.save_journal_position()
 
     def read_new_records(self) -> None:
         for record in self._journal.read_records(self._seq):
             if (id := read_run_id(record)) and self._is_shared(record):
-                if record.kind in RUN_START_KINDS:
+                if record.kind in RUN_START_RECORD_KINDS:
                     self._records.setdefault(id, [])
                 elif record.detail.get("is_new_run"):  # saves a search of the whole journal
                     self._records.setdefault(str(record.detail.get("run")), [])
@@ -49,17 +49,17 @@ class Outbox:
                 self.journal_id = str(record.body.get("journal_id"))  # another console may have created the journal
             self._seq = record.seq
 
-    def get_work_id(self, run: str) -> str:
+    def get_shared_run_id(self, run: str) -> str:
         """The runbook that a run belongs to, or else the run itself."""
         return self._runbook_ids.get(run, run)
 
-    def read_work(self, id: str) -> list[Record]:
+    def read_shared_run(self, id: str) -> list[Record]:
         """The records of a run, or of a runbook and its changes."""
         records = self._load(id)
         changes = {str(record.detail.get("run")) for record in records if record.kind == "runbook.started"}
         return sorted([*records, *(r for run in changes - {id} for r in self._load(run))], key=lambda r: r.seq)
 
-    def forget(self, id: str, unfinished_changes: set[str]) -> None:
+    def forget_run(self, id: str, unfinished_changes: set[str]) -> None:
         """Drop a run that has ended; the changes that a runbook leaves unfinished become runs of their own."""
         if id in self._runbook_ids:
             return
@@ -77,7 +77,7 @@ class Outbox:
             with suppress(OSError, ValueError):
                 self._locate(run).unlink()
 
-    def save_position(self) -> None:
+    def save_journal_position(self) -> None:
         """After a failure, the next console shares some runs again."""
         if self._saved_seq != self._seq and not self.changed_ids:
             with suppress(OSError), lock_folder(self._journal.path.parent):
@@ -87,11 +87,11 @@ class Outbox:
     def save_plan_input(self, run: str, plan_input: object, secrets: Iterable[str] = ()) -> None:
         """After a failure, another operator can only close the run."""
         with suppress(OSError, ValueError, TypeError):
-            write_atomically(self._locate(run), pack(plan_input, secrets).hex())
+            write_atomically(self._locate(run), compress_json(plan_input, secrets).hex())
 
     def read_plan_input(self, run: str) -> bytes:
         try:
-            return bytes.fromhex(read_limited(self._locate(run), 2 * MAX_PACKED_BYTES).decode())
+            return bytes.fromhex(read_limited(self._locate(run), 2 * MAX_COMPRESSED_BYTES).decode())
         except (OSError, ValueError):
             return b""
 
@@ -109,8 +109,8 @@ class Outbox:
                 self._runbook_ids[str(record.detail.get("run"))] = read_run_id(record)
 
     def _is_shared(self, record: Record) -> bool:
-        is_progress = record.kind.startswith(SHARED_KINDS) and record.kind != "step.reconciled"
-        return is_progress and not record.corruption and record.body.get("cluster") == self._journal.cluster
+        is_progress = record.kind.startswith(SHARED_RECORD_PREFIXES) and record.kind != "step.reconciled"
+        return is_progress and not record.corruption_reason and record.body.get("cluster") == self._journal.cluster
 
     def _read_position(self) -> int | None:
         try:

@@ -15,27 +15,27 @@ from console.change.journal import Journal, JournalError
 from console.change.journal.open_runs import TAKEN_OVER_OUTCOME
 from console.change.journal.record import format_owner
 from console.change.journal.unfinished import list_unfinished_runs
-from console.change.team.content import HANDOVER_KEY
+from console.change.team.content import TAKEN_OVER_BY_KEY
 from console.change.team.outbox import Outbox
-from console.change.team.work import describe_work, is_runbook_unfinished
+from console.change.team.work import describe_shared_run, is_runbook_unfinished
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.protocols import Refused
 from console.ports.system.error import OperatorError
 from console.ports.team.board import WAIT_TIMEOUT_S, TeamBoard
-from console.ports.team.summaries import FileSummary, SharedWork
+from console.ports.team.summaries import ClusterFileSummary, SharedRun
 
 SYNC_INTERVAL_S, IDLE_SYNC_INTERVAL_S = 1.0, 10.0
 FINAL_SYNC_TIMEOUT_S, RETRY_TIMEOUT_S = 2.0, 0.2
-FILE_RENEWAL_S = 86400.0
+FILE_SUMMARY_REFRESH_INTERVAL_S = 86400.0
 RENEWALS_PER_TTL = 4
-WRITE_ATTEMPTS = 4
+MAX_WRITE_ATTEMPTS = 4
 
 
-class TakenOver(OperatorError):
+class RunTakenOver(OperatorError):
     """Another operator has taken the run over; this console must not continue it."""
 
-    def __init__(self, work: SharedWork) -> None:
+    def __init__(self, work: SharedRun) -> None:
         self.owner = clean(work.owner)
         super().__init__(f"{self.owner} has taken over run {work.id}. `watchkeeper journal team` shows its state")
 
@@ -80,27 +80,29 @@ class WorkSharing:
         if pending and not self.problem:
             self.problem = f"no answer within {timeout_s:g} s"
 
-    async def share(self, run: str, *, insist: bool = False) -> None:
-        """Share a run before it continues; after a failure, wait for that only with `insist`. Raises TakenOver."""
+    async def share_run(self, run: str, *, insist: bool = False) -> None:
+        """Share a run before it continues; after a failure, wait for that only with `insist`. Raises RunTakenOver."""
         if insist or not self.problem:
             await self.sync()
-        if work := self.board.find_foreign_work(self.outbox.get_work_id(run)) or self.board.find_foreign_work(run):
-            raise TakenOver(work)
+        if work := self.board.find_run_of_others(self.outbox.get_shared_run_id(run)) or self.board.find_run_of_others(
+            run
+        ):
+            raise RunTakenOver(work)
 
-    async def claim(self, run: str) -> None:
-        """Mark an interrupted run as running, so that it cannot be taken over. Raises TakenOver."""
+    async def claim_run(self, run: str) -> None:
+        """Mark an interrupted run as running, so that it cannot be taken over. Raises RunTakenOver."""
         self._touched_ids.add(run)
-        await self.share(run, insist=True)
+        await self.share_run(run, insist=True)
 
     @asynccontextmanager
-    async def track(self, run: str) -> AsyncIterator[None]:
+    async def track_run(self, run: str) -> AsyncIterator[None]:
         """Within this block, other consoles see the run as running."""
         self._running_ids.add(run)
         try:
             yield
         finally:
             self._running_ids.discard(run)
-            if (entry := self.board.find_entry(self.outbox.get_work_id(run))) and _is_running(entry.summary):
+            if (entry := self.board.find_entry(self.outbox.get_shared_run_id(run))) and _is_running(entry.summary):
                 self._touched_ids.add(run)
         await self.sync(RETRY_TIMEOUT_S if self.problem else FINAL_SYNC_TIMEOUT_S)
 
@@ -143,23 +145,23 @@ class WorkSharing:
         self._touched_ids.clear()
         if self.problem or self._shared_file is None:
             await self.board.read()
-        running = {*self._running_ids, *map(outbox.get_work_id, self._running_ids)}
+        running = {*self._running_ids, *map(outbox.get_shared_run_id, self._running_ids)}
         while outbox.changed_ids:
             await self._share_next(running)
         for id in running:
             await self._renew(id)
-        for work in self.board.list_foreign_work():
+        for work in self.board.list_runs_of_others():
             if work.journal_id and outbox.journal_id in work.former_journal_ids and work.id not in running:
                 await self._record_handover(work)
         await self._share_file()
         if not running:
-            await asyncio.to_thread(outbox.save_position)
+            await asyncio.to_thread(outbox.save_journal_position)
 
     async def _share_next(self, running: set[str]) -> None:
         """Share one changed run: a running one first, because it waits for that."""
         outbox = self.outbox
-        id = min(map(outbox.get_work_id, outbox.changed_ids), key=lambda id: id not in running)
-        runs = [run for run in outbox.changed_ids if outbox.get_work_id(run) == id]
+        id = min(map(outbox.get_shared_run_id, outbox.changed_ids), key=lambda id: id not in running)
+        runs = [run for run in outbox.changed_ids if outbox.get_shared_run_id(run) == id]
         for run in runs:
             if run != id and self.board.find_entry(run):  # a single run that this runbook has resumed
                 await self._write_work(run, run in running)
@@ -167,52 +169,60 @@ class WorkSharing:
         for run in runs:
             del outbox.changed_ids[run]
         if has_ended:
-            outbox.forget(id, {run.run for run in list_unfinished_runs(outbox.read_work(id))})
+            outbox.forget_run(id, {run.run for run in list_unfinished_runs(outbox.read_shared_run(id))})
 
     async def _write_work(self, id: str, is_running: bool) -> bool:
         """Return whether the run has ended. Raises Refused or Unclear."""
-        for _ in range(WRITE_ATTEMPTS):
+        for _ in range(MAX_WRITE_ATTEMPTS):
             entry = self.board.find_entry(id)
-            old = entry.summary if entry and isinstance(entry.summary, SharedWork) else None
+            old = entry.summary if entry and isinstance(entry.summary, SharedRun) else None
             if old and old.journal_id != self.outbox.journal_id:
                 return False
             if (description := await asyncio.to_thread(self._describe, id)) is None:
                 return False
             work, content = description
-            running_for_s = self.ttl_s if is_running and work.is_unfinished else work.running_for_s
-            work = replace(work, running_for_s=running_for_s, former_journal_ids=old.former_journal_ids if old else ())
+            running_for_s = self.ttl_s if is_running and work.is_unfinished else work.heartbeat_ttl_s
+            work = replace(
+                work, heartbeat_ttl_s=running_for_s, former_journal_ids=old.former_journal_ids if old else ()
+            )
             if await self.board.write(work, entry, content):
                 return not work.is_unfinished
             await self.board.read(fully=True)
         raise Refused("other consoles keep writing the same document")
 
-    def _describe(self, id: str) -> tuple[SharedWork, bytes] | None:
+    def _describe(self, id: str) -> tuple[SharedRun, bytes] | None:
         self.outbox.read_new_records()  # another console with this journal may have shared newer ones
-        return describe_work(id, self.outbox.read_work(id), format_owner(), self.ttl_s, self.outbox.read_plan_input)
+        return describe_shared_run(
+            id, self.outbox.read_shared_run(id), format_owner(), self.ttl_s, self.outbox.read_plan_input
+        )
 
     async def _renew(self, id: str) -> None:
         entry = self.board.find_entry(id)
-        if entry is None or time.monotonic() - entry.written_s < self.ttl_s / RENEWALS_PER_TTL:
+        if entry is None or time.monotonic() - entry.written_at_s < self.ttl_s / RENEWALS_PER_TTL:
             return
         work = entry.summary
         if (
-            isinstance(work, SharedWork)
+            isinstance(work, SharedRun)
             and work.journal_id == self.outbox.journal_id
             and not await self.board.write(work, entry)
         ):
             await self.board.read(fully=True)
 
-    async def _record_handover(self, work: SharedWork) -> None:
+    async def _record_handover(self, work: SharedRun) -> None:
         """End the run in this journal. Raises JournalError."""
         number = len(work.former_journal_ids)
         if (work.id, number) in self._noted_takeovers:
             return
-        ids = {line.run for line in work.lines}
+        ids = {line.run for line in work.all_changes}
         open_records = await asyncio.to_thread(self.journal.read_open_records)
         records = [record for record in open_records if (record.run or record.detail.get("runbook_run")) in ids]
         # Another console with this journal may just have taken it back.
         if not any(record.detail.get("takeover") == number + 1 for record in records):
-            detail = {HANDOVER_KEY: work.owner, "says": f"taken over by {work.owner}", "outcome": TAKEN_OVER_OUTCOME}
+            detail = {
+                TAKEN_OVER_BY_KEY: work.owner,
+                "says": f"taken over by {work.owner}",
+                "outcome": TAKEN_OVER_OUTCOME,
+            }
             for run in list_unfinished_runs(records):
                 await self.journal.append(
                     "plan.abandoned", run=run.run, action=run.action, target=run.target, detail=detail
@@ -224,16 +234,20 @@ class WorkSharing:
 
     async def _share_file(self) -> None:
         file, now_s = self._get_file(), time.monotonic()
-        if self._shared_file and self._shared_file[0] is file and now_s - self._shared_file[1] < FILE_RENEWAL_S:
+        if (
+            self._shared_file
+            and self._shared_file[0] is file
+            and now_s - self._shared_file[1] < FILE_SUMMARY_REFRESH_INTERVAL_S
+        ):
             return
-        summary = FileSummary(
+        summary = ClusterFileSummary(
             id=self.board.console_id,
             owner=format_owner(),
             balancers=tuple(balancer.name for balancer in file.layout.balancers),
             members=tuple(node.name for node in file.layout.role("member")),
         )
         entry = self.board.find_entry(summary.id)
-        is_current = entry and entry.summary == summary and now_s - entry.written_s < FILE_RENEWAL_S
+        is_current = entry and entry.summary == summary and now_s - entry.written_at_s < FILE_SUMMARY_REFRESH_INTERVAL_S
         self._shared_file = (file, now_s) if is_current or await self.board.write(summary, entry) else None
 
 
@@ -244,4 +258,4 @@ def list_team_problems(board: TeamBoard, sharing: WorkSharing | None) -> list[st
 
 
 def _is_running(summary: object) -> bool:
-    return isinstance(summary, SharedWork) and summary.is_running
+    return isinstance(summary, SharedRun) and summary.is_running

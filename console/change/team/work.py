@@ -3,50 +3,52 @@
 from collections.abc import Callable, Iterable, Sequence
 
 from console.change.journal import PastChange, Record, find_run, list_past_changes
-from console.change.journal.open_runs import FINAL_RUNBOOK_OUTCOMES, RUN_START_KINDS, read_run_id
+from console.change.journal.open_runs import FINAL_RUNBOOK_OUTCOMES, RUN_START_RECORD_KINDS, read_run_id
 from console.change.journal.unfinished import list_unfinished_runs
-from console.change.team.content import HANDOVER_KEY, SharedRecord, WorkContent, pack
+from console.change.team.content import TAKEN_OVER_BY_KEY, SharedRecord, SharedRunContent, compress_json
 from console.cluster.snapshot.activity import read_effect
 from console.cluster.text import clean
-from console.ports.team.summaries import ChangeLine, SharedWork, compute_digest
+from console.ports.team.summaries import ChangeSummary, SharedRun, compute_digest
 
-MAX_CHANGE_LINES = 100
-RUNBOOK_STATE_KINDS = ("runbook.began", "runbook.resumed", "runbook.taken_over", "runbook.finished")
+MAX_LISTED_CHANGES = 100
+RUNBOOK_STATE_RECORD_KINDS = ("runbook.began", "runbook.resumed", "runbook.taken_over", "runbook.finished")
 
 
-def describe_work(
+def describe_shared_run(
     id: str, records: Sequence[Record], owner: str, ttl_s: float, read_plan_input: Callable[[str], bytes]
-) -> tuple[SharedWork, bytes] | None:
+) -> tuple[SharedRun, bytes] | None:
     """Summary and content of a run; None if it has not started."""
-    start = next((record for record in records if record.kind in RUN_START_KINDS and read_run_id(record) == id), None)
+    start = next(
+        (record for record in records if record.kind in RUN_START_RECORD_KINDS and read_run_id(record) == id), None
+    )
     if start is None:
         return None
     lines = {change.run: _make_line(change) for change in reversed(list_past_changes(records))}
     is_runbook = start.kind == "runbook.began"
     is_unfinished = is_runbook_unfinished(records) if is_runbook else bool(list_unfinished_runs(records))
     inputs = {run: packed for run in lines if is_unfinished and (packed := read_plan_input(run))}
-    shared = tuple(SharedRecord.from_record(record) for record in records if HANDOVER_KEY not in record.detail)
-    content, line = pack(WorkContent(shared, inputs)), lines.pop(id)
-    work = SharedWork(
-        line=line,
-        changes=tuple(lines.values())[-MAX_CHANGE_LINES:],
+    shared = tuple(SharedRecord.from_record(record) for record in records if TAKEN_OVER_BY_KEY not in record.detail)
+    content, line = compress_json(SharedRunContent(shared, inputs)), lines.pop(id)
+    work = SharedRun(
+        main_change=line,
+        changes=tuple(lines.values())[-MAX_LISTED_CHANGES:],
         is_runbook=is_runbook,
-        position=clean(_describe_position(id, records)),
+        progress_text=clean(_describe_position(id, records)),
         owner=owner,
         journal_id=str(start.body.get("journal_id")),
         is_unfinished=is_unfinished,
-        running_for_s=0.0 if line.outcome else ttl_s,
+        heartbeat_ttl_s=0.0 if line.outcome else ttl_s,
         content_digest=compute_digest(content) if content else "",
     )
     return work, content
 
 
 def is_runbook_unfinished(records: Sequence[Record]) -> bool:
-    last = next((record for record in reversed(records) if record.kind in RUNBOOK_STATE_KINDS), None)
+    last = next((record for record in reversed(records) if record.kind in RUNBOOK_STATE_RECORD_KINDS), None)
     return last is not None and last.detail.get("outcome") not in FINAL_RUNBOOK_OUTCOMES
 
 
-def list_shared_changes(runs: Iterable[SharedWork]) -> list[PastChange]:
+def list_shared_changes(runs: Iterable[SharedRun]) -> list[PastChange]:
     """One change for each line, without records, newest first."""
     changes = {
         line.run: PastChange(
@@ -62,15 +64,15 @@ def list_shared_changes(runs: Iterable[SharedWork]) -> list[PastChange]:
             run=line.run,
         )
         for work in runs
-        for line in work.lines
+        for line in work.all_changes
     }
     return sorted(changes.values(), key=lambda change: change.at, reverse=True)
 
 
-def _make_line(change: PastChange) -> ChangeLine:
-    return ChangeLine(
+def _make_line(change: PastChange) -> ChangeSummary:
+    return ChangeSummary(
         run=change.run,
-        started_s=change.at.timestamp(),
+        started_at_s=change.at.timestamp(),
         operator=change.operator,
         action=change.action,
         effect=str(change.effect),
@@ -85,4 +87,4 @@ def _describe_position(id: str, records: Sequence[Record]) -> str:
     if stage := next((record.detail for record in reversed(records) if record.kind == "runbook.reached"), None):
         return f"stage {stage.get('stage')}" + (f" ({stage['name']})" if stage.get("name") else "")
     run = find_run(records, id)
-    return f"step {run.step} of {run.step_count} ({run.last_intent})" if run and run.step else "its start"
+    return f"step {run.step} of {run.step_count} ({run.last_step_description})" if run and run.step else "its start"

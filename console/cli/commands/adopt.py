@@ -9,7 +9,7 @@ from console.cli.common.echo import echo
 from console.cli.common.settings import UsageError, get_settings, with_common_options
 from console.cluster.identity import split
 from console.ports.config.editing import save_node
-from console.ports.new_node import draft_node
+from console.ports.new_node import draft_node_table
 
 
 @click.command()
@@ -29,8 +29,8 @@ def adopt(member: str, domain: str, yes: bool) -> None:
     matches = [address for address in unlisted if host in (address, split(address)[0])]
     if len(matches) != 1:
         raise UsageError(f"Cannot adopt '{host}'; members missing in the cluster file: {', '.join(unlisted) or 'none'}")
-    node = draft_node(file, "member", f"{name}{equals}{matches[0]}", domain)
-    echo(node.lines.rstrip())
+    node = draft_node_table(file, "member", f"{name}{equals}{matches[0]}", domain)
+    echo(node.toml_text.rstrip())
     if problem := "this session is read-only" if settings.read_only else node.write_problem:
         echo(f"{node.path} was not changed, because {problem}: add these lines to it", err=True)
         raise click.exceptions.Exit(3)

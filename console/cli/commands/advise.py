@@ -15,13 +15,13 @@ from console.cli.output.tables import make_text, print_line, print_rows
 from console.cluster import advice
 from console.cluster.advice import Advice
 from console.cluster.advice.headroom import Headroom, measure_headroom
-from console.cluster.base.duration import format_span
+from console.cluster.base.duration import format_time_span
 from console.cluster.sizing import Sizing
 from console.cluster.snapshot import Load, Snapshot
 from console.ports.config.clusterfile import ClusterFile
 from console.recording.database import RecordingError
 from console.recording.location import find_recording_path
-from console.recording.peaks import PEAK_PERIOD_S, add_peaks, read_peaks
+from console.recording.peaks import PEAK_LOOKBACK_S, add_peaks, read_peaks
 from console.recording.reader import Recording
 
 
@@ -46,7 +46,7 @@ from console.recording.reader import Recording
     "--recorded",
     "period_s",
     type=DurationRange(max=3650 * 86400),
-    default=PEAK_PERIOD_S,
+    default=PEAK_LOOKBACK_S,
     metavar="DURATION",
     help="Also use the peaks that were recorded in this last period (default: 7d; 0: none).",
 )
@@ -79,7 +79,7 @@ def make_advice_document(
             "sessions": load.peak_sessions if load.window_s else None,
         },
         "headroom": [
-            {"what": row.label, "now": row.current, "one_less": row.after_loss, "holds": row.sufficient}
+            {"what": row.label, "now": row.current, "one_less": row.after_node_loss, "holds": row.is_sufficient}
             for row in measures
         ],
         "advice": [
@@ -106,8 +106,8 @@ def print_advice(measures: Sequence[Headroom], proposals: Sequence[Advice]) -> N
 
 
 def _format_headroom(row: Headroom) -> list[Text]:
-    enough, style = {True: ("yes", "up"), False: ("no", "down"), None: ("unknown", "unknown")}[row.sufficient]
-    return [make_text(row.label), make_text(row.current), make_text(row.after_loss), make_text(enough, style)]
+    enough, style = {True: ("yes", "up"), False: ("no", "down"), None: ("unknown", "unknown")}[row.is_sufficient]
+    return [make_text(row.label), make_text(row.current), make_text(row.after_node_loss), make_text(enough, style)]
 
 
 def _read_recorded_peaks(file: ClusterFile, end: datetime, period_s: float) -> Load:
@@ -118,7 +118,8 @@ def _read_recorded_peaks(file: ClusterFile, end: datetime, period_s: float) -> L
         return Load()
     if recorded.window_s:
         echo(
-            f"using the peaks of {format_span(recorded.window_s)} recorded in the last {format_span(period_s)}",
+            f"using the peaks of {format_time_span(recorded.window_s)} "
+            f"recorded in the last {format_time_span(period_s)}",
             err=True,
         )
     return recorded

@@ -14,8 +14,8 @@ import click
 from msgspec.structs import replace
 
 from console.change.engine.run import Confirmation, Run
-from console.change.members.promote import PROMOTE
-from console.change.model.action import Action, Parameter, Value
+from console.change.members.promote import PROMOTE_ACTION_NAME
+from console.change.model.action import Action, Parameter, ParameterValue
 from console.change.model.events import Event, Outcome
 from console.change.model.plan import Plan, describe_refusals
 from console.change.planning.registry import ACTIONS, find_action
@@ -30,7 +30,7 @@ from console.cli.common.settings import (
     with_common_options,
 )
 from console.cli.output.plan_text import print_event, print_plan, print_post_change_report
-from console.cluster.analysis.whatif import Grade
+from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.base.bytesize import ByteSize
 from console.cluster.base.duration import Duration
 from console.cluster.text import clean
@@ -40,12 +40,12 @@ from console.session import Session
 
 BASELINE_PERIOD_S = 21.0
 """How long the cluster is watched before a change, to compare with the time after it."""
-EXIT_CHECK_CLUSTER = 5
+EXIT_CLUSTER_NEEDS_CHECK = 5
 EXIT_CODES = {
     Outcome.DONE: 0,
     Outcome.REFUSED: 3,
     Outcome.FAILED: 4,
-    Outcome.UNKNOWN: EXIT_CHECK_CLUSTER,
+    Outcome.UNKNOWN: EXIT_CLUSTER_NEEDS_CHECK,
     Outcome.PARTIAL: 130,
 }
 
@@ -59,7 +59,7 @@ DEADLINE_CHOICES = {
 """The choices when a step is still waiting at its deadline."""
 ChoiceT = TypeVar("ChoiceT", bound=str)
 
-METAVARS = {str: "TEXT", int: "NUMBER", float: "NUMBER", ByteSize: "SIZE", Duration: "DURATION"}
+METAVAR_BY_TYPE = {str: "TEXT", int: "NUMBER", float: "NUMBER", ByteSize: "SIZE", Duration: "DURATION"}
 
 CONFIRM_OPTIONS = (
     click.option(
@@ -85,7 +85,7 @@ class ActionGroup(click.Group):
 
     def resolve_command(self, context: click.Context, args: list[str]) -> Any:
         """The action's command. Raises PlanError with the nearest name."""
-        if args[:1] == [PROMOTE]:
+        if args[:1] == [PROMOTE_ACTION_NAME]:
             if len(args) < 2 or args[1].startswith("-"):
                 raise UsageError("Give the member first: `promote MEMBER` is short for `step-down --to MEMBER`")
             args = ["step-down", "--to", *args[1:]]
@@ -120,7 +120,7 @@ def confirm_from_options(plan: Plan, reason: str, yes: bool, confirm: str | None
             raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
         options = plan.confirm_option if reason.strip() else f"{plan.confirm_option} and --reason TEXT"
         raise UsageError(f"Not confirmed: give {options}. This plan {plan.confirmation_reason}")
-    if plan.held_by and plan.impact.grade is Grade.SAFE and not sys.stdin.isatty():
+    if plan.hold_owner and plan.impact.grade is SafetyGrade.SAFE and not sys.stdin.isatty():
         confirm = plan.target  # existing scripts rely on it; they get a warning
     return Confirmation(require_reason(reason), confirm)
 
@@ -139,7 +139,7 @@ async def confirm_plan(plan: Plan, reason: str, yes: bool, confirm: str | None) 
     if yes or confirm is not None or not get_settings().interactive:
         confirmation = confirm_from_options(plan, reason, yes, confirm)
         for check in plan.checks:  # the plan itself is not shown
-            if check.only_warns and not check.ok:
+            if check.is_warning_only and not check.ok:
                 echo(f"warning: {clean(describe_refusals([check]), limit=1000)}", err=True)
         return confirmation
     print_plan(plan)
@@ -155,7 +155,7 @@ async def confirm_plan(plan: Plan, reason: str, yes: bool, confirm: str | None) 
 
 
 def _make_plan_command(action: Action) -> click.Command:
-    def command(target: str, as_json: bool, **parameters: Value) -> None:
+    def command(target: str, as_json: bool, **parameters: ParameterValue) -> None:
         file = get_settings().read_cluster_file()
         new_plan = run_blocking(_make_plan(file, action, target, _collect_values(parameters)))
         if as_json:
@@ -181,7 +181,7 @@ def _make_run_command(action: Action) -> click.Command:
         yes: bool,
         reason: str,
         confirm: str | None,
-        **rest: Value,
+        **rest: ParameterValue,
     ) -> None:
         async def ask(plan: Plan) -> Confirmation:
             answer = await confirm_plan(plan, reason, yes, confirm)
@@ -219,13 +219,13 @@ def _make_command(action: Action, body: Callable[..., None], options: list[Any])
             click.option(
                 f"--{parameter.name}",
                 parameter.name.replace("-", "_"),
-                metavar="|".join(parameter.choices) or METAVARS[parameter.value_type],
+                metavar="|".join(parameter.choices) or METAVAR_BY_TYPE[parameter.value_type],
                 help=_format_help(parameter),
                 **flag,
             )
         )
     description = f"{action.description}."
-    if action.adds_role:
+    if action.new_node_role:
         arguments.append(click.option("--domain", metavar="NAME", help="Failure domain of a new host."))
         description += "\n\nTARGET is a spare node, or a host that is not in the cluster file: [NAME=]HOST[:PORT]."
     for option in reversed((*arguments, *options, with_common_options)):  # in the order of decorators
@@ -239,33 +239,35 @@ def _format_help(parameter: Parameter) -> str:
     return f"{text} (default: {default})." if default else f"{text}."
 
 
-def _collect_values(parameters: dict[str, Value]) -> dict[str, Value]:
+def _collect_values(parameters: dict[str, ParameterValue]) -> dict[str, ParameterValue]:
     return {name.replace("_", "-"): value for name, value in parameters.items() if value is not None}
 
 
-async def _make_plan(file: ClusterFile, action: Action, target: str, parameters: dict[str, Value]) -> Plan:
+async def _make_plan(file: ClusterFile, action: Action, target: str, parameters: dict[str, ParameterValue]) -> Plan:
     async with open_session(file) as session, _prepare_plan(session, action, target, parameters) as plan:
         return plan
 
 
 @contextlib.asynccontextmanager
-async def _prepare_plan(session: Session, action: Action, target: str, values: dict[str, Value]) -> AsyncIterator[Plan]:
+async def _prepare_plan(
+    session: Session, action: Action, target: str, values: dict[str, ParameterValue]
+) -> AsyncIterator[Plan]:
     """The plan on fresh data. A new host is only watched afterwards if a run was started."""
     known, last_run = {*session.reloader.new_nodes}, session.run
-    domain = str(values.pop("domain", "")) if action.adds_role else ""
+    domain = str(values.pop("domain", "")) if action.new_node_role else ""
     name = await session.prepare_target(action, target, domain, values)
     try:
         yield session.make_plan(action.name, name, values)
     finally:
         if name not in known and session.run is last_run:
-            session.reloader.withdraw_node(name)
+            session.reloader.discard_proposed_node(name)
 
 
 async def _run(
     file: ClusterFile,
     action: Action,
     target: str,
-    parameters: dict[str, Value],
+    parameters: dict[str, ParameterValue],
     ask: Callable[[Plan], Awaitable[Confirmation]],
     as_json: bool,
     watch_after_s: float,
@@ -283,12 +285,12 @@ async def _run(
         started = session.start(plan, confirmation)
         exit_code = await follow_run(started, as_json)
         if (node := plan.new_node) and node.write_problem and started.outcome is not Outcome.REFUSED:
-            lines = node.lines if started.outcome is Outcome.DONE else node.spare_lines
+            lines = node.toml_text if started.outcome is Outcome.DONE else node.spare_lines
             echo(f"{node.path} was not changed, because {node.write_problem}. Add:\n{lines}", err=True)
         if watch_after_s and session.assess_last_change() is not None:
             await _watch_aftercare(session, started, as_json, watch_after_s)
         for copy in await session.sync_journal_copies():
-            if copy.missing_count or copy.diverged:
+            if copy.missing_count or copy.has_diverged:
                 echo(clean(copy.summary, limit=1000), err=True)
         return exit_code
 
@@ -315,7 +317,7 @@ async def follow_run(started: Run, as_json: bool) -> int:
     with stop_on_signals(started.stop):
         async for event in started.follow():
             await _handle_event(event, started, as_json)
-    return EXIT_CHECK_CLUSTER if started.stopped_by_guard else EXIT_CODES[await started.wait()]
+    return EXIT_CLUSTER_NEEDS_CHECK if started.stopped_by_guard else EXIT_CODES[await started.wait()]
 
 
 async def _handle_event(event: Event, started: Run, as_json: bool) -> None:
@@ -325,10 +327,10 @@ async def _handle_event(event: Event, started: Run, as_json: bool) -> None:
         else:
             print_event(event)
     if event.choices:
-        started.answer(await choose_at_deadline(event, as_json))
+        started.answer(await ask_deadline_choice(event, as_json))
 
 
-async def choose_at_deadline(event: Event, as_json: bool) -> str:
+async def ask_deadline_choice(event: Event, as_json: bool) -> str:
     """The operator's choice; without a terminal, roll back."""
     if as_json or not sys.stdin.isatty():
         return "undo"

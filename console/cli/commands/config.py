@@ -23,7 +23,7 @@ from console.ports.instances import PluginInstances
 from console.ports.plugins import find_bundled_dir
 from console.recording.notifications import make_receiver
 
-LIBRARIES = ("textual", "pymongo", "httpx", "asyncssh", "msgspec")
+REPORTED_LIBRARIES = ("textual", "pymongo", "httpx", "asyncssh", "msgspec")
 
 
 @click.command()
@@ -35,7 +35,7 @@ def info(as_json: bool) -> None:
     document = {
         "watchkeeper": console.__version__,
         "python": platform.python_version(),
-        "libraries": {name: version(name) for name in LIBRARIES},
+        "libraries": {name: version(name) for name in REPORTED_LIBRARIES},
         "config_dir": str(current.config_dir),
         "site_dir": str(get_site_dir()),
         "clusters": {name: str(path) for name, path in current.find_clusters().items()},

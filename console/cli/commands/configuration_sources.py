@@ -86,7 +86,7 @@ async def read_sources(sources: Sequence[ConfigurationSource], *, asks: bool = F
                     stack.push_async_callback(shells.close)
                 files = await _connect(source, shells, asks=asks)
             config = await _read_config(source, files)
-            host = BalancerHost(address=files.address, shell_name=files.host) if files.host else None
+            host = BalancerHost(address=files.address, ssh_destination=files.host) if files.host else None
             results.append((source, config, host))
     return results
 

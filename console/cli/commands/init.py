@@ -33,10 +33,10 @@ from console.ports.config.locations import get_site_dir
 from console.ports.protocols.written import ReadsSet, WrittenSet
 from console.ports.system.query_secrets import mask_query
 
-T = TypeVar("T")
+ResultT = TypeVar("ResultT")
 SOURCE_METAVAR = "[NAME=]FILE|[NAME=]ssh://[USER@]HOST[:PORT]/FILE"
 WRITE_PROBE_QUESTION = "Test writes regularly, with one small document in the database `watchkeeper`"
-TOKEN_PLUGINS = {"/api/v1/app/health-check": "passwork"}
+PLUGIN_BY_HEALTH_PATH = {"/api/v1/app/health-check": "passwork"}
 
 
 @click.command()
@@ -154,11 +154,11 @@ def init(
         balancer_hosts={source.name: host for source, _, host in balancers if host},
         shell_plugin=SHELL_PLUGIN,
         health_path=health_path,
-        token_plugins=TOKEN_PLUGINS,
+        plugin_by_health_path=PLUGIN_BY_HEALTH_PATH,
         probe_urls=probes,
         write_probe=write_probe,
         logins=logins,
-        health_token=questions.refer_to_file(health_token) if health_token else None,
+        health_token=questions.make_file_reference(health_token) if health_token else None,
     )
     if discover or (discover is None and asks and template.balancer_hosts):
         template = _discover(template, asks=asks)
@@ -242,7 +242,7 @@ def _check_url(url: str) -> str:
     return url
 
 
-def _ask_until_valid(prompt: str, parse: Callable[[str], T]) -> T | None:
+def _ask_until_valid(prompt: str, parse: Callable[[str], ResultT]) -> ResultT | None:
     """Ask until the answer can be read; None for an empty answer."""
     while answer := click.prompt(prompt, default="", show_default=False, err=True):
         try:

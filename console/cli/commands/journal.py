@@ -120,7 +120,7 @@ def unfinished(as_json: bool) -> None:
                 echo_json(run)
             else:
                 echo(clean(run.summary, limit=1000))
-        if resumable := sum(run.resumable for run in list_runbook_runs(store.read_open_records())):
+        if resumable := sum(run.is_resumable for run in list_runbook_runs(store.read_open_records())):
             runs, pronoun = pluralize(resumable, "runbook run"), inflect(resumable, "it", "them")
             echo(f"{runs} can be resumed; to list {pronoun}: `watchkeeper runbook resume`", err=True)
 
@@ -149,7 +149,7 @@ def sync_copies(as_json: bool) -> None:
             echo(clean(state.summary, limit=1000))
     if not states:
         echo("no copies: the cluster file has no [[journal]] table", err=True)
-    if any(state.missing_count or state.diverged for state in states):
+    if any(state.missing_count or state.has_diverged for state in states):
         raise click.exceptions.Exit(4)
 
 

@@ -82,7 +82,7 @@ def _make_fault_command(verb: str, description: str) -> click.Command:
     return click.command(verb, help=description)(command)
 
 
-FAULT_HELP = {
+FAULT_COMMAND_HELP = {
     "kill": "Kill the process of a node (SIGKILL).",
     "pause": "Pause the process of a node (SIGSTOP).",
     "resume": "Resume a paused node (SIGCONT).",
@@ -92,7 +92,7 @@ FAULT_HELP = {
     "close": "Disable the frontends of a load balancer.",
     "heal": "Repair a node: start or resume its process, and end its other faults.",
 }
-for _fault, _help in FAULT_HELP.items():
+for _fault, _help in FAULT_COMMAND_HELP.items():
     lab.add_command(_make_fault_command(_fault, _help))
 
 
@@ -119,7 +119,7 @@ def demo(context: click.Context, plain: bool, keep_going: bool) -> None:
         elif full_screen:
             from console.tui import run_console  # here, because other commands start faster without textual
 
-            faults = {name: partial(getattr(cluster_lab, name), "lab", state_dir) for name in FAULT_HELP}
+            faults = {name: partial(getattr(cluster_lab, name), "lab", state_dir) for name in FAULT_COMMAND_HELP}
             code = run_console(file, state_dir, read_only=False, theme=None, config_dir=config_dir, faults=faults)
         else:
             code = 0

@@ -13,7 +13,7 @@ from console.cluster.base.times import format_time
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.inspection.logs import (
-    DEFAULT_LINES,
+    DEFAULT_LINE_COUNT,
     FOLLOW_INTERVAL_S,
     MAX_LINES,
     LogTail,
@@ -58,7 +58,7 @@ def raw(node: str, as_json: bool) -> None:
 @click.option(
     "--lines",
     type=click.IntRange(1, MAX_LINES),
-    default=DEFAULT_LINES,
+    default=DEFAULT_LINE_COUNT,
     show_default=True,
     help="Number of lines to show.",
 )
@@ -116,7 +116,7 @@ async def _print_log(
 
 def _list_notes(log: LogTail, follow: bool) -> list[str]:
     notes = [f"{log.node}: {log.note}"] if log.note else []
-    if log.hides_connections:
+    if log.hides_connection_lines:
         return [*notes, "lines about connections are hidden; --connections shows them"]
     return notes if log.lines or follow else [*notes, "the log is empty"]
 

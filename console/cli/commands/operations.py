@@ -10,8 +10,13 @@ from console.cli.output.tables import print_sections
 from console.cluster.snapshot.running import MemberOperations
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.inspection.running import read_operations
-from console.presentation.rows import Section, make_remark
-from console.presentation.running import operations_to_json, present_backup_lock, present_missing, present_operation
+from console.presentation.rows import Section, make_note_row
+from console.presentation.running import (
+    operations_to_json,
+    present_backup_lock,
+    present_missing_data,
+    present_operation,
+)
 
 
 @click.command()
@@ -41,5 +46,5 @@ async def _read(file: ClusterFile, member: str) -> list[MemberOperations]:
 
 def _make_section(running: MemberOperations) -> Section:
     rows = [present_backup_lock(running.member)] if running.backup_lock else []
-    rows += [*map(present_operation, running.operations), *present_missing(running)]
-    return Section(running.member, rows or [make_remark("no running operations")])
+    rows += [*map(present_operation, running.operations), *present_missing_data(running)]
+    return Section(running.member, rows or [make_note_row("no running operations")])

@@ -35,7 +35,7 @@ from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
 from console.session import Session
 
-EXIT_CODE_ORDER = (0, 3, 2, 4, EXIT_INTERRUPTED, 1, 5)
+EXIT_CODES_BY_SEVERITY = (0, 3, 2, 4, EXIT_INTERRUPTED, 1, 5)
 """Exit codes, the worst last."""
 INTERRUPT_CHOICES = {
     "wait": "keep following the change",
@@ -126,7 +126,7 @@ class Prompt:
         tracker = ChangeTracker(session.snapshot)
         async with aclosing(session.follow()) as snapshots:
             async for snapshot in snapshots:
-                changes = tracker.advance(snapshot)
+                changes = tracker.detect_changes(snapshot)
                 context.events.extend((snapshot.at, change) for change in changes)
                 for event in group_changes(snapshot.at, changes):
                     self._notify(context, format_event(snapshot.at, event))
@@ -157,7 +157,9 @@ class Prompt:
             code = run_for_exit_code(partial(self._signals.run_interruptible, partial(self._run_line, line)))
             if code < 0:
                 break
-            worst = max(worst, code, key=EXIT_CODE_ORDER.index) if code in EXIT_CODE_ORDER else worst or code
+            worst = (
+                max(worst, code, key=EXIT_CODES_BY_SEVERITY.index) if code in EXIT_CODES_BY_SEVERITY else worst or code
+            )
             if code and not self._settings.interactive and not self._keep_going:
                 break
         return 0 if self._settings.interactive else worst
@@ -242,14 +244,14 @@ class Prompt:
         kind = f" ({session.environment})" if session.environment not in ("", session.cluster) else ""
         yield f"{session.cluster}{kind} at {format_time(snapshot.at)}"
         yield f"tolerates the loss of: {snapshot.tolerance.description}"
-        yield from (f"{name} succeed: {answer.describe()}" for name, answer in snapshot.service.answers.items())
+        yield from (f"{name} succeed: {answer.describe()}" for name, answer in snapshot.service.by_name.items())
         yield f"findings: {len(snapshot.findings)}"
         if session.read_only:
             yield f"read-only: {session.journal_problem}"
         else:
             for run in session.list_unfinished_runs():
                 yield f"interrupted: {run.summary}; `unfinished` lists them"
-        yield from (f"{work.summary}; `journal team` shows more" for work in session.team.list_unfinished_work())
+        yield from (f"{work.summary}; `journal team` shows more" for work in session.team.list_unfinished_runs())
         yield "Type `help` for a list of commands, `quit` to exit."
 
     def _enable_completion(self) -> None:

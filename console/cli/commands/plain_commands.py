@@ -22,13 +22,13 @@ from console.cli.common.echo import echo
 from console.cli.common.settings import UsageError
 from console.cli.output.charts import print_charts
 from console.cli.output.plan_text import print_post_change_report
-from console.cli.output.tables import print_facts, print_findings, print_sections, print_tier
-from console.cluster.base.duration import format_span
+from console.cli.output.tables import print_findings, print_labelled_values, print_sections, print_tier
+from console.cluster.base.duration import format_time_span
 from console.cluster.base.immutable import Immutable
-from console.cluster.base.times import format_clock
+from console.cluster.base.times import format_time_of_day
 from console.cluster.events.changes import Change
 from console.cluster.history.samples import Sample
-from console.cluster.history.series import NOUN_BY_TIER, make_row_series
+from console.cluster.history.series import NODE_LABEL_BY_TIER, make_node_series
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import clean, suggest_name
 from console.presentation.nodes import list_components, present_node
@@ -63,7 +63,7 @@ class PlainCommand(Immutable):
     description: str
     handler: CommandHandler | None = None
     """Runs the command; returns an exit code, the arguments of another command to run, or None."""
-    short_for: str = ""
+    cli_equivalent: str = ""
     """The equivalent arguments of the command line."""
 
 
@@ -78,14 +78,14 @@ def _show_topology(context: PromptContext, args: list[str]) -> None:
 def _show_node(context: PromptContext, args: list[str]) -> None:
     snapshot = context.session.snapshot
     name = " ".join(args)
-    by_tier = {tier: sections for tier in NOUN_BY_TIER if (sections := present_node(snapshot, tier, name))}
+    by_tier = {tier: sections for tier in NODE_LABEL_BY_TIER if (sections := present_node(snapshot, tier, name))}
     if not by_tier:
         known = _list_names(snapshot)
         problem = f"unknown name '{name}'; {suggest_name(name, known)}" if name else "a name is required; "
         raise UsageError(f"show: {problem}available: {', '.join(known)}")
     for tier, (facts, *reports) in by_tier.items():
-        print_lines([f"{NOUN_BY_TIER[tier]} {name}"])
-        print_facts(facts.rows, "  ")
+        print_lines([f"{NODE_LABEL_BY_TIER[tier]} {name}"])
+        print_labelled_values(facts.rows, "  ")
         print_sections(reports, "  ")
         print_lines(_describe_charts(context.session.history, tier, name))
     own = [finding for finding in snapshot.findings if finding.subject == name]
@@ -107,9 +107,12 @@ def _list_names(snapshot: Snapshot) -> list[str]:
 
 def _describe_charts(samples: Sequence[Sample], tier: str, name: str) -> Iterator[str]:
     """The current, lowest and highest value of each chart of the screen."""
-    for curve in make_row_series(samples, tier, name):
+    for curve in make_node_series(samples, tier, name):
         if values := curve.known_values:
-            period, newest = format_span(samples[-1].at_s - samples[0].at_s), f"{values[-1]:.4g} {curve.unit}".strip()
+            period, newest = (
+                format_time_span(samples[-1].at_s - samples[0].at_s),
+                f"{values[-1]:.4g} {curve.unit}".strip(),
+            )
             yield f"  {curve.title} over {period}: now {newest}, min {min(values):.4g}, max {max(values):.4g}"
 
 
@@ -157,53 +160,65 @@ def _reverse(context: PromptContext, args: list[str]) -> list[str] | None:
 
 
 PLAIN_COMMANDS = (
-    PlainCommand("status", "", "Show all three tiers and the findings", short_for="status"),
+    PlainCommand("status", "", "Show all three tiers and the findings", cli_equivalent="status"),
     PlainCommand("servers", "[PATTERN]", "List application servers", partial(_list_tier, "app")),
     PlainCommand("balancers", "[PATTERN]", "List load balancers", partial(_list_tier, "balancer")),
     PlainCommand("members", "[PATTERN]", "List members of the replica set", partial(_list_tier, "replica_set")),
     PlainCommand("nodes", "[PATTERN]", "List hosts", partial(_list_tier, "node")),
     PlainCommand("show", "NAME", "Show all details of a node, with recent events and changes", _show_node),
     PlainCommand("topology", "", "Show request paths, conflicting health checks and failure domains", _show_topology),
-    PlainCommand("operations", "[MEMBER]", "List running operations, the longest first", short_for="operations"),
+    PlainCommand("operations", "[MEMBER]", "List running operations, the longest first", cli_equivalent="operations"),
     PlainCommand("findings", "", "Show problems and how to fix them", _show_findings),
     PlainCommand(
-        "requirements", "", "Show findings, and missing requirements of a fault-tolerant deployment", short_for="check"
+        "requirements",
+        "",
+        "Show findings, and missing requirements of a fault-tolerant deployment",
+        cli_equivalent="check",
     ),
     PlainCommand(
         "headroom",
         "",
         "Show the headroom with one node lost, and whether to scale out or up",
-        short_for="advise --for 0",
+        cli_equivalent="advise --for 0",
     ),
     PlainCommand("timeline", "", "Show incidents with their cause and impact, and changes", _show_timeline),
     PlainCommand("charts", "[PERIOD [NAME]]", "Summarize the recorded charts of up to 7 days", _show_charts),
-    PlainCommand("replay", "--at TIME", "Show the cluster at a time in the past", short_for="replay"),
-    PlainCommand("report", "[--at TIME]", "Print the report of an incident", short_for="report"),
+    PlainCommand("replay", "--at TIME", "Show the cluster at a time in the past", cli_equivalent="replay"),
+    PlainCommand("report", "[--at TIME]", "Print the report of an incident", cli_equivalent="report"),
     PlainCommand("events", "on|off", "Print events as they happen, or stop printing them", _switch_events),
-    PlainCommand("plan", "ACTION TARGET", "Show what an action would do, without changing anything", short_for="plan"),
     PlainCommand(
-        "run", "ACTION TARGET", "Show the plan, ask for confirmation, and run it; `run` can be omitted", short_for="run"
+        "plan", "ACTION TARGET", "Show what an action would do, without changing anything", cli_equivalent="plan"
     ),
-    PlainCommand("promote", "MEMBER", "Make a secondary the Primary", short_for="run promote"),
+    PlainCommand(
+        "run",
+        "ACTION TARGET",
+        "Show the plan, ask for confirmation, and run it; `run` can be omitted",
+        cli_equivalent="run",
+    ),
+    PlainCommand("promote", "MEMBER", "Make a secondary the Primary", cli_equivalent="run promote"),
     PlainCommand("follow", "", "Show the progress of the running or last change", _follow),
     PlainCommand("wayback", "", "Compare the cluster with before the last change, and reverse that change", _reverse),
-    PlainCommand("unfinished", "", "List interrupted runs", short_for="journal unfinished"),
-    PlainCommand("resume", "RUN", "Resume an interrupted run", short_for="journal resume"),
-    PlainCommand("undo", "RUN", "Roll back an interrupted run", short_for="journal undo"),
-    PlainCommand("close", "RUN", "Close an interrupted run without changing the cluster", short_for="journal close"),
-    PlainCommand("runbooks", "", "List runbooks for guided maintenance", short_for="runbook list"),
+    PlainCommand("unfinished", "", "List interrupted runs", cli_equivalent="journal unfinished"),
+    PlainCommand("resume", "RUN", "Resume an interrupted run", cli_equivalent="journal resume"),
+    PlainCommand("undo", "RUN", "Roll back an interrupted run", cli_equivalent="journal undo"),
+    PlainCommand(
+        "close", "RUN", "Close an interrupted run without changing the cluster", cli_equivalent="journal close"
+    ),
+    PlainCommand("runbooks", "", "List runbooks for guided maintenance", cli_equivalent="runbook list"),
     PlainCommand(
         "runbook",
         "show|run|resume|report NAME",
         "Show, start or resume a runbook, or print its report",
-        short_for="runbook",
+        cli_equivalent="runbook",
     ),
-    PlainCommand("approve", "RUN [--no]", "Approve a stage of another operator's runbook", short_for="runbook approve"),
     PlainCommand(
-        "journal", "[show|verify|copies]", "Show the journal, check it, or update its copies", short_for="journal"
+        "approve", "RUN [--no]", "Approve a stage of another operator's runbook", cli_equivalent="runbook approve"
     ),
-    PlainCommand("connections", "", "Test every connection in the cluster file", short_for="config test"),
-    PlainCommand("hosts", "[trust NODE]", "Show SSH access to each host, or trust a host key", short_for="hosts"),
+    PlainCommand(
+        "journal", "[show|verify|copies]", "Show the journal, check it, or update its copies", cli_equivalent="journal"
+    ),
+    PlainCommand("connections", "", "Test every connection in the cluster file", cli_equivalent="config test"),
+    PlainCommand("hosts", "[trust NODE]", "Show SSH access to each host, or trust a host key", cli_equivalent="hosts"),
     PlainCommand("whoami", "", "Show your user name, the cluster, and whether changes are allowed", _whoami),
     PlainCommand("help", "", "List all commands"),
     PlainCommand("quit", "", "Close this console"),
@@ -228,7 +243,7 @@ def parse_line(context: PromptContext, line: str) -> tuple[CommandHandler | None
     if name in ("events", "timeline") and rest and rest[0].startswith("-"):
         return None, [name, *rest]
     if command is not None:
-        return command.handler, rest if command.handler else [*(shlex.split(command.short_for) or [name]), *rest]
+        return command.handler, rest if command.handler else [*(shlex.split(command.cli_equivalent) or [name]), *rest]
     if name in actions:
         return None, _make_action_args(name, rest)
     if name in COMMAND_MODULES and name not in EXCLUDED_COMMANDS:
@@ -271,4 +286,4 @@ def print_lines(lines: Iterable[str]) -> None:
 
 
 def format_event(at: datetime, change: Change) -> str:
-    return f"{format_clock(at)} {change.subject}: {change.message}"
+    return f"{format_time_of_day(at)} {change.subject}: {change.message}"

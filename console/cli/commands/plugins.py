@@ -122,7 +122,7 @@ async def _test_plugin(name: str, change: str, as_json: bool) -> bool:
 
 def _record_test(file: ClusterFile, plugin: str, change: str, suites: list[SuiteRun]) -> None:
     """Record in the journal that changes will be tested. Raises UsageError or JournalError."""
-    if not any(trial.may_change for trial in suites):
+    if not any(trial.may_change_cluster for trial in suites):
         names = ", ".join(dict.fromkeys(trial.name for trial in suites))
         raise UsageError(f"--change {change}: plugin '{plugin}' has nothing of that name; it has: {names}")
     if file.table.environment.lower().startswith("prod"):
@@ -139,9 +139,9 @@ async def _run_trial(plugin: str, trial: SuiteRun, as_json: bool) -> bool:
     skipped = 0
     if not as_json:
         echo(f"plugin {plugin}, port {trial.suite.port}, {trial.name}")
-    async for outcome in run_suite(trial.suite, trial.subject, may_change=trial.may_change):
+    async for outcome in run_suite(trial.suite, trial.fixture, may_change=trial.may_change_cluster):
         broken = broken or outcome.result is BehaviourResult.FAILED
-        needs_change = outcome.result is BehaviourResult.SKIPPED and not trial.may_change
+        needs_change = outcome.result is BehaviourResult.SKIPPED and not trial.may_change_cluster
         skipped += needs_change
         if as_json:
             fields = {"plugin": plugin, "port": trial.suite.port, "name": trial.name}

@@ -22,8 +22,8 @@ from console.session import Session
 METRICS_HOST, METRICS_PORT = "127.0.0.1", 9478
 GC_THRESHOLD = 10_000
 """Lower than for short commands, so that the memory of closed connections is freed soon."""
-PROBLEM_INTERVAL_S = 5.0
-HOST_INTERVAL_FACTOR = 2
+PROBLEM_CHECK_INTERVAL_S = 5.0
+HOST_POLL_INTERVAL_FACTOR = 2
 """Commands on hosts are run less often than in a console; a failure still causes a read of the service at once."""
 
 
@@ -73,8 +73,8 @@ def _parse_address(address: str) -> tuple[str, int]:
 
 def _adapt_file(file: ClusterFile, write_probe: bool) -> None:
     """Drop the operators' credentials, so that the recorder can share their file without access to their secrets."""
-    file.table.watch.hosts_s *= HOST_INTERVAL_FACTOR
-    file.table.watch.services_s *= HOST_INTERVAL_FACTOR
+    file.table.watch.hosts_s *= HOST_POLL_INTERVAL_FACTOR
+    file.table.watch.services_s *= HOST_POLL_INTERVAL_FACTOR
     file.table.journal.clear()
     if file.table.replica_set and not write_probe:
         file.table.replica_set.pop("operator", None)
@@ -125,7 +125,7 @@ async def _check_lease_access(session: Session) -> None:
 async def _log_problems(recorder: Recorder, reloader: FileReloader) -> None:
     logged = logged_for_file = ""
     while True:
-        await asyncio.sleep(PROBLEM_INTERVAL_S)
+        await asyncio.sleep(PROBLEM_CHECK_INTERVAL_S)
         if recorder.problem != logged:
             logged = recorder.problem
             _log(logged or "recording continues")

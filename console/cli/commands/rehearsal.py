@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 
 from console import lab
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
 from console.change.runbook.conditions import CONDITIONS
 from console.change.runbook.execution import RunbookRun
@@ -20,15 +20,15 @@ from console.ports.config.clusterfile import ClusterFile
 from console.session import Session
 
 LAB_NAME = "rehearsal"
-SECOND_OPERATOR = "second-operator@rehearsal"
-TRAFFIC_KEYS = ("requests", "failed", "acknowledged", "lost", "write_gap_max_since_reset_s")
-ERROR_KEY = "not known"
+SIMULATED_APPROVER_NAME = "second-operator@rehearsal"
+TRAFFIC_REPORT_KEYS = ("requests", "failed", "acknowledged", "lost", "write_gap_max_since_reset_s")
+TRAFFIC_ERROR_KEY = "not known"
 """The key for the reason why there are no results."""
 FAULT_TIMEOUT_S = 60.0
 """Timeout until the lab shows the failure that the runbook is for."""
 
 
-async def run_rehearsal(runbook: Runbook, given: Mapping[str, Value], as_json: bool) -> int:
+async def run_rehearsal(runbook: Runbook, given: Mapping[str, ParameterValue], as_json: bool) -> int:
     """Run the rehearsal and return its exit code; without a terminal, every question is answered with yes.
 
     It has its own journal, so that its durations are not used in estimates for real clusters.
@@ -50,7 +50,7 @@ async def run_rehearsal(runbook: Runbook, given: Mapping[str, Value], as_json: b
     if as_json:
         echo_json({"runbook_run": run.progress.id, "kind": "traffic", **traffic})
     else:
-        echo(f"test traffic: {traffic.get(ERROR_KEY) or summarize_traffic(traffic)}")
+        echo(f"test traffic: {traffic.get(TRAFFIC_ERROR_KEY) or summarize_traffic(traffic)}")
         echo(f"report: watchkeeper --state-dir {state_dir} runbook report {run.progress.id}")
     return OUTCOME_EXIT_CODES[run.progress.outcome]
 
@@ -60,12 +60,12 @@ def _read_traffic(state_dir: Path) -> dict[str, object]:
     try:
         report = lab.read_traffic_report(LAB_NAME, state_dir)
     except lab.LabError as error:
-        return {ERROR_KEY: str(error)}
-    return {name: value for name, value in report.items() if name in TRAFFIC_KEYS}
+        return {TRAFFIC_ERROR_KEY: str(error)}
+    return {name: value for name, value in report.items() if name in TRAFFIC_REPORT_KEYS}
 
 
 async def _run(
-    runbook: Runbook, given: Mapping[str, Value], file: ClusterFile, state_dir: Path, as_json: bool
+    runbook: Runbook, given: Mapping[str, ParameterValue], file: ClusterFile, state_dir: Path, as_json: bool
 ) -> RunbookRun:
     interactive = sys.stdin.isatty()
     operator = TerminalOperator("a rehearsal", confirm_plans=not interactive, assume_yes=not interactive)
@@ -87,7 +87,7 @@ async def _approve_all(session: Session) -> None:
     async for snapshot in session.follow():
         for request in snapshot.approvals:
             if request.agreed is None and session.lease_store:
-                await session.lease_store.agree(request.id, SECOND_OPERATOR, agreed=True)
+                await session.lease_store.agree(request.id, SIMULATED_APPROVER_NAME, agreed=True)
 
 
 async def _wait_for_fault(runbook: Runbook, session: Session) -> None:

@@ -8,32 +8,36 @@ import click
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import (
     JSON_OPTION,
-    PATH_TYPE,
+    PATH_OPTION_TYPE,
     UsageError,
     can_show_tui,
     get_settings,
     with_common_options,
 )
 from console.cli.output.tables import print_snapshot
-from console.cluster.base.times import format_clock, format_time
+from console.cluster.base.times import format_time, format_time_of_day
 from console.cluster.events.grouping import EventLog
 from console.ports.config.clusterfile import ClusterFile
 from console.presentation.status_json import change_to_json, status_to_json
-from console.replay.archive import EXPORT_MARGIN, Archive
-from console.replay.player import RECENT_EVENTS, Moment, Player, ReplayStart
+from console.replay.archive import EXPORT_TIME_MARGIN, Archive
+from console.replay.player import RECENT_EVENTS_WINDOW, Player, ReplayPosition, ReplayStart
 from console.replay.typed_time import parse_time
 
-PRINTED_EVENTS = 10
-COUNT_TYPE = click.IntRange(-1000, 1000)
-LATEST_TIME = datetime(9000, 1, 1, tzinfo=UTC)
+MAX_PRINTED_EVENTS = 10
+COUNT_OPTION_TYPE = click.IntRange(-1000, 1000)
+MAX_REPLAY_TIME = datetime(9000, 1, 1, tzinfo=UTC)
 
 
 @click.command()
-@click.argument("path", metavar="[FILE]", type=PATH_TYPE, required=False)
+@click.argument("path", metavar="[FILE]", type=PATH_OPTION_TYPE, required=False)
 @click.option("--at", metavar="TIME", help="Time in UTC: 03:10, 2026-11-23T03:10 or -10m (default: the end).")
-@click.option("--event", "events", type=COUNT_TYPE, default=0, metavar="N", help="Then go N events forward, or back.")
-@click.option("--step", "steps", type=COUNT_TYPE, default=0, metavar="N", help="Then go N snapshots forward, or back.")
-@click.option("--export", "target", type=PATH_TYPE, metavar="FILE", help="Write a period to this new file.")
+@click.option(
+    "--event", "events", type=COUNT_OPTION_TYPE, default=0, metavar="N", help="Then go N events forward, or back."
+)
+@click.option(
+    "--step", "steps", type=COUNT_OPTION_TYPE, default=0, metavar="N", help="Then go N snapshots forward, or back."
+)
+@click.option("--export", "target", type=PATH_OPTION_TYPE, metavar="FILE", help="Write a period to this new file.")
 @click.option("--from", "start", metavar="TIME", help="Start of that period (default: 15 minutes before --at or --to).")
 @click.option("--to", "end", metavar="TIME", help="End of that period (default: 15 minutes after --at).")
 @JSON_OPTION
@@ -58,10 +62,10 @@ def replay(
         raise UsageError("--export cannot be combined with --json, --event or --step")
     archive, file = open_archive(path)
     player = Player(archive)
-    wanted = read_time(at, archive) if at else player.seek(LATEST_TIME).at
+    wanted = parse_replay_time(at, archive) if at else player.seek(MAX_REPLAY_TIME).at
     if target:
-        last = read_time(end, archive) if end else wanted + EXPORT_MARGIN
-        first = read_time(start, archive) if start else min(wanted, last) - EXPORT_MARGIN
+        last = parse_replay_time(end, archive) if end else wanted + EXPORT_TIME_MARGIN
+        first = parse_replay_time(start, archive) if start else min(wanted, last) - EXPORT_TIME_MARGIN
         if end and file and last < first:  # a time of day that has not come yet
             last = parse_time(end, datetime.now(UTC))
         echo("\n".join(archive.export(target, first, last)))
@@ -87,20 +91,22 @@ def open_archive(path: Path | None) -> tuple[Archive, ClusterFile | None]:
     return Archive.from_cluster(file, get_settings().state_dir), file
 
 
-def read_time(text: str, archive: Archive) -> datetime:
+def parse_replay_time(text: str, archive: Archive) -> datetime:
     """A typed time; in an exported file it is relative to the end of the file. Raises OperatorError."""
     if archive.state_dir is None:
         player = Player(archive)
-        end = player.seek(LATEST_TIME).at
+        end = player.seek(MAX_REPLAY_TIME).at
         past = parse_time(text, end, in_past=True)
         return parse_time(text, end) if player.seek(past).note else past
     return parse_time(text, datetime.now(UTC), in_past=True)
 
 
-def _print_moment(player: Player, moment: Moment, as_json: bool) -> None:
+def _print_moment(player: Player, moment: ReplayPosition, as_json: bool) -> None:
     recording, changes = player.archive.recording, player.read_recent_events(moment)
     # A search of the whole file takes seconds for a week, so it needs a reason.
-    is_suspect = moment.note or recording.find_damage(moment.at - RECENT_EVENTS, moment.at + RECENT_EVENTS)
+    is_suspect = moment.note or recording.find_damage(
+        moment.at - RECENT_EVENTS_WINDOW, moment.at + RECENT_EVENTS_WINDOW
+    )
     notes = list(filter(None, [moment.note, *recording.find_damage()])) if is_suspect else []
     if as_json:
         details = {"notes": notes, "events": [change_to_json(*event) for event in changes]}
@@ -115,11 +121,11 @@ def _print_moment(player: Player, moment: Moment, as_json: bool) -> None:
     for event in changes:
         events.appendleft(event)
     echo("last events:" if changes else "no event in the hour before")
-    for at, change in reversed(list(events)[:PRINTED_EVENTS]):
-        echo(f"  {format_clock(at)}  {change.message}")
+    for at, change in reversed(list(events)[:MAX_PRINTED_EVENTS]):
+        echo(f"  {format_time_of_day(at)}  {change.message}")
 
 
-def _open_console(player: Player, moment: Moment, file: ClusterFile | None) -> int:
+def _open_console(player: Player, moment: ReplayPosition, file: ClusterFile | None) -> int:
     from console.cli.commands.fleet import load_fleet
     from console.tui import run_console
 

@@ -6,22 +6,22 @@ from pathlib import Path
 
 import click
 
-from console.cli.commands.replay import LATEST_TIME, open_archive, read_time
+from console.cli.commands.replay import MAX_REPLAY_TIME, open_archive, parse_replay_time
 from console.cli.commands.timeline import read_rows
 from console.cli.common.echo import echo
-from console.cli.common.settings import PATH_TYPE, UsageError, get_settings, with_common_options
+from console.cli.common.settings import PATH_OPTION_TYPE, UsageError, get_settings, with_common_options
 from console.cluster.base.times import format_time
 from console.cluster.incidents.incident import Incident
 from console.cluster.incidents.timeline import build_timeline
 from console.replay.report import read_report
 from console.replay.report_formats import render_html, render_markdown
 
-TIME_TOLERANCE = timedelta(minutes=2)
-LISTED_INCIDENTS = 10
+INCIDENT_TIME_TOLERANCE = timedelta(minutes=2)
+MAX_LISTED_INCIDENTS = 10
 
 
 @click.command()
-@click.argument("path", metavar="[FILE]", type=PATH_TYPE, required=False)
+@click.argument("path", metavar="[FILE]", type=PATH_OPTION_TYPE, required=False)
 @click.option("--at", metavar="TIME", help="The incident at this time in UTC, such as 03:10 (default: the newest).")
 @click.option("--id", "incident_id", metavar="ID", help="The incident with this id, as in `timeline --json`.")
 @click.option("--html", "as_html", is_flag=True, help="Print one self-contained HTML file instead of Markdown.")
@@ -34,12 +34,12 @@ def report(path: Path | None, at: str | None, incident_id: str | None, as_html: 
     if at and incident_id:
         raise UsageError("Give --at or --id, not both")
     archive, file = open_archive(path)
-    wanted = read_time(at, archive) if at else None
+    wanted = parse_replay_time(at, archive) if at else None
     if file:
         rows, now = read_rows(file, get_settings().state_dir), datetime.now(UTC)
     else:
         rows = build_timeline(archive.recording.read_incidents(), archive.read_actions()[0])
-        last_frame = archive.recording.read_frame(LATEST_TIME)
+        last_frame = archive.recording.read_frame(MAX_REPLAY_TIME)
         now = last_frame.snapshot.at if last_frame else datetime.now(UTC)
     incidents = [row for row in rows if row.is_failure]
     if not incidents:
@@ -53,10 +53,16 @@ def _select_incident(incidents: Sequence[Incident], at: datetime | None, inciden
     """Of several at that time, the one that began nearest to it. Raises UsageError with the newest ones."""
     matches = [incident for incident in incidents if incident_id in (None, incident.id)]
     if at:
-        matches = [i for i in matches if i.started_at - TIME_TOLERANCE <= at <= (i.ended_at or at) + TIME_TOLERANCE]
+        matches = [
+            i
+            for i in matches
+            if i.started_at - INCIDENT_TIME_TOLERANCE <= at <= (i.ended_at or at) + INCIDENT_TIME_TOLERANCE
+        ]
         # A typed minute means all of its seconds.
-        matches.sort(key=lambda i: (i.started_at.replace(second=0, microsecond=0) != at, abs(i.get_offset_s(at))))
+        matches.sort(
+            key=lambda i: (i.started_at.replace(second=0, microsecond=0) != at, abs(i.get_seconds_since_start(at)))
+        )
     if matches:
         return matches[0]
-    known = "".join(f"\n  --id {incident.id}  {incident.title}" for incident in incidents[:LISTED_INCIDENTS])
+    known = "".join(f"\n  --id {incident.id}  {incident.title}" for incident in incidents[:MAX_LISTED_INCIDENTS])
     raise UsageError(f"No incident {f'at {format_time(at)}' if at else repr(incident_id)}. The newest are:{known}")

@@ -15,8 +15,8 @@ from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.protocols import Permission, TellsPermissions, Use
 
-GROUP_PATTERN = re.compile(r"\w[\w.-]*", re.ASCII)
-USE_DESCRIPTIONS = {
+UNIX_GROUP_PATTERN = re.compile(r"\w[\w.-]*", re.ASCII)
+ACCESS_LEVEL_DESCRIPTIONS = {
     Use.READ_ONLY: "all views, no changes",
     Use.OPERATOR: "also drain, ready, maint, weights, step-down, stop, start and restart",
     Use.ADMINISTRATOR: "all actions",
@@ -40,7 +40,7 @@ def roles(use: str | None, unix_group: str, as_json: bool) -> None:
     They are text for mongosh, haproxy.cfg, sudoers and others. Nothing is changed. Exit code 3 if a part is missing,
     for example because a host cannot be reached.
     """
-    if unix_group and not GROUP_PATTERN.fullmatch(unix_group):
+    if unix_group and not UNIX_GROUP_PATTERN.fullmatch(unix_group):
         raise UsageError("--group: expected the name of a Unix group, such as operators")
     uses = [Use(use)] if use else [*Use]
     by_use = run_blocking(_list_permissions(get_settings().read_cluster_file(), uses, unix_group))
@@ -79,7 +79,7 @@ def _merge(answers: Sequence[Sequence[Permission]], unix_group: str) -> list[Per
     """One permission for each place, with every line once."""
     by_location: dict[str, list[Permission]] = {}
     for permission in (item for group in answers for item in group):
-        text = (unix_group and permission.group_text.replace("{group}", unix_group)) or permission.text
+        text = (unix_group and permission.unix_group_template.replace("{group}", unix_group)) or permission.text
         by_location.setdefault(permission.where, []).append(replace(permission, text=text))
     return [
         Permission(
@@ -98,7 +98,7 @@ def _make_document(permission: Permission) -> dict[str, Any]:
 
 
 def _format_permissions(use: Use, permissions: Sequence[Permission]) -> str:
-    parts = [f"{permissions[0].comment if permissions else '#'} {use}: {USE_DESCRIPTIONS[use]}"]
+    parts = [f"{permissions[0].comment if permissions else '#'} {use}: {ACCESS_LEVEL_DESCRIPTIONS[use]}"]
     for item in permissions:
         note = item.note and f"{item.comment} {item.note}"
         missing = item.problem and f"{item.comment} MISSING: {item.problem}"

@@ -8,7 +8,7 @@ import click
 from msgspec.structs import replace
 
 from console.change.journal import JOURNAL_FILE, Journal, Record
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.planning.data_wait import find_unread_inspection
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.approval import answer_approval
@@ -28,8 +28,8 @@ from console.cli.commands.rehearsal import run_rehearsal
 from console.cli.commands.runbook_run import (
     OUTCOME_EXIT_CODES,
     TerminalOperator,
-    adapt_to_unattended,
-    check_answerable,
+    adapt_for_unattended_run,
+    check_questions_answerable,
     follow_runbook,
     follow_stages,
 )
@@ -44,13 +44,13 @@ from console.cli.commands.team import (
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_LINES_OPTION, UsageError, get_settings, with_common_options
 from console.cli.output.report_svg import render_html_report, write_screenshots
-from console.cli.output.tables import format_row, print_facts, print_sections
+from console.cli.output.tables import format_row, print_labelled_values, print_sections
 from console.cluster.snapshot import Approval
 from console.cluster.text import clean
 from console.ports.protocols import Refused, Unclear
 from console.presentation.plan_json import plan_to_json
 from console.presentation.plans import present_impact, present_result
-from console.presentation.rows import Row, Section, list_facts, make_remark
+from console.presentation.rows import Row, Section, make_labelled_rows, make_note_row
 from console.presentation.runbooks import DRY_RUN_STATUS, present_purpose, present_stages
 from console.session import Session
 
@@ -92,15 +92,19 @@ def show(name: str) -> None:
     book = load_runbook(name, get_settings().config_dir)
     cluster = get_settings().read_cluster_file().table.name if get_settings().cluster else ""
     table, duration = book.table, estimate_duration(_read_records(), book, cluster=cluster)
-    print_facts([Row("", table.title), *present_purpose(book), Row("", f"\n{table.about}\n\n" if table.about else "")])
+    print_labelled_values(
+        [Row("", table.title), *present_purpose(book), Row("", f"\n{table.about}\n\n" if table.about else "")]
+    )
     parameters = [
-        Row(f"--param {param.name}=… ({param.type})", param.says, details=list_facts({"default": param.default}))
+        Row(
+            f"--param {param.name}=… ({param.type})", param.says, details=make_labelled_rows({"default": param.default})
+        )
         for param in table.parameters
     ]
-    times = {stage.key: [make_remark(f"took {stage.summary}")] for stage in duration.stages if stage.duration}
+    times = {stage.key: [make_note_row(f"took {stage.summary}")] for stage in duration.stages if stage.duration}
     sections = Section("Parameters", parameters), Section("Stages", present_stages(table.stages, {}, times))
     print_sections(section for section in sections if section.rows)
-    print_facts([Row("Duration", duration.summary)])
+    print_labelled_values([Row("Duration", duration.summary)])
 
 
 @runbook.command()
@@ -140,7 +144,7 @@ def run(
         raise click.exceptions.Exit(run_blocking(run_rehearsal(book, given, as_json)))
     values = book.resolve_values(given)
     if confirm is not None:
-        book = adapt_to_unattended(book)
+        book = adapt_for_unattended_run(book)
     if dry:
         raise click.exceptions.Exit(run_blocking(_print_dry_run(book, values, as_json)))
     reason = require_reason(reason)
@@ -189,8 +193,8 @@ def resume(
             progress = (takeover.review.progress if takeover else None) or read_progress(
                 require_journal(session), run_id
             )
-            book = _drop_stages(progress.runbook) if roll_back or progress.rolling_back else progress.runbook
-            check_answerable(book, file, confirm)
+            book = _drop_stages(progress.runbook) if roll_back or progress.is_rolling_back else progress.runbook
+            check_questions_answerable(book, file, confirm)
             if takeover:
                 await confirm_takeover(session, takeover, progress.reason, is_confirmed=take_over)
             operator = TerminalOperator(progress.reason, confirm_plans=confirm is not None, accept_state=accept_state)
@@ -258,7 +262,7 @@ def report_run(run_id: str, as_html: bool, folder: Path | None) -> None:
     ends = (r.detail for r in records if r.kind == RUN_FINISHED and r.detail.get("runbook_run") == run_id)
     has_ended_here = any(end.get("outcome") in ("done", "unwound") for end in ends)
     shared = [] if has_ended_here else read_foreign_records(run_id, records)
-    report = replace(read_report(shared or records, run_id), is_from_replica_set=bool(shared))
+    report = replace(read_report(shared or records, run_id), is_from_shared_records=bool(shared))
     echo(render_html_report(report) if as_html else render_markdown(report), nl=False)
     if folder:
         for path in write_screenshots(report, folder):
@@ -279,7 +283,7 @@ def _execute(
 ) -> int:
     """Run it on the selected cluster and return the exit code. Raises UsageError."""
     file = get_settings().read_cluster_file()
-    check_answerable(book, file, confirm)
+    check_questions_answerable(book, file, confirm)
 
     async def execute() -> RunbookRun:
         async with open_session(file, read_only=get_settings().read_only) as session:
@@ -288,10 +292,10 @@ def _execute(
     return OUTCOME_EXIT_CODES[run_blocking(execute()).progress.outcome]
 
 
-async def _print_dry_run(book: Runbook, values: Mapping[str, Value], as_json: bool) -> int:
+async def _print_dry_run(book: Runbook, values: Mapping[str, ParameterValue], as_json: bool) -> int:
     """Print the plan of every stage, assuming that the previous ones succeed; returns 3 if one would be refused."""
     async with open_session(get_settings().read_cluster_file()) as session:
-        for action in filter(lambda action: action.inspection, book.actions):
+        for action in filter(lambda action: action.inspection_topic, book.actions):
             await session.watch.inspect(*map(action.make_request, action.list_targets(await session.refresh())))
         snapshot = await session.refresh(*(node.name for node in session.file.table.nodes))
         book.check_names(values, snapshot)
@@ -312,7 +316,9 @@ async def _print_dry_run(book: Runbook, values: Mapping[str, Value], as_json: bo
             result = stage.message
             if stage.status == "ok" and stage.plan:
                 result = format_row(present_result(stage.plan)._replace(label=stage.plan.title))
-            print_facts([Row(f"{DRY_RUN_STATUS[stage.status].label:<12}{stage.key}  {clean(stage.title)}", result)])
+            print_labelled_values(
+                [Row(f"{DRY_RUN_STATUS[stage.status].label:<12}{stage.key}  {clean(stage.title)}", result)]
+            )
     if (worst := combine_impacts(stages)) and not as_json:
         impact = present_impact(worst, has_warnings=any(stage.has_warnings for stage in stages))
         echo(f"overall     worst {format_row(impact)}")

@@ -11,14 +11,21 @@ from console.change.model.plan import Plan
 from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import BUNDLED_DIR
-from console.change.runbook.operator import CONTINUE, Answer, Choice, Operator, RunbookEvent, StageQuestion
-from console.change.team.checks import check_files
-from console.cli.commands.change import ask_choice, choose_at_deadline, stop_on_signals
+from console.change.runbook.operator import (
+    CONTINUE_CHOICE,
+    Answer,
+    Operator,
+    OperatorChoice,
+    RunbookEvent,
+    StageQuestion,
+)
+from console.change.team.checks import check_cluster_files_match
+from console.cli.commands.change import ask_choice, ask_deadline_choice, stop_on_signals
 from console.cli.commands.status import ask_operator
 from console.cli.common.echo import echo, echo_json, ignore_output_errors
 from console.cli.common.settings import UsageError
 from console.cli.output.plan_text import print_event, print_plan
-from console.cli.output.tables import print_facts
+from console.cli.output.tables import print_labelled_values
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
 from console.presentation.plan_json import event_to_json, plan_to_json
@@ -26,8 +33,8 @@ from console.presentation.plans import present_check
 from console.session import Session
 
 OUTCOME_EXIT_CODES = {"done": 0, "unwound": 0, "stopped": 3}
-PROBLEM_CHOICES: dict[str, tuple[Choice, str]] = {
-    "continue": (CONTINUE, "accept the current state of the cluster"),
+FAILED_STAGE_CHOICES: dict[str, tuple[OperatorChoice, str]] = {
+    "continue": (CONTINUE_CHOICE, "accept the current state of the cluster"),
     "retry": ("again", "check again, and repeat the stage"),
     "skip": ("skip", "leave out this stage; a reason is required"),
     "stop": ("stop", "the runbook can be resumed later"),
@@ -49,7 +56,7 @@ class TerminalOperator:
         self._accept_state = accept_state
 
     @property
-    def is_present(self) -> bool:
+    def is_interactive(self) -> bool:
         """A person answers. Otherwise a step keeps waiting after its deadline, which scripts rely on."""
         return not self._confirm_plans and sys.stdin.isatty()
 
@@ -59,7 +66,7 @@ class TerminalOperator:
             return await self._confirm_plan(question.plan, question.confirm_text)
         if question.kind == "problem":
             return await self._resolve_problem(question)
-        for fact in question.target_facts:
+        for fact in question.target_details:
             echo(f"  {clean(fact, limit=1000)}", err=True)
         *steps, last = question.message.splitlines() or [""]
         if question.kind == "manual":
@@ -68,7 +75,7 @@ class TerminalOperator:
             echo(clean(step, limit=1000), err=True)
         prompt = partial(click.confirm, clean(last, limit=1000), default=False, err=True)
         yes = self._assume_yes or await ask_operator(prompt)
-        return Answer(choice=CONTINUE if yes else "stop")
+        return Answer(choice=CONTINUE_CHOICE if yes else "stop")
 
     def show_notice(self, event: RunbookEvent) -> None:
         with ignore_output_errors():
@@ -79,23 +86,23 @@ class TerminalOperator:
             self._reason, typed_name=name, skip_cooldown=True, interactive=not self._confirm_plans
         )
         if self._confirm_plans:
-            return Answer(choice=CONTINUE, confirmation=confirmation)
+            return Answer(choice=CONTINUE_CHOICE, confirmation=confirmation)
         print_plan(plan)
         expected, typed = name or "yes", ""
         while typed not in (expected, "skip", "stop"):
             typed = await _ask_text(f"Type {expected} to confirm, `skip` or `stop`")
         if typed == "skip":
             return Answer(choice="skip", reason=await _ask_text("reason for skipping this stage"))
-        return Answer(choice=CONTINUE, confirmation=confirmation) if typed == expected else Answer(choice="stop")
+        return Answer(choice=CONTINUE_CHOICE, confirmation=confirmation) if typed == expected else Answer(choice="stop")
 
     async def _resolve_problem(self, question: StageQuestion) -> Answer:
-        if self._accept_state and CONTINUE in question.choices:
+        if self._accept_state and CONTINUE_CHOICE in question.choices:
             self._accept_state = False  # it applies to the present state only, not to later problems
-            return Answer(choice=CONTINUE)
-        if not self.is_present:
+            return Answer(choice=CONTINUE_CHOICE)
+        if not self.is_interactive:
             return Answer(choice="stop")
-        choices = {name: text for name, (choice, text) in PROBLEM_CHOICES.items() if choice in question.choices}
-        choice, _ = PROBLEM_CHOICES[await ask_operator(partial(ask_choice, "choose", choices, "stop"))]
+        choices = {name: text for name, (choice, text) in FAILED_STAGE_CHOICES.items() if choice in question.choices}
+        choice, _ = FAILED_STAGE_CHOICES[await ask_operator(partial(ask_choice, "choose", choices, "stop"))]
         reason = await _ask_text("reason for skipping this stage") if choice == "skip" else ""
         return Answer(choice=choice, reason=reason)
 
@@ -104,7 +111,7 @@ async def _ask_text(prompt: str) -> str:
     return str(await ask_operator(partial(click.prompt, prompt, err=True)))
 
 
-def adapt_to_unattended(runbook: Runbook) -> Runbook:
+def adapt_for_unattended_run(runbook: Runbook) -> Runbook:
     """Without a terminal, the bundled rolling-patch has the stages of rolling-restart: existing scripts rely on it."""
     if sys.stdin.isatty() or runbook.path != BUNDLED_DIR / "rolling-patch.toml":
         return runbook
@@ -117,7 +124,7 @@ def adapt_to_unattended(runbook: Runbook) -> Runbook:
     return Runbook(runbook.name, restart.table, restart.path, restart.text)
 
 
-def check_answerable(runbook: Runbook, file: ClusterFile, confirm: str | None) -> None:
+def check_questions_answerable(runbook: Runbook, file: ClusterFile, confirm: str | None) -> None:
     """Raises UsageError if the runbook will ask something that cannot be answered, or `confirm` is wrong."""
     if not sys.stdin.isatty():
         if any(stage.is_interactive for stage in runbook.table.stages):
@@ -141,14 +148,14 @@ async def follow_runbook(
 
 async def follow_stages(session: Session, operator: TerminalOperator, run: RunbookRun, as_json: bool) -> RunbookRun:
     """Execute a run that was started or resumed, and print its progress."""
-    for check in check_files(session.team, session.file.layout):  # with --confirm, no plan is shown
+    for check in check_cluster_files_match(session.team, session.file.layout):  # with --confirm, no plan is shown
         echo(f"warning: {check.describe()}", err=True)
     with stop_on_signals(run.stop), session.reloader.pause():
         async for event in run.execute():
             with ignore_output_errors():
                 _print_progress(event, run, as_json)
-            if event.run_event and event.run_event.choices and session.run and operator.is_present and not as_json:
-                session.run.answer(await choose_at_deadline(event.run_event, as_json))
+            if event.run_event and event.run_event.choices and session.run and operator.is_interactive and not as_json:
+                session.run.answer(await ask_deadline_choice(event.run_event, as_json))
     return run
 
 
@@ -164,7 +171,7 @@ def _print_progress(event: RunbookEvent, run: RunbookRun, as_json: bool) -> None
     elif event.run_event:
         print_event(event.run_event)
     elif check := event.check:
-        print_facts([present_check(check)], "  ")
+        print_labelled_values([present_check(check)], "  ")
     elif event.kind == "stage" and event.task:
         echo(f"{event.task.key}  {clean(event.task.title)}")
         for line in event.message.splitlines():  # it may have several paragraphs

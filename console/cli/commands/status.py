@@ -11,9 +11,9 @@ import click
 
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_LINES_OPTION, JSON_OPTION, DurationRange, get_settings, with_common_options
-from console.cli.output.tables import print_findings, print_service, print_snapshot
-from console.cluster.base.times import format_clock
-from console.cluster.diagnoses.console_state import detect_unread_nodes
+from console.cli.output.tables import print_findings, print_service_status, print_snapshot
+from console.cluster.base.times import format_time_of_day
+from console.cluster.diagnoses.console_state import detect_nodes_not_read_yet
 from console.cluster.diagnoses.finding import sort_findings
 from console.cluster.diagnoses.requirements import check_requirements
 from console.cluster.events.changes import Change, ChangeTracker
@@ -22,18 +22,18 @@ from console.ports.config.clusterfile import ClusterFile
 from console.presentation.status_json import change_to_json, finding_to_json, service_to_json, status_to_json
 from console.session import Session
 
-T = TypeVar("T")
+ResultT = TypeVar("ResultT")
 READ_TIMEOUT_S = 15.0
 """How long commands try to read all of the cluster on a busy machine."""
 
 
-def run_blocking(work: Coroutine[Any, Any, T]) -> T:
+def run_blocking(work: Coroutine[Any, Any, ResultT]) -> ResultT:
     """Run a coroutine and return its result, in a new event loop or in that of the plain prompt."""
     background = get_settings().background_loop
     return background.run(work) if background else asyncio.run(work)
 
 
-async def ask_operator(question: Callable[[], T]) -> T:
+async def ask_operator(question: Callable[[], ResultT]) -> ResultT:
     """Ask the operator without blocking the event loop. Raises click.Abort."""
     background = get_settings().background_loop
     return await (background.ask(question) if background else asyncio.to_thread(question))
@@ -84,14 +84,14 @@ def check(as_json: bool) -> None:
     file = get_settings().read_cluster_file()
     members = (node.name for node in file.table.nodes if "member" in node.roles and node.size)
     snapshot = run_blocking(read_snapshot(file, *members, faults=True))  # to compare their cache size with their memory
-    findings = sort_findings((*detect_unread_nodes(snapshot), *snapshot.findings, *check_requirements(snapshot)))
+    findings = sort_findings((*detect_nodes_not_read_yet(snapshot), *snapshot.findings, *check_requirements(snapshot)))
     if as_json:
         documents = [finding_to_json(finding, snapshot) for finding in findings]
         echo_json({"cluster": snapshot.cluster, **service_to_json(snapshot), "findings": documents})
     else:
         print_findings(findings, snapshot)
-        print_service(snapshot)
-    if snapshot.service.failing or any(finding.severity is Severity.CRITICAL for finding in findings):
+        print_service_status(snapshot)
+    if snapshot.service.is_failing or any(finding.severity is Severity.CRITICAL for finding in findings):
         raise click.exceptions.Exit(3)
 
 
@@ -123,7 +123,7 @@ async def read_snapshot(file: ClusterFile, *nodes: str, faults: bool = False) ->
         deadline_s = time.monotonic() + READ_TIMEOUT_S
         while True:
             snapshot = await session.refresh(*nodes)
-            if not any(detect_unread_nodes(snapshot)) or time.monotonic() > deadline_s:
+            if not any(detect_nodes_not_read_yet(snapshot)) or time.monotonic() > deadline_s:
                 break
         subjects = {f.subject for f in snapshot.findings if f.severity is not Severity.INFO} if faults else set()
         faulty = [node.name for node in snapshot.nodes if node.has_service and node.name in subjects]
@@ -138,7 +138,7 @@ async def watch_changes(session: Session, seconds: float | None) -> AsyncIterato
     with suppress(TimeoutError):
         async with asyncio.timeout(seconds), aclosing(session.follow()) as snapshots:
             async for snapshot in snapshots:
-                for change in tracker.advance(snapshot):
+                for change in tracker.detect_changes(snapshot):
                     yield snapshot.at, change
 
 
@@ -167,4 +167,4 @@ async def _print_events(file: ClusterFile, as_json: bool, seconds: float | None)
             if as_json:
                 echo_json(change_to_json(at, change))
             else:
-                echo(f"{format_clock(at, 'milliseconds')}  {change.subject}: {change.message}")
+                echo(f"{format_time_of_day(at, 'milliseconds')}  {change.subject}: {change.message}")

@@ -9,7 +9,7 @@ import click
 
 from console.change.journal import JOURNAL_FILE, Record
 from console.change.takeover.transfer import Takeover, TakeoverRefused, read_shared_records
-from console.change.team.checks import check_files
+from console.change.team.checks import check_cluster_files_match
 from console.change.team.sharing import list_team_problems
 from console.change.team.work import list_shared_changes
 from console.cli.commands.status import ask_operator, open_session, run_blocking
@@ -20,7 +20,7 @@ from console.cluster.base.times import format_time
 from console.cluster.text import clean
 from console.ports.system.error import OperatorError
 from console.ports.team.board import UNSUPPORTED_REASON
-from console.ports.team.summaries import SharedWork
+from console.ports.team.summaries import SharedRun
 from console.presentation.records import summarize_change, summarize_record
 from console.presentation.team import present_takeover
 from console.session import Session
@@ -51,7 +51,7 @@ def print_unfinished_work() -> None:
 
     async def print_work() -> None:
         async with _open_team() as session:
-            for line in (*session.team.list_problems(), *map(_describe_work, session.team.list_unfinished_work())):
+            for line in (*session.team.list_problems(), *map(_describe_work, session.team.list_unfinished_runs())):
                 echo(clean(line, limit=1000), err=True)
 
     with suppress(UsageError, OperatorError, OSError):  # the local journal can be read without a cluster file
@@ -73,7 +73,7 @@ async def prepare_takeover(session: Session, run: str, *, is_runbook: bool, need
     """Review and print the run of another operator; None for a run of this journal. Raises TakeoverError."""
     if session.sharing:
         await session.sharing.sync()
-    if (work := session.team.find_foreign_work(run)) is None:
+    if (work := session.team.find_run_of_others(run)) is None:
         _print_problems(session)
         return None
     if work.is_unfinished and (work.id, work.is_runbook) != (run, is_runbook):
@@ -85,7 +85,7 @@ async def prepare_takeover(session: Session, run: str, *, is_runbook: bool, need
     except TakeoverRefused as refusal:
         raise TakeoverError(str(refusal)) from None
     with redirect_stdout(sys.stderr):  # stdout may be JSON
-        echo(clean(f"{work.line.subject} belongs to {work.owner}"))
+        echo(clean(f"{work.main_change.subject} belongs to {work.owner}"))
         print_sections(present_takeover(takeover.review))
     return takeover
 
@@ -123,7 +123,7 @@ async def _open_team() -> AsyncIterator[Session]:
 async def _read_team_records(run: str, ignored_journal_ids: Collection[str] = ()) -> list[Record]:
     """Empty if the run is not shared. Raises UsageError or OperatorError."""
     async with _open_team() as session:
-        work = session.team.find_work(run)
+        work = session.team.find_run(run)
         if work and work.journal_id not in ignored_journal_ids:
             return await read_shared_records(session.team, work.id, session.cluster)
         _print_problems(session)
@@ -135,20 +135,20 @@ async def _print_changes(as_json: bool) -> None:
         board = session.team
         if board.problem or not board.is_supported:
             raise UsageError(clean(f"Cannot read the changes of the team: {board.problem or UNSUPPORTED_REASON}", 1000))
-        works = {work.id: work for work in board.list_work()}
+        works = {work.id: work for work in board.list_runs()}
         for change in reversed(list_shared_changes(works.values())):
             if as_json:
                 work = works.get(change.run)
-                state = {"owner": work.owner, "position": work.position} if work and work.is_unfinished else None
+                state = {"owner": work.owner, "position": work.progress_text} if work and work.is_unfinished else None
                 request = {"at": change.at, "who": change.operator, "what": change.subject, "why": change.reason}
                 echo_json({**request, "outcome": change.outcome, "run": change.run, "unfinished": state})
             else:
                 echo(clean(f"{change.run}  {summarize_change(change)}", limit=1000))
         if not works:
             echo("no changes were shared yet", err=True)
-        for unfinished in board.list_unfinished_work():
+        for unfinished in board.list_unfinished_runs():
             echo(clean(_describe_work(unfinished), limit=1000), err=as_json)
-        for check in check_files(board, session.file.layout):
+        for check in check_cluster_files_match(board, session.file.layout):
             echo(f"warning: {check.describe()}", err=True)
         _print_problems(session)
 
@@ -166,7 +166,7 @@ async def _print_steps(run: str, as_json: bool) -> None:
         echo(clean("  ".join(filter(None, columns)), limit=1000))
 
 
-def _describe_work(work: SharedWork) -> str:
+def _describe_work(work: SharedRun) -> str:
     return work.summary if work.is_running else f"{work.summary}; `{work.resume_command}` takes it over"
 
 

@@ -21,8 +21,8 @@ from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.system.error import OperatorError
 from console.presentation.incidents import (
-    NO_ROWS,
-    SOURCES,
+    DATA_SOURCES_NOTE,
+    EMPTY_TIMELINE_TEXT,
     describe_history_problem,
     incident_to_json,
     present_events,
@@ -30,7 +30,7 @@ from console.presentation.incidents import (
 )
 from console.recording.location import find_recording_path
 from console.recording.reader import Recording
-from console.recording.writer import MAX_DELAY_S
+from console.recording.writer import MAX_SNAPSHOT_DELAY_S
 from console.session import Session
 
 TICK_INTERVAL_S = 1.0
@@ -56,7 +56,7 @@ def timeline(as_json: bool, as_markdown: bool, with_events: bool, seconds: float
     file, state_dir = get_settings().read_cluster_file(), get_settings().state_dir
     rows = read_rows(file, state_dir, seconds)
     if as_markdown:
-        echo(render_markdown(file.table.name, rows, datetime.now(UTC), SOURCES), nl=False)
+        echo(render_markdown(file.table.name, rows, datetime.now(UTC), DATA_SOURCES_NOTE), nl=False)
     elif as_json:
         for row in rows:
             echo_json(incident_to_json(row))
@@ -88,13 +88,13 @@ def format_timeline(rows: Sequence[Incident], *, with_events: bool = False) -> I
                 yield f"  {detail.label if detail.label != label else '':<12}  {detail.value}"
                 label = detail.label
     if not rows:
-        yield NO_ROWS
+        yield EMPTY_TIMELINE_TEXT
 
 
 async def _observe(file: ClusterFile, state_dir: Path, seconds: float | None) -> IncidentTracker:
     async with open_session(file, once=not seconds) as session:
         await session.refresh(*session.plugins.services)
-        await session.watch.read_set_history()
+        await session.watch.read_replica_set_history()
         if problem := describe_history_problem(session.snapshot):
             _warn(problem)
         tracker = session.recorder.tracker if session.recorder else _load_tracker(file, state_dir)
@@ -102,27 +102,27 @@ async def _observe(file: ClusterFile, state_dir: Path, seconds: float | None) ->
             await asyncio.sleep(seconds or 0)
             session.recorder.observe()
             return tracker
-        tracker.advance(session.snapshot)
+        tracker.update(session.snapshot)
         if seconds:
             echo(f"watching {session.cluster} for {seconds:g} s", err=True)
             with suppress(TimeoutError):
                 async with asyncio.timeout(seconds):
                     await asyncio.gather(_follow(session, tracker), _tick(session, tracker))
-        if tracker.obstacle:
-            _warn(f"The latest incidents may be missing: {tracker.obstacle}.")
+        if tracker.unobserved_reason:
+            _warn(f"The latest incidents may be missing: {tracker.unobserved_reason}.")
         return tracker
 
 
 async def _follow(session: Session, tracker: IncidentTracker) -> None:
     async with aclosing(session.follow()) as snapshots:
         async for snapshot in snapshots:
-            tracker.advance(snapshot)
+            tracker.update(snapshot)
 
 
 async def _tick(session: Session, tracker: IncidentTracker) -> None:
     while True:
         await asyncio.sleep(TICK_INTERVAL_S)
-        tracker.advance(session.snapshot)
+        tracker.update(session.snapshot)
 
 
 def _load_tracker(file: ClusterFile, state_dir: Path) -> IncidentTracker:
@@ -131,7 +131,7 @@ def _load_tracker(file: ClusterFile, state_dir: Path) -> IncidentTracker:
         if not recording.exists():
             return IncidentTracker()
         until = max((period.end for period in recording.list_periods() if period.start <= now), default=None)
-        is_running = until is not None and (now - until).total_seconds() < MAX_DELAY_S
+        is_running = until is not None and (now - until).total_seconds() < MAX_SNAPSHOT_DELAY_S
         return IncidentTracker(recording.read_incidents(), now if is_running else until)
     except OperatorError as error:
         _warn(f"Recorded incidents are missing: {error}")

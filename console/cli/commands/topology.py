@@ -18,7 +18,7 @@ from console.cluster.assessment.topology import (
 )
 from console.cluster.snapshot import AppServer, Snapshot
 from console.cluster.text import clean
-from console.presentation.topology import present_domain, present_reports
+from console.presentation.topology import present_failure_domain, present_health_reports
 
 
 @click.command()
@@ -109,6 +109,6 @@ def print_topology(snapshot: Snapshot) -> None:
         sort_by_domain(snapshot.app_servers),
         sort_by_domain(snapshot.replica_set.members),
     )
-    reports = [present_reports(snapshot, part) for tier in tiers for part in tier]
-    for title, rows in (*reports, *map(present_domain, list_domains(snapshot))):
+    reports = [present_health_reports(snapshot, part) for tier in tiers for part in tier]
+    for title, rows in (*reports, *map(present_failure_domain, list_domains(snapshot))):
         echo(clean(f"{title}: {'; '.join(map(format_row, rows))}", limit=4000))

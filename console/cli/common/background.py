@@ -13,7 +13,7 @@ import click
 
 from console.cli.common.signals import SignalHandler
 
-T = TypeVar("T")
+ResultT = TypeVar("ResultT")
 CANCEL_TIMEOUT_S = 5.0
 
 
@@ -32,11 +32,11 @@ class BackgroundLoop:
         self._thread = threading.Thread(target=self._loop.run_forever, name="background", daemon=True)
         self._thread.start()
 
-    def run(self, work: Coroutine[Any, Any, T]) -> T:
+    def run(self, work: Coroutine[Any, Any, ResultT]) -> ResultT:
         """Wait for the result of work, and ask its questions meanwhile. Raises KeyboardInterrupt if cancelled."""
         context = click.get_current_context(silent=True)
 
-        async def run_in_context() -> T:
+        async def run_in_context() -> ResultT:
             self._task = asyncio.current_task()
             if context is None:
                 return await work
@@ -69,9 +69,9 @@ class BackgroundLoop:
         if self._task is not None:
             self._loop.call_soon_threadsafe(self._task.cancel)
 
-    async def ask(self, question: Callable[[], T]) -> T:
+    async def ask(self, question: Callable[[], ResultT]) -> ResultT:
         """Ask a question in the main thread. Raises click.Abort if it is not answered."""
-        future: asyncio.Future[T] = self._loop.create_future()
+        future: asyncio.Future[ResultT] = self._loop.create_future()
 
         def resolve(complete: Callable[[], None]) -> None:
             if not future.done():

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import click
 import platformdirs
 
-from console.cluster.base.duration import DURATION_HINT, Duration
+from console.cluster.base.duration import DURATION_FORMAT_HINT, Duration
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.config.locations import find_clusters
 from console.ports.plugins import PluginLoader, find_bundled_dir
@@ -21,9 +21,9 @@ if TYPE_CHECKING:
     from console.session import Session
 
 APP_NAME = "watchkeeper"
-Command = TypeVar("Command", bound=Callable[..., Any])
-PATH_TYPE = click.Path(path_type=Path)
-CLUSTER_HELP = "Cluster file, or its name (default: WATCHKEEPER_CLUSTER, or the only cluster file)."
+CommandT = TypeVar("CommandT", bound=Callable[..., Any])
+PATH_OPTION_TYPE = click.Path(path_type=Path)
+CLUSTER_OPTION_HELP = "Cluster file, or its name (default: WATCHKEEPER_CLUSTER, or the only cluster file)."
 STATE_DIR_HELP = "Directory of the journal and the lab (default: WATCHKEEPER_STATE_DIR, or as `info` shows)."
 JSON_OPTION = click.option("--json", "as_json", is_flag=True, help="Print one JSON document.")
 JSON_LINES_OPTION = click.option("--json", "as_json", is_flag=True, help="Print one JSON object per line.")
@@ -39,7 +39,7 @@ class DurationRange(click.FloatRange):
         try:
             seconds = float(Duration(value))
         except ValueError:
-            self.fail(f"expected {DURATION_HINT}, got '{value}'", param, ctx)
+            self.fail(f"expected {DURATION_FORMAT_HINT}, got '{value}'", param, ctx)
         return float(super().convert(seconds, param, ctx))
 
 
@@ -136,11 +136,11 @@ class Settings:
         raise UsageError(f"No cluster '{selected}': no such file or name; available: {names}")
 
 
-def with_common_options(command: Command) -> Command:
+def with_common_options(command: CommandT) -> CommandT:
     """Add the options that every command has."""
     option = partial(click.option, expose_value=False, callback=_store_option)
-    cluster = option("--cluster", metavar="FILE|NAME", help=CLUSTER_HELP)
-    state_dir = option("--state-dir", "state_dir_option", metavar="DIR", type=PATH_TYPE, help=STATE_DIR_HELP)
+    cluster = option("--cluster", metavar="FILE|NAME", help=CLUSTER_OPTION_HELP)
+    state_dir = option("--state-dir", "state_dir_option", metavar="DIR", type=PATH_OPTION_TYPE, help=STATE_DIR_HELP)
     return cluster(state_dir(command))
 
 

@@ -10,7 +10,7 @@ from contextlib import suppress
 from types import FrameType
 from typing import Any, TypeVar
 
-T = TypeVar("T")
+ResultT = TypeVar("ResultT")
 WAKE_SIGNAL = signal.SIGURG
 """Ends a system call of the main thread; ignored by default."""
 WAKE_INTERVAL_S = 0.01
@@ -64,7 +64,7 @@ class SignalHandler:
             with suppress(termios.error):  # it was closed
                 termios.tcsetattr(self._terminal, termios.TCSANOW, self._mode)
 
-    def run_interruptible(self, work: Callable[[], T]) -> T:
+    def run_interruptible(self, work: Callable[[], ResultT]) -> ResultT:
         """Call `work`. Raises KeyboardInterrupt at Ctrl-C, and SignalExit at SIGTERM and SIGHUP."""
         try:
             return self.run_with_handler(work, _raise_interrupt)
@@ -75,7 +75,7 @@ class SignalHandler:
                 first = first.__cause__
             raise first from None
 
-    def run_with_handler(self, work: Callable[[], T], interrupt: Callable[[], None] | None) -> T:
+    def run_with_handler(self, work: Callable[[], ResultT], interrupt: Callable[[], None] | None) -> ResultT:
         """Call `work`, and `interrupt` at each Ctrl-C meanwhile; None defers all signals. Raises SignalExit."""
         outer = self._interrupt
         try:

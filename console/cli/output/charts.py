@@ -6,17 +6,17 @@ from console.cli.common.echo import echo
 from console.cli.common.settings import DurationRange
 from console.cluster.base.duration import format_duration
 from console.cluster.base.times import format_time
-from console.cluster.history.series import NOUN_BY_TIER, make_cluster_series, make_row_series
+from console.cluster.history.series import NODE_LABEL_BY_TIER, make_cluster_series, make_node_series
 from console.replay.archive import Archive
 
-MAX_SPAN_S = 7 * 86400
+MAX_CHART_SPAN_S = 7 * 86400
 
 
 def print_charts(archive: Archive, period: str, name: str) -> None:
     """The range of each chart of a node, or of the whole cluster. Raises RecordingError or click.BadParameter."""
-    now, span_s = datetime.now(UTC), DurationRange(MAX_SPAN_S).convert(period, None, None)
+    now, span_s = datetime.now(UTC), DurationRange(MAX_CHART_SPAN_S).convert(period, None, None)
     samples = archive.recording.read_samples(now - timedelta(seconds=span_s), now)
-    of_node = (series for tier in NOUN_BY_TIER for series in make_row_series(samples, tier, name))
+    of_node = (series for tier in NODE_LABEL_BY_TIER for series in make_node_series(samples, tier, name))
     charts = [series for series in (of_node if name else make_cluster_series(samples)) if series.known_values]
     if not charts:
         echo(f"no values of {name or archive.cluster} were recorded in the last {format_duration(span_s)}")

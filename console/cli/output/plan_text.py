@@ -3,17 +3,17 @@
 from console.change.model.events import Event, EventKind
 from console.change.model.plan import Plan
 from console.change.reports.aftercare import ChangeVerdict, PostChangeReport
-from console.cli.output.tables import make_text, print_facts, print_line, print_sections
-from console.cluster.base.times import format_clock
+from console.cli.output.tables import make_text, print_labelled_values, print_line, print_sections
+from console.cluster.base.times import format_time_of_day
 from console.presentation.plans import present_notes, present_plan, present_result
-from console.presentation.rows import Row, make_remark
+from console.presentation.rows import Row, make_note_row
 
 
 def print_plan(plan: Plan) -> None:
     """Print a plan: impact, checks with values, and steps with exact commands and rollbacks."""
     print_line(make_text(f"{plan.title} on {plan.cluster}", "bold"))
-    print_facts([present_result(plan), *([Row("impact", plan.impact.summary)] if plan.refusals else [])])
-    print_facts([*map(make_remark, plan.impact.considerations), *present_notes(plan)], "  ")
+    print_labelled_values([present_result(plan), *([Row("impact", plan.impact.summary)] if plan.refusals else [])])
+    print_labelled_values([*map(make_note_row, plan.impact.considerations), *present_notes(plan)], "  ")
     print_sections(present_plan(plan))
     print_line(make_text(f"plan {plan.hash}"))
 
@@ -21,7 +21,7 @@ def print_plan(plan: Plan) -> None:
 def print_event(event: Event) -> None:
     step = f"step {event.step}: " if event.step else ""
     style = str(event.kind) if event.kind is not EventKind.DOING else ""
-    print_line(make_text(f"{format_clock(event.at)}  {event.kind:<8} {step}{event.message}", style))
+    print_line(make_text(f"{format_time_of_day(event.at)}  {event.kind:<8} {step}{event.message}", style))
 
 
 def print_post_change_report(aftercare: PostChangeReport) -> None:

@@ -9,7 +9,7 @@ from rich.text import Text
 
 from console.cluster.analysis.weights import find_unusual_weights, format_weight
 from console.cluster.assessment.next_step import suggest_next_step
-from console.cluster.assessment.verdict import judge_cluster
+from console.cluster.assessment.verdict import assess_cluster
 from console.cluster.base.row_filter import make_matcher
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import AppServer, Balancer, Finding, Member, Node, PoolMember, Snapshot
@@ -46,7 +46,7 @@ def print_snapshot(snapshot: Snapshot) -> None:
     environment = f" ({snapshot.environment})" if snapshot.environment not in ("", snapshot.cluster) else ""
     print_line(make_text(f"{snapshot.cluster}{environment} at {format_time(snapshot.at)}"))
     print_line(make_text(f"tolerates the loss of: {snapshot.tolerance.description}"))
-    print_service(snapshot)
+    print_service_status(snapshot)
     for tier in ("app", "balancer", "replica_set"):
         print_tier(snapshot, tier)
     for hold in snapshot.holds:
@@ -59,10 +59,10 @@ def print_snapshot(snapshot: Snapshot) -> None:
     print_findings(snapshot.findings, snapshot)
 
 
-def print_service(snapshot: Snapshot) -> None:
+def print_service_status(snapshot: Snapshot) -> None:
     """Print the verdict, and both answers with their evidence."""
-    print_line(make_text(f"verdict: {judge_cluster(snapshot).condition}", "bold"))
-    print_facts(present_service(snapshot.service))
+    print_line(make_text(f"verdict: {assess_cluster(snapshot).condition}", "bold"))
+    print_labelled_values(present_service(snapshot.service))
 
 
 def print_tier(snapshot: Snapshot, tier: str, pattern: str = "") -> None:
@@ -96,20 +96,20 @@ def format_row(row: Row) -> str:
     return ": ".join(filter(None, (row.label, row.status.label, row.value)))
 
 
-def print_facts(rows: Iterable[Row], indent: str = "") -> None:
+def print_labelled_values(rows: Iterable[Row], indent: str = "") -> None:
     """Print each row; further lines of a value, and details, are indented."""
     for row in rows:
         first, *more = format_row(row).splitlines() or [""]
         for line in (first, *(f"    {line}" if row.label or row.status.label else line for line in more)):
             print_line(make_text(f"{indent}{line}".rstrip(), LEVEL_STYLES.get(row.status.severity, "")))
-        print_facts(row.details, f"{indent}  ")
+        print_labelled_values(row.details, f"{indent}  ")
 
 
 def print_sections(sections: Iterable[Section], indent: str = "") -> None:
     """Print the rows of each section below its title."""
     for title, rows in sections:
         print_line(make_text(f"{indent}{title}:", "bold"))
-        print_facts(rows, f"{indent}  ")
+        print_labelled_values(rows, f"{indent}  ")
 
 
 def print_line(line: Text) -> None:
@@ -120,7 +120,7 @@ def print_line(line: Text) -> None:
 def _format_server(server: AppServer, show_weight: bool) -> list[Text]:
     by_balancer = groupby(server.entries, lambda entry: entry.balancer)
     pools = [f"{balancer} {_format_entries(list(entries))}" for balancer, entries in by_balancer]
-    if show_weight and server.known_entries:
+    if show_weight and server.known_pool_entries:
         pools.append(f"weight {format_weight(server)}")
     sessions, latency = format_number(server.sessions, "{}", "-"), format_number(server.latency_ms, "{:.0f}", "")
     return _list_cells(server, ", ".join(pools) or "in no pool", sessions, latency)

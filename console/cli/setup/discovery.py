@@ -9,12 +9,12 @@ from typing import Any
 import msgspec
 
 from console.cli.common.settings import get_settings
-from console.cli.setup.hosts import HostSurvey
+from console.cli.setup.hosts import HostInventoryReader
 from console.cluster.identity.address import join_address
 from console.ports.config.init_template import DEFAULT_PORT, WILDCARD_HOSTS, InitTemplate
 from console.ports.plugins import Context
 from console.ports.protocols import ProbePort, Shells
-from console.ports.protocols.written import ReadsSetThroughTunnel
+from console.ports.protocols.written import ReadsReplicaSetThroughTunnel
 from console.ports.system.resolver import open_connection
 
 CONNECT_TIMEOUT_S, TUNNEL_TIMEOUT_S = 2.0, 10.0
@@ -27,8 +27,8 @@ async def discover_site(template: InitTemplate, *, asks: bool) -> InitTemplate:
     async with _open_shells(template) as context:
         assert context.shells is not None
         programs = {name: plugin for name, plugin, _ in template.balancers}
-        names = {name: host.shell_name for name, host in template.balancer_hosts.items()}
-        inventories = await HostSurvey(context.shells, names, programs).read(template.nodes, asks=asks)
+        names = {name: host.ssh_destination for name, host in template.balancer_hosts.items()}
+        inventories = await HostInventoryReader(context.shells, names, programs).read(template.nodes, asks=asks)
     template = replace(template, inventories=inventories)
     if "tunnel" not in template.shell_settings and await _needs_tunnel(template):
         template = _with_tunnel(template)
@@ -58,10 +58,10 @@ async def _find_members(template: InitTemplate) -> InitTemplate:
     if template.replica_set is None or template.replica_set[1].answered:
         return template
     plugin, direct = template.replica_set
-    reader: type[ReadsSetThroughTunnel] = get_settings().plugins.load(plugin, "address")
-    for route in (True, *(host.shell_name for host in template.balancer_hosts.values())):
+    reader: type[ReadsReplicaSetThroughTunnel] = get_settings().plugins.load(plugin, "address")
+    for route in (True, *(host.ssh_destination for host in template.balancer_hosts.values())):
         async with _open_shells(template, tunnel=route) as context:
-            found = await reader.read_through(direct.uri, context.tunnel)
+            found = await reader.read_through_tunnel(direct.uri, context.tunnel)
         if found.answered:
             found = msgspec.structs.replace(found, username=direct.username)
             return _with_tunnel(replace(template, replica_set=(plugin, found)))
@@ -102,4 +102,4 @@ async def _add_virtual_addresses(template: InitTemplate) -> InitTemplate:
             probe: ProbePort = provider(provider.Settings(**table, deadline_s=TUNNEL_TIMEOUT_S), context)
             reply = await probe.look()
             probes.append((table, reply.reason if reply.failure else ""))
-    return replace(template, virtual_probes=probes)
+    return replace(template, virtual_address_probes=probes)

@@ -14,7 +14,7 @@ from console.ports.config.init_template import InitTemplate, Login
 from console.ports.protocols.inventory import Inventory
 from console.ports.secrets import Secret
 
-USER_QUESTIONS = {
+DATABASE_USER_PROMPTS = {
     "monitor": ("MongoDB user for monitoring (-: the set needs no login)", "watchkeeper"),
     "operator": ("MongoDB user for changes (-: none)", "watchkeeper-operator"),
 }
@@ -41,7 +41,7 @@ def _list_facts(found: Inventory) -> Iterator[str]:
     yield from found.notes
 
 
-def refer_to_file(path: Path) -> dict[str, str]:
+def make_file_reference(path: Path) -> dict[str, str]:
     """Below the home directory it begins with `~`, so that each operator of a shared cluster file has their own."""
     path = path.expanduser().absolute()
     return {"file": f"~/{path.relative_to(Path.home())}" if path.is_relative_to(Path.home()) else str(path)}
@@ -52,7 +52,7 @@ def parse_login(use: str, text: str) -> Login:
     name, _, file = text.partition("=")
     try:
         if name and file and Path(file).expanduser().is_file():
-            return Login(name, refer_to_file(Path(file)))
+            return Login(name, make_file_reference(Path(file)))
     except (OSError, RuntimeError):  # no permission, or `~` with an unknown user
         pass
     raise UsageError(f"--{use}-user: expected NAME=FILE, with an existing file that contains the password")
@@ -77,14 +77,14 @@ def parse_domains(template: InitTemplate, options: Sequence[str]) -> dict[str, s
 def ask_for_missing_values(template: InitTemplate) -> InitTemplate:
     """Raises click.Abort."""
     logins, token, domains = dict(template.logins), template.health_token, dict(template.domains)
-    for use, (question, default) in USER_QUESTIONS.items():
+    for use, (question, default) in DATABASE_USER_PROMPTS.items():
         if template.replica_set and use not in logins:
             from_uri = template.replica_set[1].username if use == "monitor" else ""
             if (name := click.prompt(question, default=from_uri or default, err=True).strip()) in ("", "-"):
                 break
             prompt = f"password of {name} (for a new user: choose one)"
             logins[use] = Login(name, Secret(click.prompt(prompt, hide_input=True, err=True)))
-    if template.lacks_token:
+    if template.is_health_token_missing:
         prompt = "token of the health check (HEALTH_CHECK_TOKEN in config.env; Enter: none)"
         answer = click.prompt(prompt, default="", show_default=False, hide_input=True, err=True).strip()
         token = Secret(answer) if answer else None

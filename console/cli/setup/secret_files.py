@@ -7,7 +7,7 @@ from pathlib import Path
 
 from console.cli.common.echo import echo
 from console.cli.common.settings import UsageError
-from console.cli.setup.questions import refer_to_file
+from console.cli.setup.questions import make_file_reference
 from console.ports.config.init_template import InitTemplate, SecretReference
 from console.ports.secrets import Secret
 
@@ -17,9 +17,11 @@ ENV_VAR_PATTERN = re.compile(r"\$\{?(\w+)\}?")
 def store_secrets(template: InitTemplate, folder: Path, cluster: str) -> dict[str, SecretReference]:
     """The reference for each secret that was found or typed. Raises UsageError."""
     references: dict[str, SecretReference] = {}
-    for number, token in enumerate(template.tokens, 1):
+    for number, token in enumerate(template.health_check_tokens, 1):
         stored = store_token(token, number, folder, cluster)
-        references[token] = refer_to_file(Path(stored["file"])) if template.inventories and "file" in stored else stored
+        references[token] = (
+            make_file_reference(Path(stored["file"])) if template.inventories and "file" in stored else stored
+        )
     passwords = ((use, "password", login.password) for use, login in template.logins.items())
     for use, kind, secret in (*passwords, ("health", "token", template.health_token)):
         if isinstance(secret, Secret):
@@ -28,7 +30,7 @@ def store_secrets(template: InitTemplate, folder: Path, cluster: str) -> dict[st
             except OSError as error:
                 raise UsageError(f"Cannot write to {folder}: {error.strerror}") from None
             echo(f"wrote {path}", err=True)
-            references[secret.reveal()] = refer_to_file(path)
+            references[secret.reveal()] = make_file_reference(path)
     return references
 
 

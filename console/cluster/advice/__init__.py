@@ -8,14 +8,14 @@ from console.cluster.advice.disks import advise_on_disks, list_disk_forecasts
 from console.cluster.advice.members import advise_on_lag, advise_on_members
 from console.cluster.advice.nodes import advise_on_cache, advise_on_memory, advise_on_vendor_sizing
 from console.cluster.advice.servers import advise_on_balancers, advise_on_servers, advise_on_unknown_cpu
-from console.cluster.base.duration import format_span
+from console.cluster.base.duration import format_time_span
 from console.cluster.sizing import Sizing
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import pluralize
 
 __all__ = ["Advice", "advise"]
 
-MIN_OBSERVATION_S = 300.0
+MIN_OBSERVATION_TIME_S = 300.0
 """A peak seen over less time than this does not prove that a cluster is large enough."""
 
 
@@ -40,13 +40,15 @@ def _describe_basis(snapshot: Snapshot, *, enough: bool) -> Advice:
     load = snapshot.load
     if load.peak_requests_per_s is None:
         return Advice(snapshot.cluster, "No peak has been seen yet: it is unknown whether this is enough.")
-    window = f"watched for {format_span(load.window_s)}" + (" only" if load.window_s < MIN_OBSERVATION_S else "")
+    window = f"watched for {format_time_span(load.window_s)}" + (
+        " only" if load.window_s < MIN_OBSERVATION_TIME_S else ""
+    )
     count = load.peak_sessions
     sessions = "an unknown number of sessions" if count is None else pluralize(count, "session")
     peak = f"the peak was {load.peak_requests_per_s:.0f} requests/s and {sessions}, {window}"
     if not load.peak_requests_per_s:
         message = "No traffic was seen: it is unknown whether this is enough."
-    elif load.window_s < MIN_OBSERVATION_S:
+    elif load.window_s < MIN_OBSERVATION_TIME_S:
         message = "Watch for longer, with --for: this is too little data."
     else:
         message = "This is enough for the peak." if enough else "This advice is based on the peak seen so far."

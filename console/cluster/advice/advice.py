@@ -20,7 +20,7 @@ class Advice(Immutable):
     """The action and its target, where a prepared node makes it possible now: `add-server app4`."""
 
 
-def suggest_spare_action(action: str, names: Iterable[str]) -> str:
+def suggest_using_spare_node(action: str, names: Iterable[str]) -> str:
     """The action on the first of the prepared nodes; empty when none is prepared."""
     return next((f"{action} {name}" for name in names), "")
 

@@ -4,9 +4,9 @@ from collections.abc import Iterator
 from math import ceil
 
 from console.cluster.advice.advice import Advice
-from console.cluster.advice.headroom import MAX_USAGE
+from console.cluster.advice.headroom import MAX_CAPACITY_USAGE
 from console.cluster.base.bytesize import format_bytes
-from console.cluster.base.duration import format_span
+from console.cluster.base.duration import format_time_span
 from console.cluster.sizing import GIB
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.traffic import DiskGrowth
@@ -23,7 +23,7 @@ def advise_on_disks(snapshot: Snapshot) -> Iterator[Advice]:
         growth, used, total = _find_growth(snapshot, member), member.disk_used_bytes or 0, member.disk_bytes or 0
         if not _needs_space(member, growth):
             continue
-        needed = (used + PLANNED_DAYS * (growth.bytes_per_day if growth else 0.0)) / MAX_USAGE
+        needed = (used + PLANNED_DAYS * (growth.bytes_per_day if growth else 0.0)) / MAX_CAPACITY_USAGE
         size_gib = ceil(min(max(needed, MIN_FACTOR * total), MAX_FACTOR * total) / GIB)
         node = snapshot.node(member.name)
         forecast = f"it {describe_growth(member, growth)}" if growth else "without a recording, its growth is unknown"
@@ -47,7 +47,7 @@ def describe_growth(member: Member, growth: DiskGrowth) -> str:
     """Completes "The disk …"; empty while its size is unknown."""
     if member.disk_bytes is None or member.disk_used_bytes is None:
         return ""
-    basis = f"recorded over {format_span(growth.span_s)}"
+    basis = f"recorded over {format_time_span(growth.span_s)}"
     if growth.bytes_per_day <= 0:
         return f"is not filling up ({basis})"
     days = (member.disk_bytes - member.disk_used_bytes) / growth.bytes_per_day
@@ -66,4 +66,4 @@ def _needs_space(member: Member, growth: DiskGrowth | None) -> bool:
     if not member.disk_bytes or member.disk_used_bytes is None:
         return False
     expected_bytes = member.disk_used_bytes + MIN_DAYS_LEFT * (growth.bytes_per_day if growth else 0.0)
-    return member.disk_used_bytes > MAX_USAGE * member.disk_bytes or expected_bytes > member.disk_bytes
+    return member.disk_used_bytes > MAX_CAPACITY_USAGE * member.disk_bytes or expected_bytes > member.disk_bytes

@@ -11,9 +11,9 @@ from console.cluster.sizing import get_effective_size
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Node, Snapshot
 from console.cluster.text import join_names
 
-MAX_USAGE = 0.8
+MAX_CAPACITY_USAGE = 0.8
 """Above this part of a server's capacity there is too little reserve."""
-MAX_EXTRAPOLATION = 2.0
+MAX_EXTRAPOLATION_FACTOR = 2.0
 """CPU use is not extrapolated to a peak that exceeds the current traffic by more than this factor."""
 
 
@@ -22,9 +22,9 @@ class Headroom(Immutable, kw_only=True):
 
     label: str
     current: str = "unknown"
-    after_loss: str = "unknown"
+    after_node_loss: str = "unknown"
     """With one server or member lost: the one whose loss has the largest impact."""
-    sufficient: bool | None = None
+    is_sufficient: bool | None = None
     """Whether it is enough with one lost; None while that is unknown."""
 
 
@@ -33,13 +33,13 @@ class CpuUse(Immutable, kw_only=True):
 
     current: float
     """As a share of all their CPUs."""
-    after_loss: float
+    after_node_loss: float
     """The same without the server that has most CPUs."""
-    sufficient: bool | None
+    is_sufficient: bool | None
     """Whether that leaves room; None if the current traffic is too far below the peak to rule it out."""
-    missing_servers: int
+    extra_servers_needed: int
     """Servers like the smallest one that would have to be added to leave room."""
-    basis: str
+    measurement_note: str
     """What was measured."""
 
 
@@ -54,12 +54,12 @@ def measure_headroom(snapshot: Snapshot) -> tuple[Headroom, ...]:
 
 
 def count_needed_servers(snapshot: Snapshot) -> int | None:
-    """Servers that hold the sessions of the peak at MAX_USAGE with one lost; None while limit or peak is unknown."""
+    """Servers that hold the peak sessions at MAX_CAPACITY_USAGE with one lost; None while limit or peak is unknown."""
     limits = [limit for server in snapshot.app_servers if (limit := sum_session_limits(server))]
     sessions = snapshot.load.peak_sessions
     if not limits or not snapshot.load.window_s or sessions is None:
         return None
-    return ceil(sessions / (min(limits) * MAX_USAGE)) + 1
+    return ceil(sessions / (min(limits) * MAX_CAPACITY_USAGE)) + 1
 
 
 def list_unmeasured_nodes(snapshot: Snapshot) -> tuple[Node, ...]:
@@ -79,10 +79,14 @@ def estimate_cpu_use(snapshot: Snapshot) -> CpuUse | None:
     after_loss = used * factor / sum(cpus[:-1])
     return CpuUse(
         current=used * factor / sum(cpus),
-        after_loss=after_loss,
-        sufficient=True if after_loss <= MAX_USAGE else False if factor <= MAX_EXTRAPOLATION else None,
-        missing_servers=max(0, ceil((used * factor / MAX_USAGE - sum(cpus[:-1])) / cpus[0])),
-        basis=f"{join_names(node.name for node in nodes)} use {used:.1f} of {sum(cpus):g} CPUs at "
+        after_node_loss=after_loss,
+        is_sufficient=True
+        if after_loss <= MAX_CAPACITY_USAGE
+        else False
+        if factor <= MAX_EXTRAPOLATION_FACTOR
+        else None,
+        extra_servers_needed=max(0, ceil((used * factor / MAX_CAPACITY_USAGE - sum(cpus[:-1])) / cpus[0])),
+        measurement_note=f"{join_names(node.name for node in nodes)} use {used:.1f} of {sum(cpus):g} CPUs at "
         f"{load.requests_per_s:.0f} requests/s; the peak was {load.peak_requests_per_s:.0f} requests/s",
     )
 
@@ -105,23 +109,23 @@ def _measure_servers(snapshot: Snapshot, now: Redundancy, after: Redundancy) -> 
         yield Headroom(
             label="requests/s on the busiest server at the peak",
             current=f"{rate:.0f}",
-            after_loss="none left" if later is None else f"{later:.0f}",
-            sufficient=False if later is None else True if seen is not None and later <= seen else None,
+            after_node_loss="none left" if later is None else f"{later:.0f}",
+            is_sufficient=False if later is None else True if seen is not None and later <= seen else None,
         )
-    if now.peak_load.limit_usage is not None:
-        left = after.peak_load.limit_usage
+    if now.peak_load.session_limit_usage is not None:
+        left = after.peak_load.session_limit_usage
         yield Headroom(
             label="sessions at the peak, of one server's limit",
-            current=f"{now.peak_load.limit_usage:.0%}",
-            after_loss="none left" if left is None else f"{left:.0%}",
-            sufficient=left is not None and left <= MAX_USAGE,
+            current=f"{now.peak_load.session_limit_usage:.0%}",
+            after_node_loss="none left" if left is None else f"{left:.0%}",
+            is_sufficient=left is not None and left <= MAX_CAPACITY_USAGE,
         )
     if cpu := estimate_cpu_use(snapshot):
         yield Headroom(
             label="CPU use of the application servers at the peak, estimated",
             current=f"{cpu.current:.0%}",
-            after_loss=f"{cpu.after_loss:.0%}",
-            sufficient=cpu.sufficient,
+            after_node_loss=f"{cpu.after_node_loss:.0%}",
+            is_sufficient=cpu.is_sufficient,
         )
     elif snapshot.load.peak_requests_per_s and list_unmeasured_nodes(snapshot):
         yield Headroom(label="CPU use of the application servers")
@@ -138,8 +142,8 @@ def _measure_members(snapshot: Snapshot, now: Redundancy, after: Redundancy) -> 
     label = f"data-bearing members up, {now.write_majority} needed"
     yield _make_row(label, now.data_voters_up, after.data_voters_up, enough, members)
     concern = snapshot.replica_set.write_concern
-    if concern and concern.w not in ("majority", 1) and now.concern_margin is not None:
-        spare = max(0, now.concern_margin)
+    if concern and concern.w not in ("majority", 1) and now.write_concern_margin is not None:
+        spare = max(0, now.write_concern_margin)
         label = f"spare members for the default write concern (w: {concern.w})"
         yield _make_row(label, spare, max(0, spare - 1), spare > 0, members)
 
@@ -150,4 +154,4 @@ def _make_row(
     """A number of parts that are up; it is unknown if too few are known to be up and others may be."""
     if not enough and any(part.health is Health.UNKNOWN for part in parts):
         return Headroom(label=label)
-    return Headroom(label=label, current=str(now), after_loss=str(after_loss), sufficient=enough)
+    return Headroom(label=label, current=str(now), after_node_loss=str(after_loss), is_sufficient=enough)

@@ -8,10 +8,10 @@ from console.cluster.advice.advice import (
     Advice,
     format_count_as_word,
     suggest_investigation,
-    suggest_spare_action,
+    suggest_using_spare_node,
 )
 from console.cluster.analysis.candidates import LAG_LIMIT_S
-from console.cluster.base.duration import format_span
+from console.cluster.base.duration import format_time_span
 from console.cluster.diagnoses.requirements import MIN_MEMBERS, find_critical_domains
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.text import inflect, join_names
@@ -33,7 +33,7 @@ def advise_on_members(snapshot: Snapshot) -> Iterator[Advice]:
         yield Advice(name, f"Bring {join_names(down)} back before you add anything.", reasons=(reason,))
     if unknown:
         yield Advice(name, suggest_investigation(unknown), reasons=(reason,))
-    action = suggest_spare_action("add-secondary", (spare.name for spare in snapshot.spare_members))
+    action = suggest_using_spare_node("add-secondary", (spare.name for spare in snapshot.spare_members))
     if total < MIN_MEMBERS:
         message = f"Add {format_count_as_word(MIN_MEMBERS - total, 'data-bearing member')} in other failure domains."
         reason = f"{MIN_MEMBERS} are needed to tolerate the loss of one, the set has {total}"
@@ -58,5 +58,5 @@ def advise_on_lag(snapshot: Snapshot) -> Iterator[Advice]:
         max_lag_s, slowest = max(lagging)
         names = join_names(name for _, name in lagging)
         message = f"Give {names} faster disks or more CPUs, unless the cause is temporary."
-        reason = f"{slowest} is {format_span(max_lag_s)} behind"
+        reason = f"{slowest} is {format_time_span(max_lag_s)} behind"
         yield Advice(snapshot.replica_set.title, message, reasons=(reason, WRITE_SCALING_NOTE))

@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 
 from console.cluster.advice.advice import WRITE_SCALING_NOTE, Advice, suggest_resize
-from console.cluster.advice.headroom import MAX_USAGE
-from console.cluster.sizing import Sizing, format_gb, is_size_unknown, list_shortfalls
+from console.cluster.advice.headroom import MAX_CAPACITY_USAGE
+from console.cluster.sizing import Sizing, format_gb, is_size_unknown, list_undersized_resources
 from console.cluster.snapshot import Health, Snapshot
 
 MAX_MEMORY_USAGE = 0.9
@@ -15,9 +15,9 @@ def advise_on_memory(snapshot: Snapshot) -> Iterator[Advice]:
     for node in snapshot.nodes:
         used, total = node.memory_used_bytes, node.memory_bytes
         if used and total and used > MAX_MEMORY_USAGE * total and node.health is Health.UP and not node.spare:
-            wanted, usage = format_gb(used / MAX_USAGE), f"{format_gb(used)} of {format_gb(total)} are in use"
+            wanted, usage = format_gb(used / MAX_CAPACITY_USAGE), f"{format_gb(used)} of {format_gb(total)} are in use"
             message = f"Give {node.name} {wanted} of memory."
-            reason = f"{usage}; with {wanted} the usage would be {MAX_USAGE:.0%}"
+            reason = f"{usage}; with {wanted} the usage would be {MAX_CAPACITY_USAGE:.0%}"
             yield Advice(node.name, message, reasons=(reason,), action=suggest_resize(node))
 
 
@@ -48,7 +48,7 @@ def advise_on_vendor_sizing(snapshot: Snapshot, sizing: Sizing | None, users: in
     else:
         for node in snapshot.nodes:
             need = row.app if "app" in node.roles else row.member if "member" in node.roles else None
-            if need is not None and (shortfalls := list_shortfalls(node, need)):
+            if need is not None and (shortfalls := list_undersized_resources(node, need)):
                 message = f"Enlarge {node.name}: it has {', '.join(shortfalls)}."
                 reason = f"the vendor requires this for up to {row.users} users: {sizing.source}"
                 yield Advice(node.name, message, reasons=(reason,), action=suggest_resize(node))

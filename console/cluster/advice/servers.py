@@ -7,10 +7,15 @@ from console.cluster.advice.advice import (
     Advice,
     format_count_as_word,
     suggest_investigation,
-    suggest_spare_action,
+    suggest_using_spare_node,
 )
-from console.cluster.advice.headroom import MAX_USAGE, count_needed_servers, estimate_cpu_use, list_unmeasured_nodes
-from console.cluster.analysis.redundancy import count_serving
+from console.cluster.advice.headroom import (
+    MAX_CAPACITY_USAGE,
+    count_needed_servers,
+    estimate_cpu_use,
+    list_unmeasured_nodes,
+)
+from console.cluster.analysis.redundancy import count_serving_servers
 from console.cluster.diagnoses.requirements import MIN_BALANCERS, MIN_SERVERS
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.text import inflect, join_names
@@ -32,7 +37,7 @@ def advise_on_servers(snapshot: Snapshot) -> Iterator[Advice]:
         reason = (
             f"with one lost, {inflect(total - 1, 'the other one', f'each of {total - 1}')} would hold "
             f"{sessions / (total - 1):.0f} sessions at the peak of "
-            f"{sessions}; more than {MAX_USAGE:.0%} of their limit leaves no reserve"
+            f"{sessions}; more than {MAX_CAPACITY_USAGE:.0%} of their limit leaves no reserve"
         )
         yield _advise_adding(snapshot, needed - total, "", reason)
     else:
@@ -51,7 +56,7 @@ def advise_on_unknown_cpu(snapshot: Snapshot) -> Iterator[Advice]:
     """How to measure application servers whose own CPU use is unknown."""
     reasons: dict[str, list[str]] = {}
     for node in list_unmeasured_nodes(snapshot) if snapshot.load.peak_requests_per_s else ():
-        reasons.setdefault(node.cpus_used_reason or "its number of CPUs is unknown", []).append(node.name)
+        reasons.setdefault(node.cpu_usage_error or "its number of CPUs is unknown", []).append(node.name)
     if reasons:
         names = join_names(name for nodes in reasons.values() for name in nodes)
         yield Advice(
@@ -64,7 +69,7 @@ def advise_on_unknown_cpu(snapshot: Snapshot) -> Iterator[Advice]:
 def _advise_on_idle_servers(snapshot: Snapshot, total: int) -> Iterator[Advice]:
     idle = [s for s in snapshot.app_servers if s.entries and not s.serving]
     unknown = [s.name for s in idle if s.health is Health.UNKNOWN or not any(entry.known for entry in s.entries)]
-    known = count_serving(snapshot)
+    known = count_serving_servers(snapshot)
     reasons = (f"{known} of {total} {inflect(known, 'is', 'are')} known to serve in every backend",)
     if down := [s.name for s in idle if s.name not in unknown]:
         yield Advice(ADVICE_SUBJECT, f"Bring {join_names(down)} back into service.", reasons=reasons)
@@ -74,13 +79,13 @@ def _advise_on_idle_servers(snapshot: Snapshot, total: int) -> Iterator[Advice]:
 
 def _advise_on_cpu(snapshot: Snapshot) -> Iterator[Advice]:
     cpu = estimate_cpu_use(snapshot)
-    if cpu and cpu.sufficient is None:
+    if cpu and cpu.is_sufficient is None:
         problem = "the CPU use at the peak cannot be estimated from the current traffic"
-        yield Advice(ADVICE_SUBJECT, f"Run this again at a busier time: {problem}.", reasons=(cpu.basis,))
-    elif cpu and not cpu.sufficient:
-        larger = f", or give each {cpu.after_loss / MAX_USAGE:.1f} times the CPUs"
-        reason = f"with one lost, the others would use an estimated {cpu.after_loss:.0%} of their CPUs at the peak"
-        yield _advise_adding(snapshot, cpu.missing_servers, larger, reason, cpu.basis)
+        yield Advice(ADVICE_SUBJECT, f"Run this again at a busier time: {problem}.", reasons=(cpu.measurement_note,))
+    elif cpu and not cpu.is_sufficient:
+        larger = f", or give each {cpu.after_node_loss / MAX_CAPACITY_USAGE:.1f} times the CPUs"
+        reason = f"with one lost, the others would use an estimated {cpu.after_node_loss:.0%} of their CPUs at the peak"
+        yield _advise_adding(snapshot, cpu.extra_servers_needed, larger, reason, cpu.measurement_note)
 
 
 def _advise_adding(snapshot: Snapshot, number: int, alternative: str, *reasons: str) -> Advice:
@@ -88,5 +93,5 @@ def _advise_adding(snapshot: Snapshot, number: int, alternative: str, *reasons: 
         subject=ADVICE_SUBJECT,
         message=f"Add {format_count_as_word(number, 'application server')}{alternative}.",
         reasons=(*reasons, SCALE_OUT_REASON),
-        action=suggest_spare_action("add-server", (spare.name for spare in snapshot.spare_servers)),
+        action=suggest_using_spare_node("add-server", (spare.name for spare in snapshot.spare_servers)),
     )

@@ -2,7 +2,7 @@
 
 from msgspec.structs import replace
 
-from console.cluster.analysis.reachability import can_reach_voters, list_cut_off_peers, list_write_receivers
+from console.cluster.analysis.reachability import can_reach_voters, list_unreachable_peers, list_write_receivers
 from console.cluster.base.freshness import MAX_AGE_S, describe_age, is_fresh
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
@@ -12,9 +12,9 @@ LAG_LIMIT_S = 10.0
 """A member further behind the Primary than this does not count as caught up."""
 MAX_TRANSIENT_LAG_S = 30.0
 """A lag up to this may be gone at the next read: members of an idle set report new writes only every 10 s."""
-LAG_NOISE_S = 2.0
+LAG_TOLERANCE_S = 2.0
 """A member with all writes may show this lag: optimes are whole seconds, and a new sync source takes one."""
-HEARTBEAT_LIMIT_S = 4.0
+MAX_HEARTBEAT_AGE_S = 4.0
 """A member without a heartbeat for longer does not answer, although its peers may report it healthy for 10 s."""
 
 
@@ -36,7 +36,7 @@ class Candidate(Immutable, kw_only=True):
     lag_s: float | None = None
 
     @property
-    def eligible(self) -> bool:
+    def is_eligible(self) -> bool:
         return all(criterion.ok for criterion in self.criteria)
 
     @property
@@ -51,12 +51,12 @@ def list_candidates(snapshot: Snapshot) -> list[Candidate]:
     primary = snapshot.replica_set.primary
     others = [member for member in snapshot.replica_set.members if member is not primary]
     judged = [(member, _make_candidate(member, snapshot)) for member in others]
-    successor = _choose_successor([member for member, candidate in judged if candidate.eligible])
-    judged.sort(key=lambda pair: (not pair[1].eligible, pair[0] is not successor, rank_for_election(pair[0])))
+    successor = _choose_successor([member for member, candidate in judged if candidate.is_eligible])
+    judged.sort(key=lambda pair: (not pair[1].is_eligible, pair[0] is not successor, rank_for_election(pair[0])))
     return [candidate for _, candidate in judged]
 
 
-def list_electable(replica_set: ReplicaSet) -> list[Member]:
+def list_electable_members(replica_set: ReplicaSet) -> list[Member]:
     """The members that have caught up and can ask for enough votes."""
     return [member for member in replica_set.members if can_take_over(member) and can_reach_voters(replica_set, member)]
 
@@ -66,7 +66,7 @@ def predict_primary(replica_set: ReplicaSet) -> Member | None:
     primary = replica_set.primary
     if primary and can_reach_voters(replica_set, primary):
         return primary
-    electable = list_electable(replica_set)
+    electable = list_electable_members(replica_set)
     return min(electable, key=lambda m: (len(list_write_receivers(replica_set, m)), rank_for_election(m)), default=None)
 
 
@@ -81,13 +81,13 @@ def is_caught_up(member: Member) -> bool:
     return is_primary or (member.lag_s is not None and member.lag_s <= LAG_LIMIT_S + member.delay_s)
 
 
-def list_up_to_date(replica_set: ReplicaSet) -> list[Member]:
+def list_up_to_date_members(replica_set: ReplicaSet) -> list[Member]:
     """Members that can acknowledge a majority write at once: seen recently, with the newest writes."""
     copies = list_write_receivers(replica_set, replica_set.primary)
     return [m for m in copies if m.acknowledges and is_fresh(m.age_s) and is_caught_up(m)]
 
 
-def without_transient_lag(snapshot: Snapshot) -> Snapshot:
+def ignore_transient_lag(snapshot: Snapshot) -> Snapshot:
     """The same snapshot without lags that may be gone at the next read.
 
     Such a lag alone does not refuse a plan: the step reads it again before its command is sent.
@@ -121,11 +121,11 @@ def _choose_successor(eligible: list[Member]) -> Member | None:
 
 
 def _is_lagging(member: Member) -> bool:
-    return member.lag_s is None or member.lag_s > LAG_NOISE_S
+    return member.lag_s is None or member.lag_s > LAG_TOLERANCE_S
 
 
 def _make_candidate(member: Member, snapshot: Snapshot) -> Candidate:
-    primary, cut_off = snapshot.replica_set.primary, list_cut_off_peers(snapshot.replica_set, member)
+    primary, cut_off = snapshot.replica_set.primary, list_unreachable_peers(snapshot.replica_set, member)
     return Candidate(
         member=member.name,
         criteria=(
@@ -137,7 +137,7 @@ def _make_candidate(member: Member, snapshot: Snapshot) -> Candidate:
             *([Criterion("backup lock", False, "held", "none")] if member.backup_lock else ()),
             *([Criterion("link", False, f"to {join_names(cut_off)} broken", "to work")] if cut_off else ()),
             _check_limit("lag", member.lag_s, LAG_LIMIT_S),
-            _check_limit("heartbeat", get_heartbeat_age_s(member, primary), HEARTBEAT_LIMIT_S),
+            _check_limit("heartbeat", get_heartbeat_age_s(member, primary), MAX_HEARTBEAT_AGE_S),
             *_check_election_bar(member, snapshot),
         ),
         priority=member.priority,

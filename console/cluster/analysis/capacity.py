@@ -17,15 +17,15 @@ class PeakLoad(Immutable, kw_only=True, tag="Burden"):
     """By weight, in the pool where its share is largest."""
     requests_per_s: float | None = field(name="requests_s", default=None)
     """None while no peak is known."""
-    limit_usage: float | None = field(name="of_limit", default=None)
+    session_limit_usage: float | None = field(name="of_limit", default=None)
     """The highest ratio of a server's sessions to its session limit; None without a limit or a peak."""
-    ratio_to_seen_peak: float | None = field(name="of_seen", default=None)
+    ratio_to_observed_peak: float | None = field(name="of_seen", default=None)
     """Requests, as a part of the highest load seen on one server."""
 
     @property
     def is_overloaded(self) -> bool:
         """More sessions than the load balancers' limit for one server: the rest would queue."""
-        return self.limit_usage is not None and self.limit_usage > 1.0
+        return self.session_limit_usage is not None and self.session_limit_usage > 1.0
 
 
 def estimate_peak_load(snapshot: Snapshot) -> PeakLoad:
@@ -45,8 +45,8 @@ def estimate_peak_load(snapshot: Snapshot) -> PeakLoad:
         server=busiest,
         traffic_share=share,
         requests_per_s=None if peak is None else peak * share,
-        limit_usage=max(usages, default=None),
-        ratio_to_seen_peak=peak * share / server_peak if peak is not None and server_peak else None,
+        session_limit_usage=max(usages, default=None),
+        ratio_to_observed_peak=peak * share / server_peak if peak is not None and server_peak else None,
     )
 
 

@@ -4,7 +4,7 @@ from collections import defaultdict
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, Snapshot
-from console.cluster.snapshot.installation import ComparedItem, ItemKind
+from console.cluster.snapshot.installation import ComparedItem, ComparedItemKind
 from console.cluster.text import join_names, pluralize
 
 MAX_LISTED_SERVERS = 3
@@ -17,7 +17,7 @@ class Difference(Immutable, kw_only=True):
     item: ComparedItem
     description: str
     """`differs from that of app1 and app2`."""
-    is_undecided: bool
+    is_expected_value_unknown: bool
     """No server is in service and no value is the most frequent, so any of them may be the right one."""
 
 
@@ -45,20 +45,22 @@ def list_differences(snapshot: Snapshot) -> list[Difference]:
             if rank(names) <= rank(others):
                 text = _describe_difference(item, reference, others)
                 undecided = rank(names) == rank(others) and ready.isdisjoint(others)
-                differences += [Difference(node=n, item=item, description=text, is_undecided=undecided) for n in names]
+                differences += [
+                    Difference(node=n, item=item, description=text, is_expected_value_unknown=undecided) for n in names
+                ]
     return differences
 
 
-def list_servers_with(snapshot: Snapshot, item: ComparedItem) -> list[str]:
+def list_servers_with_item(snapshot: Snapshot, item: ComparedItem) -> list[str]:
     """The servers on which this item was read."""
     return [i.node for i in snapshot.installations if any(o.value and o.title == item.title for o in i.items)]
 
 
-def join_servers(names: list[str]) -> str:
+def join_server_names(names: list[str]) -> str:
     return join_names(names) if len(names) <= MAX_LISTED_SERVERS else pluralize(len(names), "server")
 
 
 def _describe_difference(item: ComparedItem, reference: ComparedItem, others: list[str]) -> str:
-    if item.kind is ItemKind.VERSION:
-        return f"is {item.value}, but {reference.value} on {join_servers(others)}"
-    return f"differs from that of {join_servers(others)}"
+    if item.kind is ComparedItemKind.VERSION:
+        return f"is {item.value}, but {reference.value} on {join_server_names(others)}"
+    return f"differs from that of {join_server_names(others)}"

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from console.cluster.snapshot import Member
 
-SAFETY_FACTOR = 2.0
+WINDOW_SAFETY_FACTOR = 2.0
 """An oplog must cover this many times the needed time, because writes may become faster."""
 
 MIN_WINDOW_S = 3600.0
@@ -30,9 +30,9 @@ def find_min_window_s(members: Iterable[Member]) -> float | None:
 
 def compute_required_window_s(window_s: float | None, needed_s: float) -> float:
     """The window to require: the needed time with its safety factor or, once that is met, MIN_WINDOW_S."""
-    margin_s = SAFETY_FACTOR * needed_s
+    margin_s = WINDOW_SAFETY_FACTOR * needed_s
     return MIN_WINDOW_S if window_s is not None and margin_s <= window_s < MIN_WINDOW_S else margin_s
 
 
-def is_long_enough(window_s: float | None, needed_s: float) -> bool:
-    return window_s is not None and window_s >= SAFETY_FACTOR * needed_s
+def is_window_long_enough(window_s: float | None, needed_s: float) -> bool:
+    return window_s is not None and window_s >= WINDOW_SAFETY_FACTOR * needed_s

@@ -5,7 +5,7 @@ from console.cluster.snapshot import Health, ReplicaSet
 from console.cluster.text import inflect, join_names
 
 
-def describe_votes_up(replica_set: ReplicaSet) -> str:
+def describe_available_votes(replica_set: ReplicaSet) -> str:
     """`1 of 3 votes is up`."""
     up = replica_set.voters_up
     return f"{up} of {replica_set.votes} votes {inflect(up, 'is', 'are')} up"
@@ -30,7 +30,7 @@ def explain_unknown_primary(replica_set: ReplicaSet) -> str:
     answering = {member.name: member for member in replica_set.members if member.health is Health.UP}
     silent = [member.name for member in replica_set.members if member.voting and member.name not in answering]
     if not silent:
-        return describe_votes_up(replica_set)
+        return describe_available_votes(replica_set)
     reported = {
         m.name: names.get(m.believes_primary, m.believes_primary) for m in answering.values() if m.believes_primary
     }

@@ -22,7 +22,7 @@ def find_broken_links(replica_set: ReplicaSet) -> frozenset[tuple[str, str]]:
     )
 
 
-def list_cut_off_peers(replica_set: ReplicaSet, member: Member) -> list[str]:
+def list_unreachable_peers(replica_set: ReplicaSet, member: Member) -> list[str]:
     """The members with which this one has a broken link, in either direction."""
     links = [link for link in find_broken_links(replica_set) if member.name in link]
     return sorted({name for link in links for name in link} - {member.name})
@@ -39,7 +39,7 @@ def describe_broken_links(replica_set: ReplicaSet) -> dict[tuple[str, str], str]
     return phrases
 
 
-def describe_split(replica_set: ReplicaSet) -> str:
+def describe_network_partition(replica_set: ReplicaSet) -> str:
     """The broken links, if no member can be elected with them; otherwise empty."""
     if any(member.electable and can_reach_voters(replica_set, member) for member in replica_set.members):
         return ""
@@ -60,7 +60,7 @@ def list_write_receivers(replica_set: ReplicaSet, primary: Member | None) -> lis
     """The members that get a write of this Primary at once, itself included; without one, all that apply writes."""
     if primary and primary.backup_lock:
         return []
-    members, broken = [m for m in replica_set.members if applies_writes(m)], find_broken_links(replica_set)
+    members, broken = [m for m in replica_set.members if is_applying_writes(m)], find_broken_links(replica_set)
     if primary is None or not broken:
         return members
     copies, sources = {primary.name: primary}, [primary]
@@ -71,12 +71,12 @@ def list_write_receivers(replica_set: ReplicaSet, primary: Member | None) -> lis
             allowed = source.voting or not member.voting
             if allowed and member.name not in copies and (member.name, source.name) not in broken:
                 copies[member.name] = member
-                if replica_set.facts.chaining is not False:
+                if replica_set.facts.is_chaining_allowed is not False:
                     sources.append(member)
     return list(copies.values())
 
 
-def applies_writes(member: Member) -> bool:
+def is_applying_writes(member: Member) -> bool:
     """It applies new writes without a delay, whether it has a vote or not."""
     return (
         member.health is Health.UP
@@ -96,5 +96,5 @@ def _is_confirmed(failure: PeerView, reverse: PeerView | None, heartbeat_s: floa
         return False
     if reverse.state is MemberState.DOWN:
         return True
-    settled = reverse.health is Health.UP and (reverse.up_s or 0) >= STARTUP_GRACE_HEARTBEATS * heartbeat_s
+    settled = reverse.health is Health.UP and (reverse.uptime_s or 0) >= STARTUP_GRACE_HEARTBEATS * heartbeat_s
     return settled and failure.heartbeat_age_s is not None and failure.heartbeat_age_s <= 2 * heartbeat_s

@@ -5,11 +5,15 @@ from collections.abc import Sequence
 from msgspec import field
 from msgspec.structs import asdict, replace
 
-from console.cluster.analysis.candidates import list_electable, predict_primary
+from console.cluster.analysis.candidates import list_electable_members, predict_primary
 from console.cluster.analysis.capacity import PeakLoad, estimate_peak_load
 from console.cluster.analysis.reachability import find_broken_links, list_write_receivers
 from console.cluster.analysis.serving import ServerEntry, count_by_backend, group_by_backend, is_serving
-from console.cluster.analysis.write_concern import count_write_majority, explain_unmet_concern, measure_margin
+from console.cluster.analysis.write_concern import (
+    count_write_majority,
+    explain_unmet_concern,
+    measure_write_concern_margin,
+)
 from console.cluster.base.identity_cache import cache_by_identity
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import AppServer, FaultTolerance, Health, ReplicaSet, Snapshot
@@ -30,27 +34,27 @@ class Quorum(Immutable, kw_only=True):
     tolerated_losses: int = field(name="members")
     """Members that may still be lost before writes stop."""
     has_primary: bool = field(name="writable")
-    votes_known: bool = True
+    are_votes_known: bool = field(name="votes_known", default=True)
     """False if votes are missing only because their members could not be read."""
-    concern_margin: int | None = field(name="default_spare", default=None)
+    write_concern_margin: int | None = field(name="default_spare", default=None)
     """Members that the default write concern can do without; negative if it is not met, None if it is unknown."""
-    concern_description: str = field(name="default_description", default="")
+    write_concern_description: str = field(name="default_description", default="")
     """What the default write concern needs, and what is available."""
-    concern_acknowledged: bool | None = field(name="default_acknowledged", default=None)
+    can_acknowledge_writes: bool | None = field(name="default_acknowledged", default=None)
     """The Primary can get default writes acknowledged now; None without one, or if that depends on unread members."""
 
     @property
     def can_write(self) -> bool:
         """A Primary can be elected, and both majority writes and default writes can be acknowledged."""
-        return self.majority_met and self.concern_met
+        return self.is_majority_met and self.is_write_concern_met
 
     @property
-    def concern_met(self) -> bool:
+    def is_write_concern_met(self) -> bool:
         """Enough members are up for the default write concern, or it is unknown."""
-        return self.concern_margin is None or self.concern_margin >= 0
+        return self.write_concern_margin is None or self.write_concern_margin >= 0
 
     @property
-    def majority_met(self) -> bool:
+    def is_majority_met(self) -> bool:
         """A Primary can be elected, and a majority write can be acknowledged."""
         return self.votes_up >= self.majority and self.data_voters_up >= self.write_majority and self.electable > 0
 
@@ -69,16 +73,16 @@ class Redundancy(Quorum, kw_only=True, tag="Standing"):
     """Its name, where the backends have different servers."""
     backups: int = 0
     """Backups that could take over when no regular server is usable."""
-    servers_known: bool = True
+    are_servers_known: bool = field(name="servers_known", default=True)
     """False if no load balancer could be read."""
 
 
-def measure_tolerance(snapshot: Snapshot) -> FaultTolerance:
+def measure_fault_tolerance(snapshot: Snapshot) -> FaultTolerance:
     """How many load balancers, servers and members may be lost, one at a time; 0 if unknown."""
     balancers = sum(balancer.health is Health.UP and balancer.can_take_over for balancer in snapshot.balancers)
     return FaultTolerance(
         balancers=max(0, balancers - 1),
-        app_servers=max(0, count_serving(snapshot) - 1),
+        app_servers=max(0, count_serving_servers(snapshot) - 1),
         members=measure_quorum(snapshot.replica_set).tolerated_losses,
     )
 
@@ -90,13 +94,13 @@ def measure_redundancy(snapshot: Snapshot) -> Redundancy:
     servers = {key: {server.name for server, entry in pool if not entry.backup} for key, pool in pools.items()}
     return Redundancy(
         **asdict(measure_quorum(snapshot.replica_set)),
-        servers_up=count_serving(snapshot),
+        servers_up=count_serving_servers(snapshot),
         capacity=min(map(_compute_capacity, pools.values()), default=0.0),
         peak_load=estimate_peak_load(snapshot),
         app_servers=len(servers.get(scarcest) or [s for s in snapshot.app_servers if not _is_backup(s)]),
         backend="" if all(names == servers[scarcest] for names in servers.values()) else scarcest[1],
         backups=sum(_is_backup(server) and server.serving for server in snapshot.app_servers),
-        servers_known=bool(pools) or all(balancer.health is Health.DOWN for balancer in snapshot.balancers),
+        are_servers_known=bool(pools) or all(balancer.health is Health.DOWN for balancer in snapshot.balancers),
     )
 
 
@@ -110,7 +114,7 @@ def measure_quorum(replica_set: ReplicaSet) -> Quorum:
     return quorum
 
 
-def count_serving(snapshot: Snapshot, without: str = "") -> int:
+def count_serving_servers(snapshot: Snapshot, without: str = "") -> int:
     """Serving application servers, in the backend that has fewest; when the failure domain `without` is lost."""
     lost = {balancer.name for balancer in snapshot.balancers if without and balancer.domain == without}
     if without:  # a load balancer that takes no clients cannot replace a lost one
@@ -122,9 +126,9 @@ def count_serving(snapshot: Snapshot, without: str = "") -> int:
 def _count_quorum(replica_set: ReplicaSet) -> Quorum:
     primary = predict_primary(replica_set)
     copies = list_write_receivers(replica_set, primary)
-    margin, write_majority = measure_margin(replica_set, copies), count_write_majority(replica_set)
+    margin, write_majority = measure_write_concern_margin(replica_set, copies), count_write_majority(replica_set)
     votes_up, data_voters_up = replica_set.voters_up, sum(member.voting for member in copies)
-    electable = len(list_electable(replica_set))
+    electable = len(list_electable_members(replica_set))
     has_primary = replica_set.primary is not None
     unread = any(member.voting and member.health is Health.UNKNOWN for member in replica_set.members)
     spare = min(votes_up - replica_set.majority, data_voters_up - write_majority, electable - 1)
@@ -136,10 +140,10 @@ def _count_quorum(replica_set: ReplicaSet) -> Quorum:
         electable=electable,
         tolerated_losses=max(0, min(spare, margin.spare_members) if margin else spare) if has_primary else 0,
         has_primary=has_primary,
-        votes_known=votes_up >= replica_set.majority > 0 or (replica_set.known and not unread),
-        concern_margin=margin.spare_members if margin else None,
-        concern_description=margin.description if margin else "",
-        concern_acknowledged=_is_acknowledged(replica_set),
+        are_votes_known=votes_up >= replica_set.majority > 0 or (replica_set.known and not unread),
+        write_concern_margin=margin.spare_members if margin else None,
+        write_concern_description=margin.description if margin else "",
+        can_acknowledge_writes=_is_acknowledged(replica_set),
     )
 
 
@@ -147,7 +151,7 @@ def _is_acknowledged(replica_set: ReplicaSet) -> bool | None:
     primary = replica_set.primary
     if primary is None or not replica_set.known:
         return None
-    margin = measure_margin(replica_set, list_write_receivers(replica_set, primary))
+    margin = measure_write_concern_margin(replica_set, list_write_receivers(replica_set, primary))
     if margin and margin.spare_members >= 0:
         return True
     return False if explain_unmet_concern(replica_set) else None

@@ -6,7 +6,7 @@ Only regular servers count: a backup gets clients only when no regular server is
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 
-from console.cluster.base.freshness import is_unread
+from console.cluster.base.freshness import is_not_read_yet
 from console.cluster.base.identity_cache import cache_by_identity
 from console.cluster.snapshot import AppServer, Health, PoolMember, Snapshot, get_state_key
 
@@ -18,7 +18,7 @@ BackendKey = tuple[str, str]
 
 def is_serving(server: AppServer, entry: PoolMember) -> bool:
     """It passes its own health check, and answers clients of this backend as a regular server, with room for more."""
-    return server.health is Health.UP and entry.serving and not entry.backup and not entry.impaired
+    return server.health is Health.UP and entry.serving and not entry.backup and not entry.is_impaired
 
 
 def list_standby_backups(snapshot: Snapshot, key: BackendKey, entries: Iterable[ServerEntry]) -> list[ServerEntry]:
@@ -48,7 +48,7 @@ def group_by_state(servers: tuple[AppServer, ...]) -> Sequence[Sequence[AppServe
     """The servers in groups of the same state and failure domain."""
     groups: dict[object, list[AppServer]] = {}
     for server in servers:
-        key = server.health, is_unread(server), server.domain, get_state_key(server.entries)
+        key = server.health, is_not_read_yet(server), server.domain, get_state_key(server.entries)
         groups.setdefault(key, []).append(server)
     return tuple(groups.values())
 

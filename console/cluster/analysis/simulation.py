@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Set
 from msgspec.structs import replace
 
 from console.cluster.analysis.candidates import predict_primary
-from console.cluster.analysis.redundancy import measure_tolerance
+from console.cluster.analysis.redundancy import measure_fault_tolerance
 from console.cluster.snapshot import (
     Admin,
     AppServer,
@@ -20,37 +20,37 @@ from console.cluster.snapshot import (
 )
 
 
-def with_server_in_maint(snapshot: Snapshot, name: str) -> Snapshot:
+def simulate_server_in_maint(snapshot: Snapshot, name: str) -> Snapshot:
     return _with_entries(snapshot, name, lambda entry: replace(entry, admin=Admin.MAINT))
 
 
-def with_server_ready(snapshot: Snapshot, name: str) -> Snapshot:
+def simulate_server_ready(snapshot: Snapshot, name: str) -> Snapshot:
     return _with_entries(snapshot, name, lambda entry: replace(entry, admin=Admin.READY))
 
 
-def with_weight(snapshot: Snapshot, name: str, weight: int) -> Snapshot:
+def simulate_weight(snapshot: Snapshot, name: str, weight: int) -> Snapshot:
     return _with_entries(snapshot, name, lambda entry: replace(entry, weight=weight))
 
 
-def with_server_added(snapshot: Snapshot, server: AppServer) -> Snapshot:
+def simulate_server_added(snapshot: Snapshot, server: AppServer) -> Snapshot:
     """That server is in its pools and is counted."""
     others = tuple(other for other in snapshot.app_servers if other.name != server.name)
     spares = tuple(spare for spare in snapshot.spare_servers if spare.name != server.name)
     return _update_tolerance(replace(snapshot, app_servers=(*others, server), spare_servers=spares))
 
 
-def with_server_removed(snapshot: Snapshot, name: str) -> Snapshot:
+def simulate_server_removed(snapshot: Snapshot, name: str) -> Snapshot:
     return _update_tolerance(replace(snapshot, app_servers=tuple(s for s in snapshot.app_servers if s.name != name)))
 
 
-def with_member_down(snapshot: Snapshot, name: str) -> Snapshot:
+def simulate_member_down(snapshot: Snapshot, name: str) -> Snapshot:
     """That member is down, and the others have held an election."""
     lost = snapshot.member(name)
-    remaining = predict_set_without_member(snapshot.replica_set, {lost.name} if lost else set())
+    remaining = simulate_member_absence(snapshot.replica_set, {lost.name} if lost else set())
     return _update_tolerance(replace(snapshot, replica_set=remaining))
 
 
-def with_node_started(snapshot: Snapshot, name: str) -> Snapshot:
+def simulate_node_started(snapshot: Snapshot, name: str) -> Snapshot:
     """The service of that node runs: a server is healthy, a member has caught up, a load balancer answers."""
     member = snapshot.member(name)
     nodes = (replace(n, service=ServiceState.RUNNING) if n.name == name else n for n in snapshot.nodes)
@@ -62,30 +62,30 @@ def with_node_started(snapshot: Snapshot, name: str) -> Snapshot:
     return _update_tolerance(replace(changed, replica_set=replica_set))
 
 
-def with_node_stopped(snapshot: Snapshot, name: str) -> Snapshot:
+def simulate_node_stopped(snapshot: Snapshot, name: str) -> Snapshot:
     """The service of that node is stopped, and the other members have held an election."""
     nodes = (replace(n, service=ServiceState.STOPPED) if n.name == name else n for n in snapshot.nodes)
     servers = (replace(s, health=Health.DOWN) if s.name == name else s for s in snapshot.app_servers)
     if snapshot.balancer(name):
         balancers = tuple(replace(b, health=Health.DOWN) if b.name == name else b for b in snapshot.balancers)
         snapshot, servers = replace(snapshot, balancers=balancers), (_with_balancer_down(s, name) for s in servers)
-    return with_member_down(replace(snapshot, nodes=tuple(nodes), app_servers=tuple(servers)), name)
+    return simulate_member_down(replace(snapshot, nodes=tuple(nodes), app_servers=tuple(servers)), name)
 
 
-def predict_set_without_member(replica_set: ReplicaSet, names: Set[str]) -> ReplicaSet:
+def simulate_member_absence(replica_set: ReplicaSet, names: Set[str]) -> ReplicaSet:
     """The replica set when these members are down and the others have held an election."""
     members = tuple(_make_down(m) if m.name in names else m for m in replica_set.members)
     return simulate_election(replace(replica_set, members=members))
 
 
-def with_member_removed(snapshot: Snapshot, name: str) -> Snapshot:
+def simulate_member_removed(snapshot: Snapshot, name: str) -> Snapshot:
     """That member is removed from the configuration, so votes and majority are counted without it."""
     removed = snapshot.member(name)
     remaining = (member for member in snapshot.replica_set.members if member is not removed)
     return _with_members(snapshot, remaining) if removed else snapshot
 
 
-def with_member_added(snapshot: Snapshot, name: str, votes: int = 1) -> Snapshot:
+def simulate_member_added(snapshot: Snapshot, name: str, votes: int = 1) -> Snapshot:
     """That member was added and has caught up; without a vote it has priority 0."""
     spare = next((s for s in snapshot.spare_members if name in (s.name, s.address)), None)
     joined = Member(
@@ -102,7 +102,7 @@ def with_member_added(snapshot: Snapshot, name: str, votes: int = 1) -> Snapshot
     return _with_members(replace(snapshot, spare_members=spares), (*snapshot.replica_set.members, joined))
 
 
-def with_priority(snapshot: Snapshot, name: str, priority: float) -> Snapshot:
+def simulate_priority(snapshot: Snapshot, name: str, priority: float) -> Snapshot:
     """That member has this priority; a frozen one has 0."""
     changed = snapshot.member(name)
     members = (replace(m, priority=priority) if m is changed else m for m in snapshot.replica_set.members)
@@ -170,10 +170,10 @@ def _make_down(member: Member) -> Member:
 
 
 def _update_tolerance(snapshot: Snapshot) -> Snapshot:
-    return replace(snapshot, tolerance=measure_tolerance(snapshot), findings=())
+    return replace(snapshot, tolerance=measure_fault_tolerance(snapshot), findings=())
 
 
-def with_primary(replica_set: ReplicaSet, address: str) -> ReplicaSet:
+def simulate_new_primary(replica_set: ReplicaSet, address: str) -> ReplicaSet:
     """The replica set in its next term, after that member was elected."""
     term = (replica_set.term or 0) + 1
 
@@ -195,7 +195,7 @@ def simulate_election(replica_set: ReplicaSet) -> ReplicaSet:
     """The replica set after an election: one Primary with a majority, none without."""
     has_quorum = 0 < replica_set.majority <= replica_set.voters_up
     if has_quorum and (primary := predict_primary(replica_set)):
-        return replica_set if primary is replica_set.primary else with_primary(replica_set, primary.address)
+        return replica_set if primary is replica_set.primary else simulate_new_primary(replica_set, primary.address)
     remaining = (_without_primary(member) for member in replica_set.members)
     return replace(replica_set, members=tuple(remaining))
 

@@ -4,7 +4,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.snapshot.failover import Failover
 
-HANDOVER_S = 1.0
+MAX_HANDOVER_DURATION_S = 1.0
 """During an orderly move, an address has no holder or two for less than this time."""
 
 
@@ -23,11 +23,14 @@ class VirtualAddress(Immutable):
         """The hosts were read after the last change on any of them, so their states existed at the same time."""
         known = [host for host in self.hosts if host.is_known]
         oldest_s = max((host.age_s or 0.0 for host in known), default=0.0)
-        return all(host.change_age_s is None or host.change_age_s >= oldest_s + HANDOVER_S for host in known)
+        return all(
+            host.address_change_age_s is None or host.address_change_age_s >= oldest_s + MAX_HANDOVER_DURATION_S
+            for host in known
+        )
 
     def list_candidates(self, without: str) -> list[Failover]:
         """The other hosts that hold it or would take it."""
-        return [host for host in self.hosts if host.node != without and host.can_hold(self.address)]
+        return [host for host in self.hosts if host.node != without and host.can_hold_address(self.address)]
 
 
 def find_failover(snapshot: Snapshot, name: str) -> Failover | None:
@@ -65,7 +68,7 @@ def list_dead_holders(snapshot: Snapshot) -> list[Failover]:
     return [host for host in down if host and host.held_addresses]
 
 
-def is_withdrawn(snapshot: Snapshot, name: str) -> bool:
+def is_balancer_withdrawn(snapshot: Snapshot, name: str) -> bool:
     """No client of a virtual address reaches this load balancer."""
     failover = find_failover(snapshot, name)
     return failover is not None and failover.is_withdrawn

@@ -9,7 +9,7 @@ from console.cluster.snapshot import AppServer, Snapshot
 def find_unusual_weights(snapshot: Snapshot) -> set[str]:
     """The regular servers whose weight is not the most frequent one of a backend; empty if all are equal."""
     groups = group_by_state(snapshot.app_servers)
-    entries = [(group, entry) for group in groups for entry in group[0].known_entries if not entry.backup]
+    entries = [(group, entry) for group in groups for entry in group[0].known_pool_entries if not entry.backup]
     counts: defaultdict[BackendKey, Counter[int]] = defaultdict(Counter)
     for group, entry in entries:
         counts[entry.balancer, entry.backend][entry.weight] += len(group)
@@ -20,5 +20,5 @@ def find_unusual_weights(snapshot: Snapshot) -> set[str]:
 
 def format_weight(server: AppServer) -> str:
     """`100`; `50-100` if it differs between backends."""
-    weights = {entry.weight for entry in server.known_entries}
+    weights = {entry.weight for entry in server.known_pool_entries}
     return "-".join(map(str, sorted({min(weights), max(weights)}))) if weights else "-"

@@ -10,10 +10,10 @@ from console.cluster.analysis import oplog
 from console.cluster.analysis.candidates import Criterion
 from console.cluster.analysis.capacity import PeakLoad
 from console.cluster.analysis.reachability import describe_broken_links
-from console.cluster.analysis.redundancy import Redundancy, count_serving, measure_quorum, measure_redundancy
+from console.cluster.analysis.redundancy import Redundancy, count_serving_servers, measure_quorum, measure_redundancy
 from console.cluster.analysis.serving import group_by_backend, is_serving
-from console.cluster.analysis.simulation import predict_set_without_member, with_server_in_maint
-from console.cluster.base.duration import format_duration, format_span
+from console.cluster.analysis.simulation import simulate_member_absence, simulate_server_in_maint
+from console.cluster.base.duration import format_duration, format_time_span
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import AppServer, Balancer, Member, ReplicaSet, Snapshot
 from console.cluster.text import choose_is_or_are, inflect, join_names, pluralize
@@ -24,7 +24,7 @@ MIN_PEAK_WINDOW_S = 60.0
 OUTAGE_SUBJECT_BY_TIER = {"app": "service", "replica_set": "writes"}
 
 
-class Grade(StrEnum):
+class SafetyGrade(StrEnum):
     """How close a change comes to an outage."""
 
     SAFE = "safe"
@@ -35,16 +35,16 @@ class Grade(StrEnum):
 class Impact(Immutable, kw_only=True):
     """What a change would leave in service, and what one further loss would leave."""
 
-    grade: Grade
+    grade: SafetyGrade
     summary: str = field(name="says")
     before: Redundancy
     after: Redundancy
     after_next_loss: Redundancy = field(name="after_one_more")
     considerations: tuple[str, ...] = field(name="weighed", default=())
     """What else was considered, one sentence each: the peak, failure domains, the oplog."""
-    is_final: bool = False
+    is_irreversible: bool = field(name="is_final", default=False)
     """It has its grade because it cannot be reversed, and not because less stays in service."""
-    is_brief: bool = False
+    is_temporary: bool = field(name="is_brief", default=False)
     """It ends with the plan, although the target is not restarted."""
 
 
@@ -87,7 +87,7 @@ def check_oplog_window(snapshot: Snapshot, name: str, absence_s: float) -> Crite
 
 def can_catch_up(snapshot: Snapshot, name: str, absence_s: float) -> bool:
     """Whether a member can catch up from the others' oplogs after so many seconds, with margin."""
-    return oplog.is_long_enough(_find_others_window_s(snapshot, name), absence_s)
+    return oplog.is_window_long_enough(_find_others_window_s(snapshot, name), absence_s)
 
 
 def _find_others_window_s(snapshot: Snapshot, name: str) -> float | None:
@@ -96,7 +96,7 @@ def _find_others_window_s(snapshot: Snapshot, name: str) -> float | None:
 
 def _format_window(seconds: float) -> str:
     """Exact enough that two similar times look different."""
-    return format_duration(round(seconds)) if seconds < 3600 else format_span(seconds)
+    return format_duration(round(seconds)) if seconds < 3600 else format_time_span(seconds)
 
 
 def _list_changed_tiers(before: Snapshot, after: Snapshot) -> tuple[str, ...]:
@@ -107,10 +107,10 @@ def _list_changed_tiers(before: Snapshot, after: Snapshot) -> tuple[str, ...]:
 def _with_worst_loss(snapshot: Snapshot, tiers: tuple[str, ...]) -> Snapshot:
     """What the worst further loss in each of these tiers would leave."""
     if "app" in tiers:
-        snapshot = with_server_in_maint(snapshot, _find_heaviest_server(snapshot))
+        snapshot = simulate_server_in_maint(snapshot, _find_heaviest_server(snapshot))
     if "replica_set" in tiers:
         replica_set = snapshot.replica_set
-        losses = [predict_set_without_member(replica_set, {member.name}) for member in replica_set.members if member.up]
+        losses = [simulate_member_absence(replica_set, {member.name}) for member in replica_set.members if member.up]
         snapshot = replace(snapshot, replica_set=min(losses, key=_rank_by_quorum, default=replica_set))
     return snapshot
 
@@ -127,14 +127,14 @@ def _rank_by_quorum(replica_set: ReplicaSet) -> tuple[bool, int, int]:
     return (quorum.can_write, quorum.tolerated_losses, quorum.electable)
 
 
-def _grade(after: Redundancy, further: Redundancy, tiers: tuple[str, ...], *, exposed: bool) -> Grade:
+def _grade(after: Redundancy, further: Redundancy, tiers: tuple[str, ...], *, exposed: bool) -> SafetyGrade:
     def works(left: Redundancy) -> bool:
         return ("app" not in tiers or left.servers_up > 0) and ("replica_set" not in tiers or left.can_write)
 
     if not works(after):
-        return Grade.UNSAFE
+        return SafetyGrade.UNSAFE
     overloaded = "app" in tiers and (after.peak_load.is_overloaded or further.peak_load.is_overloaded)
-    return Grade.SAFE if works(further) and not overloaded and not exposed else Grade.DEGRADED
+    return SafetyGrade.SAFE if works(further) and not overloaded and not exposed else SafetyGrade.DEGRADED
 
 
 def _describe_domain_risks(before: Snapshot, after: Snapshot, tiers: tuple[str, ...]) -> tuple[str, ...]:
@@ -154,9 +154,9 @@ def _describe_domain_risks(before: Snapshot, after: Snapshot, tiers: tuple[str, 
 def _survives_domain_loss(snapshot: Snapshot, tier: str, domain: str) -> bool:
     """Whether that tier continues when everything in the domain is lost."""
     if tier == "app":
-        return count_serving(snapshot, without=domain) > 0
+        return count_serving_servers(snapshot, without=domain) > 0
     members = {m.name for m in snapshot.replica_set.members if m.domain == domain}
-    return measure_quorum(predict_set_without_member(snapshot.replica_set, members)).can_write
+    return measure_quorum(simulate_member_absence(snapshot.replica_set, members)).can_write
 
 
 def _describe_servers(after: Redundancy) -> str:
@@ -182,8 +182,8 @@ def _describe_members(after: Redundancy) -> str:
             f"{pluralize(after.data_voters_up, 'member')} could acknowledge a majority write and "
             f"{choose_is_or_are(after.write_majority)} needed: majority writes wait"
         )
-    if not after.concern_met:
-        return f"{after.concern_description}: writes wait"
+    if not after.is_write_concern_met:
+        return f"{after.write_concern_description}: writes wait"
     verb = inflect(after.votes_up, "stays", "stay")
     return f"{votes} {verb} up and {needed}; {_describe_tolerance(after.tolerated_losses)}"
 
@@ -193,9 +193,9 @@ def _describe_peak(after: Snapshot, then: PeakLoad, further: PeakLoad) -> Iterat
     if not then.server:
         return
     if then.requests_per_s is None:
-        yield f"the peak is unknown: the load balancers were watched for {format_span(load.window_s)} only"
+        yield f"the peak is unknown: the load balancers were watched for {format_time_span(load.window_s)} only"
         return
-    window = format_span(load.window_s) + (" only" if load.window_s < MIN_PEAK_WINDOW_S else "")
+    window = format_time_span(load.window_s) + (" only" if load.window_s < MIN_PEAK_WINDOW_S else "")
     more = "" if further.requests_per_s is None else f", {further.requests_per_s:.0f} after one more loss"
     seen = (
         f"; highest load seen on one server: {load.max_server_requests_per_s:.0f}"
@@ -204,12 +204,14 @@ def _describe_peak(after: Snapshot, then: PeakLoad, further: PeakLoad) -> Iterat
     )
     peak = f"at the peak of {load.peak_requests_per_s:.0f} requests/s (watched for {window})"
     yield f"{peak} one server would get {then.requests_per_s:.0f}{more}{seen}"
-    if then.limit_usage is None:
+    if then.session_limit_usage is None:
         yield "the servers have no session limit: their capacity is unknown"
     else:
-        later = "" if further.limit_usage is None else f", {further.limit_usage:.0%} after one more loss"
+        later = (
+            "" if further.session_limit_usage is None else f", {further.session_limit_usage:.0%} after one more loss"
+        )
         sessions = pluralize(load.peak_sessions or 0, "session")
-        yield f"the peak of {sessions} would fill {then.limit_usage:.0%} of one server's limit{later}"
+        yield f"the peak of {sessions} would fill {then.session_limit_usage:.0%} of one server's limit{later}"
 
 
 def _check_absent_members(before: Snapshot, after: Snapshot, absence_s: float) -> dict[str, Criterion]:
@@ -223,7 +225,10 @@ def _check_absent_members(before: Snapshot, after: Snapshot, absence_s: float) -
 
 def _describe_oplog(name: str, check: Criterion, absence_s: float) -> str:
     verb = "covers" if check.ok else "is too short: it covers"
-    return f"the oplog {verb} {check.value} (expected: {check.limit}); {name} will be down for {format_span(absence_s)}"
+    return (
+        f"the oplog {verb} {check.value} (expected: {check.limit}); "
+        f"{name} will be down for {format_time_span(absence_s)}"
+    )
 
 
 def _describe_tolerance(spare: int) -> str:

@@ -17,9 +17,9 @@ from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet
 from console.cluster.text import choose_is_or_are, join_names, parse_digits, pluralize
 from console.cluster.views import MemberConfig
 
-SET_DEFAULT_COMMAND = 'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}})'
+SET_WRITE_CONCERN_COMMAND = 'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}})'
 """Makes the default explicit, so that it no longer depends on the configuration."""
-LOWER_DEFAULT_COMMAND = (
+LOWER_WRITE_CONCERN_COMMAND = (
     'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}, writeConcern: {w: 1}})'
 )
 """Without a write concern of its own, the command would wait for the old default."""
@@ -35,7 +35,7 @@ class WriteConcernMargin(Immutable, kw_only=True):
     description: str
 
 
-def measure_margin(replica_set: ReplicaSet, copies: Sequence[Member]) -> WriteConcernMargin | None:
+def measure_write_concern_margin(replica_set: ReplicaSet, copies: Sequence[Member]) -> WriteConcernMargin | None:
     """The margin if these members acknowledge; None for a custom mode whose definition is unknown."""
     concern = replica_set.write_concern
     if concern and concern.mode:
@@ -77,7 +77,7 @@ def explain_unmet_concern(replica_set: ReplicaSet) -> str:
         return f"{primary.name} is locked for a backup"
     best_case = replace(replica_set, members=tuple(map(_assume_working, replica_set.members)))
     copies = list_write_receivers(best_case, primary)
-    margin = measure_margin(best_case, copies)
+    margin = measure_write_concern_margin(best_case, copies)
     if margin is None or margin.spare_members >= 0:
         return ""
     missing = [m for m in best_case.members if m.configured and m.data_bearing and m not in copies]
@@ -90,7 +90,7 @@ def derive_implicit_default(members: Iterable[Member | MemberConfig]) -> str:
     return "w: 1" if _defaults_to_one(members) else 'w: "majority"'
 
 
-def find_default_change(
+def find_write_concern_change(
     replica_set: ReplicaSet, after: MemberConfigs, *, forced: bool = False
 ) -> tuple[str, str] | None:
     """The implicit default now and in the new configuration; None where MongoDB would not mind the difference."""

@@ -12,7 +12,7 @@ def suggest_next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
     step = _choose_step(finding, snapshot)
     name = step.target or finding.subject
     suggests_start = step.action == "start" or finding.code in ("member-down", "member-unknown", "balancer-down")
-    if suggests_start and finding.severity is not Severity.CRITICAL and (stop := snapshot.find_stop(name)):
+    if suggests_start and finding.severity is not Severity.CRITICAL and (stop := snapshot.find_planned_stop(name)):
         return replace(step, label=f"wait until {stop.owner} has finished, then start {name}")
     held = snapshot.find_hold(step.target)
     if held is None or not step.action:
@@ -30,11 +30,11 @@ def _choose_step(finding: Finding, snapshot: Snapshot) -> NextStep:
     for choose in declared.preferred_steps if declared else ():
         if step := choose(finding, snapshot):
             return step
-    instruction = declared.step if declared else DEFAULT_NEXT_STEP
+    instruction = declared.next_step_text if declared else DEFAULT_NEXT_STEP
     return NextStep(label=instruction.replace("{subject}", finding.subject))
 
 
-def find_subject_row(subject: str, snapshot: Snapshot) -> tuple[str, str] | None:
+def find_row_for_finding(subject: str, snapshot: Snapshot) -> tuple[str, str] | None:
     """Tier and name of the row that shows most about a subject; None for the cluster itself."""
     name = subject.partition("/")[0]  # the subject of a backend is `lb1/app`
     name = next((b.name for b in snapshot.balancers if b.failover and name in b.failover.addresses), name)
@@ -53,4 +53,4 @@ def find_subject_row(subject: str, snapshot: Snapshot) -> tuple[str, str] | None
 
 def list_row_findings(snapshot: Snapshot, tier: str, name: str) -> tuple[Finding, ...]:
     """The findings whose details are those of this row."""
-    return tuple(f for f in snapshot.findings if find_subject_row(f.subject, snapshot) == (tier, name))
+    return tuple(f for f in snapshot.findings if find_row_for_finding(f.subject, snapshot) == (tier, name))

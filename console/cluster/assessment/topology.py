@@ -6,16 +6,16 @@ from typing import TypeVar
 
 from msgspec.structs import replace
 
-from console.cluster.analysis.redundancy import Quorum, count_serving, measure_quorum
+from console.cluster.analysis.redundancy import Quorum, count_serving_servers, measure_quorum
 from console.cluster.analysis.serving import is_serving
-from console.cluster.analysis.simulation import predict_set_without_member
+from console.cluster.analysis.simulation import simulate_member_absence
 from console.cluster.base.immutable import Immutable
-from console.cluster.diagnoses.app import list_conflicting_entries
-from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Member, PeerView, Result, Snapshot
+from console.cluster.diagnoses.app import list_conflicting_pool_members
+from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Member, PeerView, Snapshot, SuccessState
 from console.cluster.text import format_grouped_by_value, join_names, pluralize
 
-PartT = TypeVar("PartT", Balancer, AppServer, Member)
-LOSS_OUTCOME_TEXTS = {
+ClusterComponentT = TypeVar("ClusterComponentT", Balancer, AppServer, Member)
+DOMAIN_FAILURE_DESCRIPTIONS = {
     (True, True): "service and writes continue",
     (True, False): "writes stop",
     (False, True): "service stops",
@@ -61,7 +61,7 @@ def _group_by_domain(parts: Iterable[Balancer | AppServer | Member]) -> dict[str
     return {domain: tuple(group) for domain, group in names.items()}
 
 
-def sort_by_domain(parts: tuple[PartT, ...]) -> list[PartT]:
+def sort_by_domain(parts: tuple[ClusterComponentT, ...]) -> list[ClusterComponentT]:
     return sorted(parts, key=lambda part: (not part.domain, part.domain))
 
 
@@ -80,7 +80,7 @@ def get_sync_source_name(snapshot: Snapshot, member: Member) -> str:
 def describe_server_conflicts(snapshot: Snapshot, server: AppServer) -> str:
     """How reports on a server differ: load balancers, its own health, its database; empty if they agree."""
     conflicts = []
-    if differing := list_conflicting_entries(server):
+    if differing := list_conflicting_pool_members(server):
         balancers = join_names(entry.balancer for entry in differing)
         conflicts.append(f"{differing[0].check.upper()} on {balancers}, own health check {server.health.upper()}")
     for backend in sorted({entry.backend for entry in server.entries}):
@@ -90,7 +90,7 @@ def describe_server_conflicts(snapshot: Snapshot, server: AppServer) -> str:
     if server.database_health is Health.DOWN and snapshot.replica_set.primary is not None:
         conflicts.append("it reports that its database fails, but the replica set has a Primary")
     if server.health is Health.DOWN and server.database_health is Health.UP and not differing:
-        active = [e.balancer for e in server.known_entries if e.admin is Admin.READY and e.check is Health.UP]
+        active = [e.balancer for e in server.known_pool_entries if e.admin is Admin.READY and e.check is Health.UP]
         conflicts += [f"it still gets traffic from {join_names(active)}"] if active else []
     return "; ".join(conflicts)
 
@@ -123,13 +123,13 @@ def _assess_domain(
     domain = FailureDomain(name=name, balancers=balancers, app_servers=servers, members=members)
     if not name:
         return replace(domain, summary="no failure domain configured")
-    left, now = count_serving(snapshot, without=name), count_serving(snapshot)
+    left, now = count_serving_servers(snapshot, without=name), count_serving_servers(snapshot)
     before = measure_quorum(snapshot.replica_set)
-    after = measure_quorum(predict_set_without_member(snapshot.replica_set, set(members)))
-    failing = snapshot.service.requests.result is Result.NO
+    after = measure_quorum(simulate_member_absence(snapshot.replica_set, set(members)))
+    failing = snapshot.service.requests.result is SuccessState.NO
     service = left > 0 if now and not failing else None
     writes = after.can_write if before.can_write else None
-    stopped = False in (snapshot.replica_set.has_primary, before.concern_acknowledged) and not before.can_write
+    stopped = False in (snapshot.replica_set.has_primary, before.can_acknowledge_writes) and not before.can_write
     outcome = _describe_outcome(service, writes, stopped=stopped)
     if failing and writes is not None:
         outcome = f"requests fail now, writes {'continue' if writes else 'stop'}"
@@ -147,8 +147,8 @@ def _describe_votes(snapshot: Snapshot, after: Quorum) -> str:
     if after.votes_up >= after.majority and after.data_voters_up < after.write_majority:
         members = pluralize(after.data_voters_up, "member")
         return f"{members} can acknowledge a majority write, {after.write_majority} needed"
-    if after.majority_met and not after.concern_met:
-        return after.concern_description
+    if after.is_majority_met and not after.is_write_concern_met:
+        return after.write_concern_description
     if after.votes_up >= after.majority and not after.electable:
         return "no member can become Primary"
     return f"{after.votes_up} of {snapshot.replica_set.votes} votes, {after.majority} needed"
@@ -157,7 +157,7 @@ def _describe_votes(snapshot: Snapshot, after: Quorum) -> str:
 def _describe_outcome(service: bool | None, writes: bool | None, *, stopped: bool) -> str:
     """What continues after a loss; with `stopped`, writes have stopped before it."""
     if service is not None and writes is not None:
-        return LOSS_OUTCOME_TEXTS.get((service, writes), "service and writes stop")
+        return DOMAIN_FAILURE_DESCRIPTIONS.get((service, writes), "service and writes stop")
     if service is None and writes is None and not stopped:
         return "service and writes unknown now"
     service_text = {None: "unknown now", True: "continues", False: "stops"}[service]

@@ -2,11 +2,21 @@
 
 from enum import StrEnum
 
-from console.cluster.base.freshness import is_unread
+from console.cluster.base.freshness import is_not_read_yet
 from console.cluster.base.immutable import Immutable
 from console.cluster.diagnoses.finding import affects_verdict
 from console.cluster.service.visibility import is_console_impaired
-from console.cluster.snapshot import Admin, AppServer, Balancer, Finding, Health, Member, Result, Severity, Snapshot
+from console.cluster.snapshot import (
+    Admin,
+    AppServer,
+    Balancer,
+    Finding,
+    Health,
+    Member,
+    Severity,
+    Snapshot,
+    SuccessState,
+)
 from console.cluster.text import pluralize
 
 
@@ -34,11 +44,11 @@ class Verdict(Immutable):
 
     condition: Condition
     message: str
-    noteworthy: bool = True
+    is_noteworthy: bool = True
     """False if the reason only says that all nodes are up."""
 
 
-def judge_cluster(snapshot: Snapshot) -> Verdict:
+def assess_cluster(snapshot: Snapshot) -> Verdict:
     """Judge a snapshot: what has stopped first, then the most important finding."""
     if not snapshot.has_been_read:
         return Verdict(Condition.READING, "reading the state of every node for the first time")
@@ -46,7 +56,7 @@ def judge_cluster(snapshot: Snapshot) -> Verdict:
     if not (servers or replica_set.members or snapshot.balancers or snapshot.nodes):
         return Verdict(Condition.UNKNOWN, "the cluster file defines nothing to watch")
     worst = next(filter(affects_verdict, snapshot.findings), None)
-    failures = (answer.evidence for answer in snapshot.service.answers.values() if answer.failing)
+    failures = (answer.evidence for answer in snapshot.service.by_name.values() if answer.is_failing)
     message = worst.message if worst else next(failures, "")
     if outage := _find_outage(snapshot, worst):
         return Verdict(outage, message)
@@ -69,9 +79,9 @@ def _find_outage(snapshot: Snapshot, worst: Finding | None) -> Condition | None:
         return Condition.NO_PRIMARY
     if worst and (worst.code, worst.severity) == ("quorum-lost", Severity.CRITICAL):
         return Condition.NO_MAJORITY
-    if snapshot.service.requests.result is Result.NO:
+    if snapshot.service.requests.result is SuccessState.NO:
         return Condition.NOT_SERVING
-    return Condition.CRITICAL if snapshot.service.failing else None
+    return Condition.CRITICAL if snapshot.service.is_failing else None
 
 
 def _find_unread_tier(snapshot: Snapshot) -> str:
@@ -81,7 +91,7 @@ def _find_unread_tier(snapshot: Snapshot) -> str:
         if any(balancer.age_s is None for balancer in snapshot.balancers):
             return "the load balancers"
         # Servers without a health check are never read, so this applies only until the first sample of the load.
-        if any(map(is_unread, servers)) and not snapshot.load.window_s:
+        if any(map(is_not_read_yet, servers)) and not snapshot.load.window_s:
             return "the application servers"
     return "" if replica_set.known or replica_set.has_primary else "the replica set"
 
@@ -91,7 +101,7 @@ def _judge_without_servers(snapshot: Snapshot) -> Condition:
     parts: tuple[AppServer | Balancer, ...] = (*snapshot.app_servers, *snapshot.balancers)
     if any(part.health is Health.UNKNOWN for part in parts):
         return Condition.UNKNOWN
-    return Condition.CRITICAL if snapshot.service.requests.result is Result.YES else Condition.NOT_SERVING
+    return Condition.CRITICAL if snapshot.service.requests.result is SuccessState.YES else Condition.NOT_SERVING
 
 
 def _judge_without_findings(snapshot: Snapshot) -> Verdict:
@@ -111,4 +121,4 @@ def _judge_without_findings(snapshot: Snapshot) -> Verdict:
         message = f"{len(out)} of {pluralize(len(servers), 'application server')} taken out of service"
     warnings = sum(finding.severity is not Severity.INFO for finding in snapshot.findings)
     message = f"{message}, {pluralize(warnings, 'warning')}" if warnings else message
-    return Verdict(Condition.HEALTHY, message, noteworthy=bool(out or warnings))
+    return Verdict(Condition.HEALTHY, message, is_noteworthy=bool(out or warnings))

@@ -24,7 +24,7 @@ BINARY_UNITS = ((2**30, "GiB"), (2**20, "MiB"), (2**10, "KiB"))
 SIZE_PATTERN = re.compile(rf"({NUMBER_PATTERN})\s*([a-z]*)")
 MIN_UNITLESS_BYTES = 2**20
 """A smaller number without a unit is not meant as bytes."""
-SIZE_HINT = "an amount with its unit such as 512MiB or 8GiB"
+SIZE_FORMAT_HINT = "an amount with its unit such as 512MiB or 8GiB"
 
 
 class ByteSize(int):

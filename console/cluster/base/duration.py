@@ -13,8 +13,8 @@ SECONDS_PER_UNIT = {
     **dict.fromkeys(("d", "day", "days"), 86400),
     **dict.fromkeys(("w", "week", "weeks"), 7 * 86400),
 }
-AMOUNT_AND_UNIT = re.compile(rf"({NUMBER_PATTERN})\s*([a-z]+)\s*")
-DURATION_HINT = "a duration such as 90s, 30min, 2h or 2h30m"
+AMOUNT_AND_UNIT_PATTERN = re.compile(rf"({NUMBER_PATTERN})\s*([a-z]+)\s*")
+DURATION_FORMAT_HINT = "a duration such as 90s, 30min, 2h or 2h30m"
 
 
 class Duration(float):
@@ -27,15 +27,18 @@ class Duration(float):
         typed = text.strip().lower()
         if re.fullmatch(NUMBER_PATTERN, typed):
             return super().__new__(cls, parse_number(typed))
-        if not re.fullmatch(f"({AMOUNT_AND_UNIT.pattern})+", typed):
+        if not re.fullmatch(f"({AMOUNT_AND_UNIT_PATTERN.pattern})+", typed):
             raise ValueError(text)
-        parts = [(parse_number(amount), SECONDS_PER_UNIT.get(unit)) for amount, unit in AMOUNT_AND_UNIT.findall(typed)]
+        parts = [
+            (parse_number(amount), SECONDS_PER_UNIT.get(unit))
+            for amount, unit in AMOUNT_AND_UNIT_PATTERN.findall(typed)
+        ]
         if any(not unit for _, unit in parts) or len({unit for _, unit in parts}) < len(parts):
             raise ValueError(text)
         return super().__new__(cls, sum(amount * (unit or 0) for amount, unit in parts))
 
 
-def format_span(seconds: float) -> str:
+def format_time_span(seconds: float) -> str:
     """A duration, rounded to one unit: `42 s`, `5 min`, `3 h`, `12 d`."""
     for unit, unit_s in (("d", 86400), ("h", 3600), ("min", 60)):
         if seconds >= 2 * unit_s:

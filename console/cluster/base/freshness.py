@@ -7,7 +7,7 @@ from console.cluster.base.reason import Reason, ReasonCode, classify
 MAX_AGE_S = 5.0
 """An observation older than this does not allow a change."""
 
-NOT_READ_YET = Reason("not read yet", ReasonCode.NOT_READ)
+NOT_READ_YET_REASON = Reason("not read yet", ReasonCode.NOT_READ)
 """The reason of every unknown state until the first read has ended."""
 
 
@@ -20,7 +20,7 @@ class HasReason(Protocol):
         ...
 
 
-def is_unread(part: HasReason) -> bool:
+def is_not_read_yet(part: HasReason) -> bool:
     """Its first read has not ended yet."""
     return classify(part.reason).code is ReasonCode.NOT_READ
 
@@ -39,10 +39,10 @@ def describe_age(age_s: float | None) -> str:
     return "never seen" if age_s is None else f"seen {age_s:.1f} s ago"
 
 
-def describe_reading(state: str, age_s: float | None, reason: str = "") -> str:
+def describe_last_observation(state: str, age_s: float | None, reason: str = "") -> str:
     """`down, seen 0.3 s ago: connection refused`, or `not read yet`."""
     if age_s is None:
-        return reason or NOT_READ_YET
+        return reason or NOT_READ_YET_REASON
     if classify(reason).code is ReasonCode.OUTDATED:
         return f"{state}: {reason}"
     return f"{state}, {describe_age(age_s)}" + (f": {reason}" if reason else "")

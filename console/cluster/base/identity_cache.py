@@ -9,16 +9,16 @@ from typing import ParamSpec, TypeVar
 CACHE_SIZE = 4
 """Results of each function; what-if compares a few snapshots at a time."""
 
-Parameters = ParamSpec("Parameters")
-Result = TypeVar("Result")
+FunctionParams = ParamSpec("FunctionParams")
+ResultT = TypeVar("ResultT")
 
 
-def cache_by_identity(function: Callable[Parameters, Result]) -> Callable[Parameters, Result]:
+def cache_by_identity(function: Callable[FunctionParams, ResultT]) -> Callable[FunctionParams, ResultT]:
     """Call the function only once for the same objects; callers share the result, and must not change it."""
-    cache: deque[tuple[tuple[object, ...], Result]] = deque(maxlen=CACHE_SIZE)
+    cache: deque[tuple[tuple[object, ...], ResultT]] = deque(maxlen=CACHE_SIZE)
 
     @wraps(function)
-    def wrapper(*args: Parameters.args, **kwargs: Parameters.kwargs) -> Result:
+    def wrapper(*args: FunctionParams.args, **kwargs: FunctionParams.kwargs) -> ResultT:
         if kwargs:  # only positional arguments identify a result
             return function(*args, **kwargs)
         for cached_args, result in tuple(cache):

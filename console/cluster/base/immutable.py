@@ -13,9 +13,9 @@ from typing import Annotated, Any, ClassVar, TypeVar, dataclass_transform
 
 import msgspec
 
-T = TypeVar("T")
+FieldT = TypeVar("FieldT")
 _UNCOMPARED = "not compared"
-Uncompared = Annotated[T, _UNCOMPARED]
+Uncompared = Annotated[FieldT, _UNCOMPARED]
 """Marks a field that `==` and `hash` ignore, such as an age."""
 
 _ANNOTATED_TYPE = type(Uncompared)

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Callable
 
-FUZZY_PREFIX = "-f "
+FUZZY_SEARCH_PREFIX = "-f "
 
 
 def make_matcher(query: str) -> Callable[[str], bool]:
@@ -14,8 +14,8 @@ def make_matcher(query: str) -> Callable[[str], bool]:
     if query.startswith("!"):
         inner = make_matcher(query[1:].lstrip())
         return lambda text: not inner(text)
-    if query.startswith(FUZZY_PREFIX):
-        return _compile_matcher(".*?".join(map(re.escape, query[len(FUZZY_PREFIX) :].replace(" ", ""))))
+    if query.startswith(FUZZY_SEARCH_PREFIX):
+        return _compile_matcher(".*?".join(map(re.escape, query[len(FUZZY_SEARCH_PREFIX) :].replace(" ", ""))))
     return _compile_matcher(query if not find_pattern_error(query) else re.escape(query))
 
 
@@ -23,7 +23,7 @@ def find_pattern_error(query: str) -> str:
     """Why a filter is searched for as plain text; empty when it is a valid pattern."""
     if query.startswith("!"):
         return find_pattern_error(query[1:].lstrip())
-    if query.startswith(FUZZY_PREFIX):
+    if query.startswith(FUZZY_SEARCH_PREFIX):
         return ""
     try:
         re.compile(query)

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from console.cluster.analysis.serving import group_by_state
 from console.cluster.diagnoses import app
-from console.cluster.diagnoses.finding import FINDING_TYPES, Scope, run_diagnoses, sort_findings
+from console.cluster.diagnoses.finding import FINDING_TYPES, DiagnosisScope, run_diagnoses, sort_findings
 from console.cluster.service.visibility import is_console_impaired
 from console.cluster.snapshot import AppServer, Finding, Snapshot
 
@@ -17,9 +17,9 @@ for _module in iter_modules(__path__):  # importing a module declares its findin
 
 def diagnose(snapshot: Snapshot) -> tuple[Finding, ...]:
     """Every finding in a snapshot, the most important first."""
-    findings = run_diagnoses(Scope.CLUSTER, snapshot)
+    findings = run_diagnoses(DiagnosisScope.CLUSTER, snapshot)
     if suspects := _list_suspect_servers(snapshot):
-        findings += run_diagnoses(Scope.SERVER, replace(snapshot, app_servers=suspects))
+        findings += run_diagnoses(DiagnosisScope.SERVER, replace(snapshot, app_servers=suspects))
     if is_console_impaired(snapshot):
         findings = [finding for finding in findings if not FINDING_TYPES[finding.code].is_based_on_timeouts]
     return sort_findings(findings)
@@ -33,6 +33,6 @@ def _list_suspect_servers(snapshot: Snapshot) -> tuple[AppServer, ...]:
         for known in (True, False):
             if servers := [server for server in group if (server.name in apps) is known]:
                 groups.append(servers)
-    examined = run_diagnoses(Scope.SERVER, replace(snapshot, app_servers=tuple(group[0] for group in groups)))
+    examined = run_diagnoses(DiagnosisScope.SERVER, replace(snapshot, app_servers=tuple(group[0] for group in groups)))
     subjects = {finding.subject for finding in examined}
     return tuple(server for group in groups if group[0].name in subjects for server in group)

@@ -2,16 +2,16 @@
 
 from collections.abc import Iterator
 
-from console.cluster.diagnoses.finding import Rank, diagnosis, info, warning
+from console.cluster.diagnoses.finding import FindingRank, diagnosis, info, warning
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.text import join_names
 
-MANUAL_SECTION = "Replica set"
+DOCS_SECTION_TITLE = "Replica set"
 
 
 @diagnosis(
     "no-access-control",
-    warning=Rank.RISK + 80,
+    warning=FindingRank.RISK + 80,
     step="create users, then require a login",
     advice="create users, then restart each member with `security.keyFile` and `security.transitionToAuth`, and "
     "again without `security.transitionToAuth`",
@@ -31,7 +31,7 @@ def detect_no_access_control(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "not-measured",
-    info=Rank.NOTICE + 110,
+    info=FindingRank.NOTICE + 110,
     step="grant the missing privilege",
     advice="run the command that the finding shows, or those that `watchkeeper config roles` prints",
 )
@@ -43,7 +43,7 @@ def detect_missing_privileges(snapshot: Snapshot) -> Iterator[Finding]:
             f"Not measured, because the monitoring user lacks a privilege: {join_names(e.subject for e in missing)}. "
             f"On the Primary, run {join_names(f'`{entry.grant_command}`' for entry in missing)}."
         )
-    if (probe := replica_set.facts.write_probe) and probe.refusal:
-        messages.append(f"The write probe cannot run: {probe.refusal}.")
+    if (probe := replica_set.facts.write_probe) and probe.refusal_reason:
+        messages.append(f"The write probe cannot run: {probe.refusal_reason}.")
     if messages:
         yield info(replica_set.title, " ".join(messages))

@@ -3,19 +3,19 @@
 from collections.abc import Iterator
 
 from console.cluster.base.times import format_time
-from console.cluster.diagnoses.finding import Rank, critical, diagnosis, warning
+from console.cluster.diagnoses.finding import FindingRank, critical, diagnosis, warning
 from console.cluster.service.requests import is_probe_blocked, list_failing_addresses, list_failing_probes
-from console.cluster.snapshot import Finding, ProbeFailure, Result, Snapshot
+from console.cluster.snapshot import Finding, ProbeFailure, Snapshot, SuccessState
 from console.cluster.snapshot.service import CERT_WARNING_PERIOD
 
-MANUAL_SECTION = "Requests"
-RENEW_CERT_STEP = "renew the certificate, and reload the load balancers"
+DOCS_SECTION_TITLE = "Requests"
+RENEW_CERTIFICATE_HINT = "renew the certificate, and reload the load balancers"
 
 
 @diagnosis(
     "address-failing",
-    critical=Rank.OUTAGE + 68,
-    warning=Rank.REDUNDANCY + 105,
+    critical=FindingRank.OUTAGE + 68,
+    warning=FindingRank.REDUNDANCY + 105,
     step="check what answers at {subject}",
     advice="without an answer, check DNS, the virtual address and firewalls; after errors, read the servers' logs",
 )
@@ -24,13 +24,13 @@ def detect_failing_address(snapshot: Snapshot) -> Iterator[Finding]:
     for probe in list_failing_probes(snapshot):
         if probe.failure is not ProbeFailure.EXPIRED:
             report = critical if probe in list_failing_addresses(snapshot) else warning
-            requests = "Requests" if probe.result is Result.NO else "Some requests"
+            requests = "Requests" if probe.result is SuccessState.NO else "Some requests"
             yield report(probe.name, f"{requests} to {probe.name} fail: {probe.reason}.")
 
 
 @diagnosis(
     "probe-blocked",
-    warning=Rank.CONSOLE + 5,
+    warning=FindingRank.CONSOLE + 5,
     step="check the network from here to {subject}",
     is_based_on_timeouts=True,
 )
@@ -43,7 +43,10 @@ def detect_blocked_probe(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 @diagnosis(
-    "frontend-certificate-expired", critical=Rank.OUTAGE + 46, warning=Rank.REDUNDANCY + 94, step=RENEW_CERT_STEP
+    "frontend-certificate-expired",
+    critical=FindingRank.OUTAGE + 46,
+    warning=FindingRank.REDUNDANCY + 94,
+    step=RENEW_CERTIFICATE_HINT,
 )
 def detect_expired_frontend_certificate(snapshot: Snapshot) -> Iterator[Finding]:
     """The certificate at the address of a probe has expired. The severity is as for `address-failing`."""
@@ -53,7 +56,7 @@ def detect_expired_frontend_certificate(snapshot: Snapshot) -> Iterator[Finding]
             yield report(probe.name, f"The certificate of {probe.name} has expired: clients refuse to connect.")
 
 
-@diagnosis("frontend-certificate-expiring", warning=Rank.RISK + 4, step=RENEW_CERT_STEP)
+@diagnosis("frontend-certificate-expiring", warning=FindingRank.RISK + 4, step=RENEW_CERTIFICATE_HINT)
 def detect_expiring_frontend_certificate(snapshot: Snapshot) -> Iterator[Finding]:
     """The certificate at the address of a probe expires within 14 days."""
     for probe in snapshot.probes:

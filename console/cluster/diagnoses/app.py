@@ -10,25 +10,25 @@ from console.cluster.analysis.serving import (
     is_serving,
     list_standby_backups,
 )
-from console.cluster.base.freshness import get_reason, is_unread
-from console.cluster.diagnoses.finding import Rank, Scope, critical, diagnosis, info, warning
-from console.cluster.diagnoses.pools import join_backends
+from console.cluster.base.freshness import get_reason, is_not_read_yet
+from console.cluster.diagnoses.finding import DiagnosisScope, FindingRank, critical, diagnosis, info, warning
+from console.cluster.diagnoses.pools import join_backend_names
 from console.cluster.diagnoses.steps import suggest_health_path_fix, suggest_restoring_server, suggest_start
-from console.cluster.service.visibility import is_silent
+from console.cluster.service.visibility import is_unresponsive
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, PoolMember, Snapshot
 from console.cluster.text import format_grouped_by_value, inflect, join_names, pluralize
 
-MANUAL_SECTION = "Application servers and pools"
+DOCS_SECTION_TITLE = "Application servers and pools"
 
 
 @diagnosis(
     "server-down",
-    warning=Rank.REDUNDANCY + 110,
-    info=Rank.NOTICE + 20,
+    warning=FindingRank.REDUNDANCY + 110,
+    info=FindingRank.NOTICE + 20,
     step="read the log of {subject}",
     preferred_steps=(suggest_health_path_fix, suggest_start),
     advice="read the reason and its log (`l`)",
-    scope=Scope.SERVER,
+    scope=DiagnosisScope.SERVER,
 )
 def detect_server_down(snapshot: Snapshot) -> Iterator[Finding]:
     """Its own health check fails, or has failed three times within a minute; info while it is in maintenance."""
@@ -41,69 +41,69 @@ def detect_server_down(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "server-unknown",
-    warning=Rank.REDUNDANCY + 120,
+    warning=FindingRank.REDUNDANCY + 120,
     step="check the network to {subject}",
     preferred_steps=(suggest_start,),
     advice="check `[health]` in the cluster file, and the network",
-    scope=Scope.SERVER,
+    scope=DiagnosisScope.SERVER,
     is_based_on_timeouts=True,
 )
 def detect_server_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """Its own health check gives no answer."""
     for server in snapshot.app_servers:
-        if server.health is Health.UNKNOWN and not is_unread(server) and not _is_down(server):
+        if server.health is Health.UNKNOWN and not is_not_read_yet(server) and not _is_down(server):
             yield warning(server.name, f"The health of {server.name} is unknown: {get_reason(server)}.")
 
 
 @diagnosis(
     "all-servers-unknown",
-    critical=Rank.OUTAGE + 69,
+    critical=FindingRank.OUTAGE + 69,
     step="check the network to the application servers",
     is_based_on_timeouts=True,
 )
 def detect_all_servers_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """No application server answers the health check of this console."""
     servers = snapshot.app_servers
-    if servers and all(map(is_silent, servers)):
+    if servers and all(map(is_unresponsive, servers)):
         yield critical(snapshot.cluster, f"No application server can be read: {get_reason(servers[0])}.")
 
 
 @diagnosis(
     "opinions-differ",
-    warning=Rank.REDUNDANCY + 130,
+    warning=FindingRank.REDUNDANCY + 130,
     step="check the network from the load balancers to {subject}",
     preferred_steps=(suggest_health_path_fix,),
     advice="compare both checks; look for a network problem between the two",
-    scope=Scope.SERVER,
+    scope=DiagnosisScope.SERVER,
 )
 def detect_conflicting_checks(snapshot: Snapshot) -> Iterator[Finding]:
     """A load balancer's health check and the server's own check have different results."""
     for server in snapshot.app_servers:
-        if differing := list_conflicting_entries(server):
+        if differing := list_conflicting_pool_members(server):
             state = str(differing[0].check).upper()
             own = "passes" if server.health is Health.UP else f"fails ({get_reason(server)})"
             text = f"{server.name} is {state} on {_join_balancers(differing)}, but its own health check {own}."
             yield warning(server.name, text)
 
 
-def list_conflicting_entries(server: AppServer) -> list[PoolMember]:
+def list_conflicting_pool_members(server: AppServer) -> list[PoolMember]:
     """The entries whose check contradicts the server's own health check."""
     opposite = {Health.UP: Health.DOWN, Health.DOWN: Health.UP}.get(server.health)
     # No checks run in maintenance, so their last result is old.
-    return [p for p in server.known_entries if p.checked and p.admin is not Admin.MAINT and p.check is opposite]
+    return [p for p in server.known_pool_entries if p.checked and p.admin is not Admin.MAINT and p.check is opposite]
 
 
 @diagnosis(
     "pool-split",
-    warning=Rank.RISK + 50,
+    warning=FindingRank.RISK + 50,
     advice="repeat the last action: `drain`, `maint` or `ready`",
-    scope=Scope.SERVER,
+    scope=DiagnosisScope.SERVER,
 )
 def detect_admin_state_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """The load balancers have it in different states."""
     for server in snapshot.app_servers:
-        for backend in sorted({entry.backend for entry in server.known_entries}):
-            admins = {entry.balancer: entry.admin for entry in server.known_entries if entry.backend == backend}
+        for backend in sorted({entry.backend for entry in server.known_pool_entries}):
+            admins = {entry.balancer: entry.admin for entry in server.known_pool_entries if entry.backend == backend}
             if len(set(admins.values())) > 1:
                 states = format_grouped_by_value(admins)
                 text = f"The state of {server.name} in {backend} differs between load balancers: {states}."
@@ -111,11 +111,16 @@ def detect_admin_state_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
                 yield warning(server.name, text, f"{taken_out} {server.name}")
 
 
-@diagnosis("server-drained", info=Rank.WAITING + 20, advice="`ready SERVER` when the work is done", scope=Scope.SERVER)
+@diagnosis(
+    "server-drained",
+    info=FindingRank.WAITING + 20,
+    advice="`ready SERVER` when the work is done",
+    scope=DiagnosisScope.SERVER,
+)
 def detect_drained_server(snapshot: Snapshot) -> Iterator[Finding]:
     """It is out of service on all load balancers."""
     for server in snapshot.app_servers:
-        entries = server.known_entries
+        entries = server.known_pool_entries
         if entries and all(entry.admin is not Admin.READY for entry in entries):
             states = join_names({str(entry.admin) for entry in entries})
             left = "unknown number of sessions" if server.sessions is None else pluralize(server.sessions, "session")
@@ -127,9 +132,9 @@ def detect_drained_server(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "server-not-in-pool",
-    warning=Rank.REDUNDANCY + 140,
+    warning=FindingRank.REDUNDANCY + 140,
     advice="`add-server SERVER`, or mark it `spare = true`",
-    scope=Scope.SERVER,
+    scope=DiagnosisScope.SERVER,
 )
 def detect_server_not_in_pool(snapshot: Snapshot) -> Iterator[Finding]:
     """A node with the role `app` is in no pool of a load balancer."""
@@ -149,7 +154,7 @@ def find_identified_servers(snapshot: Snapshot) -> set[str]:
 
 @diagnosis(
     "no-serving-server",
-    critical=Rank.OUTAGE + 50,
+    critical=FindingRank.OUTAGE + 50,
     step="read the logs of its servers",
     preferred_steps=(suggest_restoring_server,),
     advice="`ready` a drained server, or repair one",
@@ -165,7 +170,7 @@ def detect_no_serving_server(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "only-backup-serving",
-    critical=Rank.OUTAGE + 60,
+    critical=FindingRank.OUTAGE + 60,
     step="read the logs of its regular servers",
     preferred_steps=(suggest_restoring_server,),
     advice="`ready` a drained server, or repair one",
@@ -193,7 +198,7 @@ def _may_be_served(entries: Sequence[ServerEntry]) -> bool:
 
 @diagnosis(
     "last-serving-server",
-    warning=Rank.REDUNDANCY + 170,
+    warning=FindingRank.REDUNDANCY + 170,
     step="repair another server before you change {subject}",
     preferred_steps=(suggest_restoring_server,),
     advice="bring another one back before you change this one",
@@ -204,7 +209,7 @@ def detect_last_serving_server(snapshot: Snapshot) -> Iterator[Finding]:
     alone: dict[tuple[str, tuple[str, ...]], list[str]] = {}
     for key, entries in _find_backends_with(1, snapshot):
         balancer, backend = key
-        if not any(is_unread(server) for server, _ in entries):
+        if not any(is_not_read_yet(server) for server, _ in entries):
             (serving,) = (server.name for server, entry in entries if is_serving(server, entry))
             backups = tuple(server.name for server, _ in list_standby_backups(snapshot, key, entries))
             alone.setdefault((serving, backups), []).append(f"{backend} on {balancer}")
@@ -217,50 +222,52 @@ def detect_last_serving_server(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "server-stopping",
-    info=Rank.WAITING + 30,
+    info=FindingRank.WAITING + 30,
     step="nothing, if {subject} is meant to stop",
     advice="nothing, if that is intended",
-    scope=Scope.SERVER,
+    scope=DiagnosisScope.SERVER,
 )
 def detect_stopping_server(snapshot: Snapshot) -> Iterator[Finding]:
     """Its health check asks the load balancers for no new clients."""
     for server in snapshot.app_servers:
-        if stopping := [entry for entry in server.known_entries if entry.stopping]:
+        if stopping := [entry for entry in server.known_pool_entries if entry.stopping]:
             check = f" ({stopping[0].check_says})" if stopping[0].check_says else ""
             reports = f"its health check reports that it is stopping{check}"
-            yield info(server.name, f"{server.name} gets no new clients in {join_backends(stopping)}: {reports}.")
+            yield info(server.name, f"{server.name} gets no new clients in {join_backend_names(stopping)}: {reports}.")
 
 
-@diagnosis("agent-check-off", info=Rank.NOTICE + 60, advice="`ready SERVER` turns it on", scope=Scope.SERVER)
+@diagnosis(
+    "agent-check-off", info=FindingRank.NOTICE + 60, advice="`ready SERVER` turns it on", scope=DiagnosisScope.SERVER
+)
 def detect_agent_check_off(snapshot: Snapshot) -> Iterator[Finding]:
     """Its agent cannot take it out of service."""
     for server in snapshot.app_servers:
-        off = [entry for entry in server.known_entries if entry.agent is False and entry.admin is Admin.READY]
+        off = [entry for entry in server.known_pool_entries if entry.agent is False and entry.admin is Admin.READY]
         if off:
-            backends = join_backends(off)
+            backends = join_backend_names(off)
             text = f"The agent check of {server.name} is off in {backends}: its agent cannot take it out of service."
             yield info(server.name, text, f"ready {server.name}")
 
 
 @diagnosis(
     "check-missing",
-    warning=Rank.RISK + 30,
+    warning=FindingRank.RISK + 30,
     step="add a health check for {subject} to the load balancer",
     advice="add `check` to its line",
-    scope=Scope.SERVER,
+    scope=DiagnosisScope.SERVER,
 )
-def detect_missing_check(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_missing_health_check(snapshot: Snapshot) -> Iterator[Finding]:
     """A load balancer has no health check for it, and sends it traffic even when it is down."""
     for server in snapshot.app_servers:
-        if unchecked := [entry for entry in server.known_entries if not entry.checked]:
-            problem = f"{server.name} has no health check in {join_backends(unchecked)}"
+        if unchecked := [entry for entry in server.known_pool_entries if not entry.checked]:
+            problem = f"{server.name} has no health check in {join_backend_names(unchecked)}"
             yield warning(server.name, f"{problem}: it gets traffic even when it is down.")
 
 
 def _is_down(server: AppServer) -> bool:
     """A server that answers neither this console nor the check of any load balancer is down, too."""
-    checks = {entry.check for entry in server.known_entries}
-    return server.health is Health.DOWN or (is_silent(server) and checks == {Health.DOWN})
+    checks = {entry.check for entry in server.known_pool_entries}
+    return server.health is Health.DOWN or (is_unresponsive(server) and checks == {Health.DOWN})
 
 
 def _join_balancers(entries: list[PoolMember]) -> str:

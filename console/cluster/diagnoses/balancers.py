@@ -2,19 +2,19 @@
 
 from collections.abc import Iterator
 
-from console.cluster.base.freshness import get_reason, is_unread
-from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, warning
+from console.cluster.base.freshness import get_reason, is_not_read_yet
+from console.cluster.diagnoses.finding import FindingRank, critical, diagnosis, info, warning
 from console.cluster.diagnoses.steps import suggest_start
 from console.cluster.service.requests import has_failing_address
 from console.cluster.snapshot import Finding, Health, Snapshot
 
-MANUAL_SECTION = "Load balancers"
+DOCS_SECTION_TITLE = "Load balancers"
 
 
 @diagnosis(
     "balancer-down",
-    critical=Rank.OUTAGE + 40,
-    warning=Rank.REDUNDANCY + 90,
+    critical=FindingRank.OUTAGE + 40,
+    warning=FindingRank.REDUNDANCY + 90,
     step="start the load balancer on {subject}",
     preferred_steps=(suggest_start,),
     advice="start it",
@@ -30,8 +30,8 @@ def detect_balancer_down(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "balancer-unknown",
-    critical=Rank.OUTAGE + 41,
-    warning=Rank.REDUNDANCY + 100,
+    critical=FindingRank.OUTAGE + 41,
+    warning=FindingRank.REDUNDANCY + 100,
     step="test the connection to {subject}",
     preferred_steps=(suggest_start,),
     advice="`watchkeeper config test`",
@@ -39,16 +39,16 @@ def detect_balancer_down(snapshot: Snapshot) -> Iterator[Finding]:
 )
 def detect_balancer_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """It does not answer this console; it may still serve clients. Critical if no other one answers."""
-    none_up = not any(balancer.health is Health.UP or is_unread(balancer) for balancer in snapshot.balancers)
+    none_up = not any(balancer.health is Health.UP or is_not_read_yet(balancer) for balancer in snapshot.balancers)
     for balancer in snapshot.balancers:
-        if balancer.health is Health.UNKNOWN and not is_unread(balancer):
+        if balancer.health is Health.UNKNOWN and not is_not_read_yet(balancer):
             text = f"The state of {balancer.name} is unknown: {get_reason(balancer)}."
             yield (critical if none_up else warning)(balancer.name, text)
 
 
 @diagnosis(
     "balancer-reloaded",
-    info=Rank.NOTICE + 30,
+    info=FindingRank.NOTICE + 30,
     step="check that drained servers are still drained",
     advice="check drained servers",
 )
@@ -66,7 +66,7 @@ def detect_balancer_reload(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "balancer-read-only",
-    info=Rank.NOTICE + 90,
+    info=FindingRank.NOTICE + 90,
     step="allow changes on the socket of {subject}",
     advice="[installation](installation.md#haproxy-socket)",
 )

@@ -3,45 +3,49 @@
 from collections.abc import Iterator
 from pathlib import Path
 
-from console.cluster.base.duration import format_span
-from console.cluster.base.freshness import is_unread
+from console.cluster.base.duration import format_time_span
+from console.cluster.base.freshness import is_not_read_yet
 from console.cluster.base.reason import ReasonCode, classify
-from console.cluster.diagnoses.finding import Rank, Scope, critical, diagnosis, warning
-from console.cluster.service.visibility import is_console_cut_off, is_console_impaired, is_silent
+from console.cluster.diagnoses.finding import DiagnosisScope, FindingRank, critical, diagnosis, warning
+from console.cluster.service.visibility import is_console_impaired, is_console_offline, is_unresponsive
 from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Member, Snapshot
 from console.cluster.text import clean, join_names
 
-MANUAL_SECTION = "This console"
+DOCS_SECTION_TITLE = "This console"
 MAX_LISTED_NAMES = 6
 
 
-@diagnosis("console-suspended", warning=Rank.OUTAGE, step="wait until the cluster has been read again")
+@diagnosis("console-suspended", warning=FindingRank.OUTAGE, step="wait until the cluster has been read again")
 def detect_console_suspended(snapshot: Snapshot) -> Iterator[Finding]:
     """This console did not run for some seconds: its process was stopped, or its machine slept."""
     if gap_s := snapshot.console.suspended_s:
-        message = f"This console was suspended for {format_span(gap_s)}, and did not observe the cluster in that time."
+        message = (
+            f"This console was suspended for {format_time_span(gap_s)}, and did not observe the cluster in that time."
+        )
         yield warning(snapshot.cluster, message)
 
 
-@diagnosis("console-starved", warning=Rank.OUTAGE + 1, step="reduce the load on this machine")
-def detect_console_starved(snapshot: Snapshot) -> Iterator[Finding]:
+@diagnosis("console-starved", warning=FindingRank.OUTAGE + 1, step="reduce the load on this machine")
+def detect_console_cpu_starvation(snapshot: Snapshot) -> Iterator[Finding]:
     """This console misses answers while it gets too little CPU time. Findings on missing answers are left out."""
-    if snapshot.console.starved and is_console_impaired(snapshot):
+    if snapshot.console.is_cpu_starved and is_console_impaired(snapshot):
         message = "This console gets too little CPU time to read the cluster: nodes shown as unknown may be working."
         yield warning(snapshot.cluster, message)
 
 
-@diagnosis("console-cut-off", critical=Rank.OUTAGE, step="check the network of this machine", is_based_on_timeouts=True)
-def detect_console_cut_off(snapshot: Snapshot) -> Iterator[Finding]:
+@diagnosis(
+    "console-cut-off", critical=FindingRank.OUTAGE, step="check the network of this machine", is_based_on_timeouts=True
+)
+def detect_console_offline(snapshot: Snapshot) -> Iterator[Finding]:
     """No load balancer, application server or member answers."""
-    if is_console_cut_off(snapshot):
+    if is_console_offline(snapshot):
         message = "This console gets no answer from any node. It may be cut off from a cluster that still works."
         yield critical(snapshot.cluster, message)
 
 
 @diagnosis(
     "tunnel-lost",
-    warning=Rank.CONSOLE + 4,
+    warning=FindingRank.CONSOLE + 4,
     step="test SSH with `watchkeeper config test`",
     is_based_on_timeouts=True,
 )
@@ -57,17 +61,17 @@ def detect_lost_tunnel(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "not-read",
-    critical=Rank.OUTAGE + 70,
+    critical=FindingRank.OUTAGE + 70,
     step="read again, then test the connections",
     advice="run the command again; then `watchkeeper config test`",
-    scope=Scope.CALLER,
+    scope=DiagnosisScope.CALLER,
 )
-def detect_unread_nodes(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_nodes_not_read_yet(snapshot: Snapshot) -> Iterator[Finding]:
     """Only in `check`: a part of the cluster could not be read in time."""
     replica_set = snapshot.replica_set
     rows: list[AppServer | Balancer | Member] = [*snapshot.app_servers, *snapshot.balancers, *replica_set.members]
     impaired = is_console_impaired(snapshot)
-    names = [row.name for row in rows if is_unread(row) or (impaired and is_silent(row))]
+    names = [row.name for row in rows if is_not_read_yet(row) or (impaired and is_unresponsive(row))]
     if not replica_set.known and any(member.health is Health.UP for member in replica_set.members):
         names.append(snapshot.replica_set.title)
     if not names:
@@ -78,17 +82,22 @@ def detect_unread_nodes(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "cluster-file-changed",
-    warning=Rank.CONSOLE + 20,
+    warning=FindingRank.CONSOLE + 20,
     step="finish the running change, or restart this console",
     advice="it is used when the change or runbook has ended; a new `name` needs a restart",
-    scope=Scope.CALLER,
+    scope=DiagnosisScope.CALLER,
 )
 def report_cluster_file_changed(cluster: str, path: Path, until: str) -> Iterator[Finding]:
     """The cluster file was edited, and this console cannot use the new version yet."""
     yield warning(cluster, f"{path} has changed. This console uses the former version until {until}.")
 
 
-@diagnosis("cluster-file-invalid", warning=Rank.CONSOLE + 21, step="correct the cluster file", scope=Scope.CALLER)
+@diagnosis(
+    "cluster-file-invalid",
+    warning=FindingRank.CONSOLE + 21,
+    step="correct the cluster file",
+    scope=DiagnosisScope.CALLER,
+)
 def report_cluster_file_invalid(cluster: str, problem: str) -> Iterator[Finding]:
     """The cluster file was edited, and now has an error."""
     yield warning(
@@ -98,10 +107,10 @@ def report_cluster_file_invalid(cluster: str, problem: str) -> Iterator[Finding]
 
 @diagnosis(
     "not-recording",
-    warning=Rank.CONSOLE + 30,
+    warning=FindingRank.CONSOLE + 30,
     step="check the disk of the recording",
     advice="follow the message; recording continues by itself",
-    scope=Scope.CALLER,
+    scope=DiagnosisScope.CALLER,
 )
 def report_not_recording(cluster: str, problem: str) -> Iterator[Finding]:
     """This console cannot write its recording. Everything else works."""
@@ -110,10 +119,10 @@ def report_not_recording(cluster: str, problem: str) -> Iterator[Finding]:
 
 @diagnosis(
     "journal-copy-behind",
-    warning=Rank.CONSOLE + 10,
+    warning=FindingRank.CONSOLE + 10,
     step="check the receiver of {subject}",
     advice="check its receiver; it catches up by itself",
-    scope=Scope.CALLER,
+    scope=DiagnosisScope.CALLER,
 )
 def report_journal_copy_behind(copy: str, state: str) -> Iterator[Finding]:
     """A copy of the journal lacks records."""
@@ -122,10 +131,10 @@ def report_journal_copy_behind(copy: str, state: str) -> Iterator[Finding]:
 
 @diagnosis(
     "journal-forked",
-    critical=Rank.DATA + 50,
+    critical=FindingRank.DATA + 50,
     step="run `watchkeeper journal verify --copies`",
     advice="`watchkeeper journal verify --copies`; investigate",
-    scope=Scope.CALLER,
+    scope=DiagnosisScope.CALLER,
 )
 def report_journal_forked(copy: str, state: str) -> Iterator[Finding]:
     """A copy has a different record with the same number: one of the two was changed."""

@@ -10,11 +10,11 @@ from msgspec.structs import replace
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Finding, Severity, Snapshot
 
-Arguments = ParamSpec("Arguments")
+DetectorParams = ParamSpec("DetectorParams")
 DEFAULT_NEXT_STEP = "read the details of {subject}"
 
 
-class Rank(IntEnum):
+class FindingRank(IntEnum):
     """The order within a severity, the worst consequence first. Add a number to put a cause before its symptoms."""
 
     OUTAGE = 1000
@@ -34,7 +34,7 @@ class Rank(IntEnum):
     NOTICE = 8000
 
 
-class Scope(Enum):
+class DiagnosisScope(Enum):
     """When a diagnosis runs."""
 
     CLUSTER = auto()
@@ -56,22 +56,22 @@ class NextStep(Immutable, kw_only=True):
     target: str = ""
     """The target of the action."""
     runbook: str = ""
-    adopted_member: str = ""
+    member_to_adopt: str = ""
     """The address of a member to add to the cluster file."""
 
 
-StepChooser = Callable[[Finding, Snapshot], NextStep | None]
+NextStepChooser = Callable[[Finding, Snapshot], NextStep | None]
 
 
 class FindingType(Immutable, kw_only=True):
     """Everything about one kind of finding; see `diagnosis`."""
 
     code: str
-    ranks: Mapping[Severity, int]
-    step: str
-    preferred_steps: tuple[StepChooser, ...]
+    rank_by_severity: Mapping[Severity, int]
+    next_step_text: str
+    preferred_steps: tuple[NextStepChooser, ...]
     advice: str
-    scope: Scope
+    scope: DiagnosisScope
     is_based_on_timeouts: bool
     detect: Callable[..., Iterator[Finding]]
 
@@ -87,22 +87,22 @@ def diagnosis(
     warning: int | None = None,
     info: int | None = None,
     step: str = DEFAULT_NEXT_STEP,
-    preferred_steps: tuple[StepChooser, ...] = (),
+    preferred_steps: tuple[NextStepChooser, ...] = (),
     advice: str = "",
-    scope: Scope = Scope.CLUSTER,
+    scope: DiagnosisScope = DiagnosisScope.CLUSTER,
     is_based_on_timeouts: bool = False,
-) -> Callable[[Callable[Arguments, Iterator[Finding]]], Callable[Arguments, Iterator[Finding]]]:
+) -> Callable[[Callable[DetectorParams, Iterator[Finding]]], Callable[DetectorParams, Iterator[Finding]]]:
     """Declare a finding at the function that detects it, with a rank for each severity that it can have.
 
     The next step is the finding's own action, else the first of `preferred_steps` that applies, else `step`.
-    The manual shows the function's docstring and `advice` (default: `step`) in its module's `MANUAL_SECTION`.
+    The manual shows the function's docstring and `advice` (default: `step`) in its module's `DOCS_SECTION_TITLE`.
     `is_based_on_timeouts`: missing answers can cause it, so it is left out while this console is starved or suspended.
     """
     ranks = {Severity.CRITICAL: critical, Severity.WARNING: warning, Severity.INFO: info}
 
-    def declare(function: Callable[Arguments, Iterator[Finding]]) -> Callable[Arguments, Iterator[Finding]]:
+    def declare(function: Callable[DetectorParams, Iterator[Finding]]) -> Callable[DetectorParams, Iterator[Finding]]:
         @wraps(function)
-        def detect(*args: Arguments.args, **kwargs: Arguments.kwargs) -> Iterator[Finding]:
+        def detect(*args: DetectorParams.args, **kwargs: DetectorParams.kwargs) -> Iterator[Finding]:
             for finding in function(*args, **kwargs):
                 yield replace(finding, code=code)
 
@@ -110,8 +110,8 @@ def diagnosis(
             raise ValueError(f"the finding {code} is declared twice")
         FINDING_TYPES[code] = FindingType(
             code=code,
-            ranks={severity: rank for severity, rank in ranks.items() if rank is not None},
-            step=step,
+            rank_by_severity={severity: rank for severity, rank in ranks.items() if rank is not None},
+            next_step_text=step,
             preferred_steps=preferred_steps,
             advice=advice or step.replace("{subject}", "it"),
             scope=scope,
@@ -123,7 +123,7 @@ def diagnosis(
     return declare
 
 
-def run_diagnoses(scope: Scope, snapshot: Snapshot) -> list[Finding]:
+def run_diagnoses(scope: DiagnosisScope, snapshot: Snapshot) -> list[Finding]:
     """The findings of all diagnoses with this scope, unsorted."""
     detectors = (declared.detect for declared in FINDING_TYPES.values() if declared.scope is scope)
     return [finding for detect in detectors for finding in detect(snapshot)]
@@ -153,13 +153,13 @@ def sort_findings(findings: Iterable[Finding]) -> tuple[Finding, ...]:
 
 def affects_verdict(finding: Finding) -> bool:
     """Something has stopped, is at risk, or has lost its redundancy; not only after a later event."""
-    return finding.severity is not Severity.INFO and _get_rank(finding) < Rank.RISK
+    return finding.severity is not Severity.INFO and _get_rank(finding) < FindingRank.RISK
 
 
 def _get_rank(finding: Finding) -> int:
     """Without a declared rank, a finding is the last of those that change the verdict."""
-    ranks = FINDING_TYPES[finding.code].ranks if finding.code in FINDING_TYPES else {}
-    return ranks.get(finding.severity, Rank.RISK - 1)
+    ranks = FINDING_TYPES[finding.code].rank_by_severity if finding.code in FINDING_TYPES else {}
+    return ranks.get(finding.severity, FindingRank.RISK - 1)
 
 
 _SEVERITIES = tuple(Severity)

@@ -2,18 +2,18 @@
 
 from collections.abc import Iterator
 
-from console.cluster.analysis.virtual_addresses import is_withdrawn
+from console.cluster.analysis.virtual_addresses import is_balancer_withdrawn
 from console.cluster.base.times import format_time
-from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, warning
-from console.cluster.diagnoses.pools import join_backends
+from console.cluster.diagnoses.finding import FindingRank, critical, diagnosis, info, warning
+from console.cluster.diagnoses.pools import join_backend_names
 from console.cluster.snapshot import Admin, Finding, Health, ServiceState, Snapshot
 
-MANUAL_SECTION = "Operators"
+DOCS_SECTION_TITLE = "Operators"
 
 
 @diagnosis(
     "hold-expired",
-    warning=Rank.REDUNDANCY + 150,
+    warning=FindingRank.REDUNDANCY + 150,
     advice="`ready SERVER`, or extend it with `drain SERVER --until …`",
 )
 def detect_expired_hold(snapshot: Snapshot) -> Iterator[Finding]:
@@ -29,8 +29,8 @@ def detect_expired_hold(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "hold-not-kept",
-    critical=Rank.DATA + 40,
-    warning=Rank.DATA + 40,
+    critical=FindingRank.DATA + 40,
+    warning=FindingRank.DATA + 40,
     advice="repeat `maint` or `drain`, or `ready` to end it",
 )
 def detect_violated_hold(snapshot: Snapshot) -> Iterator[Finding]:
@@ -39,12 +39,12 @@ def detect_violated_hold(snapshot: Snapshot) -> Iterator[Finding]:
         return  # a change is running: the hold is updated after the state
     for hold in snapshot.holds:
         server = snapshot.app_server(hold.target)
-        entries = [e for e in server.entries if not is_withdrawn(snapshot, e.balancer)] if server else []
+        entries = [e for e in server.entries if not is_balancer_withdrawn(snapshot, e.balancer)] if server else []
         # drain-lost reports what a reload reset while this console was running.
         ready = [e for e in entries if e.known and e.admin is Admin.READY and not e.lost]
         if ready:
             text = (
-                f"{hold.target} is ready in {join_backends(ready)}, "
+                f"{hold.target} is ready in {join_backend_names(ready)}, "
                 f"despite its hold ({hold.describe(snapshot.at)}). Run "
                 f"`{hold.admin} {hold.target}` to take it out of service again, "
                 f"or `ready {hold.target}` to end the hold."
@@ -53,7 +53,7 @@ def detect_violated_hold(snapshot: Snapshot) -> Iterator[Finding]:
             yield report(hold.target, text, f"{hold.admin} {hold.target}")
 
 
-@diagnosis("node-stopped", info=Rank.WAITING + 21, advice="`start NODE` when the work is done")
+@diagnosis("node-stopped", info=FindingRank.WAITING + 21, advice="`start NODE` when the work is done")
 def detect_stopped_node(snapshot: Snapshot) -> Iterator[Finding]:
     """An operator has stopped a node and has not ended the stop; it may run again after a reboot."""
     for hold in snapshot.holds:
@@ -70,7 +70,7 @@ def detect_stopped_node(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "approval-wanted",
-    info=Rank.WAITING + 10,
+    info=FindingRank.WAITING + 10,
     step="run `watchkeeper runbook approve {subject}`",
     advice="`watchkeeper runbook approve RUN`",
 )

@@ -2,15 +2,15 @@
 
 from collections.abc import Iterator
 
-from console.cluster.diagnoses.finding import Rank, diagnosis, warning
+from console.cluster.diagnoses.finding import FindingRank, diagnosis, warning
 from console.cluster.snapshot import Finding, MemberState, Snapshot
 
-MANUAL_SECTION = "Nodes"
+DOCS_SECTION_TITLE = "Nodes"
 
 
 @diagnosis(
     "node-unclear",
-    warning=Rank.CONSOLE + 30,
+    warning=FindingRank.CONSOLE + 30,
     step="correct the address or names of {subject} in the cluster file",
     advice="correct `address` and `port` in the cluster file, or add the names it has there as `also`",
 )
@@ -27,7 +27,7 @@ def detect_unidentified_node(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "member-name-wrong",
-    warning=Rank.CONSOLE + 40,
+    warning=FindingRank.CONSOLE + 40,
     step="correct the address of {subject} in DNS",
     advice="correct DNS or `/etc/hosts` on the members, or its `host` in the configuration",
 )

@@ -2,33 +2,33 @@
 
 from collections.abc import Iterator
 
-from console.cluster.analysis.installations import join_servers, list_differences
-from console.cluster.diagnoses.finding import Rank, Scope, critical, diagnosis, info, warning
+from console.cluster.analysis.installations import join_server_names, list_differences
+from console.cluster.diagnoses.finding import DiagnosisScope, FindingRank, critical, diagnosis, info, warning
 from console.cluster.snapshot import Finding, Snapshot
-from console.cluster.snapshot.installation import ItemKind
+from console.cluster.snapshot.installation import ComparedItemKind
 
-MANUAL_SECTION = "Application servers and pools"
+DOCS_SECTION_TITLE = "Application servers and pools"
 
 
 @diagnosis(
     "server-key-differs",
-    critical=Rank.DATA + 25,
+    critical=FindingRank.DATA + 25,
     step="keep the server with the wrong key out of service",
     advice="see [a different key](application-servers.md#a-different-key)",
 )
-def detect_different_key(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_key_file_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """Its encryption key is not that of the other servers."""
     for difference in list_differences(snapshot):
-        if difference.item.kind is ItemKind.KEY:
+        if difference.item.kind is ComparedItemKind.KEY:
             problem = f"The key of {difference.node} {difference.description} ({difference.item.path})"
             yield critical(difference.node, f"{problem}: they cannot read each other's data.")
 
 
-@diagnosis("server-files-differ", warning=Rank.RISK + 35, step="compare {subject} with the other servers")
-def detect_different_files(snapshot: Snapshot) -> Iterator[Finding]:
+@diagnosis("server-files-differ", warning=FindingRank.RISK + 35, step="compare {subject} with the other servers")
+def detect_file_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """Its version, or a file that must be equal, is not that of the other servers."""
     for difference in list_differences(snapshot):
-        if difference.item.kind is not ItemKind.KEY:
+        if difference.item.kind is not ComparedItemKind.KEY:
             yield warning(
                 difference.node, f"The {difference.item.title} of {difference.node} {difference.description}."
             )
@@ -36,9 +36,9 @@ def detect_different_files(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "server-files-not-checked",
-    info=Rank.NOTICE + 90,
+    info=FindingRank.NOTICE + 90,
     step="check [application], and run `watchkeeper config roles`",
-    scope=Scope.REQUIREMENT,
+    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_unchecked_files(snapshot: Snapshot) -> Iterator[Finding]:
     """A file that must be equal on all servers cannot be read."""
@@ -51,4 +51,4 @@ def detect_unchecked_files(snapshot: Snapshot) -> Iterator[Finding]:
             if item.problem and (not item.is_optional or item.title in readable):
                 servers.setdefault((item.title, item.problem), []).append(installation.node)
     for (title, problem), names in servers.items():
-        yield info(names[0], f"The {title} was not checked on {join_servers(names)}: {problem}.")
+        yield info(names[0], f"The {title} was not checked on {join_server_names(names)}: {problem}.")

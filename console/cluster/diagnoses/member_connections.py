@@ -3,13 +3,13 @@
 from collections.abc import Iterator
 
 from console.cluster.base.times import format_time
-from console.cluster.diagnoses.finding import Rank, critical, diagnosis, warning
+from console.cluster.diagnoses.finding import FindingRank, critical, diagnosis, warning
 from console.cluster.diagnoses.steps import suggest_action
 from console.cluster.service.writes import may_be_primary, refuses_connections
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.service import CERT_WARNING_PERIOD
 
-MANUAL_SECTION = "Members"
+DOCS_SECTION_TITLE = "Members"
 CONNECTION_LIMIT_FIX = (
     "Restart the client that holds too many (`ss -tn` on the host lists them), or raise `net.maxIncomingConnections` "
     "and the limit of open files, and restart mongod."
@@ -21,8 +21,8 @@ ROTATE_CERT_FIX = (
 
 @diagnosis(
     "connections-used-up",
-    critical=Rank.OUTAGE + 3,
-    warning=Rank.REDUNDANCY + 16,
+    critical=FindingRank.OUTAGE + 3,
+    warning=FindingRank.REDUNDANCY + 16,
     step="find the client with the most connections to {subject}",
 )
 def detect_connections_used_up(snapshot: Snapshot) -> Iterator[Finding]:
@@ -43,7 +43,9 @@ def detect_connections_used_up(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 @diagnosis(
-    "connections-nearly-used", warning=Rank.RISK + 2, step="find the client with the most connections to {subject}"
+    "connections-nearly-used",
+    warning=FindingRank.RISK + 2,
+    step="find the client with the most connections to {subject}",
 )
 def detect_connections_near_limit(snapshot: Snapshot) -> Iterator[Finding]:
     """80 % of its connection limit is used."""
@@ -55,7 +57,7 @@ def detect_connections_near_limit(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "certificate-expired",
-    critical=Rank.OUTAGE + 2,
+    critical=FindingRank.OUTAGE + 2,
     step="replace the certificate of {subject}",
     advice="replace the file, then run `rotateCertificates` or restart the member",
 )
@@ -75,7 +77,7 @@ def detect_expired_certificate(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "certificate-expiring",
-    warning=Rank.RISK + 3,
+    warning=FindingRank.RISK + 3,
     step="replace the certificate of {subject}",
     preferred_steps=(lambda finding, _: suggest_action("rotate-certificates", finding.subject),),
     advice="replace the file, then run `rotate-certificates MEMBER`",

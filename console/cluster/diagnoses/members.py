@@ -2,23 +2,23 @@
 
 from collections.abc import Iterator
 
-from console.cluster.analysis.candidates import HEARTBEAT_LIMIT_S, LAG_LIMIT_S, get_heartbeat_age_s
-from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, warning
+from console.cluster.analysis.candidates import LAG_LIMIT_S, MAX_HEARTBEAT_AGE_S, get_heartbeat_age_s
+from console.cluster.diagnoses.finding import FindingRank, critical, diagnosis, info, warning
 from console.cluster.diagnoses.progress import describe_sync_progress, is_syncing
 from console.cluster.diagnoses.replica_set import find_peers_that_reach_member
 from console.cluster.diagnoses.steps import suggest_login_fix, suggest_resync, suggest_start
-from console.cluster.service.writes import measure_stall_s, needs_majority, refuses_connections
+from console.cluster.service.writes import measure_stall_duration_s, needs_majority, refuses_connections
 from console.cluster.snapshot import Finding, Health, Member, MemberState, Snapshot
 from console.cluster.text import format_grouped_by_value, inflect, join_names
 
-MANUAL_SECTION = "Members"
+DOCS_SECTION_TITLE = "Members"
 SERVING_STATES = (MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)
 _STATE_MEANINGS = {
     MemberState.RECOVERING: "it serves no reads and cannot be elected",
     MemberState.ROLLBACK: "it is rolling back writes that were not majority-committed",
     MemberState.STARTUP: "it has not loaded its configuration yet",
 }
-RESYNC_STEPS = (
+RESYNC_INSTRUCTIONS = (
     "stop its mongod (`sudo systemctl stop mongod`), empty its data directory (`storage.dbPath` in mongod.conf), and "
     "start it again (`sudo systemctl start mongod`)"
 )
@@ -26,8 +26,8 @@ RESYNC_STEPS = (
 
 @diagnosis(
     "member-down",
-    critical=Rank.OUTAGE + 34,
-    warning=Rank.REDUNDANCY + 20,
+    critical=FindingRank.OUTAGE + 34,
+    warning=FindingRank.REDUNDANCY + 20,
     step="start mongod on {subject}",
     preferred_steps=(suggest_start,),
     advice="start it",
@@ -38,7 +38,7 @@ def detect_member_down(snapshot: Snapshot) -> Iterator[Finding]:
     Critical while writes wait for a secondary that still copies from it.
     """
     replica_set = snapshot.replica_set
-    blocked = measure_stall_s(replica_set) and needs_majority(replica_set)
+    blocked = measure_stall_duration_s(replica_set) and needs_majority(replica_set)
     for member in _list_diagnosable(snapshot):
         outside = snapshot.replica_set.known and not member.configured
         if member.health is Health.DOWN and not outside and not find_peers_that_reach_member(snapshot, member):
@@ -53,7 +53,7 @@ def detect_member_down(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "member-unreachable",
-    warning=Rank.REDUNDANCY + 40,
+    warning=FindingRank.REDUNDANCY + 40,
     step="check the network from here to {subject}",
     advice="check the network and firewall from here",
     is_based_on_timeouts=True,
@@ -71,7 +71,7 @@ def detect_unreachable_member(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "member-unknown",
-    warning=Rank.REDUNDANCY + 30,
+    warning=FindingRank.REDUNDANCY + 30,
     step="check the host of {subject}",
     preferred_steps=(suggest_login_fix, suggest_start),
     advice="check the host",
@@ -88,7 +88,7 @@ def detect_member_unknown(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "member-not-serving",
-    warning=Rank.REDUNDANCY + 70,
+    warning=FindingRank.REDUNDANCY + 70,
     step="wait; if it lasts, read the log of {subject}",
     advice="wait; look at its log if it lasts",
 )
@@ -105,7 +105,7 @@ def detect_member_not_serving(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "member-too-stale",
-    warning=Rank.REDUNDANCY + 60,
+    warning=FindingRank.REDUNDANCY + 60,
     step="resync {subject}",
     preferred_steps=(suggest_resync,),
     advice="`resync MEMBER`",
@@ -116,12 +116,12 @@ def detect_stale_member(snapshot: Snapshot) -> Iterator[Finding]:
         if member.health is Health.UP and member.too_stale:
             text = (
                 f"{member.name} is too stale to catch up: no other member's oplog still has the writes that it lacks. "
-                f"Run `resync {member.name}`. Or by hand: on its host, {RESYNC_STEPS}."
+                f"Run `resync {member.name}`. Or by hand: on its host, {RESYNC_INSTRUCTIONS}."
             )
             yield warning(member.name, text)
 
 
-@diagnosis("member-syncing", info=Rank.WAITING + 40, step="wait for the initial sync", advice="wait")
+@diagnosis("member-syncing", info=FindingRank.WAITING + 40, step="wait for the initial sync", advice="wait")
 def detect_initial_sync(snapshot: Snapshot) -> Iterator[Finding]:
     """Its initial sync is running."""
     for member in _list_diagnosable(snapshot):
@@ -133,7 +133,7 @@ def detect_initial_sync(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "member-lagging",
-    warning=Rank.REDUNDANCY + 80,
+    warning=FindingRank.REDUNDANCY + 80,
     step="check the disk and the load of {subject}",
     advice="check its disk, its network and the load",
 )
@@ -149,7 +149,7 @@ def detect_lagging_member(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "member-silent",
-    warning=Rank.REDUNDANCY + 50,
+    warning=FindingRank.REDUNDANCY + 50,
     step="check the host of {subject}",
     advice="check the host; it may hang",
     is_based_on_timeouts=True,
@@ -158,10 +158,10 @@ def detect_missing_heartbeats(snapshot: Snapshot) -> Iterator[Finding]:
     """Other members report it as healthy, but its last heartbeat is more than 4 s old."""
     for member in _list_diagnosable(snapshot):
         age_s = get_heartbeat_age_s(member)
-        if age_s is not None and age_s > HEARTBEAT_LIMIT_S and find_peers_that_reach_member(snapshot, member):
+        if age_s is not None and age_s > MAX_HEARTBEAT_AGE_S and find_peers_that_reach_member(snapshot, member):
             text = (
                 f"{member.name} may have stopped answering: its last heartbeat is {age_s:.1f} s old (limit "
-                f"{HEARTBEAT_LIMIT_S:g} s), although the other members still report it as healthy."
+                f"{MAX_HEARTBEAT_AGE_S:g} s), although the other members still report it as healthy."
             )
             yield warning(member.name, text)
 
@@ -175,7 +175,7 @@ def _list_diagnosable(snapshot: Snapshot) -> list[Member]:
 
 
 def _describe_stop(snapshot: Snapshot, member: Member) -> str:
-    stop = snapshot.find_stop(member.name)
+    stop = snapshot.find_planned_stop(member.name)
     return f"{member.name} was {stop.describe(snapshot.at)}." if stop else ""
 
 

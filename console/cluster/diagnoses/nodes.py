@@ -3,19 +3,19 @@
 from collections.abc import Iterator
 
 from console.cluster.base.bytesize import format_bytes
-from console.cluster.base.freshness import get_reason, is_unread
-from console.cluster.diagnoses.finding import Rank, diagnosis, info, warning
+from console.cluster.base.freshness import get_reason, is_not_read_yet
+from console.cluster.diagnoses.finding import FindingRank, diagnosis, info, warning
 from console.cluster.diagnoses.steps import suggest_larger_disk, suggest_resize
-from console.cluster.sizing import GIB, MIB, compute_default_cache, get_effective_size
+from console.cluster.sizing import GIB, MIB, compute_default_cache_bytes, get_effective_size
 from console.cluster.snapshot import Finding, Health, Member, Node, Snapshot
 
-MANUAL_SECTION = "Nodes"
+DOCS_SECTION_TITLE = "Nodes"
 DISK_LIMIT_PERCENT = 90
 
 
 @diagnosis(
     "host-unknown",
-    info=Rank.NOTICE + 100,
+    info=FindingRank.NOTICE + 100,
     step="test SSH to {subject}",
     advice="`watchkeeper hosts`",
     is_based_on_timeouts=True,
@@ -23,11 +23,13 @@ DISK_LIMIT_PERCENT = 90
 def detect_host_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """This console cannot read the host; its services may work."""
     for node in snapshot.nodes:
-        if node.has_shell and node.health is Health.UNKNOWN and not is_unread(node):
+        if node.has_shell and node.health is Health.UNKNOWN and not is_not_read_yet(node):
             yield info(node.name, f"The state of the host of {node.name} is unknown: {get_reason(node)}.")
 
 
-@diagnosis("host-down", warning=Rank.REDUNDANCY + 10, step="check the host of {subject}", advice="check the host")
+@diagnosis(
+    "host-down", warning=FindingRank.REDUNDANCY + 10, step="check the host of {subject}", advice="check the host"
+)
 def detect_host_down(snapshot: Snapshot) -> Iterator[Finding]:
     """The host is down."""
     for node in snapshot.nodes:
@@ -37,7 +39,7 @@ def detect_host_down(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "disk-nearly-full",
-    warning=Rank.DATA + 10,
+    warning=FindingRank.DATA + 10,
     step="free disk space on {subject}",
     preferred_steps=(suggest_larger_disk,),
     advice="free space, or `resize NODE --disk SIZE`",
@@ -61,7 +63,7 @@ def detect_nearly_full_disk(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "cache-too-large",
-    warning=Rank.RISK + 10,
+    warning=FindingRank.RISK + 10,
     step="limit the cache in mongod.conf",
     preferred_steps=(suggest_resize,),
     advice="limit it with the command that the finding shows",
@@ -76,7 +78,7 @@ def detect_oversized_cache(snapshot: Snapshot) -> Iterator[Finding]:
         cache = max(size.cache_bytes or 0, caches.get(node.name, 0))
         if not cache or size.memory_bytes is None or cache < size.memory_bytes:
             continue
-        wanted = compute_default_cache(size.memory_bytes)
+        wanted = compute_default_cache_bytes(size.memory_bytes)
         manual_fix = f"set storage.wiredTiger.engineConfig.cacheSizeGB to {wanted / GIB:.3g} in its mongod.conf"
         fix = f"`resize {node.name} --cache {wanted // MIB}MiB`" if node.has_size else f"{manual_fix}, and restart it"
         message = (
@@ -86,7 +88,7 @@ def detect_oversized_cache(snapshot: Snapshot) -> Iterator[Finding]:
         yield warning(node.name, message)
 
 
-@diagnosis("looks-alike", warning=Rank.CONSOLE + 50, step="rename {subject}")
+@diagnosis("looks-alike", warning=FindingRank.CONSOLE + 50, step="rename {subject}")
 def detect_confusable_name(snapshot: Snapshot) -> Iterator[Finding]:
     """A name has unusual characters and may be mistaken for another."""
     tiers = (snapshot.app_servers, snapshot.balancers, snapshot.replica_set.members, snapshot.nodes)

@@ -3,13 +3,13 @@
 from collections.abc import Iterator
 
 from console.cluster.analysis.oplog import MIN_WINDOW_S, get_window_s
-from console.cluster.base.duration import format_span
-from console.cluster.diagnoses.finding import NextStep, Rank, diagnosis, info, warning
+from console.cluster.base.duration import format_time_span
+from console.cluster.diagnoses.finding import FindingRank, NextStep, diagnosis, info, warning
 from console.cluster.diagnoses.replica_set import list_reachable_members
 from console.cluster.diagnoses.steps import suggest_action
 from console.cluster.snapshot import Finding, Snapshot
 
-MANUAL_SECTION = "Replica set"
+DOCS_SECTION_TITLE = "Replica set"
 RECOMMENDED_WINDOW_S = 86_400.0
 
 
@@ -27,8 +27,8 @@ def _suggest_resize(_: Finding, snapshot: Snapshot) -> NextStep | None:
 
 @diagnosis(
     "oplog-window-short",
-    warning=Rank.RISK + 20,
-    info=Rank.NOTICE + 40,
+    warning=FindingRank.RISK + 20,
+    info=FindingRank.NOTICE + 40,
     step="resize-oplog",
     preferred_steps=(_suggest_resize,),
     advice="`resize-oplog MEMBER --hours 24` for each member",
@@ -42,7 +42,7 @@ def detect_short_oplog_window(snapshot: Snapshot) -> Iterator[Finding]:
     if window_s >= RECOMMENDED_WINDOW_S:
         return
     message = (
-        f"The oplog of {name} covers only {format_span(window_s)}: "
+        f"The oplog of {name} covers only {format_time_span(window_s)}: "
         "a member that is down for longer needs a full resync. "
         f"On {name}, run `db.adminCommand({{replSetResizeOplog: 1, minRetentionHours: 24}})`. To keep that after a "
         "restart, also set `storage.oplogMinRetentionHours: 24` in its mongod.conf. The oplog then needs more disk. "

@@ -2,56 +2,60 @@
 
 from collections.abc import Iterable, Iterator
 
-from console.cluster.analysis.virtual_addresses import is_withdrawn
-from console.cluster.diagnoses.finding import Rank, Scope, critical, diagnosis, info, warning
+from console.cluster.analysis.virtual_addresses import is_balancer_withdrawn
+from console.cluster.diagnoses.finding import DiagnosisScope, FindingRank, critical, diagnosis, info, warning
 from console.cluster.snapshot import Admin, Finding, Health, PoolMember, Snapshot
 from console.cluster.text import format_grouped_by_value, join_names
 
-MANUAL_SECTION = "Application servers and pools"
+DOCS_SECTION_TITLE = "Application servers and pools"
 
 
 @diagnosis(
     "drain-lost",
-    critical=Rank.DATA + 30,
-    warning=Rank.DATA + 30,
+    critical=FindingRank.DATA + 30,
+    warning=FindingRank.DATA + 30,
     advice="repeat `maint` or `drain`, or `ready` to accept it",
-    scope=Scope.SERVER,
+    scope=DiagnosisScope.SERVER,
 )
-def detect_lost_drain(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_drain_lost_on_reload(snapshot: Snapshot) -> Iterator[Finding]:
     """It was in maintenance (critical) or drained, and a reload made it ready."""
     for server in snapshot.app_servers:
-        lost = [entry for entry in server.known_entries if entry.lost and not is_withdrawn(snapshot, entry.balancer)]
+        lost = [
+            entry
+            for entry in server.known_pool_entries
+            if entry.lost and not is_balancer_withdrawn(snapshot, entry.balancer)
+        ]
         if lost:
             was_maint = any(entry.lost is Admin.MAINT for entry in lost)
             admin = Admin.MAINT if was_maint else Admin.DRAIN
             balancers = join_names(entry.balancer for entry in lost)
             text = (
-                f"{server.name} was in {admin} but takes traffic again in {join_backends(lost)}, "
+                f"{server.name} was in {admin} but takes traffic again in {join_backend_names(lost)}, "
                 f"after a reload or restart of {balancers}. Run `{admin} {server.name}` to take it out of service "
                 f"again, or `ready {server.name}` to leave it in service."
             )
             yield (critical if was_maint else warning)(server.name, text, f"{admin} {server.name}")
 
 
-@diagnosis("pool-membership", warning=Rank.RISK + 40, advice="`add-server SERVER`", scope=Scope.SERVER)
+@diagnosis("pool-membership", warning=FindingRank.RISK + 40, advice="`add-server SERVER`", scope=DiagnosisScope.SERVER)
 def detect_membership_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """It is in a backend on one load balancer and not on another."""
     answering = [balancer for balancer in snapshot.balancers if balancer.health is Health.UP]
     for server in snapshot.app_servers:
-        for backend in sorted({entry.backend for entry in server.known_entries}):
-            present = {entry.balancer for entry in server.known_entries if entry.backend == backend}
+        for backend in sorted({entry.backend for entry in server.known_pool_entries}):
+            present = {entry.balancer for entry in server.known_pool_entries if entry.backend == backend}
             listed = {entry.balancer for entry in server.entries if entry.backend == backend}
             if absent := {b.name for b in answering if backend in b.backends} - listed:
                 text = f"{server.name} is in {backend} on {join_names(present)}, but not on {join_names(absent)}."
                 yield warning(server.name, text, f"add-server {server.name}")
 
 
-@diagnosis("weights-differ", warning=Rank.RISK + 70, advice="`set-weight SERVER`", scope=Scope.SERVER)
+@diagnosis("weights-differ", warning=FindingRank.RISK + 70, advice="`set-weight SERVER`", scope=DiagnosisScope.SERVER)
 def detect_weight_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """Its weight differs between load balancers."""
     for server in snapshot.app_servers:
-        for backend in sorted({entry.backend for entry in server.known_entries}):
-            weights = {entry.balancer: entry.weight for entry in server.known_entries if entry.backend == backend}
+        for backend in sorted({entry.backend for entry in server.known_pool_entries}):
+            weights = {entry.balancer: entry.weight for entry in server.known_pool_entries if entry.backend == backend}
             if len(set(weights.values())) > 1:
                 values = format_grouped_by_value(weights)
                 text = f"The weight of {server.name} in {backend} differs between load balancers: {values}."
@@ -60,15 +64,15 @@ def detect_weight_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "server-not-in-config",
-    warning=Rank.RISK + 60,
+    warning=FindingRank.RISK + 60,
     step="add its line to the load balancer's configuration",
     advice="add the line that the finding shows",
-    scope=Scope.SERVER,
+    scope=DiagnosisScope.SERVER,
 )
 def detect_server_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
     """It was added at run time; the next reload removes it."""
     for server in snapshot.app_servers:
-        added = [entry for entry in server.known_entries if entry.dynamic]
+        added = [entry for entry in server.known_pool_entries if entry.dynamic]
         if added:
             lines = dict.fromkeys(f"to backend {e.backend}: {_format_config_line(snapshot, e)}" for e in added)
             text = (
@@ -80,7 +84,7 @@ def detect_server_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "server-only-in-config",
-    info=Rank.NOTICE + 80,
+    info=FindingRank.NOTICE + 80,
     step="remove its line from the load balancer's configuration",
     advice="remove its line",
 )
@@ -98,25 +102,25 @@ def detect_server_only_in_config(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "weight-not-in-config",
-    info=Rank.NOTICE + 70,
+    info=FindingRank.NOTICE + 70,
     step="correct its weight in the load balancer's configuration",
     advice="correct the line",
-    scope=Scope.SERVER,
+    scope=DiagnosisScope.SERVER,
 )
 def detect_weight_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
     """Its weight was set at run time; a reload resets it."""
     for server in snapshot.app_servers:
         differing: dict[str, list[PoolMember]] = {}
-        for entry in server.known_entries:
+        for entry in server.known_pool_entries:
             if entry.written_weight not in (None, entry.weight):
                 differing.setdefault(f"{entry.weight} instead of {entry.written_weight}", []).append(entry)
         if differing:
-            weights = ", ".join(f"{weight} in {join_backends(entries)}" for weight, entries in differing.items())
+            weights = ", ".join(f"{weight} in {join_backend_names(entries)}" for weight, entries in differing.items())
             text = f"The weight of {server.name} differs from the configuration: {weights}. A reload resets it."
             yield info(server.name, text)
 
 
-def join_backends(entries: Iterable[PoolMember]) -> str:
+def join_backend_names(entries: Iterable[PoolMember]) -> str:
     """`app on lb1 and web on lb1`."""
     return join_names(f"{entry.backend} on {entry.balancer}" for entry in entries)
 

@@ -4,16 +4,16 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from console.cluster.analysis.primary import describe_votes_up, explain_unknown_primary
-from console.cluster.analysis.reachability import describe_split, find_broken_links
+from console.cluster.analysis.primary import describe_available_votes, explain_unknown_primary
+from console.cluster.analysis.reachability import describe_network_partition, find_broken_links
 from console.cluster.analysis.redundancy import Quorum, measure_quorum
-from console.cluster.diagnoses.finding import NextStep, Rank, critical, diagnosis, info, warning
+from console.cluster.diagnoses.finding import FindingRank, NextStep, critical, diagnosis, info, warning
 from console.cluster.diagnoses.steps import suggest_login_fix, suggest_majority_recovery, suggest_starting_voter
 from console.cluster.snapshot import Finding, Health, Member, ReplicaSet, Snapshot
 from console.cluster.text import choose_is_or_are, format_grouped_by_value, join_names, pluralize
 
-MANUAL_SECTION = "Replica set"
-VOTE_TIME_S = 2.0
+DOCS_SECTION_TITLE = "Replica set"
+ELECTION_DURATION_S = 2.0
 """How long an election takes after its timeout."""
 
 
@@ -27,7 +27,7 @@ def _suggest_link_repair(finding: Finding, snapshot: Snapshot) -> NextStep | Non
 
 @diagnosis(
     "no-primary",
-    critical=Rank.OUTAGE + 20,
+    critical=FindingRank.OUTAGE + 20,
     step="wait 10 s for the election, then read the members' logs",
     preferred_steps=(_suggest_link_repair,),
     advice="wait for the election (about 10 s); then look at the members' logs",
@@ -36,8 +36,10 @@ def detect_no_primary(snapshot: Snapshot) -> Iterator[Finding]:
     """A majority of the voting members answers, and none reports a Primary."""
     replica_set = snapshot.replica_set
     if replica_set.has_primary is False and replica_set.voters_up >= replica_set.majority:
-        outlook = f"The members elect a new one, usually within {replica_set.election_timeout_s + VOTE_TIME_S:g} s"
-        if obstacle := describe_split(replica_set) or _describe_locked_votes(replica_set):
+        outlook = (
+            f"The members elect a new one, usually within {replica_set.election_timeout_s + ELECTION_DURATION_S:g} s"
+        )
+        if obstacle := describe_network_partition(replica_set) or _describe_locked_votes(replica_set):
             outlook = f"No election can succeed: {obstacle}"
         text = f"There is no Primary: no member accepts writes. {_describe_votes(replica_set)}. {outlook}."
         yield critical(snapshot.replica_set.title, text)
@@ -45,8 +47,8 @@ def detect_no_primary(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "primary-unknown",
-    critical=Rank.OUTAGE + 30,
-    warning=Rank.OUTAGE + 20,
+    critical=FindingRank.OUTAGE + 30,
+    warning=FindingRank.OUTAGE + 20,
     step="check the network to the members",
     preferred_steps=(suggest_login_fix, suggest_majority_recovery),
     advice="check the network between this machine and the members; for a new set, run `rs.initiate()` on one member",
@@ -65,7 +67,7 @@ def detect_primary_unknown(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "two-primaries",
-    critical=Rank.DATA + 10,
+    critical=FindingRank.DATA + 10,
     step="check the network between the members",
     advice="look for a network partition; the old one steps down when it is over",
 )
@@ -81,8 +83,8 @@ def detect_two_primaries(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "quorum-lost",
-    critical=Rank.OUTAGE + 10,
-    warning=Rank.OUTAGE + 10,
+    critical=FindingRank.OUTAGE + 10,
+    warning=FindingRank.OUTAGE + 10,
     step="check the network to the members",
     preferred_steps=(suggest_login_fix, suggest_majority_recovery),
     advice="start the missing members. If they are permanently lost: runbook `recover-majority`",
@@ -115,7 +117,7 @@ def _suggest_regaining_margin(_: Finding, snapshot: Snapshot) -> NextStep | None
     members, quorum = [member for member in replica_set.members if member.configured], measure_quorum(replica_set)
     if any(member.backup_lock for member in members):
         return NextStep(label="wait for the end of the backup before you change a member")
-    limited_by_concern = quorum.concern_margin == 0 and quorum.data_voters_up > quorum.write_majority
+    limited_by_concern = quorum.write_concern_margin == 0 and quorum.data_voters_up > quorum.write_majority
     if limited_by_concern and all(member.up for member in members):
         return NextStep(label="lower the default write concern, or add a member")
     return None
@@ -123,7 +125,7 @@ def _suggest_regaining_margin(_: Finding, snapshot: Snapshot) -> NextStep | None
 
 @diagnosis(
     "no-spare-vote",
-    warning=Rank.REDUNDANCY + 160,
+    warning=FindingRank.REDUNDANCY + 160,
     step="repair the lost member before you change another one",
     preferred_steps=(suggest_starting_voter, _suggest_link_repair, _suggest_regaining_margin),
     advice="bring a member back before you change anything",
@@ -142,7 +144,7 @@ def detect_no_spare_vote(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "terms-differ",
-    warning=Rank.REDUNDANCY + 190,
+    warning=FindingRank.REDUNDANCY + 190,
     step="wait 10 s, then check the network between the members",
     advice="normal for seconds after an election; otherwise a partition",
 )
@@ -157,7 +159,7 @@ def detect_term_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "configs-differ",
-    warning=Rank.REDUNDANCY + 200,
+    warning=FindingRank.REDUNDANCY + 200,
     step="wait 10 s, then check the network between the members",
     advice="normal for seconds after a reconfiguration; otherwise a partition",
 )
@@ -172,7 +174,7 @@ def detect_config_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "primaries-differ",
-    warning=Rank.REDUNDANCY + 180,
+    warning=FindingRank.REDUNDANCY + 180,
     step="wait 10 s, then check the network between the members",
     advice="normal for seconds after an election; otherwise a partition",
 )
@@ -185,7 +187,7 @@ def detect_primary_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
         yield warning(snapshot.replica_set.title, text)
 
 
-@diagnosis("versions-differ", info=Rank.NOTICE + 50, step="finish the upgrade")
+@diagnosis("versions-differ", info=FindingRank.NOTICE + 50, step="finish the upgrade")
 def detect_version_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """Members run different versions."""
     versions = {m.name: m.version for m in list_reachable_members(snapshot.replica_set) if m.version}
@@ -226,7 +228,7 @@ def _describe_locked_votes(replica_set: ReplicaSet) -> str:
 
 
 def _describe_votes(replica_set: ReplicaSet) -> str:
-    return f"{describe_votes_up(replica_set)}, {choose_is_or_are(replica_set.majority)} needed"
+    return f"{describe_available_votes(replica_set)}, {choose_is_or_are(replica_set.majority)} needed"
 
 
 def _describe_bottleneck(quorum: Quorum) -> str:
@@ -237,6 +239,6 @@ def _describe_bottleneck(quorum: Quorum) -> str:
     if quorum.data_voters_up <= quorum.write_majority:
         members = pluralize(quorum.data_voters_up, "member")
         return f"{members} can acknowledge a majority write and {choose_is_or_are(quorum.write_majority)} needed"
-    if quorum.concern_margin == 0:
-        return quorum.concern_description
+    if quorum.write_concern_margin == 0:
+        return quorum.write_concern_description
     return "no other member can become Primary" if quorum.electable < 2 else "not all members can reach each other"

@@ -2,14 +2,14 @@
 
 from collections.abc import Iterator
 
-from console.cluster.analysis.reachability import describe_broken_links, describe_split
+from console.cluster.analysis.reachability import describe_broken_links, describe_network_partition
 from console.cluster.analysis.redundancy import measure_quorum
 from console.cluster.analysis.write_concern import explain_unmet_concern
-from console.cluster.diagnoses.finding import NextStep, Rank, critical, diagnosis, warning
+from console.cluster.diagnoses.finding import FindingRank, NextStep, critical, diagnosis, warning
 from console.cluster.diagnoses.steps import suggest_starting_any_node, suggest_unlock
 from console.cluster.snapshot import Finding, Snapshot
 
-MANUAL_SECTION = "Replica set"
+DOCS_SECTION_TITLE = "Replica set"
 
 
 def _suggest_restoring_member(_: Finding, snapshot: Snapshot) -> NextStep | None:
@@ -23,7 +23,7 @@ def _suggest_restoring_member(_: Finding, snapshot: Snapshot) -> NextStep | None
 
 @diagnosis(
     "write-concern-unmet",
-    critical=Rank.OUTAGE + 35,
+    critical=FindingRank.OUTAGE + 35,
     step="repair the missing members, or lower the default write concern",
     preferred_steps=(_suggest_restoring_member,),
     advice="start, unlock or reconnect the missing members, or lower the default with `setDefaultRWConcern`",
@@ -40,8 +40,8 @@ def detect_unmet_write_concern(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "members-cut-off",
-    critical=Rank.OUTAGE + 15,
-    warning=Rank.REDUNDANCY + 45,
+    critical=FindingRank.OUTAGE + 15,
+    warning=FindingRank.REDUNDANCY + 45,
     step="check the network and the firewall between the members",
     advice="check network, firewall, name resolution and key file of both members",
 )
@@ -50,7 +50,7 @@ def detect_broken_links(snapshot: Snapshot) -> Iterator[Finding]:
     for (source, _), phrase in describe_broken_links(snapshot.replica_set).items():
         quorum = measure_quorum(snapshot.replica_set)
         message = f"{phrase}, although both are running."
-        if quorum.votes_up >= quorum.majority and describe_split(snapshot.replica_set):
+        if quorum.votes_up >= quorum.majority and describe_network_partition(snapshot.replica_set):
             yield critical(source, f"{message} No Primary can be elected.")
         elif quorum.has_primary and quorum.can_write and not quorum.tolerated_losses:
             yield warning(source, f"{message} The loss of one member can stop writes.")

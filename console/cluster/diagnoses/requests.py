@@ -4,8 +4,8 @@ from collections.abc import Iterator, Sequence
 
 from console.cluster.analysis.serving import count_by_backend, group_by_backend, group_by_state
 from console.cluster.base.freshness import get_reason
-from console.cluster.diagnoses.finding import NextStep, Rank, critical, diagnosis, warning
-from console.cluster.diagnoses.pools import join_backends
+from console.cluster.diagnoses.finding import FindingRank, NextStep, critical, diagnosis, warning
+from console.cluster.diagnoses.pools import join_backend_names
 from console.cluster.diagnoses.steps import (
     suggest_action,
     suggest_adding_server,
@@ -14,17 +14,19 @@ from console.cluster.diagnoses.steps import (
 )
 from console.cluster.service.requests import affects_clients, has_failing_address
 from console.cluster.snapshot import Admin, Balancer, Fault, Finding, Health, PoolMember, Route, Snapshot, Traffic
-from console.cluster.snapshot.service import NEARLY_FULL_SHARE
+from console.cluster.snapshot.service import NEARLY_FULL_RATIO
 from console.cluster.text import inflect, join_names, pluralize
 
-MANUAL_SECTION = "Requests"
-RAISE_LIMIT_FIX = "Raise the limit of connections (`maxconn` of the frontend and in `global`), or find who holds them."
+DOCS_SECTION_TITLE = "Requests"
+RAISE_SESSION_LIMIT_HINT = (
+    "Raise the limit of connections (`maxconn` of the frontend and in `global`), or find who holds them."
+)
 
 
 def _suggest_drain(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     """Take the server out of service, if another one can replace it everywhere."""
     server = snapshot.app_server(finding.subject)
-    known = server.known_entries if server else []
+    known = server.known_pool_entries if server else []
     entries = [entry for entry in known if entry.serving or (entry.sticky and entry.admin is Admin.DRAIN)]
     if not entries or not all(count_by_backend(snapshot)[entry.balancer, entry.backend] for entry in entries):
         return None
@@ -36,8 +38,8 @@ def _suggest_drain(finding: Finding, snapshot: Snapshot) -> NextStep | None:
 
 @diagnosis(
     "server-failing",
-    critical=Rank.OUTAGE + 64,
-    warning=Rank.REDUNDANCY + 125,
+    critical=FindingRank.OUTAGE + 64,
+    warning=FindingRank.REDUNDANCY + 125,
     step="read the log of {subject}",
     preferred_steps=(_suggest_drain, suggest_start, suggest_restoring_server),
     advice="`drain SERVER` (with sticky sessions `maint SERVER`), then read its log",
@@ -52,7 +54,7 @@ def detect_failing_server(snapshot: Snapshot) -> Iterator[Finding]:
             works_elsewhere = any(
                 e.traffic and e.traffic.succeeded and not e.traffic.failed for e in server.entries if not e.fault
             )
-            where = f" in {join_backends(entries)}" if works_elsewhere else ""
+            where = f" in {join_backend_names(entries)}" if works_elsewhere else ""
             healthy = server.health is Health.UP
             check = ", but passes its health check" if healthy else f"; its health check: {get_reason(server)}"
             report = critical if harmful else warning
@@ -61,8 +63,8 @@ def detect_failing_server(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "pool-saturated",
-    critical=Rank.OUTAGE + 62,
-    warning=Rank.REDUNDANCY + 126,
+    critical=FindingRank.OUTAGE + 62,
+    warning=FindingRank.REDUNDANCY + 126,
     step="find the slow requests, or add a server",
     preferred_steps=(suggest_restoring_server, suggest_adding_server),
     advice="put another server into service, find the slow requests, or raise the servers' limit of sessions",
@@ -81,7 +83,7 @@ def detect_saturated_pool(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "requests-failing",
-    critical=Rank.OUTAGE + 63,
+    critical=FindingRank.OUTAGE + 63,
     step="read the logs of the load balancer and of its servers",
     preferred_steps=(suggest_restoring_server,),
 )
@@ -108,8 +110,8 @@ def detect_failing_requests(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "frontend-closed",
-    critical=Rank.OUTAGE + 42,
-    warning=Rank.REDUNDANCY + 92,
+    critical=FindingRank.OUTAGE + 42,
+    warning=FindingRank.REDUNDANCY + 92,
     step="enable the frontend on {subject}",
     advice="send `enable frontend NAME` to the stats socket; after `shutdown frontend`, reload the load balancer",
 )
@@ -127,24 +129,28 @@ def detect_closed_frontend(snapshot: Snapshot) -> Iterator[Finding]:
             yield (critical if harmful else warning)(balancer.name, message)
 
 
-@diagnosis("frontend-full", critical=Rank.OUTAGE + 44, step="raise the limit of connections on {subject}")
+@diagnosis("frontend-full", critical=FindingRank.OUTAGE + 44, step="raise the limit of connections on {subject}")
 def detect_full_frontend(snapshot: Snapshot) -> Iterator[Finding]:
     """A frontend has been at its own limit of connections, or that of the process, for 2 s: new clients wait."""
     for balancer in snapshot.balancers:
         if full := [frontend for frontend in balancer.facts.frontends if frontend.saturated]:
             names, sessions = join_names(route.name for route in full), sum(route.sessions or 0 for route in full)
             message = f"Frontend {names} on {balancer.name} is full with {pluralize(sessions, 'connection')}"
-            yield critical(balancer.name, f"{message}: new clients wait. {RAISE_LIMIT_FIX}")
+            yield critical(balancer.name, f"{message}: new clients wait. {RAISE_SESSION_LIMIT_HINT}")
 
 
-@diagnosis("frontend-nearly-full", warning=Rank.RISK + 5, step="raise the limit of connections on {subject}")
+@diagnosis("frontend-nearly-full", warning=FindingRank.RISK + 5, step="raise the limit of connections on {subject}")
 def detect_nearly_full_frontend(snapshot: Snapshot) -> Iterator[Finding]:
     """A frontend uses 80 % of the connections that it can have."""
     for balancer in snapshot.balancers:
         for route in balancer.facts.frontends:
-            if route.limit and not route.blocked and (route.sessions or 0) >= NEARLY_FULL_SHARE * route.limit:
+            if (
+                route.limit
+                and not route.is_blocking_clients
+                and (route.sessions or 0) >= NEARLY_FULL_RATIO * route.limit
+            ):
                 message = f"Frontend {route.name} on {balancer.name} uses {route.sessions} of {route.limit} connections"
-                yield warning(balancer.name, f"{message}. {RAISE_LIMIT_FIX}")
+                yield warning(balancer.name, f"{message}. {RAISE_SESSION_LIMIT_HINT}")
 
 
 def _list_entries(snapshot: Snapshot, balancer: Balancer, backend: Route) -> list[PoolMember]:
@@ -162,6 +168,6 @@ def _describe_fault(parts: Sequence[PoolMember | Route]) -> str:
     """`fails 66 % of its requests`."""
     traffic = [part.traffic for part in parts if part.traffic]
     if all(part.fault is Fault.STALLED for part in parts):
-        return f"has not answered its last {sum(part.unanswered for part in traffic)} requests"
+        return f"has not answered its last {sum(part.unanswered_requests for part in traffic)} requests"
     total = Traffic(succeeded=sum(part.succeeded for part in traffic), failed=sum(part.failed for part in traffic))
-    return f"fails {100 * total.failed_share:.0f} % of its requests"
+    return f"fails {100 * total.failure_ratio:.0f} % of its requests"

@@ -3,21 +3,21 @@
 from collections.abc import Iterator
 
 from console.cluster.diagnoses.finding import (
+    DiagnosisScope,
+    FindingRank,
     NextStep,
-    Rank,
-    Scope,
     diagnosis,
     info,
     run_diagnoses,
     sort_findings,
     warning,
 )
-from console.cluster.diagnoses.pools import join_backends
+from console.cluster.diagnoses.pools import join_backend_names
 from console.cluster.diagnoses.steps import suggest_adding_member, suggest_adding_server
 from console.cluster.snapshot import Finding, Health, ReplicaSet, Snapshot
 from console.cluster.text import choose_is_or_are, inflect, join_names, pluralize
 
-MANUAL_SECTION = "Requirements"
+DOCS_SECTION_TITLE = "Requirements"
 MIN_SERVERS = 2
 MIN_BALANCERS = 2
 MIN_MEMBERS = 3
@@ -25,15 +25,15 @@ MIN_MEMBERS = 3
 
 def check_requirements(snapshot: Snapshot) -> tuple[Finding, ...]:
     """Every requirement that the deployment does not meet, or that cannot be verified."""
-    return sort_findings(run_diagnoses(Scope.REQUIREMENT, snapshot))
+    return sort_findings(run_diagnoses(DiagnosisScope.REQUIREMENT, snapshot))
 
 
 @diagnosis(
     "requires-app-servers",
-    warning=Rank.DEPLOYMENT + 30,
+    warning=FindingRank.DEPLOYMENT + 30,
     step="add an application server",
     preferred_steps=(suggest_adding_server,),
-    scope=Scope.REQUIREMENT,
+    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_too_few_servers(snapshot: Snapshot) -> Iterator[Finding]:
     """At least two application servers are behind a load balancer."""
@@ -44,7 +44,12 @@ def detect_too_few_servers(snapshot: Snapshot) -> Iterator[Finding]:
         yield warning(snapshot.cluster, text)
 
 
-@diagnosis("requires-balancers", warning=Rank.DEPLOYMENT + 40, step="add a load balancer", scope=Scope.REQUIREMENT)
+@diagnosis(
+    "requires-balancers",
+    warning=FindingRank.DEPLOYMENT + 40,
+    step="add a load balancer",
+    scope=DiagnosisScope.REQUIREMENT,
+)
 def detect_too_few_balancers(snapshot: Snapshot) -> Iterator[Finding]:
     """At least two load balancers; one alone is a single point of failure."""
     total = len(snapshot.balancers)
@@ -55,10 +60,10 @@ def detect_too_few_balancers(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "requires-members",
-    warning=Rank.DEPLOYMENT + 20,
+    warning=FindingRank.DEPLOYMENT + 20,
     step="add a member",
     preferred_steps=(suggest_adding_member,),
-    scope=Scope.REQUIREMENT,
+    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_too_few_members(snapshot: Snapshot) -> Iterator[Finding]:
     """At least three voting members hold the data."""
@@ -70,11 +75,11 @@ def detect_too_few_members(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "requires-odd-votes",
-    warning=Rank.DEPLOYMENT + 70,
+    warning=FindingRank.DEPLOYMENT + 70,
     step="add a member, or remove one",
-    scope=Scope.REQUIREMENT,
+    scope=DiagnosisScope.REQUIREMENT,
 )
-def detect_even_votes(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_even_voter_count(snapshot: Snapshot) -> Iterator[Finding]:
     """The number of votes is odd, so that no split leaves two equal halves."""
     votes = snapshot.replica_set.votes
     if votes and votes % 2 == 0:
@@ -84,9 +89,9 @@ def detect_even_votes(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "requires-no-arbiter",
-    warning=Rank.DEPLOYMENT + 10,
+    warning=FindingRank.DEPLOYMENT + 10,
     step="replace {subject} with a full member",
-    scope=Scope.REQUIREMENT,
+    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_arbiter(snapshot: Snapshot) -> Iterator[Finding]:
     """No arbiter takes the place of a member that holds the data."""
@@ -98,11 +103,11 @@ def detect_arbiter(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "requires-domains",
-    warning=Rank.DEPLOYMENT + 100,
+    warning=FindingRank.DEPLOYMENT + 100,
     step="add `domain` to the nodes in the cluster file",
-    scope=Scope.REQUIREMENT,
+    scope=DiagnosisScope.REQUIREMENT,
 )
-def detect_missing_domains(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_missing_failure_domains(snapshot: Snapshot) -> Iterator[Finding]:
     """Every node has a failure domain in the cluster file."""
     missing = [node.name for node in snapshot.nodes if not node.domain]
     if missing:
@@ -113,11 +118,11 @@ def detect_missing_domains(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "requires-separate-domains",
-    warning=Rank.DEPLOYMENT + 60,
+    warning=FindingRank.DEPLOYMENT + 60,
     step="move nodes to other failure domains",
-    scope=Scope.REQUIREMENT,
+    scope=DiagnosisScope.REQUIREMENT,
 )
-def detect_shared_domain(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_shared_failure_domain(snapshot: Snapshot) -> Iterator[Finding]:
     """Members do not share a failure domain, and application servers do not all share one."""
     for domain, names in _group_voters_by_domain(snapshot.replica_set).items():
         if len(names) > 1:
@@ -131,11 +136,11 @@ def detect_shared_domain(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "requires-domain-loss",
-    warning=Rank.DEPLOYMENT + 50,
+    warning=FindingRank.DEPLOYMENT + 50,
     step="move a member out of {subject}",
-    scope=Scope.REQUIREMENT,
+    scope=DiagnosisScope.REQUIREMENT,
 )
-def detect_critical_domain(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_critical_failure_domain(snapshot: Snapshot) -> Iterator[Finding]:
     """A majority of the votes is left after the loss of any one failure domain."""
     replica_set = snapshot.replica_set
     for domain, names in find_critical_domains(replica_set).items():
@@ -149,24 +154,24 @@ def detect_critical_domain(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "requires-health-check",
-    warning=Rank.DEPLOYMENT + 80,
+    warning=FindingRank.DEPLOYMENT + 80,
     step="add a health check for {subject} to the load balancer",
-    scope=Scope.REQUIREMENT,
+    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_unchecked_server(snapshot: Snapshot) -> Iterator[Finding]:
     """A health check on each load balancer for each server."""
     for server in snapshot.app_servers:
         unchecked = [entry for entry in server.entries if not entry.checked]
         if unchecked:
-            yield warning(server.name, f"{server.name} has no health check in {join_backends(unchecked)}.")
+            yield warning(server.name, f"{server.name} has no health check in {join_backend_names(unchecked)}.")
 
 
 @diagnosis(
     "requires-check-of-body",
-    warning=Rank.DEPLOYMENT + 90,
-    info=Rank.NOTICE + 110,
+    warning=FindingRank.DEPLOYMENT + 90,
+    info=FindingRank.NOTICE + 110,
     step="let the health check of {subject} test the body",
-    scope=Scope.REQUIREMENT,
+    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_status_only_check(snapshot: Snapshot) -> Iterator[Finding]:
     """A health check that tests the body: the status may be 200 even if the database does not answer.
@@ -178,12 +183,12 @@ def detect_status_only_check(snapshot: Snapshot) -> Iterator[Finding]:
         unknown = [entry for entry in server.entries if entry.checked and entry.check_reads_body is None]
         if status_only:
             text = (
-                f"The health check of {server.name} in {join_backends(status_only)} tests only the status code, "
+                f"The health check of {server.name} in {join_backend_names(status_only)} tests only the status code, "
                 "which may be 200 even if the database does not answer."
             )
             yield warning(server.name, text)
         if unknown:
-            check = f"the health check of {server.name} in {join_backends(unknown)}"
+            check = f"the health check of {server.name} in {join_backend_names(unknown)}"
             yield info(server.name, f"It is unknown whether {check} tests the body.")
 
 
@@ -194,10 +199,10 @@ def _suggest_adding_shell(_: Finding, snapshot: Snapshot) -> NextStep | None:
 
 @diagnosis(
     "requires-monitoring",
-    info=Rank.NOTICE + 120,
+    info=FindingRank.NOTICE + 120,
     step="test the SSH connections",
     preferred_steps=(_suggest_adding_shell,),
-    scope=Scope.REQUIREMENT,
+    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_unmonitored_hosts(snapshot: Snapshot) -> Iterator[Finding]:
     """This console can read every host."""

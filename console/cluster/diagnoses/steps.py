@@ -109,7 +109,7 @@ def suggest_starting_any_node(snapshot: Snapshot, names: Iterable[str]) -> NextS
             continue
         if node.service in (ServiceState.STOPPED, ServiceState.PARTIAL) and not node.service_denial_reason:
             return suggest_action("start", name)
-        if node.service_age_s is None and _is_failing(snapshot, name):
+        if node.service_state_age_s is None and _is_failing(snapshot, name):
             unread.append(name)
     return NextStep(label=f"wait until the service of {unread[0]} has been read") if unread else None
 

@@ -3,11 +3,11 @@
 import shlex
 from collections.abc import Iterator
 
-from console.cluster.diagnoses.finding import NextStep, Rank, critical, diagnosis, info, warning
+from console.cluster.diagnoses.finding import FindingRank, NextStep, critical, diagnosis, info, warning
 from console.cluster.identity import split
 from console.cluster.snapshot import Finding, Health, Severity, Snapshot
 
-MANUAL_SECTION = "Members"
+DOCS_SECTION_TITLE = "Members"
 
 
 def _suggest_deleting_node(finding: Finding, _: Snapshot) -> NextStep | None:
@@ -17,9 +17,9 @@ def _suggest_deleting_node(finding: Finding, _: Snapshot) -> NextStep | None:
 
 @diagnosis(
     "member-outside",
-    critical=Rank.DATA + 20,
-    warning=Rank.DATA + 20,
-    info=Rank.NOTICE + 10,
+    critical=FindingRank.DATA + 20,
+    warning=FindingRank.DATA + 20,
+    info=FindingRank.NOTICE + 10,
     step="stop mongod on {subject}",
     preferred_steps=(_suggest_deleting_node,),
     advice="stop it, and delete it from the cluster file. To use it again: empty its data directory, set `spare = "
@@ -52,13 +52,13 @@ def detect_unconfigured_member(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _suggest_adoption(finding: Finding, _: Snapshot) -> NextStep:
-    return NextStep(label=f"add {finding.subject} to the cluster file", adopted_member=finding.subject)
+    return NextStep(label=f"add {finding.subject} to the cluster file", member_to_adopt=finding.subject)
 
 
 @diagnosis(
     "member-unlisted",
-    warning=Rank.REDUNDANCY + 19,
-    info=Rank.NOTICE + 11,
+    warning=FindingRank.REDUNDANCY + 19,
+    info=FindingRank.NOTICE + 11,
     preferred_steps=(_suggest_adoption,),
     advice="press Enter on the finding, or run `watchkeeper config adopt MEMBER`",
 )

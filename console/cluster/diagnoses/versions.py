@@ -2,16 +2,16 @@
 
 from collections.abc import Iterator
 
-from console.cluster.diagnoses.finding import NextStep, Rank, diagnosis, warning
+from console.cluster.diagnoses.finding import FindingRank, NextStep, diagnosis, warning
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.text import inflect, join_names, parse_digits
 
-MANUAL_SECTION = "Replica set"
+DOCS_SECTION_TITLE = "Replica set"
 
 
 @diagnosis(
     "compatibility-version-behind",
-    warning=Rank.RISK + 85,
+    warning=FindingRank.RISK + 85,
     step="raise-compatibility",
     preferred_steps=(lambda *_: NextStep(label="raise-compatibility", action="raise-compatibility"),),
     advice="once you no longer need a downgrade, run `raise-compatibility`",
@@ -35,7 +35,7 @@ def detect_old_compatibility_version(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "version-end-of-life",
-    warning=Rank.RISK + 90,
+    warning=FindingRank.RISK + 90,
     step="upgrade-mongodb",
     preferred_steps=(lambda *_: NextStep(label="upgrade-mongodb", runbook="upgrade-mongodb"),),
     advice="the runbook `upgrade-mongodb`, one series at a time",

@@ -8,27 +8,27 @@ from console.cluster.analysis.virtual_addresses import (
     list_lost_addresses,
     list_virtual_addresses,
 )
-from console.cluster.base.freshness import is_unread
-from console.cluster.diagnoses.finding import Rank, critical, diagnosis, warning
+from console.cluster.base.freshness import is_not_read_yet
+from console.cluster.diagnoses.finding import FindingRank, critical, diagnosis, warning
 from console.cluster.snapshot import Finding, Health, ServiceState, Snapshot
 from console.cluster.snapshot.failover import VirtualRouter
 from console.cluster.text import format_grouped_by_value, inflect, join_names
 
-MANUAL_SECTION = "Load balancers"
+DOCS_SECTION_TITLE = "Load balancers"
 
 
 @diagnosis(
     "address-without-holder",
-    critical=Rank.OUTAGE + 2,
+    critical=FindingRank.OUTAGE + 2,
     step="check the load balancers and their network interfaces",
     advice="`start BALANCER`; after a fault, repair what keepalived tracks",
 )
-def detect_missing_holder(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_unassigned_address(snapshot: Snapshot) -> Iterator[Finding]:
     """No host has a virtual address."""
     for shared in list_lost_addresses(snapshot):
         states = "; ".join(f"{host.title}: {host.role}" for host in shared.hosts)
         stopped = [host.node for host in shared.hosts if not host.is_running]
-        name = min(stopped, key=lambda name: snapshot.find_stop(name) is not None, default="")
+        name = min(stopped, key=lambda name: snapshot.find_planned_stop(name) is not None, default="")
         yield critical(
             shared.address, f"No host has the virtual address {shared.address} ({states}).", name and f"start {name}"
         )
@@ -36,11 +36,11 @@ def detect_missing_holder(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "address-with-two-holders",
-    critical=Rank.OUTAGE + 45,
+    critical=FindingRank.OUTAGE + 45,
     step="check that the hosts can exchange VRRP packets",
     advice="allow IP protocol 112 between the hosts, and compare their passwords; after a crash, `start BALANCER`",
 )
-def detect_several_holders(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_address_on_several_hosts(snapshot: Snapshot) -> Iterator[Finding]:
     """Several hosts have the same virtual address."""
     for shared in list_virtual_addresses(snapshot):
         if len(shared.holders) > 1 and shared.is_settled:
@@ -51,8 +51,10 @@ def detect_several_holders(snapshot: Snapshot) -> Iterator[Finding]:
                 yield critical(shared.address, text)
 
 
-@diagnosis("address-holder-down", critical=Rank.OUTAGE + 1, advice="`move-address BALANCER`, or `start BALANCER`")
-def detect_holder_down(snapshot: Snapshot) -> Iterator[Finding]:
+@diagnosis(
+    "address-holder-down", critical=FindingRank.OUTAGE + 1, advice="`move-address BALANCER`, or `start BALANCER`"
+)
+def detect_address_holder_down(snapshot: Snapshot) -> Iterator[Finding]:
     """A host has a virtual address, but its load balancer is down."""
     up = {balancer.name for balancer in snapshot.balancers if balancer.health is Health.UP}
     for holder in list_dead_holders(snapshot):
@@ -64,7 +66,7 @@ def detect_holder_down(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "failover-unavailable",
-    warning=Rank.REDUNDANCY + 105,
+    warning=FindingRank.REDUNDANCY + 105,
     step="check the interfaces and scripts that {subject} tracks",
     advice="`start BALANCER`; after a fault, repair what keepalived tracks",
 )
@@ -73,7 +75,9 @@ def detect_unavailable_failover(snapshot: Snapshot) -> Iterator[Finding]:
     for balancer in snapshot.balancers:
         if (host := balancer.failover) is None or balancer.health is not Health.UP:
             continue
-        faulty = [address for address in host.addresses if host.find_router(address) and not host.can_hold(address)]
+        faulty = [
+            address for address in host.addresses if host.find_router(address) and not host.can_hold_address(address)
+        ]
         if host.state is ServiceState.STOPPED:
             text = f"{host.node} cannot take over {join_names(host.addresses)}: {host.program} is stopped."
             yield warning(host.node, text, f"start {host.node}")
@@ -85,7 +89,7 @@ def detect_unavailable_failover(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "failover-misconfigured",
-    warning=Rank.RISK + 15,
+    warning=FindingRank.RISK + 15,
     step="correct the failover configuration of {subject}",
     advice="see [a configuration that fails over](load-balancers.md#a-configuration-that-fails-over)",
 )
@@ -97,12 +101,15 @@ def detect_wrong_configuration(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 @diagnosis(
-    "failover-unknown", warning=Rank.CONSOLE + 15, step="run `watchkeeper config test`", is_based_on_timeouts=True
+    "failover-unknown",
+    warning=FindingRank.CONSOLE + 15,
+    step="run `watchkeeper config test`",
+    is_based_on_timeouts=True,
 )
-def detect_unknown_failover(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_unknown_failover_state(snapshot: Snapshot) -> Iterator[Finding]:
     """A load balancer is up, but the state of its virtual addresses cannot be read."""
     for balancer in snapshot.balancers:
-        if (host := balancer.failover) and host.reason and not is_unread(host) and balancer.health is Health.UP:
+        if (host := balancer.failover) and host.reason and not is_not_read_yet(host) and balancer.health is Health.UP:
             yield warning(host.node, f"The state of {host.title} is unknown: {host.reason}.")
 
 

@@ -4,23 +4,23 @@ from collections.abc import Iterator
 from datetime import timedelta
 
 from console.cluster.analysis.redundancy import measure_quorum
-from console.cluster.base.duration import format_span
+from console.cluster.base.duration import format_time_span
 from console.cluster.base.times import format_time
-from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, warning
+from console.cluster.diagnoses.finding import FindingRank, critical, diagnosis, info, warning
 from console.cluster.diagnoses.steps import suggest_unlock
-from console.cluster.service.writes import measure_stall_s, needs_majority
+from console.cluster.service.writes import measure_stall_duration_s, needs_majority
 from console.cluster.snapshot import Finding, Health, Rollback, Snapshot
 from console.cluster.text import join_names, pluralize
 
-MANUAL_SECTION = "Replica set"
+DOCS_SECTION_TITLE = "Replica set"
 ROLLBACK_WARNING_PERIOD, ROLLBACK_INFO_PERIOD = timedelta(hours=1), timedelta(days=7)
 
 
 @diagnosis(
     "backup-lock",
-    critical=Rank.OUTAGE + 1,
-    warning=Rank.REDUNDANCY + 15,
-    info=Rank.WAITING + 45,
+    critical=FindingRank.OUTAGE + 1,
+    warning=FindingRank.REDUNDANCY + 15,
+    info=FindingRank.WAITING + 45,
     step="after the backup, run `release-backup-lock {subject}`",
     advice="after the backup, run `release-backup-lock MEMBER`",
     preferred_steps=(lambda finding, _: suggest_unlock(finding.subject),),
@@ -37,7 +37,7 @@ def detect_backup_lock(snapshot: Snapshot) -> Iterator[Finding]:
         needed = member.voting or (default is not None and default.w != "majority")
         if member.writable:
             yield critical(member.name, f"{locked}: it is Primary, so all writes are blocked. {fix}")
-        elif needed and measure_quorum(replica_set).concern_acknowledged is False:
+        elif needed and measure_quorum(replica_set).can_acknowledge_writes is False:
             yield critical(member.name, f"{locked}: too few members are left to acknowledge writes. {fix}")
         else:
             yield (warning if member.voting else info)(member.name, f"{locked}: it copies no writes. {fix}")
@@ -45,23 +45,23 @@ def detect_backup_lock(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "writes-stalled",
-    critical=Rank.OUTAGE + 36,
-    warning=Rank.REDUNDANCY + 170,
+    critical=FindingRank.OUTAGE + 36,
+    warning=FindingRank.REDUNDANCY + 170,
     step="check the disks, the network and the logs of the secondaries",
 )
 def detect_stalled_writes(snapshot: Snapshot) -> Iterator[Finding]:
     """A write has waited 5 s for the secondaries. A warning if the default write concern needs no majority."""
     replica_set = snapshot.replica_set
-    if not (wait_s := measure_stall_s(replica_set)):
+    if not (wait_s := measure_stall_duration_s(replica_set)):
         return
     causes = "; ".join(_list_causes(snapshot))
     prefix = f"{causes}. " if causes else ""
     if needs_majority(replica_set):
-        message = f"Writes are not acknowledged: they have waited {format_span(wait_s)} for the secondaries."
+        message = f"Writes are not acknowledged: they have waited {format_time_span(wait_s)} for the secondaries."
         yield critical(replica_set.title, prefix + message)
     else:
         message = (
-            f"The majority commit point is {format_span(wait_s)} behind: "
+            f"The majority commit point is {format_time_span(wait_s)} behind: "
             "newer writes are lost if the Primary fails, and "
             'clients that ask for w: "majority" wait.'
         )
@@ -83,7 +83,7 @@ def _list_causes(snapshot: Snapshot) -> Iterator[str]:
 
 @diagnosis(
     "write-probe-failing",
-    critical=Rank.OUTAGE + 37,
+    critical=FindingRank.OUTAGE + 37,
     step="read the log of {subject}",
     advice="read its log",
     is_based_on_timeouts=True,
@@ -97,8 +97,8 @@ def detect_failing_write_probe(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "writes-rolled-back",
-    warning=Rank.DATA + 5,
-    info=Rank.NOTICE + 5,
+    warning=FindingRank.DATA + 5,
+    info=FindingRank.NOTICE + 5,
     step="read the rollback files on {subject}",
     advice='read the saved documents with `bsondump`, and use the write concern `w: "majority"`',
 )
@@ -113,7 +113,7 @@ def detect_rolled_back_writes(snapshot: Snapshot) -> Iterator[Finding]:
         if rollback is None or rollback.writes == 0:
             continue
         age = snapshot.at - rollback.at
-        if rollback.time_known and age > ROLLBACK_INFO_PERIOD:
+        if rollback.is_time_known and age > ROLLBACK_INFO_PERIOD:
             continue
         protected = needs_majority(snapshot.replica_set)
         loss = (
@@ -131,5 +131,5 @@ def detect_rolled_back_writes(snapshot: Snapshot) -> Iterator[Finding]:
 def _describe_rollback(rollback: Rollback) -> str:
     writes = "writes" if rollback.writes is None else pluralize(rollback.writes, "write operation")
     collections = f" on {join_names(rollback.collections)}" if rollback.collections else ""
-    when = "at" if rollback.time_known else "since its start at"
+    when = "at" if rollback.is_time_known else "since its start at"
     return f"rolled back {writes}{collections} {when} {format_time(rollback.at, 'minutes')}"

@@ -6,9 +6,9 @@ from msgspec.structs import replace
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_time
-from console.cluster.events.kinds import LOSS_STATES_BY_KIND, SERVING_STATES
-from console.cluster.events.sight import ClusterPart, is_out_of_sight
-from console.cluster.merging.elections import describe_primary_gap
+from console.cluster.events.kinds import FAILURE_STATES_BY_EVENT_KIND, SERVING_STATES
+from console.cluster.events.sight import ClusterComponent, is_unobservable
+from console.cluster.merging.elections import describe_time_without_primary
 from console.cluster.service.visibility import is_console_impaired
 from console.cluster.snapshot import (
     FaultTolerance,
@@ -20,7 +20,7 @@ from console.cluster.snapshot import (
     ReplicaSet,
     Snapshot,
 )
-from console.cluster.snapshot.activity import Activity, read_old_activity
+from console.cluster.snapshot.activity import Activity, parse_legacy_activity
 from console.cluster.text import pluralize
 
 
@@ -48,10 +48,10 @@ class ChangeTracker:
     def __init__(self, first: Snapshot | None = None) -> None:
         self._last = first
 
-    def advance(self, snapshot: Snapshot) -> tuple[Change, ...]:
+    def detect_changes(self, snapshot: Snapshot) -> tuple[Change, ...]:
         """The changes since the last snapshot; while this console is disturbed, nodes keep their last state."""
         before, self._last = self._last, snapshot
-        if before and not snapshot.service.failing and is_console_impaired(snapshot):
+        if before and not snapshot.service.is_failing and is_console_impaired(snapshot):
             findings = {(finding.code, finding.subject): finding for finding in (*before.findings, *snapshot.findings)}
             self._last = replace(before, findings=tuple(findings.values()))
         elif before and (hidden := _list_hidden_findings(before, snapshot)):
@@ -63,7 +63,7 @@ def _list_hidden_findings(before: Snapshot, after: Snapshot) -> list[Finding]:
     """Losing sight of a node resolves no finding."""
     current = {(finding.code, finding.subject) for finding in after.findings}
     gone = (finding for finding in before.findings if (finding.code, finding.subject) not in current)
-    return [finding for finding in gone if is_out_of_sight(finding.code, finding.subject, after)]
+    return [finding for finding in gone if is_unobservable(finding.code, finding.subject, after)]
 
 
 def diff_snapshots(before: Snapshot | None, after: Snapshot) -> tuple[Change, ...]:
@@ -73,7 +73,9 @@ def diff_snapshots(before: Snapshot | None, after: Snapshot) -> tuple[Change, ..
     changes = _diff_all(before, after)
     if (lease := after.lease) is None:
         return tuple(changes)
-    activity = lease.activity or read_old_activity(lease.says, lambda name: after.node(name) or after.app_server(name))
+    activity = lease.activity or parse_legacy_activity(
+        lease.says, lambda name: after.node(name) or after.app_server(name)
+    )
     return tuple(_mark_planned(change, lease, activity) for change in changes)
 
 
@@ -100,7 +102,7 @@ def _mark_planned(change: Change, lease: Lease, activity: Activity) -> Change:
     if change.kind == "lease" and change.subject == lease.run:
         return replace(change, target=activity.target)
     name = change.subject.rpartition("/")[2]
-    is_loss = change.after in LOSS_STATES_BY_KIND.get(change.kind, ())
+    is_loss = change.after in FAILURE_STATES_BY_EVENT_KIND.get(change.kind, ())
     if not activity.effect.stops_service or name != activity.target or not is_loss:
         return change
     actor = f"{activity.action} ({lease.owner})" if activity.effect.is_temporary else lease.owner
@@ -108,7 +110,7 @@ def _mark_planned(change: Change, lease: Lease, activity: Activity) -> Change:
     return replace(change, stopped_by=actor, message=change.message if starting else f"{name}: stopped by {actor}")
 
 
-def _diff_health(tier: str, before: Iterable[ClusterPart], after: Iterable[ClusterPart]) -> Iterator[Change]:
+def _diff_health(tier: str, before: Iterable[ClusterComponent], after: Iterable[ClusterComponent]) -> Iterator[Change]:
     was, now = {part.name: part for part in before}, {part.name: part for part in after}
     for name in sorted(was.keys() - now.keys()):
         yield _make_change("removed", tier, name, was[name].health, None, f"{name} was removed")
@@ -171,7 +173,7 @@ def _diff_replica_set(before: ReplicaSet, after: ReplicaSet) -> Iterator[Change]
     if (was and was.name) != (now and now.name):
         absence = "no Primary" if after.has_primary is False else "the Primary is unknown"
         former = was.name if was else "unknown"
-        message = _describe_primary(now) + describe_primary_gap(after) if now else f"{absence} (was {former})"
+        message = _describe_primary(now) + describe_time_without_primary(after) if now else f"{absence} (was {former})"
         change = _make_change("primary", "replica_set", name, was and was.name, now and now.name, message)
         yield replace(change, primary_gap_s=after.primary_gap_s) if now else change
     for kind, label, old, new in (

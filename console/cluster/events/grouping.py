@@ -7,7 +7,12 @@ from typing import TYPE_CHECKING, TypeVar
 
 from msgspec.structs import replace
 
-from console.cluster.events.kinds import KINDS_BY_PRIORITY, LONG_LIVED_KINDS, SERVING_STATES, SYMPTOM_KINDS
+from console.cluster.events.kinds import (
+    KINDS_BY_PRIORITY,
+    LONG_LIVED_EVENT_KINDS,
+    SERVING_STATES,
+    SIDE_EFFECT_EVENT_KINDS,
+)
 
 if TYPE_CHECKING:  # the first frame of the console does not wait for these modules
     from console.cluster.events.changes import Change
@@ -15,12 +20,12 @@ if TYPE_CHECKING:  # the first frame of the console does not wait for these modu
 
 ChangeT = TypeVar("ChangeT", "Change", "TimelineEntry")
 
-GROUP_WINDOW_S = 10.0
+GROUPING_WINDOW_S = 10.0
 """Changes to one subject in the same direction belong together for this long: sources are read at different times."""
-SYMPTOM_WINDOW_S = 30.0
+SIDE_EFFECT_WINDOW_S = 30.0
 """The same, for what follows from a change: an election may take that long."""
 OUT_OF_SERVICE_STATES = ("down", "unknown", "drain", "maint")
-ENTRY_CHANGE_VERBS = {"admin": "is set to", "check": "is", "weight": "has weight"}
+POOL_CHANGE_VERBS = {"admin": "is set to", "check": "is", "weight": "has weight"}
 """Kinds that have a change for each entry of a server in a pool."""
 
 
@@ -61,19 +66,19 @@ class EventLog:
         symptom, simultaneous = _is_symptom(change), None
         for index, (began, last, parts) in enumerate(self._events):
             age_s = (at - began).total_seconds()
-            if age_s > SYMPTOM_WINDOW_S and change.kind not in LONG_LIVED_KINDS:
+            if age_s > SIDE_EFFECT_WINDOW_S and change.kind not in LONG_LIVED_EVENT_KINDS:
                 break
             if _resolves_finding(parts, change):
                 first = summarize(parts)
                 own = (first.kind, first.subject, first.after) == ("finding", change.subject, change.before)
-                return None if own and age_s > GROUP_WINDOW_S else index
+                return None if own and age_s > GROUPING_WINDOW_S else index
             if change.kind == "lease" and any(part.subject == change.subject for part in parts):
                 return index
             only_symptoms, fits = all(map(_is_symptom, parts)), _has_same_direction(parts, change)
             if simultaneous is None and last == at and fits and (symptom or only_symptoms):
                 simultaneous = index
             if _get_node_name(change) in map(_get_node_name, parts):
-                near = age_s <= (SYMPTOM_WINDOW_S if symptom else GROUP_WINDOW_S) or change.kind == "hold"
+                near = age_s <= (SIDE_EFFECT_WINDOW_S if symptom else GROUPING_WINDOW_S) or change.kind == "hold"
                 if near and fits and (symptom or not only_symptoms):
                     return index
                 if not symptom:
@@ -108,7 +113,7 @@ def _resolves_finding(parts: "tuple[Change, ...]", change: "Change") -> bool:
 
 def _is_symptom(change: "Change") -> bool:
     """It follows from another change: a new Primary changes the states of members, and so does a start."""
-    return change.kind in SYMPTOM_KINDS or (change.kind == "state" and not _get_direction(change))
+    return change.kind in SIDE_EFFECT_EVENT_KINDS or (change.kind == "state" and not _get_direction(change))
 
 
 def _get_direction(change: "Change") -> str:
@@ -139,9 +144,9 @@ def summarize(parts: "tuple[ChangeT, ...]") -> "ChangeT":
     same = [part for part in parts if (part.kind, part.after) == (first.kind, first.after)]
     if first.kind == "lease":
         return same[-1]
-    if first.kind not in ENTRY_CHANGE_VERBS or len(same) < 2:
+    if first.kind not in POOL_CHANGE_VERBS or len(same) < 2:
         return first
     paths = [part.subject.split("/") for part in same]
     name, balancers = paths[0][-1], join_names(path[0] for path in paths)
-    message = f"{name} {ENTRY_CHANGE_VERBS[first.kind]} {first.after} on {balancers}, was {first.before}"
+    message = f"{name} {POOL_CHANGE_VERBS[first.kind]} {first.after} on {balancers}, was {first.before}"
     return replace(first, subject=name, message=message)

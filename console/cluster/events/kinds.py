@@ -8,7 +8,7 @@ Of a member: `state`. Of the set: `primary`, `term`, `config`. Of another consol
 `tolerates` (its subject is `app_servers` or `members`) and `finding` (before or after is its code).
 """
 
-LONG_LIVED_KINDS = ("hold", "finding", "lease")
+LONG_LIVED_EVENT_KINDS = ("hold", "finding", "lease")
 """Kinds that may belong to an event of any age."""
 KINDS_BY_PRIORITY = (
     "added",
@@ -26,11 +26,11 @@ KINDS_BY_PRIORITY = (
     "term",
 )
 """The kind that describes an event best comes first."""
-SYMPTOM_KINDS = ("finding", "tolerates", "term", "config")
+SIDE_EFFECT_EVENT_KINDS = ("finding", "tolerates", "term", "config")
 """These follow from another change in the same snapshot, if there is one."""
 SERVING_STATES = ("PRIMARY", "SECONDARY", "ARBITER")
 """States of members; a starting member passes through several others."""
-LOSS_STATES_BY_KIND = {
+FAILURE_STATES_BY_EVENT_KIND = {
     "health": ("down", "unknown"),
     "check": ("down", "unknown"),
     "state": ("DOWN", "UNKNOWN", "REMOVED"),

@@ -4,7 +4,7 @@ from datetime import datetime
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.events.changes import Change
-from console.cluster.events.kinds import LOSS_STATES_BY_KIND, SERVING_STATES, SYMPTOM_KINDS
+from console.cluster.events.kinds import FAILURE_STATES_BY_EVENT_KIND, SERVING_STATES, SIDE_EFFECT_EVENT_KINDS
 from console.cluster.snapshot.activity import Activity
 
 
@@ -41,14 +41,14 @@ class TimelineEntry(Immutable, kw_only=True):
         return self.subject.rpartition("/")[2]
 
     @property
-    def is_loss(self) -> bool:
-        return self.after in LOSS_STATES_BY_KIND.get(self.kind, ())
+    def is_failure(self) -> bool:
+        return self.after in FAILURE_STATES_BY_EVENT_KIND.get(self.kind, ())
 
     @property
-    def is_symptom(self) -> bool:
+    def is_side_effect(self) -> bool:
         """It usually follows from a change of another node."""
         is_role_change = self.before in SERVING_STATES and self.after in SERVING_STATES
-        return is_role_change or self.kind in (*SYMPTOM_KINDS, "primary")
+        return is_role_change or self.kind in (*SIDE_EFFECT_EVENT_KINDS, "primary")
 
 
 def to_timeline_entry(at: datetime, change: Change) -> TimelineEntry:

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator
 
 from msgspec.structs import replace
 
-from console.cluster.service.meter import Meter
+from console.cluster.service.meter import TrafficMeter
 from console.cluster.snapshot import Fault, Health, PoolMember, Route
 from console.cluster.views import BalancerView
 
@@ -15,9 +15,9 @@ class _ProcessMeters:
 
     def __init__(self, process_id: int | None) -> None:
         self.id = process_id
-        self.frontends: defaultdict[str, Meter] = defaultdict(Meter)
-        self.backends: defaultdict[str, Meter] = defaultdict(Meter)
-        self.servers: dict[tuple[str, str], Meter] = {}
+        self.frontends: defaultdict[str, TrafficMeter] = defaultdict(TrafficMeter)
+        self.backends: defaultdict[str, TrafficMeter] = defaultdict(TrafficMeter)
+        self.servers: dict[tuple[str, str], TrafficMeter] = {}
         self.out_of_service: set[tuple[str, str]] = set()
 
 
@@ -38,14 +38,14 @@ class RateTracker:
         meters, servers = {}, []
         for entry in view.servers:
             key = entry.backend, entry.server
-            meter = meters[key] = process.servers.get(key) or Meter()
+            meter = meters[key] = process.servers.get(key) or TrafficMeter()
             if key in process.out_of_service and entry.serving:  # it may have been repaired
                 meter.forget_failures(at_s)
             measured = meter.measure(entry, at_s)
             servers.append(_attribute_errors(measured) if entry.backend in failing else measured)
         process.servers = meters
         process.out_of_service = {(entry.backend, entry.server) for entry in servers if not entry.serving}
-        facts = replace(view.facts, pending=view.facts.pending or _is_pending(servers))
+        facts = replace(view.facts, needs_more_readings=view.facts.needs_more_readings or _is_pending(servers))
         return replace(view, servers=tuple(servers), facts=facts)
 
     def measure_routes(self, view: BalancerView, at_s: float) -> BalancerView:
@@ -59,11 +59,11 @@ class RateTracker:
             frontends=tuple(process.frontends[route.name].measure(route, at_s) for route in view.facts.frontends),
             backends=tuple(process.backends[route.name].measure(route, at_s) for route in backends),
         )
-        return replace(view, facts=replace(facts, pending=_is_pending((*facts.frontends, *facts.backends))))
+        return replace(view, facts=replace(facts, needs_more_readings=_is_pending((*facts.frontends, *facts.backends))))
 
 
 def _is_pending(parts: Iterable[PoolMember | Route]) -> bool:
-    return any(part.traffic and part.traffic.pending for part in parts)
+    return any(part.traffic and part.traffic.needs_more_readings for part in parts)
 
 
 def _attribute_errors(entry: PoolMember) -> PoolMember:

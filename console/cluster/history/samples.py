@@ -157,7 +157,7 @@ def _sum_error_rates(snapshot: Snapshot, entries: Iterable[PoolMember]) -> float
 
 
 def _sample_server(server: AppServer) -> ServerSample:
-    known = server.known_entries
+    known = server.known_pool_entries
     return ServerSample(
         server=server.name,
         requests_per_s=sum_known_values(entry.requests_s for entry in known),

@@ -6,8 +6,8 @@ from typing import Any
 from console.cluster.base.immutable import Immutable
 from console.cluster.history.samples import RETENTION_S, Sample
 
-NOUN_BY_TIER = {"app": "application server", "balancer": "load balancer", "replica_set": "member", "node": "node"}
-Point = tuple[float, float | None]
+NODE_LABEL_BY_TIER = {"app": "application server", "balancer": "load balancer", "replica_set": "member", "node": "node"}
+DataPoint = tuple[float, float | None]
 """(second of the monotonic clock, value); None when it was unknown."""
 
 
@@ -17,7 +17,7 @@ class Series(Immutable, kw_only=True):
     title: str
     unit: str
     """Empty for a plain number."""
-    points: tuple[Point, ...]
+    points: tuple[DataPoint, ...]
     """The oldest first."""
     maximum: float | None = None
     """The highest possible value, if there is one."""
@@ -70,7 +70,9 @@ def make_cluster_series(samples: Sequence[Sample], span_s: float = RETENTION_S) 
     return _make_series(CLUSTER_METRICS, [(sample.at_s, sample) for sample in samples], span_s)
 
 
-def make_row_series(samples: Sequence[Sample], tier: str, name: str, span_s: float = RETENTION_S) -> tuple[Series, ...]:
+def make_node_series(
+    samples: Sequence[Sample], tier: str, name: str, span_s: float = RETENTION_S
+) -> tuple[Series, ...]:
     """Every measurement of one row; None for times at which it did not exist."""
     rows = [(sample.at_s, _find_row(sample, tier, name)) for sample in samples]
     return _make_series(METRICS_BY_TIER.get(tier, ()), rows, span_s)

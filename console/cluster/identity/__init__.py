@@ -5,20 +5,25 @@ can also mean two machines, in two backends. What could mean several nodes is no
 """
 
 from console.cluster.identity.address import ResolvedHosts, is_ip, normalize_host, split
-from console.cluster.identity.members import Roster, make_roster
+from console.cluster.identity.members import MemberDirectory, make_member_directory
 from console.cluster.identity.nodes import NodeIndex
-from console.cluster.identity.servers import DUPLICATE_ADDRESS_MESSAGE, MatchedEntries, find_neighbours, match_entries
+from console.cluster.identity.servers import (
+    DUPLICATE_ADDRESS_MESSAGE,
+    MatchedPoolMembers,
+    find_servers_on_same_host,
+    match_pool_members,
+)
 
 __all__ = [
     "DUPLICATE_ADDRESS_MESSAGE",
-    "MatchedEntries",
+    "MatchedPoolMembers",
+    "MemberDirectory",
     "NodeIndex",
     "ResolvedHosts",
-    "Roster",
-    "find_neighbours",
+    "find_servers_on_same_host",
     "is_ip",
-    "make_roster",
-    "match_entries",
+    "make_member_directory",
+    "match_pool_members",
     "normalize_host",
     "split",
 ]

@@ -55,7 +55,7 @@ def get_ips(host: str, resolved: ResolvedHosts) -> frozenset[str]:
     return frozenset({host}) if is_ip(host) else resolved.get(host) or LOCALHOST_IPS.get(host, frozenset())
 
 
-def suggest_also_setting(addresses: Iterable[str]) -> str:
+def suggest_alias_setting(addresses: Iterable[str]) -> str:
     """The line of the cluster file that adds one of these addresses to a node."""
     hosts = dict.fromkeys(split(address)[0] for address in addresses)
     return " or ".join(f'`also = ["{host}"]`' for host in hosts)

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from msgspec import field
 
 from console.cluster.base.immutable import Immutable
-from console.cluster.identity.address import normalize_host, split, suggest_also_setting
+from console.cluster.identity.address import normalize_host, split, suggest_alias_setting
 from console.cluster.identity.nodes import NodeIndex
 from console.cluster.layout import NodeLine
 from console.cluster.snapshot import Health
@@ -15,12 +15,12 @@ from console.cluster.views import MemberConfig, MemberView
 _AddressKey = tuple[str, int | None]
 
 
-class Roster(Immutable, kw_only=True):
+class MemberDirectory(Immutable, kw_only=True):
     """The identified members of a configuration; each is named by its address in that configuration."""
 
     nodes: Mapping[str, NodeLine] = field(default_factory=dict)
     """The node of each member; members that could not be matched are missing."""
-    connections: Mapping[str, str] = field(default_factory=dict)
+    member_by_connection: Mapping[str, str] = field(default_factory=dict)
     """The member behind each connection's address; other processes are missing."""
     identity_problems: Mapping[str, str] = field(default_factory=dict)
     """By name of node: why its member is unknown."""
@@ -31,7 +31,9 @@ class Roster(Immutable, kw_only=True):
         return self.addresses_by_alias.get(_make_key(address))
 
 
-def make_roster(nodes: NodeIndex, config: Sequence[MemberConfig], views: Iterable[MemberView]) -> Roster:
+def make_member_directory(
+    nodes: NodeIndex, config: Sequence[MemberConfig], views: Iterable[MemberView]
+) -> MemberDirectory:
     """Members are matched by what each reports about itself, then by address, and by short name last."""
     views = tuple(views)
     names = {_make_key(entry.address): entry.address for entry in config}
@@ -47,9 +49,9 @@ def make_roster(nodes: NodeIndex, config: Sequence[MemberConfig], views: Iterabl
         node = None if view.address in connections else nodes.find(view.address)
         if node and node.name in members:
             connections[view.address] = members[node.name]
-    return Roster(
+    return MemberDirectory(
         nodes=member_nodes,
-        connections=connections,
+        member_by_connection=connections,
         identity_problems=_find_identity_problems(nodes, config, views, connections, member_nodes),
         addresses_by_alias=names,
     )
@@ -109,7 +111,7 @@ def _find_identity_problems(
     unmatched = [entry.address for entry in config if entry.address not in member_nodes]
     answered = {node.name for view in views if view.itself.health is Health.UP and (node := nodes.find(view.address))}
     could_be = f"it could be {' or '.join(unmatched)} in the replica set's configuration"
-    message = f"{could_be}. If so, add {suggest_also_setting(unmatched)} to its [[nodes]] table"
+    message = f"{could_be}. If so, add {suggest_alias_setting(unmatched)} to its [[nodes]] table"
     matched = {node.name for node in member_nodes.values()} | problems.keys() | answered
     for node in nodes if unmatched else ():
         if node.name not in matched and not node.spare:

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 
 from console.cluster.base.immutable import Immutable
-from console.cluster.identity.address import LOCALHOST_IPS, normalize_host, split, suggest_also_setting
+from console.cluster.identity.address import LOCALHOST_IPS, normalize_host, split, suggest_alias_setting
 from console.cluster.identity.nodes import NodeIndex
 from console.cluster.snapshot import AppServer, PoolMember
 from console.cluster.text import pluralize
@@ -15,16 +15,16 @@ DUPLICATE_ADDRESS_MESSAGE = (
 )
 
 
-class MatchedEntries(Immutable, kw_only=True):
+class MatchedPoolMembers(Immutable, kw_only=True):
     """The entries of every pool by application server."""
 
-    entries: Mapping[str, Sequence[PoolMember]]
+    members_by_node: Mapping[str, Sequence[PoolMember]]
     """By name of node; entries without a node have a name of their own."""
     identity_problems: Mapping[str, str]
     """By name of node: why its server in the pools is unknown."""
 
 
-def match_entries(nodes: NodeIndex, entries: Iterable[PoolMember]) -> MatchedEntries:
+def match_pool_members(nodes: NodeIndex, entries: Iterable[PoolMember]) -> MatchedPoolMembers:
     """Matched by the address that the load balancer uses; by name only where that can mean one machine."""
     entries = tuple(entries)
     by_node: dict[str, list[PoolMember]] = {node.name: [] for node in nodes}
@@ -54,7 +54,7 @@ def match_entries(nodes: NodeIndex, entries: Iterable[PoolMember]) -> MatchedEnt
     suggested = list(others.items())[:MAX_SUGGESTIONS]
     more = f" or {pluralize(len(others) - MAX_SUGGESTIONS, 'other')}" if len(others) > MAX_SUGGESTIONS else ""
     could_be = ", ".join(f"{name} ({group[0].address or 'no address'})" for name, group in suggested) + more
-    line = suggest_also_setting(group[0].address or group[0].server for _, group in suggested)
+    line = suggest_alias_setting(group[0].address or group[0].server for _, group in suggested)
     problems = {
         node.name: f"no server in the pools has its address {node.address}. It could be {could_be}. If so, add {line} "
         "to its [[nodes]] table; if it is in no pool, set `spare = true` there"
@@ -62,10 +62,10 @@ def match_entries(nodes: NodeIndex, entries: Iterable[PoolMember]) -> MatchedEnt
         if others and not by_node[node.name] and not node.spare
     }
     problems |= {node.name: DUPLICATE_ADDRESS_MESSAGE.format(node.twin) for node in nodes if node.twin}
-    return MatchedEntries(entries={**by_node, **others}, identity_problems=problems)
+    return MatchedPoolMembers(members_by_node={**by_node, **others}, identity_problems=problems)
 
 
-def find_neighbours(server: AppServer, servers: Iterable[AppServer]) -> list[AppServer]:
+def find_servers_on_same_host(server: AppServer, servers: Iterable[AppServer]) -> list[AppServer]:
     """The other application servers on the machine of this one."""
     hosts = _collect_hosts(server)
     return [other for other in servers if other.name != server.name and not hosts.isdisjoint(_collect_hosts(other))]

@@ -3,15 +3,15 @@
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 
-from console.cluster.incidents.incident import Incident, Level, Problem, ServiceName
-from console.cluster.incidents.problems import UNCERTAIN_CODES
-from console.cluster.snapshot import Result, Snapshot
+from console.cluster.incidents.incident import CauseLevel, Incident, Problem, ServiceName
+from console.cluster.incidents.problems import UNCERTAIN_PROBLEM_CODES
+from console.cluster.snapshot import Snapshot, SuccessState
 
-SIMULTANEOUS = timedelta(seconds=8)
+SIMULTANEOUS_FAILURE_WINDOW = timedelta(seconds=8)
 """Nodes that fail together are noticed up to this far apart."""
-CAUSE_DELAY = timedelta(seconds=15)
+MAX_CAUSE_DETECTION_DELAY = timedelta(seconds=15)
 """A cause can be noticed this long after its first consequence."""
-CONSEQUENCE_DELAY = timedelta(seconds=30)
+MAX_CONSEQUENCE_DELAY = timedelta(seconds=30)
 """A consequence can be noticed this long after its cause: an election or a timeout may lie between them."""
 
 
@@ -23,9 +23,9 @@ def find_incident(problem: Problem, incidents: Iterable[Incident], snapshot: Sna
 
 def _rate(incident: Incident, now: datetime) -> tuple[bool, bool, bool, datetime]:
     """A fault that still lasts, then a recent one, then one that is not of an application server, which does least."""
-    active = [p for p in incident.problems if p.ended_at is None and p.code not in UNCERTAIN_CODES]
-    is_shared = any(problem.tier != "app" and problem.level < Level.APPLICATION for problem in active)
-    return bool(active), now - incident.started_at <= CONSEQUENCE_DELAY, is_shared, incident.started_at
+    active = [p for p in incident.problems if p.ended_at is None and p.code not in UNCERTAIN_PROBLEM_CODES]
+    is_shared = any(problem.tier != "app" and problem.level < CauseLevel.APPLICATION for problem in active)
+    return bool(active), now - incident.started_at <= MAX_CONSEQUENCE_DELAY, is_shared, incident.started_at
 
 
 def _is_related(problem: Problem, incident: Incident, snapshot: Snapshot) -> bool:
@@ -33,51 +33,59 @@ def _is_related(problem: Problem, incident: Incident, snapshot: Snapshot) -> boo
     causes = [other for other in incident.problems if other.level is level]
     if problem.level < level:
         return _explains(problem, incident, level, snapshot)
-    if problem.level in (Level.NODE, Level.APPLICATION) and any(_failed_together(problem, other) for other in causes):
+    if problem.level in (CauseLevel.NODE, CauseLevel.APPLICATION) and any(
+        _failed_together(problem, other) for other in causes
+    ):
         return True
-    if problem.level is Level.NODE:
+    if problem.level is CauseLevel.NODE:
         return False
     now, tiers = (
         snapshot.at,
-        {cause.tier for cause in incident.problems if cause.level <= max(level, Level.REPLICA_SET)},
+        {cause.tier for cause in incident.problems if cause.level <= max(level, CauseLevel.REPLICA_SET)},
     )
-    is_recent = any(now - (other.ended_at or other.started_at) <= CONSEQUENCE_DELAY for other in incident.problems)
-    if problem.level is Level.REPLICA_SET:
+    is_recent = any(now - (other.ended_at or other.started_at) <= MAX_CONSEQUENCE_DELAY for other in incident.problems)
+    if problem.level is CauseLevel.REPLICA_SET:
         return "replica_set" in tiers and (is_recent or _is_interrupted(incident, "writes", now))
     if _is_interrupted(incident, "writes", now) or ("replica_set" in tiers and is_recent and _lacks_writes(snapshot)):
         return True
-    if problem.level is Level.APPLICATION or tiers == {"replica_set"}:
+    if problem.level is CauseLevel.APPLICATION or tiers == {"replica_set"}:
         return False
     is_failing = any(cause.code == "server-failing" and cause.ended_at is None for cause in causes)
     return is_recent or is_failing or _is_interrupted(incident, "requests", now)
 
 
-def _explains(problem: Problem, incident: Incident, level: Level, snapshot: Snapshot) -> bool:
+def _explains(problem: Problem, incident: Incident, level: CauseLevel, snapshot: Snapshot) -> bool:
     """Whether the problem is the cause of an incident of which only consequences are known."""
     noticed_at = min(other.started_at for other in incident.problems)
-    if snapshot.at - noticed_at > CAUSE_DELAY:
+    if snapshot.at - noticed_at > MAX_CAUSE_DETECTION_DELAY:
         return False
     lasts = any(other.ended_at is None for other in incident.problems)
     if problem.tier == "replica_set":
         primary, written_at = snapshot.replica_set.primary, snapshot.replica_set.facts.last_acknowledged_at
         stops_writes = _lacks_writes(snapshot) or (primary is not None and primary.name == problem.subject)
-        return level is Level.REPLICA_SET or (stops_writes and (written_at <= noticed_at if written_at else lasts))
+        return level is CauseLevel.REPLICA_SET or (stops_writes and (written_at <= noticed_at if written_at else lasts))
     causes = (other for other in incident.problems if other.level is level)
-    return lasts and (level is Level.REQUESTS or any(_failed_together(problem, cause) for cause in causes))
+    return lasts and (level is CauseLevel.REQUESTS or any(_failed_together(problem, cause) for cause in causes))
 
 
 def _failed_together(problem: Problem, other: Problem) -> bool:
-    if other.ended_at is not None and Level.NODE in (problem.level, other.level):
+    if other.ended_at is not None and CauseLevel.NODE in (problem.level, other.level):
         return False
     is_near = problem.tier == other.tier or (bool(problem.domain) and problem.domain == other.domain)
-    return problem.subject == other.subject or (is_near and problem.started_at - other.started_at <= SIMULTANEOUS)
+    return problem.subject == other.subject or (
+        is_near and problem.started_at - other.started_at <= SIMULTANEOUS_FAILURE_WINDOW
+    )
 
 
 def _is_interrupted(incident: Incident, service: ServiceName, now: datetime) -> bool:
     ends = (part.ended_at or now for part in incident.interruptions if part.service == service)
-    return any(now - end <= SIMULTANEOUS for end in ends)
+    return any(now - end <= SIMULTANEOUS_FAILURE_WINDOW for end in ends)
 
 
 def _lacks_writes(snapshot: Snapshot) -> bool:
     writes = snapshot.service.writes
-    return writes.pending or writes.result in (Result.NO, Result.PARTLY) or snapshot.replica_set.primary is None
+    return (
+        writes.pending
+        or writes.result in (SuccessState.NO, SuccessState.PARTLY)
+        or snapshot.replica_set.primary is None
+    )

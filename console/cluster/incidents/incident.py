@@ -4,19 +4,21 @@ from datetime import datetime
 from enum import IntEnum
 from typing import Literal
 
-from console.cluster.base.duration import format_duration, format_span
+from msgspec import field
+
+from console.cluster.base.duration import format_duration, format_time_span
 from console.cluster.base.immutable import Immutable
 from console.cluster.events.timeline_entry import TimelineEntry
 
 ServiceName = Literal["requests", "writes"]
-Kind = Literal["incident", "change", "event"]
+IncidentKind = Literal["incident", "change", "event"]
 
 
-def format_length(seconds: float, *, is_exact: bool = False) -> str:
+def format_incident_duration(seconds: float, *, is_exact: bool = False) -> str:
     """`11 s`, `2 min 5 s`, `3 h`; with tenths of a second if it is exact or very short."""
     if seconds < (120 if is_exact else 2):
         return f"{seconds:.1f} s"
-    return format_duration(round(seconds)) if 120 <= seconds < 7200 else format_span(seconds)
+    return format_duration(round(seconds)) if 120 <= seconds < 7200 else format_time_span(seconds)
 
 
 class Interruption(Immutable, kw_only=True):
@@ -30,7 +32,7 @@ class Interruption(Immutable, kw_only=True):
     """Both ends come from real requests or writes; otherwise they are estimated from states."""
     is_partial: bool = False
     """For most of the time, some of them succeeded."""
-    is_minimum: bool = False
+    is_duration_lower_bound: bool = field(name="is_minimum", default=False)
     """It began or ended while the cluster was not observed, so it may have been longer."""
 
     @property
@@ -68,7 +70,7 @@ class OperatorAction(Immutable, kw_only=True):
         return f"{self.title} by {self.operator}{outcome}{reason}"
 
 
-class Level(IntEnum):
+class CauseLevel(IntEnum):
     """How far a problem is from a cause: it may follow from one of a lower level."""
 
     NODE = 0
@@ -84,10 +86,10 @@ class Problem(Immutable, kw_only=True):
 
     code: str
     """Usually that of a finding."""
-    level: Level
+    level: CauseLevel
     tier: str
     subject: str
-    wording: str
+    message_template: str = field(name="wording")
     """With `{}` for one or more subjects: `{} failed`."""
     evidence: str = ""
     domain: str = ""
@@ -97,7 +99,7 @@ class Problem(Immutable, kw_only=True):
     @property
     def key(self) -> tuple[str, str]:
         """The findings on one node are one problem, which becomes clearer with time."""
-        return self.tier if self.level in (Level.NODE, Level.APPLICATION) else self.code, self.subject
+        return self.tier if self.level in (CauseLevel.NODE, CauseLevel.APPLICATION) else self.code, self.subject
 
 
 class Cause(Immutable, kw_only=True):
@@ -119,7 +121,7 @@ class Consequence(Immutable, kw_only=True):
     """It is a part of the title."""
 
 
-class Takeover(Immutable, kw_only=True):
+class PrimaryElection(Immutable, kw_only=True):
     """A member became Primary."""
 
     at: datetime
@@ -134,22 +136,22 @@ class Incident(Immutable, kw_only=True):
 
     id: str
     """Never changes, and is safe in a file name."""
-    kind: Kind = "incident"
+    kind: IncidentKind = "incident"
     cause: Cause
     started_at: datetime
     ended_at: datetime | None = None
     """None while it is open."""
     is_start_known: bool = True
     """False if it began at some time before `started_at`."""
-    is_remembered: bool = False
+    is_reconstructed: bool = field(name="is_remembered", default=False)
     """Its start was not observed, but read from the servers afterwards."""
     consequences: tuple[Consequence, ...] = ()
     interruptions: tuple[Interruption, ...] = ()
     actions: tuple[OperatorAction, ...] = ()
     unobserved: tuple[UnobservedPeriod, ...] = ()
     problems: tuple[Problem, ...] = ()
-    """Cause and consequences are derived from these and from `takeovers`."""
-    takeovers: tuple[Takeover, ...] = ()
+    """Cause and consequences are derived from these and from `elections`."""
+    elections: tuple[PrimaryElection, ...] = field(name="takeovers", default=())
     entries: tuple[TimelineEntry, ...] = ()
     """Its single events, the oldest first."""
 
@@ -164,9 +166,12 @@ class Incident(Immutable, kw_only=True):
     @property
     def duration_s(self) -> float:
         """Seconds until its end; while it is open, until its latest event."""
-        return max(0.0, self.get_offset_s(self.ended_at or (self.entries[-1].at if self.entries else self.started_at)))
+        return max(
+            0.0,
+            self.get_seconds_since_start(self.ended_at or (self.entries[-1].at if self.entries else self.started_at)),
+        )
 
-    def get_offset_s(self, at: datetime) -> float:
+    def get_seconds_since_start(self, at: datetime) -> float:
         return (at - self.started_at).total_seconds()
 
     @property
@@ -195,7 +200,7 @@ def describe_interruptions(*parts: Interruption) -> str:
         return f"{subject} are failing"
     verb = "stopped" if subject == "writes" else "failed"
     is_measured = all(part.is_measured for part in parts)
-    bound = "at least " if any(part.is_minimum for part in parts) else "" if is_measured else "about "
-    length = format_length(sum(part.duration_s or 0.0 for part in parts), is_exact=is_measured)
+    bound = "at least " if any(part.is_duration_lower_bound for part in parts) else "" if is_measured else "about "
+    length = format_incident_duration(sum(part.duration_s or 0.0 for part in parts), is_exact=is_measured)
     periods = f" in {len(parts)} periods" if len(parts) > 1 else ""
     return f"{subject} {verb} for {bound}{length}{periods} ({'measured' if is_measured else 'estimated'})"

@@ -4,21 +4,21 @@ from datetime import datetime, timedelta
 
 from msgspec.structs import replace
 
-from console.cluster.incidents.attribution import CAUSE_DELAY
-from console.cluster.incidents.incident import Cause, Incident, Level, Problem
-from console.cluster.incidents.problems import UNCERTAIN_CODES, rank_problem
+from console.cluster.incidents.attribution import MAX_CAUSE_DETECTION_DELAY
+from console.cluster.incidents.incident import Cause, CauseLevel, Incident, Problem
+from console.cluster.incidents.problems import UNCERTAIN_PROBLEM_CODES, rank_problem
 from console.cluster.snapshot import Snapshot
 
 REPORT_DELAY = timedelta(seconds=2)
 """Time to read the other sources, which may show the cause, or that the stop was planned."""
-MIN_SILENCE = timedelta(seconds=10)
+MIN_UNRESPONSIVE_TIME = timedelta(seconds=10)
 """Missing answers without any other sign are an incident after this time."""
-MAX_HANDOVER = timedelta(seconds=5)
+MAX_HANDOVER_DURATION = timedelta(seconds=5)
 """An election without a failed member is an incident after this time."""
-QUIET_PERIOD = timedelta(seconds=5)
+QUIET_TIME_BEFORE_CLOSING = timedelta(seconds=5)
 """An incident is closed when nothing has been wrong for this long."""
-ELECTION_CODES = ("no-primary", "writes-interrupted")
-HANDOVER = Cause(code="handover", text="the Primary stepped down")
+ELECTION_PROBLEM_CODES = ("no-primary", "writes-interrupted")
+STEP_DOWN_CAUSE = Cause(code="handover", text="the Primary stepped down")
 
 
 def update_problem(known: Problem, current: Problem) -> Problem:
@@ -26,7 +26,7 @@ def update_problem(known: Problem, current: Problem) -> Problem:
     return replace(min(known, current, key=rank_problem), started_at=known.started_at, ended_at=None)
 
 
-def is_relapse(problem: Problem, incident: Incident) -> bool:
+def is_recurrence(problem: Problem, incident: Incident) -> bool:
     """Whether the problem is a cause of the incident that has returned."""
     is_cause = problem.subject in incident.cause.subjects
     return is_cause and any(known.key == problem.key for known in incident.problems)
@@ -34,36 +34,43 @@ def is_relapse(problem: Problem, incident: Incident) -> bool:
 
 def is_uncertain(incident: Incident) -> bool:
     """Whether missing answers or heartbeats explain all of it."""
-    return all(problem.code in (*UNCERTAIN_CODES, "quorum-lost", "members-cut-off") for problem in incident.problems)
+    return all(
+        problem.code in (*UNCERTAIN_PROBLEM_CODES, "quorum-lost", "members-cut-off") for problem in incident.problems
+    )
 
 
 def is_confirmed(incident: Incident, now: datetime) -> bool:
     """Whether it is a failure, and not a late answer or an orderly election."""
     longest = max(abs((problem.ended_at or now) - problem.started_at) for problem in incident.problems)
-    if incident.is_remembered or not (incident.is_start_known or is_uncertain(incident)):
+    if incident.is_reconstructed or not (incident.is_start_known or is_uncertain(incident)):
         return True
     if is_uncertain(incident):
-        return longest >= MIN_SILENCE
-    if all(problem.code in ELECTION_CODES for problem in incident.problems):
-        return any(abs((part.ended_at or now) - part.started_at) >= MAX_HANDOVER for part in incident.interruptions)
+        return longest >= MIN_UNRESPONSIVE_TIME
+    if all(problem.code in ELECTION_PROBLEM_CODES for problem in incident.problems):
+        return any(
+            abs((part.ended_at or now) - part.started_at) >= MAX_HANDOVER_DURATION for part in incident.interruptions
+        )
     return abs(now - min(problem.started_at for problem in incident.problems)) >= REPORT_DELAY
 
 
-def find_end(incident: Incident, snapshot: Snapshot) -> datetime | None:
+def find_end_time(incident: Incident, snapshot: Snapshot) -> datetime | None:
     """When its last problem ended; None if it is too early to close it."""
     ends = [problem.ended_at for problem in incident.problems if problem.ended_at]
     if len(ends) < len(incident.problems) or any(part.ended_at is None for part in incident.interruptions):
         return None
-    awaits_cause = all(problem.level >= Level.APPLICATION for problem in incident.problems)
-    if awaits_cause and abs(snapshot.at - min(problem.started_at for problem in incident.problems)) < CAUSE_DELAY:
+    awaits_cause = all(problem.level >= CauseLevel.APPLICATION for problem in incident.problems)
+    if (
+        awaits_cause
+        and abs(snapshot.at - min(problem.started_at for problem in incident.problems)) < MAX_CAUSE_DETECTION_DELAY
+    ):
         return None
     ends += (part.ended_at for part in incident.interruptions if part.ended_at)
-    awaits_first_write = bool(incident.takeovers) and snapshot.service.writes.pending
-    if abs(snapshot.at - max(ends)) < QUIET_PERIOD * (3 if awaits_first_write else 1):
+    awaits_first_write = bool(incident.elections) and snapshot.service.writes.pending
+    if abs(snapshot.at - max(ends)) < QUIET_TIME_BEFORE_CLOSING * (3 if awaits_first_write else 1):
         return None
     return max(*ends, incident.started_at)
 
 
-def to_handover(incident: Incident) -> Incident:
+def to_step_down_event(incident: Incident) -> Incident:
     """A short election in which no member failed."""
-    return replace(incident, kind="event", cause=HANDOVER)
+    return replace(incident, kind="event", cause=STEP_DOWN_CAUSE)

@@ -6,23 +6,25 @@ from datetime import UTC, datetime
 
 from msgspec.structs import replace
 
-from console.cluster.incidents.incident import Cause, Consequence, Incident, Level, Problem, Takeover
-from console.cluster.incidents.problems import INTERRUPTION_CODES, UNCERTAIN_CODES, rank_problem
+from console.cluster.incidents.incident import Cause, CauseLevel, Consequence, Incident, PrimaryElection, Problem
+from console.cluster.incidents.problems import INTERRUPTION_PROBLEM_CODES, UNCERTAIN_PROBLEM_CODES, rank_problem
 from console.cluster.text import join_names
 
-MAJOR_CODES = ("quorum-lost", "all-balancers-down")
-MAX_NAMES = 4
-BRIEF_S = 5.0
+MAJOR_PROBLEM_CODES = ("quorum-lost", "all-balancers-down")
+MAX_LISTED_NAMES = 4
+MAX_BRIEF_PROBLEM_DURATION_S = 5.0
 
 
-def make_id(at: datetime, subject: str) -> str:
+def make_incident_id(at: datetime, subject: str) -> str:
     """`20261123-031004-db1`."""
     return f"{at.astimezone(UTC):%Y%m%d-%H%M%S}-{re.sub(r'[^A-Za-z0-9_.]+', '-', subject)[:60]}"
 
 
 def start_incident(problems: Sequence[Problem]) -> Incident:
     at, subject = problems[0].started_at, problems[0].subject
-    return Incident(id=make_id(at, subject), cause=_name_cause(problems), started_at=at, problems=tuple(problems))
+    return Incident(
+        id=make_incident_id(at, subject), cause=_name_cause(problems), started_at=at, problems=tuple(problems)
+    )
 
 
 def name_incident(incident: Incident) -> Incident:
@@ -31,19 +33,19 @@ def name_incident(incident: Incident) -> Incident:
     keys = {problem.key for problem in causes}
     effects = (p for p in incident.problems if p.key not in keys and _is_worth_listing(p))
     consequences = [
-        Consequence(at=min(p.started_at for p in group), text=text, is_major=group[0].code in MAJOR_CODES)
+        Consequence(at=min(p.started_at for p in group), text=text, is_major=group[0].code in MAJOR_PROBLEM_CODES)
         for text, group in _group_by_wording(effects)
     ]
     consequences += [
-        Consequence(at=takeover.at, text=describe_takeover(takeover), is_major=not (index or takeover.is_reelection))
-        for index, takeover in enumerate(incident.takeovers)
+        Consequence(at=takeover.at, text=describe_election(takeover), is_major=not (index or takeover.is_reelection))
+        for index, takeover in enumerate(incident.elections)
     ]
     starts = (incident.started_at, *(interruption.started_at for interruption in incident.interruptions))
     ordered = tuple(sorted(consequences, key=lambda consequence: consequence.at))
     return replace(incident, cause=_name_cause(causes), consequences=ordered, started_at=min(starts))
 
 
-def describe_takeover(takeover: Takeover) -> str:
+def describe_election(takeover: PrimaryElection) -> str:
     if not takeover.member:
         return "a Primary was elected"
     return f"{takeover.member} {'was elected again' if takeover.is_reelection else 'took over'}"
@@ -51,17 +53,20 @@ def describe_takeover(takeover: Takeover) -> str:
 
 def _is_worth_listing(problem: Problem) -> bool:
     """A member that starts lacks heartbeats for a moment; interruptions are shown as the impact."""
-    is_brief = problem.ended_at is not None and (problem.ended_at - problem.started_at).total_seconds() < BRIEF_S
-    return problem.code not in INTERRUPTION_CODES and not (is_brief and problem.code == "members-cut-off")
+    is_brief = (
+        problem.ended_at is not None
+        and (problem.ended_at - problem.started_at).total_seconds() < MAX_BRIEF_PROBLEM_DURATION_S
+    )
+    return problem.code not in INTERRUPTION_PROBLEM_CODES and not (is_brief and problem.code == "members-cut-off")
 
 
 def _select_causes(problems: Iterable[Problem]) -> list[Problem]:
     ranked = sorted(problems, key=rank_problem)
     best = ranked[0]
-    if best.level not in (Level.NODE, Level.APPLICATION):
+    if best.level not in (CauseLevel.NODE, CauseLevel.APPLICATION):
         return [problem for problem in ranked if problem.code == best.code]
     peers = [problem for problem in ranked if problem.level is best.level]
-    certain = [problem for problem in peers if problem.code not in UNCERTAIN_CODES] or peers
+    certain = [problem for problem in peers if problem.code not in UNCERTAIN_PROBLEM_CODES] or peers
     return sorted({problem.subject: problem for problem in reversed(certain)}.values(), key=rank_problem)
 
 
@@ -70,21 +75,21 @@ def _name_cause(problems: Sequence[Problem]) -> Cause:
         code=problems[0].code,
         text=", ".join(text for text, _ in _group_by_wording(problems)),
         subjects=tuple(sorted(problem.subject for problem in problems)),
-        evidence=" ".join(sorted({problem.evidence for problem in problems})[:MAX_NAMES]).strip(),
+        evidence=" ".join(sorted({problem.evidence for problem in problems})[:MAX_LISTED_NAMES]).strip(),
     )
 
 
 def _group_by_wording(problems: Iterable[Problem]) -> Iterator[tuple[str, list[Problem]]]:
     groups: dict[str, list[Problem]] = {}
     for problem in problems:
-        groups.setdefault(problem.wording, []).append(problem)
+        groups.setdefault(problem.message_template, []).append(problem)
     for wording, group in groups.items():
-        yield wording.replace("{}", join_subjects(problem.subject for problem in group)), group
+        yield wording.replace("{}", join_node_names(problem.subject for problem in group)), group
 
 
-def join_subjects(subjects: Iterable[str]) -> str:
+def join_node_names(subjects: Iterable[str]) -> str:
     """`db1 and db2`, or `app1, app2, app3 and 40 more`."""
     names = sorted(set(subjects))
-    if len(names) <= MAX_NAMES:
+    if len(names) <= MAX_LISTED_NAMES:
         return join_names(names)
-    return f"{', '.join(names[: MAX_NAMES - 1])} and {len(names) - MAX_NAMES + 1} more"
+    return f"{', '.join(names[: MAX_LISTED_NAMES - 1])} and {len(names) - MAX_LISTED_NAMES + 1} more"

@@ -2,17 +2,17 @@
 
 from datetime import datetime, timedelta
 
-from console.cluster.incidents.incident import Cause, Incident, UnobservedPeriod, format_length
-from console.cluster.incidents.naming import make_id
-from console.cluster.service.visibility import is_console_cut_off, is_console_impaired
+from console.cluster.incidents.incident import Cause, Incident, UnobservedPeriod, format_incident_duration
+from console.cluster.incidents.naming import make_incident_id
+from console.cluster.service.visibility import is_console_impaired, is_console_offline
 from console.cluster.snapshot import Snapshot
 
-MAX_SNAPSHOT_DISTANCE = timedelta(seconds=20)
-MIN_CLOCK_STEP = timedelta(seconds=3)
-NOT_OBSERVED = "not-observed"
+MAX_TIME_BETWEEN_SNAPSHOTS = timedelta(seconds=20)
+MIN_CLOCK_JUMP = timedelta(seconds=3)
+NOT_OBSERVED_CODE = "not-observed"
 
 
-class Observation:
+class ObservationTracker:
     """Until when the cluster was observed."""
 
     def __init__(self, observed_until: datetime | None) -> None:
@@ -24,15 +24,15 @@ class Observation:
         self._gap_reason = "no console or recorder was running"
         self._suspension: tuple[datetime, datetime] | None = None
 
-    def is_usable(self, snapshot: Snapshot) -> bool:
+    def is_snapshot_usable(self, snapshot: Snapshot) -> bool:
         """Whether a snapshot shows the cluster, and not the troubles of this console."""
         if suspended_s := snapshot.console.suspended_s:
             if not self._gap_reason:
                 self._suspension = snapshot.at - timedelta(seconds=suspended_s), snapshot.at
             obstacle = "this console was suspended"
-        elif is_console_impaired(snapshot) and not snapshot.service.failing:
+        elif is_console_impaired(snapshot) and not snapshot.service.is_failing:
             obstacle, self._suspension = "this console got too little CPU time", None
-        elif is_console_cut_off(snapshot):
+        elif is_console_offline(snapshot):
             obstacle, self._suspension = "no node answered this console", None
         else:
             self.obstacle = ""
@@ -40,13 +40,13 @@ class Observation:
         self.obstacle, self._gap_reason = obstacle, self._gap_reason or obstacle
         return False
 
-    def advance(self, now: datetime) -> UnobservedPeriod | None:
+    def record_snapshot(self, now: datetime) -> UnobservedPeriod | None:
         """Note the time of a usable snapshot; return the unobserved period that it ends."""
         before, reason, suspension = self.until, self._gap_reason, self._suspension
         self.until, self._gap_reason, self._suspension = now, "", None
-        if not reason and before and now - before > MAX_SNAPSHOT_DISTANCE:
+        if not reason and before and now - before > MAX_TIME_BETWEEN_SNAPSHOTS:
             reason = "this console did not run, or its clock was set forward"
-        elif not reason and before and before - now > MIN_CLOCK_STEP:
+        elif not reason and before and before - now > MIN_CLOCK_JUMP:
             reason = "the clock was set back"
         if reason:
             self.since = now
@@ -56,16 +56,18 @@ class Observation:
         return UnobservedPeriod(started_at=max(start, before), ended_at=max(end, before), reason=reason)
 
 
-def report_gap(gap: UnobservedPeriod, former: tuple[str, int | None] | None, snapshot: Snapshot) -> Incident:
+def report_unobserved_period(
+    gap: UnobservedPeriod, former: tuple[str, int | None] | None, snapshot: Snapshot
+) -> Incident:
     """The row of the timeline for an unobserved period; `former` is the Primary before it, with its term."""
-    text = f"Not observed for {format_length(gap.duration_s)}"
+    text = f"Not observed for {format_incident_duration(gap.duration_s)}"
     if former and (primary := snapshot.replica_set.primary):
         is_same = former == (primary.name, primary.term)
         text += f"; {'same Primary and term' if is_same else f'{primary.name} is Primary in a new term'} afterwards"
     return Incident(
-        id=make_id(gap.started_at, NOT_OBSERVED),
+        id=make_incident_id(gap.started_at, NOT_OBSERVED_CODE),
         kind="event",
-        cause=Cause(code=NOT_OBSERVED, text=text),
+        cause=Cause(code=NOT_OBSERVED_CODE, text=text),
         started_at=gap.started_at,
         ended_at=gap.ended_at,
         unobserved=(gap,),

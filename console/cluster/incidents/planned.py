@@ -5,9 +5,9 @@ from datetime import datetime, timedelta
 
 from console.cluster.incidents.incident import OperatorAction, Problem
 from console.cluster.snapshot import Health, Lease, Snapshot
-from console.cluster.snapshot.activity import Activity, read_old_activity
+from console.cluster.snapshot.activity import Activity, parse_legacy_activity
 
-EFFECT_DELAY = timedelta(seconds=15)
+GRACE_PERIOD_AFTER_CHANGE = timedelta(seconds=15)
 """How long after the end of a change its effects are still seen."""
 
 
@@ -29,7 +29,7 @@ class PlannedStops:
         for name, (seen_at, activity) in list(self._stops.items()):
             is_back = name in self._down and name not in down and seen_at != snapshot.at
             stays_stopped = name in down and not activity.effect.is_temporary
-            if is_back or (abs(snapshot.at - seen_at) > EFFECT_DELAY and not stays_stopped):
+            if is_back or (abs(snapshot.at - seen_at) > GRACE_PERIOD_AFTER_CHANGE and not stays_stopped):
                 del self._stops[name]
         self._down = (self._down | down) & self._stops.keys()
         return {*self._stops, *self._list_held(snapshot)}
@@ -40,7 +40,12 @@ class PlannedStops:
         self._outdated &= stops
         for name, since in stops:
             part = snapshot.member(name) or snapshot.balancer(name) or snapshot.app_server(name)
-            if part and part.health is Health.UP and name not in self._stops and snapshot.at - since > EFFECT_DELAY:
+            if (
+                part
+                and part.health is Health.UP
+                and name not in self._stops
+                and snapshot.at - since > GRACE_PERIOD_AFTER_CHANGE
+            ):
                 self._outdated.add((name, since))
         return {name for name, _ in stops - self._outdated}
 
@@ -55,4 +60,4 @@ def find_running_action(snapshot: Snapshot) -> OperatorAction | None:
 
 
 def _read_activity(lease: Lease, snapshot: Snapshot) -> Activity:
-    return lease.activity or read_old_activity(lease.says, snapshot.node)
+    return lease.activity or parse_legacy_activity(lease.says, snapshot.node)

@@ -8,60 +8,66 @@ from msgspec.structs import replace
 
 from console.cluster.base.reason import ReasonCode, classify
 from console.cluster.events.kinds import SERVING_STATES
-from console.cluster.events.sight import index_parts, is_out_of_sight
-from console.cluster.incidents.incident import Level, Problem
+from console.cluster.events.sight import index_components, is_unobservable
+from console.cluster.incidents.incident import CauseLevel, Problem
 from console.cluster.snapshot import AppServer, Finding, Health, Member, Severity, Snapshot
 
 
 class _ProblemType(NamedTuple):
-    level: Level
+    level: CauseLevel
     tier: str
     wording: str
     needs_critical: bool = False
 
 
 PROBLEM_TYPES = {
-    "host-down": _ProblemType(Level.NODE, "node", "the host of {} failed"),
-    "backup-lock": _ProblemType(Level.NODE, "replica_set", "a backup locked {}", needs_critical=True),
-    "certificate-expired": _ProblemType(Level.NODE, "replica_set", "the certificate of {} expired"),
-    "connections-used-up": _ProblemType(Level.NODE, "replica_set", "{} ran out of connections"),
-    "member-down": _ProblemType(Level.NODE, "replica_set", "{} failed"),
-    "member-too-stale": _ProblemType(Level.NODE, "replica_set", "{} fell too far behind"),
-    "member-silent": _ProblemType(Level.NODE, "replica_set", "{} stopped answering"),
-    "member-unknown": _ProblemType(Level.NODE, "replica_set", "{} did not answer"),
-    "member-unreachable": _ProblemType(Level.NODE, "replica_set", "{} did not answer this console"),
-    "balancer-down": _ProblemType(Level.NODE, "balancer", "{} failed"),
-    "address-without-holder": _ProblemType(Level.NODE, "balancer", "no host had the address {}"),
-    "address-with-two-holders": _ProblemType(Level.NODE, "balancer", "several hosts had the address {}"),
-    "frontend-closed": _ProblemType(Level.NODE, "balancer", "{} refused clients"),
-    "frontend-full": _ProblemType(Level.NODE, "balancer", "{} ran out of connections"),
-    "frontend-certificate-expired": _ProblemType(Level.NODE, "balancer", "the certificate of {} expired"),
-    "balancer-unknown": _ProblemType(Level.NODE, "balancer", "{} did not answer"),
-    "server-exited": _ProblemType(Level.NODE, "app", "{} failed"),
-    "service-restarted": _ProblemType(Level.NODE, "node", "{} exited and restarted automatically"),
-    "members-cut-off": _ProblemType(Level.REPLICA_SET, "replica_set", "members could not reach each other"),
-    "quorum-lost": _ProblemType(Level.REPLICA_SET, "replica_set", "majority lost", needs_critical=True),
-    "write-concern-unmet": _ProblemType(Level.REPLICA_SET, "replica_set", "too few members for the write concern"),
-    "writes-stalled": _ProblemType(Level.REPLICA_SET, "replica_set", "replication stalled", needs_critical=True),
-    "no-primary": _ProblemType(Level.REPLICA_SET, "replica_set", "no Primary"),
-    "write-probe-failing": _ProblemType(Level.REPLICA_SET, "replica_set", "{} did not acknowledge writes"),
-    "writes-interrupted": _ProblemType(Level.REPLICA_SET, "replica_set", "the Primary was unavailable"),
-    "server-down": _ProblemType(Level.APPLICATION, "app", "{} failed the health check"),
-    "server-failing": _ProblemType(Level.APPLICATION, "app", "{} failed requests"),
-    "server-unknown": _ProblemType(Level.APPLICATION, "app", "{} did not answer"),
-    "all-balancers-down": _ProblemType(Level.REQUESTS, "balancer", "all load balancers down"),
-    "no-serving-server": _ProblemType(Level.REQUESTS, "app", "no server in service in {}"),
-    "only-backup-serving": _ProblemType(Level.REQUESTS, "app", "only backup servers in service in {}"),
-    "pool-saturated": _ProblemType(Level.REQUESTS, "app", "overload in {}", needs_critical=True),
-    "requests-failing": _ProblemType(Level.REQUESTS, "app", "errors in {}"),
-    "address-failing": _ProblemType(Level.REQUESTS, "balancer", "probes of {} failed", needs_critical=True),
-    "requests-interrupted": _ProblemType(Level.REQUESTS, "cluster", "unknown cause"),
-    "requests-stopped": _ProblemType(Level.REQUESTS, "cluster", "unknown cause"),
+    "host-down": _ProblemType(CauseLevel.NODE, "node", "the host of {} failed"),
+    "backup-lock": _ProblemType(CauseLevel.NODE, "replica_set", "a backup locked {}", needs_critical=True),
+    "certificate-expired": _ProblemType(CauseLevel.NODE, "replica_set", "the certificate of {} expired"),
+    "connections-used-up": _ProblemType(CauseLevel.NODE, "replica_set", "{} ran out of connections"),
+    "member-down": _ProblemType(CauseLevel.NODE, "replica_set", "{} failed"),
+    "member-too-stale": _ProblemType(CauseLevel.NODE, "replica_set", "{} fell too far behind"),
+    "member-silent": _ProblemType(CauseLevel.NODE, "replica_set", "{} stopped answering"),
+    "member-unknown": _ProblemType(CauseLevel.NODE, "replica_set", "{} did not answer"),
+    "member-unreachable": _ProblemType(CauseLevel.NODE, "replica_set", "{} did not answer this console"),
+    "balancer-down": _ProblemType(CauseLevel.NODE, "balancer", "{} failed"),
+    "address-without-holder": _ProblemType(CauseLevel.NODE, "balancer", "no host had the address {}"),
+    "address-with-two-holders": _ProblemType(CauseLevel.NODE, "balancer", "several hosts had the address {}"),
+    "frontend-closed": _ProblemType(CauseLevel.NODE, "balancer", "{} refused clients"),
+    "frontend-full": _ProblemType(CauseLevel.NODE, "balancer", "{} ran out of connections"),
+    "frontend-certificate-expired": _ProblemType(CauseLevel.NODE, "balancer", "the certificate of {} expired"),
+    "balancer-unknown": _ProblemType(CauseLevel.NODE, "balancer", "{} did not answer"),
+    "server-exited": _ProblemType(CauseLevel.NODE, "app", "{} failed"),
+    "service-restarted": _ProblemType(CauseLevel.NODE, "node", "{} exited and restarted automatically"),
+    "members-cut-off": _ProblemType(CauseLevel.REPLICA_SET, "replica_set", "members could not reach each other"),
+    "quorum-lost": _ProblemType(CauseLevel.REPLICA_SET, "replica_set", "majority lost", needs_critical=True),
+    "write-concern-unmet": _ProblemType(CauseLevel.REPLICA_SET, "replica_set", "too few members for the write concern"),
+    "writes-stalled": _ProblemType(CauseLevel.REPLICA_SET, "replica_set", "replication stalled", needs_critical=True),
+    "no-primary": _ProblemType(CauseLevel.REPLICA_SET, "replica_set", "no Primary"),
+    "write-probe-failing": _ProblemType(CauseLevel.REPLICA_SET, "replica_set", "{} did not acknowledge writes"),
+    "writes-interrupted": _ProblemType(CauseLevel.REPLICA_SET, "replica_set", "the Primary was unavailable"),
+    "server-down": _ProblemType(CauseLevel.APPLICATION, "app", "{} failed the health check"),
+    "server-failing": _ProblemType(CauseLevel.APPLICATION, "app", "{} failed requests"),
+    "server-unknown": _ProblemType(CauseLevel.APPLICATION, "app", "{} did not answer"),
+    "all-balancers-down": _ProblemType(CauseLevel.REQUESTS, "balancer", "all load balancers down"),
+    "no-serving-server": _ProblemType(CauseLevel.REQUESTS, "app", "no server in service in {}"),
+    "only-backup-serving": _ProblemType(CauseLevel.REQUESTS, "app", "only backup servers in service in {}"),
+    "pool-saturated": _ProblemType(CauseLevel.REQUESTS, "app", "overload in {}", needs_critical=True),
+    "requests-failing": _ProblemType(CauseLevel.REQUESTS, "app", "errors in {}"),
+    "address-failing": _ProblemType(CauseLevel.REQUESTS, "balancer", "probes of {} failed", needs_critical=True),
+    "requests-interrupted": _ProblemType(CauseLevel.REQUESTS, "cluster", "unknown cause"),
+    "requests-stopped": _ProblemType(CauseLevel.REQUESTS, "cluster", "unknown cause"),
 }
 """By code; the better explanation comes first."""
-UNCERTAIN_CODES = ("member-silent", "member-unknown", "member-unreachable", "balancer-unknown", "server-unknown")
+UNCERTAIN_PROBLEM_CODES = (
+    "member-silent",
+    "member-unknown",
+    "member-unreachable",
+    "balancer-unknown",
+    "server-unknown",
+)
 """A late answer is enough for these."""
-INTERRUPTION_CODES = ("writes-interrupted", "requests-interrupted", "requests-stopped")
+INTERRUPTION_PROBLEM_CODES = ("writes-interrupted", "requests-interrupted", "requests-stopped")
 """Each stands for an interruption, so that it finds its incident like any other problem."""
 _RANKS = {code: rank for rank, code in enumerate(PROBLEM_TYPES)}
 
@@ -74,7 +80,7 @@ def rank_problem(problem: Problem) -> tuple[int, int]:
 def make_problem(code: str, subject: str, at: datetime, evidence: str = "") -> Problem:
     level, tier, wording, _ = PROBLEM_TYPES[code]
     return Problem(
-        code=code, level=level, tier=tier, subject=subject, wording=wording, evidence=evidence, started_at=at
+        code=code, level=level, tier=tier, subject=subject, message_template=wording, evidence=evidence, started_at=at
     )
 
 
@@ -90,8 +96,8 @@ def list_problems(snapshot: Snapshot) -> Iterator[Problem]:
 
 def _convert_finding(finding: Finding, snapshot: Snapshot) -> Iterator[Problem]:
     code = finding.code
-    part = index_parts(snapshot).get((PROBLEM_TYPES[code].tier, finding.subject))
-    if code in UNCERTAIN_CODES and part and part.age_s is None:
+    part = index_components(snapshot).get((PROBLEM_TYPES[code].tier, finding.subject))
+    if code in UNCERTAIN_PROBLEM_CODES and part and part.age_s is None:
         return  # it is never read
     reason = classify(part.reason).code if part else None
     is_closed = reason in (ReasonCode.CONNECTION_REFUSED, ReasonCode.CONNECTION_CLOSED)
@@ -99,17 +105,17 @@ def _convert_finding(finding: Finding, snapshot: Snapshot) -> Iterator[Problem]:
         code = "server-exited"
     problem = make_problem(code, finding.subject, snapshot.at, finding.message)
     if code in ("member-down", "server-down") and reason is ReasonCode.NO_ANSWER:
-        problem = replace(problem, wording="{} stopped answering")
+        problem = replace(problem, message_template="{} stopped answering")
     yield replace(problem, domain=part.domain if part else "")
 
 
-def is_over(problem: Problem, snapshot: Snapshot) -> bool:
+def is_problem_resolved(problem: Problem, snapshot: Snapshot) -> bool:
     """Whether a problem that has no finding any more is seen to have ended."""
-    if problem.code in INTERRUPTION_CODES:
+    if problem.code in INTERRUPTION_PROBLEM_CODES:
         return True
-    part = index_parts(snapshot).get((problem.tier, problem.subject))
-    if isinstance(part, Member) and problem.level is Level.NODE:
+    part = index_components(snapshot).get((problem.tier, problem.subject))
+    if isinstance(part, Member) and problem.level is CauseLevel.NODE:
         return not part.configured or (part.health is Health.UP and part.state in SERVING_STATES)
     if isinstance(part, AppServer) and problem.code != "server-failing":
         return part.health is Health.UP
-    return not is_out_of_sight(problem.code, problem.subject, snapshot)
+    return not is_unobservable(problem.code, problem.subject, snapshot)

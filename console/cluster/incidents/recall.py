@@ -5,20 +5,20 @@ from datetime import datetime, timedelta
 
 from msgspec.structs import replace
 
-from console.cluster.incidents.attribution import SIMULTANEOUS
+from console.cluster.incidents.attribution import SIMULTANEOUS_FAILURE_WINDOW
 from console.cluster.incidents.incident import Incident, Interruption, Problem
 from console.cluster.incidents.naming import name_incident
-from console.cluster.incidents.remembered import recall_incidents
+from console.cluster.incidents.remembered import reconstruct_incidents
 from console.cluster.snapshot import Snapshot
 
-RECALL_PERIOD = timedelta(minutes=1)
+RECONSTRUCTION_PERIOD = timedelta(minutes=1)
 """After the start or an unobserved period, all services have been read within this time."""
-RECALL_INTERVAL = timedelta(seconds=5)
-HISTORY_TIMEOUT = timedelta(seconds=10)
+RECONSTRUCTION_INTERVAL = timedelta(seconds=5)
+ELECTION_HISTORY_TIMEOUT = timedelta(seconds=10)
 """Elections explain other failures, so these wait for them."""
 
 
-class Recall:
+class IncidentReconstructor:
     """Knows which times were not observed."""
 
     def __init__(self, observed_until: datetime | None) -> None:
@@ -26,21 +26,23 @@ class Recall:
         self._history: object = None
         self._recalled_at: datetime | None = None
 
-    def note_gap(self, started_at: datetime) -> None:
-        if self._recalled_at and started_at - self._recalled_at > RECALL_INTERVAL:
+    def add_unobserved_period(self, started_at: datetime) -> None:
+        if self._recalled_at and started_at - self._recalled_at > RECONSTRUCTION_INTERVAL:
             self._unobserved_from = started_at
 
     def list_updates(self, snapshot: Snapshot, since: datetime, *known: Mapping[str, Incident]) -> list[Incident]:
         """New and completed incidents; the cluster has been observed without a gap `since` then."""
         now, history = snapshot.at, snapshot.replica_set.history
-        if history is None and snapshot.replica_set.members and now - since < HISTORY_TIMEOUT:
+        if history is None and snapshot.replica_set.members and now - since < ELECTION_HISTORY_TIMEOUT:
             return []
-        is_due = now - since <= RECALL_PERIOD and abs(now - (self._recalled_at or since)) >= RECALL_INTERVAL
+        is_due = (
+            now - since <= RECONSTRUCTION_PERIOD and abs(now - (self._recalled_at or since)) >= RECONSTRUCTION_INTERVAL
+        )
         if self._recalled_at and history == self._history and not is_due:
             return []
         self._history, self._recalled_at = history, now
         incidents, updates = {key: incident for group in known for key, incident in group.items()}, {}
-        for remembered in recall_incidents(snapshot):
+        for remembered in reconstruct_incidents(snapshot):
             if remembered.started_at < since:
                 for incident in self._combine(remembered, list(incidents.values()), now):
                     incidents[incident.id] = updates[incident.id] = incident
@@ -51,22 +53,22 @@ class Recall:
             if remembered.problems and same.is_failure and (completed := _complete(same, remembered)) != same:
                 yield name_incident(completed)
             return
-        if remembered.is_open and not remembered.takeovers:
+        if remembered.is_open and not remembered.elections:
             return  # it would have been observed, so it is planned
-        end = remembered.ended_at or remembered.takeovers[0].at
-        if remembered.takeovers or self._unobserved_from is None or remembered.started_at > self._unobserved_from:
+        end = remembered.ended_at or remembered.elections[0].at
+        if remembered.elections or self._unobserved_from is None or remembered.started_at > self._unobserved_from:
             yield replace(remembered, ended_at=end)
 
 
 def _find_same(remembered: Incident, known: Iterable[Incident], now: datetime) -> Incident | None:
     """The incident with the same election, or with the same node or interruption at the same time."""
-    terms, subjects = {takeover.term for takeover in remembered.takeovers}, set(remembered.cause.subjects)
+    terms, subjects = {takeover.term for takeover in remembered.elections}, set(remembered.cause.subjects)
     matches = []
     for incident in known:
-        is_near = _overlaps(incident, remembered, now, SIMULTANEOUS)
-        if incident.id == remembered.id or (is_near and terms & {takeover.term for takeover in incident.takeovers}):
+        is_near = _overlaps(incident, remembered, now, SIMULTANEOUS_FAILURE_WINDOW)
+        if incident.id == remembered.id or (is_near and terms & {takeover.term for takeover in incident.elections}):
             return incident
-        if not is_near or (terms and incident.is_remembered and incident.takeovers):
+        if not is_near or (terms and incident.is_reconstructed and incident.elections):
             continue
         has_subject = subjects & {*incident.cause.subjects, *(problem.subject for problem in incident.problems)}
         pairs = ((a, b) for a in incident.interruptions for b in remembered.interruptions if a.service == b.service)
@@ -85,14 +87,14 @@ def _complete(incident: Incident, remembered: Incident) -> Incident:
     """What was observed stays; the servers add only what was not."""
     if not incident.is_start_known:
         start = min(incident.started_at, remembered.started_at)
-        incident = replace(incident, started_at=start, is_start_known=True, is_remembered=True)
+        incident = replace(incident, started_at=start, is_start_known=True, is_reconstructed=True)
     problems = [_date_end(problem, incident, remembered) for problem in incident.problems]
-    if remembered.takeovers and remembered.takeovers[0].term not in {t.term for t in incident.takeovers}:
+    if remembered.elections and remembered.elections[0].term not in {t.term for t in incident.elections}:
         keys = {problem.key for problem in problems}
         problems += (problem for problem in remembered.problems if problem.ended_at and problem.key not in keys)
         interruptions = _add_interruption(incident.interruptions, remembered.interruptions[0])
-        takeovers = sorted((*incident.takeovers, *remembered.takeovers), key=lambda takeover: takeover.at)
-        incident = replace(incident, interruptions=interruptions, takeovers=tuple(takeovers))
+        takeovers = sorted((*incident.elections, *remembered.elections), key=lambda takeover: takeover.at)
+        incident = replace(incident, interruptions=interruptions, elections=tuple(takeovers))
     ends = [problem.ended_at for problem in problems if problem.ended_at]
     is_redated = incident.ended_at and tuple(problems) != incident.problems
     return replace(incident, problems=tuple(problems), ended_at=max(ends) if is_redated else incident.ended_at)
@@ -104,12 +106,20 @@ def _date_end(problem: Problem, incident: Incident, remembered: Incident) -> Pro
     is_explained = problem.subject in remembered.cause.subjects or problem.subject not in incident.cause.subjects
     for gap in incident.unobserved if is_explained else ():
         if end and problem.ended_at and gap.started_at <= end <= gap.ended_at <= problem.ended_at:
-            return replace(problem, ended_at=end) if problem.ended_at - gap.ended_at <= SIMULTANEOUS else problem
+            return (
+                replace(problem, ended_at=end)
+                if problem.ended_at - gap.ended_at <= SIMULTANEOUS_FAILURE_WINDOW
+                else problem
+            )
     return problem
 
 
 def _add_interruption(parts: tuple[Interruption, ...], new: Interruption) -> tuple[Interruption, ...]:
     for index, part in enumerate(parts):
         if part.service == new.service and _overlaps(part, new, new.ended_at or new.started_at):
-            return (*parts[:index], new if part.is_minimum and part.ended_at else part, *parts[index + 1 :])
+            return (
+                *parts[:index],
+                new if part.is_duration_lower_bound and part.ended_at else part,
+                *parts[index + 1 :],
+            )
     return (*parts, new)

@@ -6,28 +6,39 @@ from itertools import zip_longest
 
 from msgspec.structs import replace
 
-from console.cluster.incidents.attribution import CAUSE_DELAY, CONSEQUENCE_DELAY, SIMULTANEOUS
-from console.cluster.incidents.incident import Cause, Incident, Interruption, Problem, Takeover, format_length
-from console.cluster.incidents.lifecycle import MAX_HANDOVER, to_handover
-from console.cluster.incidents.naming import make_id, name_incident, start_incident
+from console.cluster.incidents.attribution import (
+    MAX_CAUSE_DETECTION_DELAY,
+    MAX_CONSEQUENCE_DELAY,
+    SIMULTANEOUS_FAILURE_WINDOW,
+)
+from console.cluster.incidents.incident import (
+    Cause,
+    Incident,
+    Interruption,
+    PrimaryElection,
+    Problem,
+    format_incident_duration,
+)
+from console.cluster.incidents.lifecycle import MAX_HANDOVER_DURATION, to_step_down_event
+from console.cluster.incidents.naming import make_incident_id, name_incident, start_incident
 from console.cluster.incidents.problems import make_problem
 from console.cluster.snapshot import Admin, AppServer, Health, Snapshot
-from console.cluster.snapshot.past import MemberHistory, PastElection, SetHistory
+from console.cluster.snapshot.past import MemberHistory, PastElection, ReplicaSetHistory
 from console.cluster.text import pluralize
 
-MAX_AGE_S = 7 * 86400
-MAX_GROUPS = 50
-CLUSTER_START = timedelta(minutes=1)
+MAX_INCIDENT_AGE_S = 7 * 86400
+MAX_FAILURE_GROUPS = 50
+CLUSTER_STARTUP_WINDOW = timedelta(minutes=1)
 """What starts within this time after the oldest process is the start of the cluster."""
-FIRST_CHECK_S = 2
+FIRST_HEALTH_CHECK_WINDOW_S = 2
 """A server that fails the first check of a load balancer was down before."""
-MAX_IDLE_GAP = timedelta(seconds=25)
+MAX_TIME_WITHOUT_WRITES = timedelta(seconds=25)
 """A longer time without any write is an outage also in a set without clients."""
 
 
-def recall_incidents(snapshot: Snapshot) -> list[Incident]:
+def reconstruct_incidents(snapshot: Snapshot) -> list[Incident]:
     """The more informative ones first: several may describe the same failure."""
-    history = snapshot.replica_set.history or SetHistory()
+    history = snapshot.replica_set.history or ReplicaSetHistory()
     pairs = zip_longest(history.elections, history.elections[1:])
     incidents = [_recall_election(election, later, history.members, snapshot) for election, later in pairs]
     servers = _group_by_time([p for server in snapshot.app_servers for p in _recall_server(server, snapshot)])
@@ -35,46 +46,46 @@ def recall_incidents(snapshot: Snapshot) -> list[Incident]:
         if group := next((group for group in servers if _follows_from(group, incident)), None):
             servers.remove(group)
             incidents[index] = name_incident(replace(incident, problems=(*incident.problems, *group)))
-    lost = _group_by_time([_recall_loss(m, m.lost_at, snapshot) for m in history.members if m.lost_at])
+    lost = _group_by_time([_recall_loss(m, m.contact_lost_at, snapshot) for m in history.members if m.contact_lost_at])
     incidents += map(_make_incident, (*([restart] for restart in _recall_restarts(snapshot)), *lost))
     incidents += (_recall_pool(group, snapshot) for group in servers)
     incidents += _recall_starts(history, snapshot)
-    return [incident for incident in incidents if incident.get_offset_s(snapshot.at) <= MAX_AGE_S]
+    return [incident for incident in incidents if incident.get_seconds_since_start(snapshot.at) <= MAX_INCIDENT_AGE_S]
 
 
 def _make_incident(problems: Sequence[Problem]) -> Incident:
     ends = [problem.ended_at for problem in problems if problem.ended_at]
-    incident = replace(start_incident(problems), is_remembered=True)
+    incident = replace(start_incident(problems), is_reconstructed=True)
     return name_incident(replace(incident, ended_at=max(ends) if len(ends) == len(problems) else None))
 
 
 def _group_by_time(problems: Sequence[Problem]) -> list[list[Problem]]:
     groups: list[list[Problem]] = []
     for problem in sorted(problems, key=lambda problem: problem.started_at):
-        if not groups or problem.started_at - groups[-1][0].started_at > SIMULTANEOUS:
+        if not groups or problem.started_at - groups[-1][0].started_at > SIMULTANEOUS_FAILURE_WINDOW:
             groups.append([])
         groups[-1].append(problem)
-    return groups[-MAX_GROUPS:]
+    return groups[-MAX_FAILURE_GROUPS:]
 
 
 def _recall_election(
     election: PastElection, later: PastElection | None, members: Sequence[MemberHistory], snapshot: Snapshot
 ) -> Incident:
-    start, end, replica_set = election.stopped_at, election.resumed_at, snapshot.replica_set
-    is_long = end - start >= min(MAX_HANDOVER, timedelta(seconds=replica_set.election_timeout_s / 2))
+    start, end, replica_set = election.writes_stopped_at, election.writes_resumed_at, snapshot.replica_set
+    is_long = end - start >= min(MAX_HANDOVER_DURATION, timedelta(seconds=replica_set.election_timeout_s / 2))
     lost = _find_lost_members(election, later, members) if is_long and not election.is_handover else []
     problems = [_recall_loss(member, start, snapshot) for member in lost]
     votes = sum(member.voting for member in replica_set.members if member.address in {m.address for m in lost})
     codes = ["no-primary", *["quorum-lost"] * (bool(votes) and replica_set.votes - votes < replica_set.majority)]
     problems += (replace(make_problem(code, replica_set.title, start), ended_at=end) for code in codes)
     winner = election.winner and snapshot.get_member_name(election.winner)
-    takeover = Takeover(at=end, term=election.term, member=winner, is_reelection="quorum-lost" in codes)
+    takeover = PrimaryElection(at=end, term=election.term, member=winner, is_reelection="quorum-lost" in codes)
     writes = Interruption(service="writes", started_at=start, ended_at=end)
-    incident = name_incident(replace(_make_incident(problems), takeovers=(takeover,), interruptions=(writes,)))
-    incident = replace(incident, id=make_id(start, f"term-{election.term}"))
+    incident = name_incident(replace(_make_incident(problems), elections=(takeover,), interruptions=(writes,)))
+    incident = replace(incident, id=make_incident_id(start, f"term-{election.term}"))
     if election.is_handover:
-        return to_handover(incident)
-    if lost or election.is_handover is False or end - start > MAX_IDLE_GAP:
+        return to_step_down_event(incident)
+    if lost or election.is_handover is False or end - start > MAX_TIME_WITHOUT_WRITES:
         return incident
     cause = Cause(code="election", text="election for an unknown reason")
     return replace(incident, kind="event", cause=cause)
@@ -84,13 +95,15 @@ def _find_lost_members(
     election: PastElection, later: PastElection | None, members: Sequence[MemberHistory]
 ) -> list[MemberHistory]:
     """The members that were away; none if that is ambiguous. The oplog names no member."""
-    start, end = election.stopped_at, election.resumed_at
+    start, end = election.writes_stopped_at, election.writes_resumed_at
     certain, possible = [], []
     for member in members:
-        back_at = member.started_at if member.started_at and member.started_at > start else member.returned_at
-        if (member.lost_at and start - CAUSE_DELAY <= member.lost_at <= end) or (back_at and start < back_at <= end):
+        back_at = member.started_at if member.started_at and member.started_at > start else member.reconnected_at
+        if (member.contact_lost_at and start - MAX_CAUSE_DETECTION_DELAY <= member.contact_lost_at <= end) or (
+            back_at and start < back_at <= end
+        ):
             certain.append(member)
-        elif back_at and end < back_at <= (later.stopped_at if later else back_at):
+        elif back_at and end < back_at <= (later.writes_stopped_at if later else back_at):
             possible += [member] * (member.address not in (election.winner, *election.voters))
     needed_return = any(member.address in (election.winner, *election.voters) for member in certain)
     return certain + possible if len(possible) == 1 and (needed_return or not certain) else certain
@@ -98,13 +111,13 @@ def _find_lost_members(
 
 def _recall_loss(member: MemberHistory, at: datetime, snapshot: Snapshot) -> Problem:
     name = snapshot.get_member_name(member.address)
-    if member.lost_at:
+    if member.contact_lost_at:
         return make_problem("member-down", name, at, f"{name} has stopped sending heartbeats.")
     if member.started_at and member.started_at > at:
         problem = make_problem("member-down", name, at, f"{name} was away, and has been restarted since.")
-        return replace(problem, ended_at=max(member.started_at, member.returned_at or at))
+        return replace(problem, ended_at=max(member.started_at, member.reconnected_at or at))
     problem = make_problem("member-silent", name, at, f"{name} was unreachable, and returned without a restart.")
-    return replace(problem, ended_at=member.returned_at)
+    return replace(problem, ended_at=member.reconnected_at)
 
 
 def _recall_server(server: AppServer, snapshot: Snapshot) -> Iterator[Problem]:
@@ -116,10 +129,14 @@ def _recall_server(server: AppServer, snapshot: Snapshot) -> Iterator[Problem]:
         return
     is_down = entry.check is Health.DOWN
     length_s = 0 if is_down else entry.downtime_s / entry.failures
-    if not 0 <= entry.changed_s + length_s < min(MAX_AGE_S, (balancer.uptime_s or MAX_AGE_S) - FIRST_CHECK_S):
+    if (
+        not 0
+        <= entry.changed_s + length_s
+        < min(MAX_INCIDENT_AGE_S, (balancer.uptime_s or MAX_INCIDENT_AGE_S) - FIRST_HEALTH_CHECK_WINDOW_S)
+    ):
         return
     changed_at = snapshot.at - timedelta(seconds=entry.changed_s + (balancer.age_s or 0.0))
-    total = f"{pluralize(entry.failures, 'time')}, for {format_length(entry.downtime_s)} in total"
+    total = f"{pluralize(entry.failures, 'time')}, for {format_incident_duration(entry.downtime_s)} in total"
     evidence = f"{balancer.name} has had {server.name} out of service {total}."
     problem = make_problem("server-down", server.name, changed_at - timedelta(seconds=length_s), evidence)
     yield replace(problem, ended_at=None if is_down else changed_at)
@@ -127,7 +144,7 @@ def _recall_server(server: AppServer, snapshot: Snapshot) -> Iterator[Problem]:
 
 def _follows_from(servers: Sequence[Problem], election: Incident) -> bool:
     """Several servers failed while there was no Primary, and returned soon after."""
-    latest = election.takeovers[0].at + CONSEQUENCE_DELAY
+    latest = election.elections[0].at + MAX_CONSEQUENCE_DELAY
     within = (p.ended_at and election.started_at <= p.started_at and p.ended_at <= latest for p in servers)
     return election.is_failure and len(servers) > 1 and all(within)
 
@@ -148,15 +165,15 @@ def _recall_restarts(snapshot: Snapshot) -> Iterator[Problem]:
             yield replace(problem, ended_at=restart.started_at)
 
 
-def _recall_starts(history: SetHistory, snapshot: Snapshot) -> Iterator[Incident]:
+def _recall_starts(history: ReplicaSetHistory, snapshot: Snapshot) -> Iterator[Incident]:
     """An uptime does not show why a process was started, so these are only events."""
     starts = [(m.started_at, snapshot.get_member_name(m.address), "started") for m in history.members if m.started_at]
     for balancer in snapshot.balancers:
         if balancer.uptime_s is not None:
-            age = timedelta(seconds=min(max(0, balancer.uptime_s), 2 * MAX_AGE_S) + (balancer.age_s or 0.0))
+            age = timedelta(seconds=min(max(0, balancer.uptime_s), 2 * MAX_INCIDENT_AGE_S) + (balancer.age_s or 0.0))
             starts.append((snapshot.at - age, balancer.name, "started or reloaded"))
     for at, name, verb in starts:
-        if at - min(starts)[0] > CLUSTER_START:
+        if at - min(starts)[0] > CLUSTER_STARTUP_WINDOW:
             cause = Cause(code="started", text=f"{name} was {verb}", subjects=(name,))
-            event = Incident(id=make_id(at, name), kind="event", cause=cause, started_at=at, ended_at=at)
-            yield replace(event, is_remembered=True)
+            event = Incident(id=make_incident_id(at, name), kind="event", cause=cause, started_at=at, ended_at=at)
+            yield replace(event, is_reconstructed=True)

@@ -5,13 +5,13 @@ from datetime import datetime, timedelta
 
 from msgspec.structs import replace
 
-from console.cluster.events.grouping import GROUP_WINDOW_S, summarize
+from console.cluster.events.grouping import GROUPING_WINDOW_S, summarize
 from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.incidents.incident import Cause, Incident, OperatorAction
-from console.cluster.incidents.naming import make_id
-from console.cluster.incidents.planned import EFFECT_DELAY
+from console.cluster.incidents.naming import make_incident_id
+from console.cluster.incidents.planned import GRACE_PERIOD_AFTER_CHANGE
 
-UNFINISHED_EFFECT_DELAY = timedelta(minutes=10)
+UNFINISHED_CHANGE_WINDOW = timedelta(minutes=10)
 """How long a change without an end in the journal explains events."""
 CLOCK_TOLERANCE = timedelta(seconds=2)
 """Servers remember times in whole seconds."""
@@ -33,7 +33,7 @@ class _Run:
         self.activity = first.activity
         self.target = (first.activity and first.activity.target) or first.subject
         self.has_effects = first.outcome not in ("refused", "recorded", "CORRUPT")
-        self._delay = UNFINISHED_EFFECT_DELAY if first.outcome in ("", "interrupted") else EFFECT_DELAY
+        self._delay = UNFINISHED_CHANGE_WINDOW if first.outcome in ("", "interrupted") else GRACE_PERIOD_AFTER_CHANGE
         self.entries = list(records)
         self.effects: list[Incident] = []
 
@@ -42,11 +42,11 @@ class _Run:
 
     def explains(self, incident: Incident) -> bool:
         """Whether it was planned, which the servers do not remember and a console without the lease does not see."""
-        if not self.covers(incident.started_at, CLOCK_TOLERANCE if incident.is_remembered else timedelta()):
+        if not self.covers(incident.started_at, CLOCK_TOLERANCE if incident.is_reconstructed else timedelta()):
             return False
         is_target = incident.cause.subjects == (self.target,)
         if not incident.is_failure:
-            return is_target or bool(incident.takeovers)
+            return is_target or bool(incident.elections)
         if not (is_target and self.activity and self.activity.effect.stops_service) or incident.interruptions:
             return False
         if self.activity.effect.is_temporary:
@@ -54,7 +54,7 @@ class _Run:
         return self.action.outcome in ("done", "running")
 
     def add_effect(self, entry: TimelineEntry) -> None:
-        activity, is_stop = self.activity, entry.is_loss and entry.node_name == self.target and not entry.stopped_by
+        activity, is_stop = self.activity, entry.is_failure and entry.node_name == self.target and not entry.stopped_by
         if is_stop and activity and activity.effect.stops_service:
             entry = replace(entry, stopped_by=activity.action, message=f"{self.target}: stopped by {activity.action}")
         self.entries.append(entry)
@@ -62,7 +62,7 @@ class _Run:
     def to_row(self, number: int) -> Incident:
         entries = tuple(sorted(self.entries, key=lambda entry: entry.at))
         return Incident(
-            id=make_id(self.action.at, self.action.run or f"record-{number}"),
+            id=make_incident_id(self.action.at, self.action.run or f"record-{number}"),
             kind="change",
             cause=Cause(code="change", text=self.action.describe(), subjects=(self.target,) if self.target else ()),
             started_at=entries[0].at,
@@ -91,7 +91,9 @@ def build_timeline(incidents: Iterable[Incident], entries: Iterable[TimelineEntr
             run for run in runs if run.covers(entry.at) or (entry.kind, entry.subject) == ("lease", run.action.run)
         ]
         own = (run for run in running if run.target and run.target == entry.node_name)
-        if run := next(own, running[0] if running and (entry.is_symptom or entry.kind in ("hold", "lease")) else None):
+        if run := next(
+            own, running[0] if running and (entry.is_side_effect or entry.kind in ("hold", "lease")) else None
+        ):
             run.add_effect(entry)
         else:
             unexplained.append(entry)
@@ -123,13 +125,13 @@ def _add_actions(incident: Incident, runs: Iterable[_Run]) -> Incident:
 def _group_events(entries: Iterable[TimelineEntry]) -> Iterator[Incident]:
     groups: list[list[TimelineEntry]] = []
     for entry in entries:
-        if not groups or (entry.at - groups[-1][-1].at).total_seconds() > GROUP_WINDOW_S:
+        if not groups or (entry.at - groups[-1][-1].at).total_seconds() > GROUPING_WINDOW_S:
             groups.append([])
         groups[-1].append(entry)
     for group in map(tuple, groups):
         cause, start = Cause(code="event", text=summarize(group).message), group[0].at
         yield Incident(
-            id=make_id(start, "event"),
+            id=make_incident_id(start, "event"),
             kind="event",
             cause=cause,
             started_at=start,

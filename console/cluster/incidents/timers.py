@@ -7,23 +7,23 @@ from msgspec.structs import replace
 
 from console.cluster.incidents.incident import Interruption, ServiceName, UnobservedPeriod
 from console.cluster.service.meter import MAX_WINDOW_S
-from console.cluster.snapshot import Health, Result, Snapshot
+from console.cluster.snapshot import Health, Snapshot, SuccessState
 from console.cluster.snapshot.past import FailurePeriod
 
-MIN_RECOVERY = timedelta(seconds=3)
+MIN_RECOVERY_DURATION = timedelta(seconds=3)
 """A shorter success does not end an interruption."""
 DETECTION_DELAY = timedelta(seconds=10)
 """The answer of a snapshot changes up to this long after the first evidence."""
-MAX_BRIDGED_GAP_S = 30.0
+MAX_UNOBSERVED_TIME_S = 30.0
 """Failures before and after a longer unobserved period are separate interruptions."""
-MAX_READING_DISTANCE = timedelta(seconds=4)
+MAX_TIME_BETWEEN_READINGS = timedelta(seconds=4)
 """An end that lies between two readings further apart is an estimate."""
-BUSY_WRITE_AGE = timedelta(seconds=1.5)
+MAX_RECENT_WRITE_AGE = timedelta(seconds=1.5)
 """If the newest write is no older, clients write often enough to serve as a probe."""
-LOST_MEMBER_CODES = ("member-down", "member-silent")
+MEMBER_FAILURE_CODES = ("member-down", "member-silent")
 
 
-class Timer:
+class OutageTimer:
     """The latest interruption of one service."""
 
     service: ServiceName
@@ -48,19 +48,21 @@ class Timer:
         self.latest, self._noticed_at = interruption, interruption.started_at
         self._failing_at = interruption.started_at
 
-    def skip(self, gap: UnobservedPeriod, snapshot: Snapshot) -> None:
+    def skip_unobserved_period(self, gap: UnobservedPeriod, snapshot: Snapshot) -> None:
         """Note an unobserved period that ended before this snapshot."""
         self._working_at = None
         lasts = _is_short(gap, snapshot) and self._is_failing(snapshot)
         if self.latest and self.is_running and not lasts:
-            self.latest = replace(self.latest, ended_at=max(gap.started_at, self.latest.started_at), is_minimum=True)
+            self.latest = replace(
+                self.latest, ended_at=max(gap.started_at, self.latest.started_at), is_duration_lower_bound=True
+            )
 
-    def advance(self, snapshot: Snapshot) -> None:
+    def update(self, snapshot: Snapshot) -> None:
         now, latest = snapshot.at, self.latest
         if self._is_failing(snapshot):
             if latest is None or not (self.is_running or self._is_relapse(now)):
                 latest = self._start(now)
-            is_partial = snapshot.service.answers[self.service].result is Result.PARTLY
+            is_partial = snapshot.service.by_name[self.service].result is SuccessState.PARTLY
             self._complete_s += max(0.001, (now - self._failing_at).total_seconds()) * (-1 if is_partial else 1)
             self._failing_at = now
             self.latest = replace(latest, ended_at=None, is_measured=False, is_partial=self._complete_s < 0)
@@ -75,10 +77,10 @@ class Timer:
         self.count += 1
         self._noticed_at = self._failing_at = now
         self._complete_s, self._is_start_measured = 0.0, False
-        return Interruption(service=self.service, started_at=now, is_minimum=self._working_at is None)
+        return Interruption(service=self.service, started_at=now, is_duration_lower_bound=self._working_at is None)
 
     def _is_relapse(self, now: datetime) -> bool:
-        return abs(now - self._failing_at) <= MIN_RECOVERY
+        return abs(now - self._failing_at) <= MIN_RECOVERY_DURATION
 
     def _is_failing(self, snapshot: Snapshot) -> bool:
         raise NotImplementedError
@@ -92,15 +94,15 @@ class Timer:
 
 
 def _is_short(gap: UnobservedPeriod, snapshot: Snapshot) -> bool:
-    return 0 <= (snapshot.at - gap.started_at).total_seconds() <= MAX_BRIDGED_GAP_S
+    return 0 <= (snapshot.at - gap.started_at).total_seconds() <= MAX_UNOBSERVED_TIME_S
 
 
-class RequestTimer(Timer):
+class RequestOutageTimer(OutageTimer):
     """Times failed requests by the readings of probes and counters."""
 
     service = "requests"
 
-    def __init__(self, *results: Result) -> None:
+    def __init__(self, *results: SuccessState) -> None:
         """These results count as a failure."""
         super().__init__()
         self._results = results
@@ -110,26 +112,26 @@ class RequestTimer(Timer):
         return snapshot.service.requests.result in self._results
 
     def _is_visible(self, snapshot: Snapshot) -> bool:
-        if snapshot.service.requests.result is not Result.NOT_MEASURED:
+        if snapshot.service.requests.result is not SuccessState.NOT_MEASURED:
             return True
         is_first_reading = self._working_at is None and snapshot.service.requests.pending
         return not is_first_reading and any(balancer.health is Health.UP for balancer in snapshot.balancers)
 
     def _apply_evidence(self, interruption: Interruption, snapshot: Snapshot) -> Interruption:
         periods = list(filter(self._is_related, snapshot.service.request_failures))
-        if not periods or interruption.is_minimum:
+        if not periods or interruption.is_duration_lower_bound:
             return interruption
         if snapshot.at - self._noticed_at <= DETECTION_DELAY:
             after, before = _narrow_start([period.start for period in periods])
             if after <= self._noticed_at:
-                self._is_start_measured = before - after <= MAX_READING_DISTANCE
-                start = before - min(before - after, MAX_READING_DISTANCE) / 2
+                self._is_start_measured = before - after <= MAX_TIME_BETWEEN_READINGS
+                start = before - min(before - after, MAX_TIME_BETWEEN_READINGS) / 2
                 interruption = replace(interruption, started_at=_round(min(start, self._noticed_at)))
         ends = [period.end for period in periods if period.end]
         if interruption.ended_at != snapshot.at or not ends:
             return interruption
         after, before = _narrow_end(ends)
-        is_exact = before - after <= MAX_READING_DISTANCE and snapshot.at - before <= DETECTION_DELAY
+        is_exact = before - after <= MAX_TIME_BETWEEN_READINGS and snapshot.at - before <= DETECTION_DELAY
         is_measured = self._is_start_measured and is_exact and any(period.is_measured for period in periods)
         if after <= interruption.started_at:  # too short for the readings
             return replace(interruption, ended_at=max(before, interruption.started_at))
@@ -139,11 +141,11 @@ class RequestTimer(Timer):
         """A few errors may be counted long before they are too many."""
         delay = (
             timedelta(seconds=MAX_WINDOW_S)
-            if period.is_measured and Result.PARTLY in self._results
+            if period.is_measured and SuccessState.PARTLY in self._results
             else DETECTION_DELAY
         )
         earliest = max(self._noticed_at - delay, self._previous_end or self._noticed_at - delay)
-        is_current = period.end is None or period.end[1] >= self._noticed_at - MIN_RECOVERY
+        is_current = period.end is None or period.end[1] >= self._noticed_at - MIN_RECOVERY_DURATION
         return is_current and earliest <= period.start[1] <= self._failing_at
 
     def _start(self, now: datetime) -> Interruption:
@@ -168,7 +170,7 @@ def _round(at: datetime) -> datetime:
     return at - timedelta(microseconds=at.microsecond % 10_000)
 
 
-class WriteTimer(Timer):
+class WriteOutageTimer(OutageTimer):
     """Times failed writes by the write probe, and by the members' own times of acknowledged writes."""
 
     service = "writes"
@@ -182,19 +184,19 @@ class WriteTimer(Timer):
         """The probe or clients wrote steadily at that time."""
         self._is_recovery_proved = True
 
-    def skip(self, gap: UnobservedPeriod, snapshot: Snapshot) -> None:
-        super().skip(gap, snapshot)
+    def skip_unobserved_period(self, gap: UnobservedPeriod, snapshot: Snapshot) -> None:
+        super().skip_unobserved_period(gap, snapshot)
         self._is_recovery_proved = self._is_recovery_proved or not _is_short(gap, snapshot)
         if snapshot.replica_set.primary or not _is_short(gap, snapshot):
             self._primary, self._succeeded_at, self._has_writer = None, None, False
 
-    def advance(self, snapshot: Snapshot) -> None:
+    def update(self, snapshot: Snapshot) -> None:
         primary = snapshot.replica_set.primary
         if primary and self._primary not in (None, (primary.name, primary.term)) and not self.is_running:
             # The whole election lay between two snapshots.
             gap = timedelta(seconds=snapshot.replica_set.primary_gap_s or 0.0)
             self.latest = self._start(snapshot.at - gap)
-        super().advance(snapshot)
+        super().update(snapshot)
         if primary:
             self._primary = primary.name, primary.term
         self._note_success(snapshot)
@@ -203,10 +205,10 @@ class WriteTimer(Timer):
         answer, facts = snapshot.service.writes, snapshot.replica_set.facts
         if self.is_running:
             self._is_recovery_proved = False
-        elif answer.result is Result.YES:
+        elif answer.result is SuccessState.YES:
             read_at = snapshot.at - timedelta(seconds=answer.age_s or 0.0)
             written_at = facts.last_acknowledged_at
-            is_busy = written_at is not None and read_at - written_at <= BUSY_WRITE_AGE
+            is_busy = written_at is not None and read_at - written_at <= MAX_RECENT_WRITE_AGE
             self._has_writer = is_busy or bool(facts.write_probe and facts.write_probe.latency_ms is not None)
             self._succeeded_at = written_at if is_busy else read_at
             self._is_recovery_proved = True
@@ -221,9 +223,9 @@ class WriteTimer(Timer):
 
     def _is_failing(self, snapshot: Snapshot) -> bool:
         """Members report a lost Primary for some more seconds, in which the answer is still open."""
-        if snapshot.service.writes.failing or snapshot.replica_set.primary or self._primary is None:
-            return snapshot.service.writes.failing
-        return any(f.code in LOST_MEMBER_CODES and f.subject == self._primary[0] for f in snapshot.findings)
+        if snapshot.service.writes.is_failing or snapshot.replica_set.primary or self._primary is None:
+            return snapshot.service.writes.is_failing
+        return any(f.code in MEMBER_FAILURE_CODES and f.subject == self._primary[0] for f in snapshot.findings)
 
     def _is_visible(self, snapshot: Snapshot) -> bool:
         return snapshot.replica_set.primary is not None
@@ -237,10 +239,12 @@ class WriteTimer(Timer):
             return interruption
         facts, answer = snapshot.replica_set.facts, snapshot.service.writes
         end, earliest = facts.writable_since, max(interruption.started_at, self._failing_at - DETECTION_DELAY)
-        if end and earliest <= end <= self._failing_at + timedelta(seconds=MAX_BRIDGED_GAP_S):
-            is_minimum = interruption.is_minimum and not self._is_start_measured
-            return replace(interruption, ended_at=end, is_measured=self._is_start_measured, is_minimum=is_minimum)
-        if self._is_recovery_proved or interruption.is_minimum or answer.result is not Result.YES:
+        if end and earliest <= end <= self._failing_at + timedelta(seconds=MAX_UNOBSERVED_TIME_S):
+            is_minimum = interruption.is_duration_lower_bound and not self._is_start_measured
+            return replace(
+                interruption, ended_at=end, is_measured=self._is_start_measured, is_duration_lower_bound=is_minimum
+            )
+        if self._is_recovery_proved or interruption.is_duration_lower_bound or answer.result is not SuccessState.YES:
             return interruption
         end = snapshot.at - timedelta(seconds=answer.age_s or 0.0)
         is_probed = facts.write_probe is not None and facts.write_probe.latency_ms is not None
@@ -258,4 +262,4 @@ class WriteTimer(Timer):
         if not (successes := [at for at in evidence if at and at < self._noticed_at]):
             return interruption
         self._is_start_measured = self._has_writer
-        return replace(interruption, started_at=max(successes), is_minimum=False)
+        return replace(interruption, started_at=max(successes), is_duration_lower_bound=False)

@@ -10,21 +10,21 @@ from msgspec.structs import replace
 from console.cluster.events.changes import ChangeTracker
 from console.cluster.events.timeline_entry import TimelineEntry, to_timeline_entry
 from console.cluster.incidents import lifecycle
-from console.cluster.incidents.attribution import CONSEQUENCE_DELAY, find_incident
-from console.cluster.incidents.incident import Incident, Level, Problem, Takeover, UnobservedPeriod
+from console.cluster.incidents.attribution import MAX_CONSEQUENCE_DELAY, find_incident
+from console.cluster.incidents.incident import CauseLevel, Incident, PrimaryElection, Problem, UnobservedPeriod
 from console.cluster.incidents.naming import name_incident, start_incident
-from console.cluster.incidents.observation import Observation, report_gap
+from console.cluster.incidents.observation import ObservationTracker, report_unobserved_period
 from console.cluster.incidents.planned import PlannedStops, find_running_action
-from console.cluster.incidents.problems import is_over, list_problems, make_problem, rank_problem
-from console.cluster.incidents.recall import Recall
-from console.cluster.incidents.timers import RequestTimer, Timer, WriteTimer
-from console.cluster.snapshot import Result, Snapshot
+from console.cluster.incidents.problems import is_problem_resolved, list_problems, make_problem, rank_problem
+from console.cluster.incidents.recall import IncidentReconstructor
+from console.cluster.incidents.timers import OutageTimer, RequestOutageTimer, WriteOutageTimer
+from console.cluster.snapshot import Snapshot, SuccessState
 from console.cluster.snapshot.activity import Activity
 
 MAX_INCIDENTS = MAX_EVENTS = 500
-MAX_PARTS = 200
+MAX_ITEMS_PER_INCIDENT = 200
 """Of each kind in one incident, such as events: a node may fail again and again for days."""
-MIN_REPORTED_GAP_S = 2.0
+MIN_REPORTED_UNOBSERVED_TIME_S = 2.0
 
 
 class IncidentTracker:
@@ -38,15 +38,17 @@ class IncidentTracker:
         self._open = {i.id: i for i in self._reported.values() if i.is_open and i.problems}
         """Also those that are not certain enough to be reported yet."""
         known_until = (i.started_at + timedelta(seconds=i.duration_s) for i in self._open.values())
-        self._observation = Observation(observed_until or max(known_until, default=None))
-        self._recall = Recall(observed_until)
+        self._observation = ObservationTracker(observed_until or max(known_until, default=None))
+        self._recall = IncidentReconstructor(observed_until)
         self._changes = ChangeTracker()
         self._planned = PlannedStops()
         self._primary: tuple[str, int | None] | None = None
-        self._timers: dict[str, Timer] = {
-            "writes-interrupted": WriteTimer(),
-            "requests-interrupted": RequestTimer(Result.PARTLY, Result.NO),
-            "requests-stopped": RequestTimer(Result.NO),  # a second fault may stop what a first one has left
+        self._timers: dict[str, OutageTimer] = {
+            "writes-interrupted": WriteOutageTimer(),
+            "requests-interrupted": RequestOutageTimer(SuccessState.PARTLY, SuccessState.NO),
+            "requests-stopped": RequestOutageTimer(
+                SuccessState.NO
+            ),  # a second fault may stop what a first one has left
         }
         self._slots: dict[str, tuple[str, int]] = {}
         """For each timer, the incident and the position of its latest interruption."""
@@ -59,15 +61,15 @@ class IncidentTracker:
         return tuple(sorted(self._reported.values(), key=lambda incident: incident.started_at, reverse=True))
 
     @property
-    def obstacle(self) -> str:
+    def unobserved_reason(self) -> str:
         """Why the cluster is not observed at present; empty if it is."""
         return self._observation.obstacle
 
-    def advance(self, snapshot: Snapshot, activity: Activity | None = None) -> tuple[Incident, ...]:
+    def update(self, snapshot: Snapshot, activity: Activity | None = None) -> tuple[Incident, ...]:
         """Return the incidents that are new or have changed; `activity` is the change that this console runs."""
-        if not self._observation.is_usable(snapshot):
+        if not self._observation.is_snapshot_usable(snapshot):
             return ()
-        gap = self._observation.advance(snapshot.at)
+        gap = self._observation.record_snapshot(snapshot.at)
         since = self._observation.since or snapshot.at
         changed = self._report(self._skip(gap, snapshot) if gap else [])
         problems = list(list_problems(snapshot))
@@ -99,20 +101,22 @@ class IncidentTracker:
 
     def _append(self, incident_id: str, field: str, part: object) -> None:
         """Add a part; beyond the limit it replaces the newest one."""
-        self._change(incident_id, **{field: (*getattr(self._open[incident_id], field)[: MAX_PARTS - 1], part)})
+        self._change(
+            incident_id, **{field: (*getattr(self._open[incident_id], field)[: MAX_ITEMS_PER_INCIDENT - 1], part)}
+        )
 
     def _skip(self, gap: UnobservedPeriod, snapshot: Snapshot) -> list[Incident]:
-        is_long = gap.duration_s >= MIN_REPORTED_GAP_S
-        self._recall.note_gap(gap.started_at)
+        is_long = gap.duration_s >= MIN_REPORTED_UNOBSERVED_TIME_S
+        self._recall.add_unobserved_period(gap.started_at)
         for timer in self._timers.values():
-            timer.skip(gap, snapshot)
+            timer.skip_unobserved_period(gap, snapshot)
         self._copy_interruptions()
         for incident in list(self._open.values()):
             if incident.id not in self._reported and lifecycle.is_uncertain(incident):
                 del self._open[incident.id]  # the first signs of this console's own trouble
             elif is_long and any(problem.ended_at is None for problem in incident.problems):
                 self._append(incident.id, "unobserved", gap)
-        return [*self._review(snapshot), *([report_gap(gap, self._primary, snapshot)] if is_long else [])]
+        return [*self._review(snapshot), *([report_unobserved_period(gap, self._primary, snapshot)] if is_long else [])]
 
     def _forget_planned(self, planned: set[str]) -> None:
         """The lease of another console may be read a moment after the stop that it explains."""
@@ -125,22 +129,22 @@ class IncidentTracker:
     def _advance_timers(self, snapshot: Snapshot) -> Iterable[Problem]:
         for code, timer in self._timers.items():
             count = timer.count
-            timer.advance(snapshot)
+            timer.update(snapshot)
             if timer.count != count:
                 self._slots.pop(code, None)
             if timer.is_running or timer.count != count:
-                answer = snapshot.service.answers[timer.service]
-                yield make_problem(code, snapshot.cluster, snapshot.at, answer.evidence if answer.failing else "")
+                answer = snapshot.service.by_name[timer.service]
+                yield make_problem(code, snapshot.cluster, snapshot.at, answer.evidence if answer.is_failing else "")
 
     def _update_problems(self, problems: Sequence[Problem], snapshot: Snapshot) -> None:
         current = {problem.key: problem for problem in sorted(problems, key=rank_problem, reverse=True)}
         for incident in list(self._open.values()):
             kept = []
-            has_other_cause = any(problem.level < Level.APPLICATION for problem in incident.problems)
+            has_other_cause = any(problem.level < CauseLevel.APPLICATION for problem in incident.problems)
             for known in incident.problems:
                 now = current.get(known.key)
-                if now is None or (known.ended_at and known.level is not Level.NODE):
-                    has_ended = known.ended_at is None and is_over(known, snapshot)
+                if now is None or (known.ended_at and known.level is not CauseLevel.NODE):
+                    has_ended = known.ended_at is None and is_problem_resolved(known, snapshot)
                     kept.append(replace(known, ended_at=snapshot.at) if has_ended else known)
                 elif now.level >= known.level or not has_other_cause:  # otherwise it was no consequence after all
                     kept.append(lifecycle.update_problem(known, current.pop(known.key)))
@@ -157,7 +161,7 @@ class IncidentTracker:
     def _add_problems(self, group: Sequence[Problem], snapshot: Snapshot) -> None:
         """The same new problem of one or many nodes."""
         problem = group[0]
-        relapsed = (i for i in self._open.values() if lifecycle.is_relapse(problem, i))
+        relapsed = (i for i in self._open.values() if lifecycle.is_recurrence(problem, i))
         if incident := next(relapsed, None) or find_incident(problem, self._open.values(), snapshot):
             problems = {known.key: known for known in incident.problems}
             problems |= {new.key: lifecycle.update_problem(problems.get(new.key, new), new) for new in group}
@@ -188,22 +192,22 @@ class IncidentTracker:
         owner, _ = self._slots.get("writes-interrupted", ("", 0))
         if former != self._primary and owner in self._open and is_observed and snapshot.at != self._observation.since:
             is_same = former is not None and former[0] == primary.name
-            takeover = Takeover(at=snapshot.at, term=primary.term, member=primary.name, is_reelection=is_same)
-            self._append(owner, "takeovers", takeover)
+            takeover = PrimaryElection(at=snapshot.at, term=primary.term, member=primary.name, is_reelection=is_same)
+            self._append(owner, "elections", takeover)
 
     def _note_events(self, snapshot: Snapshot) -> None:
         if action := self._open and find_running_action(snapshot):
             for incident in list(self._open.values()):
                 if all(known.run != action.run for known in incident.actions):
                     self._append(incident.id, "actions", action)
-        if not (changes := self._changes.advance(snapshot)):
+        if not (changes := self._changes.detect_changes(snapshot)):
             return
         owners = {problem.subject: i.id for i in self._open.values() for problem in i.problems}
         times = ((p.ended_at or p.started_at, i.id) for i in self._open.values() for p in i.problems)
-        _, latest = max((pair for pair in times if snapshot.at - pair[0] <= CONSEQUENCE_DELAY), default=(None, ""))
+        _, latest = max((pair for pair in times if snapshot.at - pair[0] <= MAX_CONSEQUENCE_DELAY), default=(None, ""))
         for entry in (to_timeline_entry(snapshot.at, change) for change in changes):
             owner = owners.get(entry.node_name) or owners.get(entry.subject.partition("/")[0])
-            if owner := owner or (latest if entry.is_symptom else ""):
+            if owner := owner or (latest if entry.is_side_effect else ""):
                 self._append(owner, "entries", entry)
             else:
                 self.events.append(entry)
@@ -214,12 +218,12 @@ class IncidentTracker:
             if incident != self._reported.get(incident.id):
                 self._open[incident.id] = name_incident(incident)
             is_failure = incident.id in self._reported or lifecycle.is_confirmed(incident, snapshot.at)
-            if (end := lifecycle.find_end(incident, snapshot)) is None:
+            if (end := lifecycle.find_end_time(incident, snapshot)) is None:
                 yield from [self._open[incident.id]] if is_failure else []
                 continue
             closed = replace(self._open.pop(incident.id), ended_at=end)
-            if is_failure or closed.takeovers:
-                yield closed if is_failure else lifecycle.to_handover(closed)
+            if is_failure or closed.elections:
+                yield closed if is_failure else lifecycle.to_step_down_event(closed)
             else:
                 self.events += closed.entries
 

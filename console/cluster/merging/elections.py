@@ -48,12 +48,12 @@ class HandoverTimer:
         elif before and self._primaries - before:
             self._last_gap = (view.itself.term, 0.0)  # it reported before the old one stepped down
 
-    def get_primary_gap_s(self, term: int | None) -> float | None:
+    def get_time_without_primary_s(self, term: int | None) -> float | None:
         """Seconds without a Primary before that of this term; None when the handover was not seen."""
         return self._last_gap[1] if self._last_gap and self._last_gap[0] == term else None
 
 
-def describe_primary_gap(replica_set: ReplicaSet) -> str:
+def describe_time_without_primary(replica_set: ReplicaSet) -> str:
     """The end of a sentence: how long there was no Primary before; empty when that was not seen."""
     if replica_set.primary_gap_s is None:
         return ""

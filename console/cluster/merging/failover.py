@@ -4,32 +4,34 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
-from console.cluster.base.freshness import NOT_READ_YET
+from console.cluster.base.freshness import NOT_READ_YET_REASON
 from console.cluster.layout import Layout
 from console.cluster.observed import Observed
 from console.cluster.snapshot import Balancer
 from console.cluster.snapshot.failover import Failover
 
 
-def with_change_age(view: Failover, before: Failover, elapsed_s: float) -> Failover:
+def add_time_since_change(view: Failover, before: Failover, elapsed_s: float) -> Failover:
     """The view, with the time since its addresses changed; `before` was read `elapsed_s` earlier."""
     if (view.held_addresses, view.is_known) != (before.held_addresses, before.is_known):
-        return replace(view, change_age_s=0.0)
-    return replace(view, change_age_s=_add(before.change_age_s, elapsed_s))
+        return replace(view, address_change_age_s=0.0)
+    return replace(view, address_change_age_s=_add(before.address_change_age_s, elapsed_s))
 
 
-def with_failover(
+def add_failover_state(
     balancers: tuple[Balancer, ...], layout: Layout, reads: Mapping[str, Observed[Failover]], now_s: float
 ) -> tuple[Balancer, ...]:
     programs = {config.name: config.failover for config in layout.balancers if config.failover}
 
     def merge(name: str) -> Failover:
         if (seen := reads.get(name)) is None:
-            return Failover(node=name, program=programs[name], reason=NOT_READ_YET)
+            return Failover(node=name, program=programs[name], reason=NOT_READ_YET_REASON)
         view, age_s = seen.view, seen.age_s(now_s)
         if seen.is_stale(now_s, layout.stale_after_s):
             view = Failover(node=name, addresses=view.addresses, reason="its last result is too old")
-        return replace(view, program=programs[name], age_s=age_s, change_age_s=_add(view.change_age_s, age_s))
+        return replace(
+            view, program=programs[name], age_s=age_s, address_change_age_s=_add(view.address_change_age_s, age_s)
+        )
 
     return tuple(replace(b, failover=merge(b.name)) if b.name in programs else b for b in balancers)
 

@@ -5,12 +5,12 @@ from collections.abc import Mapping, Sequence
 
 from msgspec.structs import asdict, replace
 
-from console.cluster.base.freshness import NOT_READ_YET
+from console.cluster.base.freshness import NOT_READ_YET_REASON
 from console.cluster.base.immutable import Immutable
-from console.cluster.identity import NodeIndex, Roster, make_roster
+from console.cluster.identity import MemberDirectory, NodeIndex, make_member_directory
 from console.cluster.identity.address import join_address
 from console.cluster.layout import Layout, NodeLine
-from console.cluster.observed import HealthWithAge, Observed, judge_health
+from console.cluster.observed import HealthWithAge, Observed, assess_health
 from console.cluster.snapshot import (
     Health,
     Member,
@@ -18,8 +18,8 @@ from console.cluster.snapshot import (
     Node,
     PeerView,
     ReplicaSet,
+    ReplicaSetFacts,
     ServiceState,
-    SetFacts,
     SpareMember,
 )
 from console.cluster.views import MemberConfig, MemberView, SpareView
@@ -48,11 +48,11 @@ class _Witness(Immutable, kw_only=True):
 class _Reports:
     """What the members report about themselves and about each other."""
 
-    def __init__(self, roster: Roster, witnesses: Sequence[_Witness]) -> None:
+    def __init__(self, roster: MemberDirectory, witnesses: Sequence[_Witness]) -> None:
         self.own: defaultdict[str, list[_Witness]] = defaultdict(list)
         """By the member's address in the configuration: each connection to it."""
         for witness in witnesses:
-            if member := roster.connections.get(witness.view.address):
+            if member := roster.member_by_connection.get(witness.view.address):
                 self.own[member].append(witness)
         self.by_peers: defaultdict[str, list[tuple[_Witness, PeerView]]] = defaultdict(list)
         """By the member's address: how each member that answers sees it."""
@@ -68,13 +68,13 @@ class _Reports:
 
 def merge_replica_set(
     layout: Layout, nodes: NodeIndex, observed: Mapping[str, Observed[MemberView]], now_s: float
-) -> tuple[ReplicaSet, Roster]:
+) -> tuple[ReplicaSet, MemberDirectory]:
     """The set by the configuration of its Primary, else by the newest one seen; and which node each member is."""
     views = [(seen.view, _judge_member_health(seen, now_s, layout.stale_after_s)) for seen in observed.values()]
     with_config = (_Witness(name="", view=view, aged=aged) for view, aged in views if view.config)
     source = max(with_config, key=lambda w: w.authority, default=None)
     config = source.view.config if source else ()
-    roster = make_roster(nodes, config, [view for view, _ in views])
+    roster = make_member_directory(nodes, config, [view for view, _ in views])
     witnesses = [_Witness(name=_find_name(nodes, roster, view), view=view, aged=aged) for view, aged in views]
     others = _list_other_members(nodes, roster, witnesses, has_config=bool(config))
     if not config and not others:
@@ -105,7 +105,7 @@ def merge_replica_set(
     return replica_set, roster
 
 
-def _mark_unlisted(member: Member, roster: Roster, reports: _Reports) -> Member:
+def _mark_unlisted(member: Member, roster: MemberDirectory, reports: _Reports) -> Member:
     """A cluster file without any member node does not need one for a member that can be read."""
     if not member.configured or member.address in roster.nodes:
         return member
@@ -131,9 +131,9 @@ def _judge_by_peers(member: Member, members: Sequence[Member], reports: _Reports
     return member
 
 
-def _merge_facts(reports: Sequence[SetFacts]) -> SetFacts:
+def _merge_facts(reports: Sequence[ReplicaSetFacts]) -> ReplicaSetFacts:
     """Each fact from the first report that has it."""
-    return SetFacts(
+    return ReplicaSetFacts(
         **{name: value for facts in reversed(reports) for name, value in asdict(facts).items() if value is not None}
     )
 
@@ -141,29 +141,29 @@ def _merge_facts(reports: Sequence[SetFacts]) -> SetFacts:
 def _judge_member_health(observation: Observed[MemberView], now_s: float, stale_after_s: float) -> HealthWithAge:
     """The health of a member; unknown until its first read has ended."""
     view = observation.view
-    aged = judge_health(observation, view.itself.health, view.itself.reason, now_s, stale_after_s)
+    aged = assess_health(observation, view.itself.health, view.itself.reason, now_s, stale_after_s)
     is_first_read = not view.asked and aged.health is not Health.UP and observation.age_s(now_s) <= stale_after_s
-    return judge_health(None, Health.UNKNOWN, "", now_s, stale_after_s) if is_first_read else aged
+    return assess_health(None, Health.UNKNOWN, "", now_s, stale_after_s) if is_first_read else aged
 
 
-def _is_set_known(config: Sequence[MemberConfig], roster: Roster, witnesses: Sequence[_Witness]) -> bool:
+def _is_set_known(config: Sequence[MemberConfig], roster: MemberDirectory, witnesses: Sequence[_Witness]) -> bool:
     """Every voting member was read once, and a configuration was read, or all report that they have none."""
     voters = {entry.address for entry in config if entry.votes and not entry.newly_added}
     for witness in witnesses:
-        matters = not config or roster.connections.get(witness.view.address) in voters
+        matters = not config or roster.member_by_connection.get(witness.view.address) in voters
         if matters and not witness.view.asked and (witness.is_up or witness.aged.age_s is None):
             return False
     return bool(config) or (bool(witnesses) and all(w.is_up and not w.view.set_name for w in witnesses))
 
 
-def _find_name(nodes: NodeIndex, roster: Roster, view: MemberView) -> str:
-    member = roster.connections.get(view.address)
+def _find_name(nodes: NodeIndex, roster: MemberDirectory, view: MemberView) -> str:
+    member = roster.member_by_connection.get(view.address)
     node = roster.nodes.get(member) if member else nodes.find(view.address)
     return node.name if node else member or view.itself.address
 
 
 def _list_other_members(
-    nodes: NodeIndex, roster: Roster, witnesses: Sequence[_Witness], *, has_config: bool
+    nodes: NodeIndex, roster: MemberDirectory, witnesses: Sequence[_Witness], *, has_config: bool
 ) -> tuple[Member, ...]:
     """Processes and nodes that are not in the configuration, or every one while no configuration could be read."""
     shown = {node.name for node in roster.nodes.values()} | {node.name for node in nodes if node.spare}
@@ -172,13 +172,13 @@ def _list_other_members(
         node = nodes.find(witness.view.address)
         # An address that does not answer and is no node may be another name of a listed member.
         stray = has_config and not witness.is_up and node is None
-        if witness.view.address not in roster.connections and witness.name not in shown and not stray:
+        if witness.view.address not in roster.member_by_connection and witness.name not in shown and not stray:
             shown.add(witness.name)
             members.append(_merge_other_member(witness, node, has_config=has_config))
     for node in nodes:
         if node.name not in shown:
             address = join_address(node.address, node.port)
-            reason = roster.identity_problems.get(node.name, NOT_READ_YET)
+            reason = roster.identity_problems.get(node.name, NOT_READ_YET_REASON)
             members.append(
                 Member(name=node.name, address=address, domain=node.domain, reason=reason, configured=not has_config)
             )
@@ -193,7 +193,7 @@ def _merge_other_member(witness: _Witness, node: NodeLine | None, *, has_config:
     return replace(reported, name=witness.name, address=address, domain=domain, configured=configured)
 
 
-def _merge_member(entry: MemberConfig, roster: Roster, reports: _Reports) -> Member:
+def _merge_member(entry: MemberConfig, roster: MemberDirectory, reports: _Reports) -> Member:
     node = roster.nodes.get(entry.address)
     witnesses = reports.own[entry.address]
     own = max(witnesses, key=lambda w: w.authority, default=None)
@@ -221,7 +221,7 @@ def _merge_member(entry: MemberConfig, roster: Roster, reports: _Reports) -> Mem
     )
 
 
-def _to_config_address(roster: Roster, address: str | None) -> str | None:
+def _to_config_address(roster: MemberDirectory, address: str | None) -> str | None:
     """Translate an alias of a member into its address in the configuration."""
     return address and (roster.find_address(address) or address)
 
@@ -240,7 +240,7 @@ def explain_stopped_members(members: Sequence[Member], nodes: Sequence[Node]) ->
 def _make_own_report(address: str, own: _Witness | None) -> Member:
     """What a member reports about itself; of one that does not answer, only its health and the reason."""
     if own is None:
-        return Member(name="", address=address, reason=NOT_READ_YET)
+        return Member(name="", address=address, reason=NOT_READ_YET_REASON)
     if own.is_up:
         reported = own.view.itself
         version = reported.config_version if reported.config_version is not None else own.view.config_version
@@ -273,7 +273,7 @@ def _find_lag_s(
 
 
 def merge_spare_members(
-    layout: Layout, observed: Mapping[str, Observed[SpareView]], roster: Roster, now_s: float
+    layout: Layout, observed: Mapping[str, Observed[SpareView]], roster: MemberDirectory, now_s: float
 ) -> tuple[SpareMember, ...]:
     """Every spare node with the role `member` that is not in the configuration."""
     joined = {node.name for node in roster.nodes.values()}
@@ -285,7 +285,7 @@ def _merge_spare(
     node: NodeLine, observed: Observed[SpareView] | None, stale_after_s: float, now_s: float
 ) -> SpareMember:
     reported = observed.view.itself if observed else SpareMember(name=node.name, address=node.address)
-    aged = judge_health(observed, reported.health, reported.reason, now_s, stale_after_s)
+    aged = assess_health(observed, reported.health, reported.reason, now_s, stale_after_s)
     return replace(
         reported, name=node.name, domain=node.domain, health=aged.health, reason=aged.reason, age_s=aged.age_s
     )

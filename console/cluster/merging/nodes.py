@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from console.cluster.base.identity_cache import cache_by_identity
 from console.cluster.identity.address import split
 from console.cluster.layout import Layout, NodeLine
-from console.cluster.observed import Observed, judge_health
+from console.cluster.observed import Observed, assess_health
 from console.cluster.snapshot import Health, Member, Node, ServiceState
 from console.cluster.text import join_names
 from console.cluster.views import HostView, ServiceView, SizeView
@@ -51,7 +51,7 @@ class NodeMerger:
         return tuple(nodes)
 
 
-def with_data_disks(nodes: Sequence[Node], members: Sequence[Member]) -> tuple[Node, ...]:
+def add_data_disk_usage(nodes: Sequence[Node], members: Sequence[Member]) -> tuple[Node, ...]:
     """The nodes, each with the fuller one of its root disk and the disk of its member's data."""
     measured = {member.name: member for member in members if member.disk_bytes}
     return tuple(
@@ -83,20 +83,20 @@ def _with_ages(node: Node, seen: NodeObservations, now_s: float) -> Node:
     if seen == (None, None, None):
         return node
     host_s, service_s, size_s = (None if observed is None else observed.age_s(now_s) for observed in seen)
-    return replace(node, age_s=host_s, service_age_s=service_s, size_age_s=size_s)
+    return replace(node, age_s=host_s, service_state_age_s=service_s, size_reading_age_s=size_s)
 
 
 def _merge_node(config: NodeLine, seen: NodeObservations, hosted: Sequence[str], now_s: float, limit_s: float) -> Node:
     host, service, size = seen
     node = _merge_host(config, host, now_s, limit_s)
     if others := [name for name in hosted if name != config.name]:
-        node = replace(node, cpus_used=None, cpus_used_reason=f"its host also runs {join_names(others)}")
+        node = replace(node, cpus_used=None, cpu_usage_error=f"its host also runs {join_names(others)}")
     return _with_size(_with_service(node, service, now_s, limit_s), size, now_s, limit_s)
 
 
 def _merge_host(config: NodeLine, seen: Observed[HostView] | None, now_s: float, limit_s: float) -> Node:
     view = seen.view if seen else HostView(node=config.name, health=Health.UNKNOWN)
-    aged = judge_health(seen, view.health, view.reason, now_s, limit_s)
+    aged = assess_health(seen, view.health, view.reason, now_s, limit_s)
     up, reason = aged.health is Health.UP, aged.reason if config.shell else "no shell is configured for it"
     unmeasured = "" if view.cpus_used is not None else "the host was measured less than twice, or also runs other nodes"
     return Node(
@@ -116,7 +116,7 @@ def _merge_host(config: NodeLine, seen: Observed[HostView] | None, now_s: float,
         disk_used_bytes=view.disk_used_bytes,
         load1=view.load1 if up else None,
         cpus_used=view.cpus_used if up else None,
-        cpus_used_reason=unmeasured if up else reason or f"its host is {aged.health}",
+        cpu_usage_error=unmeasured if up else reason or f"its host is {aged.health}",
         boot_id=view.boot_id if up else "",
         health=aged.health,
         reason=reason,
@@ -132,12 +132,12 @@ def _with_service(node: Node, seen: Observed[ServiceView] | None, now_s: float, 
     return replace(
         node,
         service=state,
-        service_reason=seen.view.reason,
+        service_state_reason=seen.view.reason,
         service_denial_reason=seen.view.forbidden,
         stop_timeout_s=seen.view.stop_s,
         service_restarting=seen.view.restarting,
         automatic_restart=seen.view.automatic_restart,
-        service_age_s=age_s,
+        service_state_age_s=age_s,
     )
 
 
@@ -146,21 +146,21 @@ def _with_size(node: Node, seen: Observed[SizeView] | None, now_s: float, limit_
         return node
     age_s, view = seen.age_s(now_s), seen.view
     if seen.is_stale(now_s, limit_s):
-        return replace(node, size_reason=f"last read {age_s:.0f} s ago", size_age_s=age_s)
+        return replace(node, size_read_error=f"last read {age_s:.0f} s ago", size_reading_age_s=age_s)
     if view.cpus_used is not None:
-        node = replace(node, cpus_used=view.cpus_used, cpus_used_reason="")
+        node = replace(node, cpus_used=view.cpus_used, cpu_usage_error="")
     elif view.size and view.size.cpus and node.cpus and view.size.cpus < node.cpus:
         # Others use the rest of the host, so its CPU use is not that of this node.
         reason = f"it may use {view.size.cpus:g} of the {node.cpus} CPUs of its host"
-        node = replace(node, cpus_used=None, cpus_used_reason=reason)
+        node = replace(node, cpus_used=None, cpu_usage_error=reason)
     in_use_bytes = view.in_use_bytes
     if view.includes_page_cache and node.health is Health.UP:
         in_use_bytes = node.memory_used_bytes or in_use_bytes
     return replace(
         node,
         size=view.size,
-        size_reason=view.reason,
-        size_age_s=age_s,
+        size_read_error=view.reason,
+        size_reading_age_s=age_s,
         can_resize_live=view.live,
         max_size=view.most,
         resize_denial_reason=view.forbidden,

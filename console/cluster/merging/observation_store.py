@@ -5,37 +5,37 @@ from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
-from console.cluster.analysis.redundancy import measure_tolerance
+from console.cluster.analysis.redundancy import measure_fault_tolerance
 from console.cluster.base.identity_cache import cache_by_identity
 from console.cluster.diagnoses import diagnose
 from console.cluster.history.samples import History, Sample
-from console.cluster.identity import NodeIndex, ResolvedHosts, match_entries
+from console.cluster.identity import NodeIndex, ResolvedHosts, match_pool_members
 from console.cluster.layout import Layout
 from console.cluster.merging.elections import ElectionCounter, HandoverTimer
-from console.cluster.merging.failover import with_change_age, with_failover
+from console.cluster.merging.failover import add_failover_state, add_time_since_change
 from console.cluster.merging.members import explain_stopped_members, merge_replica_set, merge_spare_members
-from console.cluster.merging.nodes import NodeMerger, with_data_disks
+from console.cluster.merging.nodes import NodeMerger, add_data_disk_usage
 from console.cluster.merging.pool_reads import PoolReadMerger
 from console.cluster.merging.pools import (
     AppServerMerger,
-    EntryKey,
-    LostAdminStates,
+    PoolMemberKey,
+    StatesLostOnReload,
     drop_outdated_states,
-    get_entry_key,
+    get_pool_member_key,
     merge_balancers,
-    merge_entries,
-    update_lost_states,
+    merge_pool_members,
+    update_states_lost_on_reload,
 )
 from console.cluster.merging.stability import FlapDetector, UptimeCorrector
-from console.cluster.observed import LatestObservations, Observed, get_source_key, judge_health
+from console.cluster.observed import LatestObservations, Observed, assess_health, get_source_key
 from console.cluster.service.failure_periods import FailurePeriods
-from console.cluster.service.requests import judge_requests
-from console.cluster.service.writes import judge_writes
-from console.cluster.snapshot import Answer, ConsoleState, Health, Hold, Probe, Service, Snapshot
+from console.cluster.service.requests import assess_requests
+from console.cluster.service.writes import assess_writes
+from console.cluster.snapshot import Availability, ConsoleState, Health, Hold, Probe, ServiceAvailability, Snapshot
 from console.cluster.snapshot.failover import Failover
 from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
-from console.cluster.snapshot.past import SetHistory
+from console.cluster.snapshot.past import ReplicaSetHistory
 from console.cluster.text import sanitize
 from console.cluster.views import (
     BalancerView,
@@ -43,7 +43,7 @@ from console.cluster.views import (
     HostView,
     LeaseView,
     MemberView,
-    NamesView,
+    ResolvedHostsView,
     ServiceView,
     SizeView,
     SpareView,
@@ -70,13 +70,13 @@ class ObservationStore:
         self._pool_reads = PoolReadMerger()
         self._history = History()
         self._handovers = HandoverTimer()
-        self._lost_states: LostAdminStates = {}
+        self._lost_states: StatesLostOnReload = {}
         self._elections = ElectionCounter()
         self._stability = FlapDetector()
         self._uptimes = UptimeCorrector()
         self._console = ConsoleState()
         self._request_failures = FailurePeriods()
-        self._set_history: SetHistory | None = None
+        self._set_history: ReplicaSetHistory | None = None
 
     def put(self, view: View, at_s: float, interval_s: float = 0.0) -> bool:
         """Keep a view seen at a second of the monotonic clock, unless there is a newer one of the same source.
@@ -91,22 +91,22 @@ class ObservationStore:
         if isinstance(view, BalancerView):
             old_view = before.view if before and isinstance(before.view, BalancerView) else None
             view = self._pool_reads.merge(old_view, view, at_s)
-            self._request_failures.add_balancer(view, at_s)
+            self._request_failures.add_balancer_reading(view, at_s)
             if old_view:
                 reloaded = _was_reloaded(old_view, view)
                 self._reloads[view.balancer] = self._reloads.get(view.balancer, 0) + reloaded
-                self._lost_states = update_lost_states(self._lost_states, old_view, view, reloaded)
+                self._lost_states = update_states_lost_on_reload(self._lost_states, old_view, view, reloaded)
                 self._lost_states = drop_outdated_states(
                     self._lost_states, old_view, view, self._latest.get_all(BalancerView)
                 )
         else:
             view = sanitize(view)
         if isinstance(view, Probe):
-            self._request_failures.add_probe(view, at_s)
+            self._request_failures.add_probe_result(view, at_s)
         if before and isinstance(before.view, Failover) and isinstance(view, Failover):
-            view = with_change_age(view, before.view, at_s - before.at_s)
+            view = add_time_since_change(view, before.view, at_s - before.at_s)
         if isinstance(view, HealthView):
-            view = self._stability.judge(view, at_s)
+            view = self._stability.assess_health(view, at_s)
         if isinstance(view, MemberView):
             view = self._uptimes.limit_uptimes(view, at_s)
             self._elections.record(view.itself.term, at_s)
@@ -118,7 +118,7 @@ class ObservationStore:
         self._history.sample_if_due(at_s, lambda: self._get_recent_snapshot(at_s))
         return before is None or stored != before.view
 
-    def put_set_history(self, history: SetHistory) -> None:
+    def put_replica_set_history(self, history: ReplicaSetHistory) -> None:
         self._set_history = sanitize(history)
 
     def switch_layout(self, first_read: "ObservationStore") -> None:
@@ -149,7 +149,7 @@ class ObservationStore:
         service = replace(snapshot.service, request_failures=self._request_failures.list_recent(now_s, at))
         return replace(snapshot, service=service, load=self._history.compute_load(snapshot))
 
-    def forget_lost_admin_states(self, keys: Collection[EntryKey]) -> None:
+    def forget_lost_admin_states(self, keys: Collection[PoolMemberKey]) -> None:
         """Forget the states that these entries lost in a reload, because an operator has set them again."""
         self._lost_states = {key: admin for key, admin in self._lost_states.items() if key not in keys}
 
@@ -162,7 +162,7 @@ class ObservationStore:
         """A state that was lost in a reload is no longer wanted once any operator has ended its hold."""
         for name in {hold.target for hold in before.holds} - {hold.target for hold in after.holds}:
             if server := self._get_recent_snapshot(now_s).app_server(name):
-                self.forget_lost_admin_states([get_entry_key(entry) for entry in server.entries])
+                self.forget_lost_admin_states([get_pool_member_key(entry) for entry in server.entries])
 
     def _get_recent_snapshot(self, now_s: float) -> Snapshot:
         made_s, snapshot = self._newest or (now_s, None)
@@ -172,16 +172,16 @@ class ObservationStore:
     def _merge(self, now_s: float, at: datetime) -> Snapshot:
         """One snapshot of all observations, with findings; old observations count as unknown."""
         layout, get_all, stale_after_s = self.layout, self._latest.get_all, self.layout.stale_after_s
-        resolved = _index_ips(*(names.view for names in get_all(NamesView).values()))
+        resolved = _index_ips(*(names.view for names in get_all(ResolvedHostsView).values()))
         member_nodes, app_nodes = _index_nodes(layout, "member", resolved), _index_nodes(layout, "app", resolved)
         replica_set, roster = merge_replica_set(layout, member_nodes, get_all(MemberView), now_s)
         reads = get_all(BalancerView)
-        matched = match_entries(app_nodes, merge_entries(reads, self._lost_states, now_s, stale_after_s))
+        matched = match_pool_members(app_nodes, merge_pool_members(reads, self._lost_states, now_s, stale_after_s))
         servers = self._servers.merge(layout, get_all(HealthView), matched, now_s)
         # Spare servers in no pool are not counted; one that is in a pool is a normal server.
         unused = {server.name for server in servers if not server.entries} & {n.name for n in layout.nodes if n.spare}
         hosts = self._nodes.merge(layout, get_all(HostView), get_all(ServiceView), get_all(SizeView), now_s)
-        hosts = with_data_disks(hosts, replica_set.members)
+        hosts = add_data_disk_usage(hosts, replica_set.members)
         balancers = merge_balancers(layout, reads, self._reloads, now_s)
         problems = {**roster.identity_problems, **matched.identity_problems}
         snapshot = Snapshot(
@@ -189,13 +189,13 @@ class ObservationStore:
             environment=layout.environment,
             at=at,
             app_servers=tuple(server for server in servers if server.name not in unused),
-            balancers=with_failover(balancers, layout, get_all(Failover), now_s),
+            balancers=add_failover_state(balancers, layout, get_all(Failover), now_s),
             replica_set=replace(
                 replica_set,
                 members=explain_stopped_members(replica_set.members, hosts),
                 history=self._set_history,
                 elections_last_minute=self._elections.count_recent(now_s),
-                primary_gap_s=self._handovers.get_primary_gap_s(replica_set.primary.term)
+                primary_gap_s=self._handovers.get_time_without_primary_s(replica_set.primary.term)
                 if replica_set.primary
                 else None,
             ),
@@ -209,7 +209,7 @@ class ObservationStore:
         )
         if shared := get_all(LeaseView).get(""):
             snapshot = _with_shared_state(snapshot, shared, now_s, stale_after_s)
-        snapshot = judge_snapshot(snapshot)
+        snapshot = assess_snapshot(snapshot)
         self._newest = now_s, snapshot
         return snapshot
 
@@ -217,7 +217,7 @@ class ObservationStore:
 def _with_shared_state(snapshot: Snapshot, seen: Observed[LeaseView], now_s: float, stale_after_s: float) -> Snapshot:
     """An expired lease counts as free; holds stay known while they cannot be read, because they do not expire."""
     view, age_s = seen.view, seen.age_s(now_s)
-    aged = judge_health(seen, view.health, view.reason, now_s, stale_after_s)
+    aged = assess_health(seen, view.health, view.reason, now_s, stale_after_s)
     lease = view.lease and replace(view.lease, left_s=view.lease.left_s - age_s)
     return replace(
         snapshot,
@@ -233,7 +233,7 @@ def _with_shared_state(snapshot: Snapshot, seen: Observed[LeaseView], now_s: flo
 
 
 @cache_by_identity
-def _index_ips(view: NamesView | None = None) -> ResolvedHosts:
+def _index_ips(view: ResolvedHostsView | None = None) -> ResolvedHosts:
     return {host: frozenset(ips) for host, ips in view.addresses} if view else {}
 
 
@@ -242,17 +242,17 @@ def _index_nodes(layout: Layout, role: str, resolved: ResolvedHosts) -> NodeInde
     return NodeIndex(layout.role(role), resolved)
 
 
-def judge_snapshot(snapshot: Snapshot) -> Snapshot:
+def assess_snapshot(snapshot: Snapshot) -> Snapshot:
     """The same snapshot with both answers on service, its findings and tolerated losses."""
     snapshot = replace(snapshot, service=_judge_service(snapshot))
-    return replace(snapshot, tolerance=measure_tolerance(snapshot), findings=diagnose(snapshot))
+    return replace(snapshot, tolerance=measure_fault_tolerance(snapshot), findings=diagnose(snapshot))
 
 
-def _judge_service(snapshot: Snapshot) -> Service:
+def _judge_service(snapshot: Snapshot) -> ServiceAvailability:
     if snapshot.console.suspended_s:
-        unobserved = Answer(evidence="this console was suspended", pending=True)
-        return Service(requests=unobserved, writes=unobserved)
-    return Service(requests=judge_requests(snapshot), writes=judge_writes(snapshot))
+        unobserved = Availability(evidence="this console was suspended", pending=True)
+        return ServiceAvailability(requests=unobserved, writes=unobserved)
+    return ServiceAvailability(requests=assess_requests(snapshot), writes=assess_writes(snapshot))
 
 
 def _merge_probe(observed: Observed[Probe], now_s: float, stale_after_s: float) -> Probe:

@@ -3,12 +3,12 @@
 from msgspec.structs import replace
 
 from console.cluster.history.rates import RateTracker
-from console.cluster.service.meter import UNMEASURED_FIELDS
+from console.cluster.service.meter import RATE_FIELD_DEFAULTS
 from console.cluster.snapshot import Health, PoolMember
 from console.cluster.text import sanitize
 from console.cluster.views import BalancerView
 
-METERED_ENTRIES_PER_S = 100
+MAX_RATE_UPDATES_PER_S = 100
 """Entries of one load balancer whose counters are evaluated per second; in larger ones, the rates are older."""
 
 
@@ -37,7 +37,7 @@ class PoolReadMerger:
 
     def _can_skip_metering(self, before: BalancerView, view: BalancerView, at_s: float) -> bool:
         """Whether the counters of this process were evaluated a short time ago."""
-        due_s = self._metered_at_s.get(view.balancer, 0.0) + len(view.servers) / METERED_ENTRIES_PER_S
+        due_s = self._metered_at_s.get(view.balancer, 0.0) + len(view.servers) / MAX_RATE_UPDATES_PER_S
         same_process = before.health is view.health is Health.UP and before.process_id == view.process_id
         # Which servers cause the faults of a backend must be known at once.
         faulty = any(backend.fault or backend.saturated for backend in before.facts.backends)
@@ -50,4 +50,4 @@ def _reuse_entry(before: PoolMember, entry: PoolMember) -> PoolMember | None:
         return before
     if (entry.backend, entry.server) != (before.backend, before.server):
         return None
-    return replace(sanitize(entry), **{name: getattr(before, name) for name in UNMEASURED_FIELDS})
+    return replace(sanitize(entry), **{name: getattr(before, name) for name in RATE_FIELD_DEFAULTS})

@@ -5,29 +5,39 @@ from itertools import chain
 
 from msgspec.structs import replace
 
-from console.cluster.identity import MatchedEntries
+from console.cluster.identity import MatchedPoolMembers
 from console.cluster.identity.address import join_address
 from console.cluster.layout import BalancerLine, Layout, NodeLine
-from console.cluster.observed import Observed, judge_health
-from console.cluster.service.meter import UNMEASURED_FIELDS
-from console.cluster.snapshot import Admin, AppServer, Balancer, BalancerFacts, Health, PoolMember, reuse_entries
+from console.cluster.observed import Observed, assess_health
+from console.cluster.service.meter import RATE_FIELD_DEFAULTS
+from console.cluster.snapshot import (
+    Admin,
+    AppServer,
+    Balancer,
+    BalancerFacts,
+    Health,
+    PoolMember,
+    reuse_unchanged_entries,
+)
 from console.cluster.views import BalancerView, HealthView
 
-BalancerReads = Mapping[str, Observed[BalancerView]]
-EntryKey = tuple[str, str, str]
+BalancerObservations = Mapping[str, Observed[BalancerView]]
+PoolMemberKey = tuple[str, str, str]
 """(balancer, backend, the server's name there)."""
-LostAdminStates = Mapping[EntryKey, Admin]
+StatesLostOnReload = Mapping[PoolMemberKey, Admin]
 """The states that entries had before a reload of their load balancer made them ready."""
 
 
-def merge_entries(
-    reads: BalancerReads, lost: LostAdminStates, now_s: float, stale_after_s: float
+def merge_pool_members(
+    reads: BalancerObservations, lost: StatesLostOnReload, now_s: float, stale_after_s: float
 ) -> tuple[PoolMember, ...]:
     """Every server entry of every pool, with what its load balancer lost at a reload."""
     entries = chain.from_iterable(_list_entries(reads[balancer], now_s, stale_after_s) for balancer in sorted(reads))
     if not lost:
         return tuple(entries)
-    return tuple(replace(e, lost=lost[get_entry_key(e)]) if get_entry_key(e) in lost else e for e in entries)
+    return tuple(
+        replace(e, lost=lost[get_pool_member_key(e)]) if get_pool_member_key(e) in lost else e for e in entries
+    )
 
 
 class AppServerMerger:
@@ -37,15 +47,15 @@ class AppServerMerger:
         self._cache: dict[str, tuple[Observed[HealthView] | None, AppServer]] = {}
 
     def merge(
-        self, layout: Layout, health: Mapping[str, Observed[HealthView]], matched: MatchedEntries, now_s: float
+        self, layout: Layout, health: Mapping[str, Observed[HealthView]], matched: MatchedPoolMembers, now_s: float
     ) -> tuple[AppServer, ...]:
         """Every node with the role `app`, then every server that is only in a load balancer's pools."""
         apps, stale_after_s = {node.name: node for node in layout.role("app")}, layout.stale_after_s
         merged: dict[str, tuple[Observed[HealthView] | None, AppServer]] = {}
-        for name, new_entries in matched.entries.items():
+        for name, new_entries in matched.members_by_node.items():
             seen, (cached, before) = health.get(name), self._cache.get(name, (None, None))
             fresh = seen if seen and not seen.is_stale(now_s, stale_after_s) else None
-            entries = reuse_entries(before.entries if before else (), new_entries)
+            entries = reuse_unchanged_entries(before.entries if before else (), new_entries)
             if before and fresh and cached is fresh and entries is before.entries:
                 server = replace(before, age_s=fresh.age_s(now_s))
             else:
@@ -56,7 +66,7 @@ class AppServerMerger:
 
 
 def merge_balancers(
-    layout: Layout, reads: BalancerReads, reloads: Mapping[str, int], now_s: float
+    layout: Layout, reads: BalancerObservations, reloads: Mapping[str, int], now_s: float
 ) -> tuple[Balancer, ...]:
     """Every load balancer of the cluster file, and any other that was read."""
     configs = {config.name: config for config in layout.balancers}
@@ -69,25 +79,25 @@ def merge_balancers(
     )
 
 
-def get_entry_key(entry: PoolMember) -> EntryKey:
+def get_pool_member_key(entry: PoolMember) -> PoolMemberKey:
     return entry.balancer, entry.backend, entry.server
 
 
-def update_lost_states(
-    lost: LostAdminStates, before: BalancerView, view: BalancerView, reloaded: bool
-) -> LostAdminStates:
+def update_states_lost_on_reload(
+    lost: StatesLostOnReload, before: BalancerView, view: BalancerView, reloaded: bool
+) -> StatesLostOnReload:
     """The lost states after one more read: those lost in this reload, and earlier ones not set again."""
     if view.health is not Health.UP or not (lost or reloaded):
         return lost
-    states = {get_entry_key(entry): entry.admin for entry in view.servers}
+    states = {get_pool_member_key(entry): entry.admin for entry in view.servers}
     if reloaded:
-        lost = {**lost, **{get_entry_key(e): e.admin for e in before.servers if e.admin is not Admin.READY}}
+        lost = {**lost, **{get_pool_member_key(e): e.admin for e in before.servers if e.admin is not Admin.READY}}
     return {key: admin for key, admin in lost.items() if key[0] != view.balancer or states.get(key) is Admin.READY}
 
 
 def drop_outdated_states(
-    lost: LostAdminStates, before: BalancerView, view: BalancerView, reads: BalancerReads
-) -> LostAdminStates:
+    lost: StatesLostOnReload, before: BalancerView, view: BalancerView, reads: BalancerObservations
+) -> StatesLostOnReload:
     """The lost states without those of servers that an operator has made ready on another load balancer.
 
     That is seen either as it happens, or when a load balancer returns that was down meanwhile.
@@ -96,7 +106,9 @@ def drop_outdated_states(
         return lost
 
     def find_ready(read: BalancerView) -> set[tuple[str, str]]:
-        return {(e.backend, e.server) for e in read.servers if e.admin is Admin.READY and get_entry_key(e) not in lost}
+        return {
+            (e.backend, e.server) for e in read.servers if e.admin is Admin.READY and get_pool_member_key(e) not in lost
+        }
 
     ready = find_ready(view) & {(e.backend, e.server) for e in before.servers if e.admin is not Admin.READY}
     if before.health is not Health.UP:
@@ -105,13 +117,13 @@ def drop_outdated_states(
 
 
 def _list_entries(read: Observed[BalancerView], now_s: float, stale_after_s: float) -> tuple[PoolMember, ...]:
-    aged = judge_health(read, read.view.health, read.view.reason, now_s, stale_after_s)
+    aged = assess_health(read, read.view.health, read.view.reason, now_s, stale_after_s)
     if aged.health is Health.UP:
         return read.view.servers
     # The last known list of servers; their health is unknown.
     message = f"{read.view.balancer}: {aged.reason or aged.health}"
     return tuple(
-        replace(entry, check=Health.UNKNOWN, check_says=message, known=False, **UNMEASURED_FIELDS)
+        replace(entry, check=Health.UNKNOWN, check_says=message, known=False, **RATE_FIELD_DEFAULTS)
         for entry in read.view.servers
     )
 
@@ -128,7 +140,7 @@ def _merge_server(
         address = next((entry.address for entry in entries if entry.address), "")
         return AppServer(name=name, address=address, reason="not in the cluster file", entries=entries)
     view = seen.view if seen else HealthView(server=name, health=Health.UNKNOWN)
-    aged = judge_health(seen, view.health, view.reason, now_s, stale_after_s)
+    aged = assess_health(seen, view.health, view.reason, now_s, stale_after_s)
     return AppServer(
         name=name,
         address=join_address(node.address, node.port),
@@ -144,11 +156,16 @@ def _merge_server(
 
 
 def _merge_balancer(
-    config: BalancerLine, node: NodeLine | None, reads: BalancerReads, reloads: int, now_s: float, stale_after_s: float
+    config: BalancerLine,
+    node: NodeLine | None,
+    reads: BalancerObservations,
+    reloads: int,
+    now_s: float,
+    stale_after_s: float,
 ) -> Balancer:
     read = reads.get(config.name)
     view = read.view if read else BalancerView(balancer=config.name, health=Health.UNKNOWN)
-    aged = judge_health(read, view.health, view.reason, now_s, stale_after_s)
+    aged = assess_health(read, view.health, view.reason, now_s, stale_after_s)
     up = aged.health is Health.UP
     writable, reason = view.writable, view.writable_reason
     if writable and (twin := view.twin(other.view for other in reads.values())):

@@ -19,7 +19,7 @@ class FlapDetector:
         self._failing: set[str] = set()
         self._failed_s: dict[str, deque[float]] = {}
 
-    def judge(self, view: HealthView, at_s: float) -> HealthView:
+    def assess_health(self, view: HealthView, at_s: float) -> HealthView:
         """The result of a health check at a second of the monotonic clock; an unstable server stays down."""
         failed_s = self._failed_s.setdefault(view.server, deque(maxlen=FLAP_THRESHOLD))
         if view.health is Health.DOWN and view.server not in self._failing:
@@ -50,5 +50,5 @@ class UptimeCorrector:
         if view.address not in self._returned_s:
             return view
         uptime_s = at_s - self._returned_s[view.address]
-        peers = (replace(peer, up_s=min(peer.up_s, uptime_s)) if peer.up_s else peer for peer in view.peers)
+        peers = (replace(peer, uptime_s=min(peer.uptime_s, uptime_s)) if peer.uptime_s else peer for peer in view.peers)
         return replace(view, peers=tuple(peers))

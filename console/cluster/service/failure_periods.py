@@ -2,12 +2,12 @@
 
 from datetime import datetime, timedelta
 
-from console.cluster.service.meter import FAILURE_LIMITS, MIN_UNANSWERED
-from console.cluster.snapshot import Health, Probe, Result, Route
+from console.cluster.service.meter import FAILURE_THRESHOLDS, MIN_UNANSWERED
+from console.cluster.snapshot import Health, Probe, Route, SuccessState
 from console.cluster.snapshot.past import FailurePeriod
 from console.cluster.views import BalancerView
 
-MIN_FAILED_SHARE = min(share for _, share in FAILURE_LIMITS)
+MIN_FAILURE_RATIO = min(share for _, share in FAILURE_THRESHOLDS)
 MIN_RECOVERY_S, MIN_COUNTED_RECOVERY_S = 3.0, 8.0
 """Failures that return sooner continue their period. Requests that time out are counted in bursts."""
 RETENTION_S = 40.0
@@ -47,7 +47,7 @@ class FailurePeriods:
         self._uncounted: set[str] = set()
         """Load balancers that count no failed answers."""
 
-    def add_balancer(self, view: BalancerView, at_s: float) -> None:
+    def add_balancer_reading(self, view: BalancerView, at_s: float) -> None:
         state = self._get_readings("state", view.balancer)
         if view.health is Health.DOWN or any(route.closed for route in view.facts.frontends):
             state.add_failure(at_s)
@@ -58,13 +58,13 @@ class FailurePeriods:
             for route in routes:
                 self._add_counters((side, view.balancer, route.name), route, at_s)
 
-    def add_probe(self, probe: Probe, at_s: float) -> None:
-        if probe.result is Result.NOT_MEASURED:
+    def add_probe_result(self, probe: Probe, at_s: float) -> None:
+        if probe.result is SuccessState.NOT_MEASURED:
             return
-        sent, self._sent[probe.name] = probe.sent - self._sent.get(probe.name, 0), probe.sent
+        sent, self._sent[probe.name] = probe.sent_requests - self._sent.get(probe.name, 0), probe.sent_requests
         readings = self._get_readings("balancer probe" if probe.balancer else "site probe", probe.name)
         # Beside counters, a round is one request, which may miss a failure of one server.
-        if probe.result is Result.NO or (self._uncounted and probe.traffic.succeeded_per_s < sent):
+        if probe.result is SuccessState.NO or (self._uncounted and probe.traffic.succeeded_per_s < sent):
             readings.add_failure(at_s)
             return
         readings.add_success(at_s)
@@ -92,7 +92,7 @@ class FailurePeriods:
         (before_s, before), self._counters[key] = self._counters.get(key, (at_s, route)), (at_s, route)
         requests, errors = (route.requests or 0) - (before.requests or 0), (route.errors or 0) - (before.errors or 0)
         is_stalled = not requests and (route.arrivals or 0) - (before.arrivals or 0) >= MIN_UNANSWERED
-        if is_stalled or (requests >= 0 and errors > MIN_FAILED_SHARE * requests):
+        if is_stalled or (requests >= 0 and errors > MIN_FAILURE_RATIO * requests):
             self._get_readings(*key).add_failure(at_s, before_s)
         elif requests:
             self._get_readings(*key).add_success(at_s)

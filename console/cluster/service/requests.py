@@ -6,25 +6,25 @@ from msgspec.structs import replace
 
 from console.cluster.analysis.serving import count_by_backend, group_by_backend, group_by_state
 from console.cluster.analysis.virtual_addresses import (
-    is_withdrawn,
+    is_balancer_withdrawn,
     list_dead_holders,
     list_lost_addresses,
     list_virtual_addresses,
 )
-from console.cluster.base.freshness import NOT_READ_YET, is_unread
+from console.cluster.base.freshness import NOT_READ_YET_REASON, is_not_read_yet
 from console.cluster.service.meter import MIN_REQUESTS
-from console.cluster.service.visibility import is_console_cut_off, is_console_impaired
+from console.cluster.service.visibility import is_console_impaired, is_console_offline
 from console.cluster.snapshot import (
-    Answer,
+    Availability,
     Balancer,
     Fault,
     Health,
     PoolMember,
     Probe,
     ProbeFailure,
-    Result,
     Route,
     Snapshot,
+    SuccessState,
 )
 from console.cluster.text import join_names, pluralize
 
@@ -32,7 +32,7 @@ MIN_CLIENT_REQUESTS_PER_S = 2.0
 """Fewer answers than this, beside those of its own probes, may all be for other consoles and for monitoring."""
 
 
-def judge_requests(snapshot: Snapshot) -> Answer:
+def assess_requests(snapshot: Snapshot) -> Availability:
     """The worst that any evidence shows: a failure in one kind is not cancelled by success in another."""
     failures = [
         *_judge_states(snapshot),
@@ -40,7 +40,9 @@ def judge_requests(snapshot: Snapshot) -> Answer:
         *_judge_counters(snapshot),
         *_judge_probes(snapshot),
     ]
-    answer = max(failures, key=lambda failure: failure.result is Result.NO) if failures else _find_success(snapshot)
+    answer = (
+        max(failures, key=lambda failure: failure.result is SuccessState.NO) if failures else _find_success(snapshot)
+    )
     return replace(answer, pending=_is_pending(snapshot))
 
 
@@ -64,31 +66,33 @@ def _is_pending(snapshot: Snapshot) -> bool:
     """Without counters, a few successes of a probe do not show that every server answers."""
     facts = [balancer.facts for balancer in snapshot.balancers if balancer.health is Health.UP]
     needed = 1 if all(fact.has_response_counters for fact in facts) else MIN_REQUESTS
-    probes = (probe for probe in snapshot.probes if probe.result is Result.YES)
-    return any(fact.pending for fact in facts) or any(probe.traffic.failed or probe.sent < needed for probe in probes)
+    probes = (probe for probe in snapshot.probes if probe.result is SuccessState.YES)
+    return any(fact.needs_more_readings for fact in facts) or any(
+        probe.traffic.failed or probe.sent_requests < needed for probe in probes
+    )
 
 
-def _judge_states(snapshot: Snapshot) -> Iterator[Answer]:
+def _judge_states(snapshot: Snapshot) -> Iterator[Availability]:
     balancers = snapshot.balancers
     if balancers and all(balancer.health is Health.DOWN for balancer in balancers):
-        yield _make_answer(Result.NO, "every load balancer is down", balancers)
+        yield _make_answer(SuccessState.NO, "every load balancer is down", balancers)
     elif balancers and not any(balancer.accepts_clients for balancer in balancers):
-        result = Result.PARTLY if _has_current_success(balancers) else Result.NO
+        result = SuccessState.PARTLY if _has_current_success(balancers) else SuccessState.NO
         yield _make_answer(result, "no load balancer accepts new clients on all its frontends", balancers)
     elif full := [b.name for b in balancers if any(route.saturated for route in b.facts.frontends)]:
-        yield _make_answer(Result.PARTLY, f"new clients wait at {join_names(full)}", balancers)
+        yield _make_answer(SuccessState.PARTLY, f"new clients wait at {join_names(full)}", balancers)
     counts = count_by_backend(snapshot)
     if empty := [key for key, serving in counts.items() if not serving and _has_no_server(snapshot, *key)]:
         everywhere = len(empty) == len(counts) and all(b.health is not Health.UNKNOWN for b in balancers)
         evidence = f"no server of {join_names(backend for _, backend in empty)} is in service"
-        yield _make_answer(Result.NO if everywhere else Result.PARTLY, evidence, balancers)
+        yield _make_answer(SuccessState.NO if everywhere else SuccessState.PARTLY, evidence, balancers)
 
 
-def _judge_addresses(snapshot: Snapshot) -> Iterator[Answer]:
+def _judge_addresses(snapshot: Snapshot) -> Iterator[Availability]:
     addresses, down = list_virtual_addresses(snapshot), {host.node for host in list_dead_holders(snapshot)}
     dead = [shared for shared in addresses if shared.holders and down.issuperset(shared.holders)]
     if failing := [shared.address for shared in (*list_lost_addresses(snapshot), *dead)]:
-        result = Result.NO if len(failing) == len(addresses) else Result.PARTLY
+        result = SuccessState.NO if len(failing) == len(addresses) else SuccessState.PARTLY
         yield _make_answer(result, f"no running load balancer has {join_names(failing)}", snapshot.balancers)
 
 
@@ -100,7 +104,7 @@ def _has_no_server(snapshot: Snapshot, balancer: str, backend: str) -> bool:
     )
 
 
-def _judge_counters(snapshot: Snapshot) -> Iterator[Answer]:
+def _judge_counters(snapshot: Snapshot) -> Iterator[Availability]:
     balancers = snapshot.balancers
     routes = [route for route in _list_routes(balancers) if route.fault]
     groups = group_by_state(snapshot.app_servers)
@@ -110,32 +114,34 @@ def _judge_counters(snapshot: Snapshot) -> Iterator[Answer]:
         return
     success_rate = _count_successes_per_s(route for balancer in balancers for route in balancer.facts.backends)
     answering = any(route.fault is Fault.ERRORS and route.traffic and route.traffic.succeeded for route in routes)
-    result = Result.PARTLY if success_rate or answering or not routes else Result.NO
+    result = SuccessState.PARTLY if success_rate or answering or not routes else SuccessState.NO
     if all(part.fault is Fault.STALLED for part in faulty):
         yield _make_answer(result, "the load balancers count requests that get no answer", balancers)
         return
     error_rate = sum(count_errors_per_s(balancer) or 0.0 for balancer in balancers)
     figure = f"{100 * error_rate / (error_rate + success_rate):.0f} %" if error_rate and success_rate else ""
-    share = figure or ("all" if result is Result.NO else "some")
+    share = figure or ("all" if result is SuccessState.NO else "some")
     yield _make_answer(result, f"the load balancers count errors for {share} of the requests", balancers, figure)
 
 
-def _judge_probes(snapshot: Snapshot) -> Iterator[Answer]:
+def _judge_probes(snapshot: Snapshot) -> Iterator[Availability]:
     if failing := list_failing_addresses(snapshot):
         needed = [probe for probe in snapshot.probes if not probe.balancer] or snapshot.probes
-        everywhere = all(probe in failing and probe.result is Result.NO for probe in needed)
-        result = Result.NO if everywhere else Result.PARTLY
+        everywhere = all(probe in failing and probe.result is SuccessState.NO for probe in needed)
+        result = SuccessState.NO if everywhere else SuccessState.PARTLY
         yield _make_answer(result, f"the probe of {failing[0].name} fails: {failing[0].reason}", failing)
 
 
-def _find_success(snapshot: Snapshot) -> Answer:
+def _find_success(snapshot: Snapshot) -> Availability:
     """Yes with the strongest evidence, or why there is none."""
-    probed = {probe.balancer for probe in snapshot.probes if probe.result is Result.YES}
+    probed = {probe.balancer for probe in snapshot.probes if probe.result is SuccessState.YES}
     unseen = {b.name for b in snapshot.balancers if b.health is not Health.UP or not b.accepts_clients} - probed
-    unseen = {name for name in unseen if not is_withdrawn(snapshot, name)}
+    unseen = {name for name in unseen if not is_balancer_withdrawn(snapshot, name)}
     if unseen and "" not in probed:
-        unread = any(map(is_unread, snapshot.balancers))
-        return Answer(evidence=NOT_READ_YET if unread else f"what the clients of {join_names(unseen)} get is unknown")
+        unread = any(map(is_not_read_yet, snapshot.balancers))
+        return Availability(
+            evidence=NOT_READ_YET_REASON if unread else f"what the clients of {join_names(unseen)} get is unknown"
+        )
     balancers = [balancer for balancer in snapshot.balancers if balancer.health is Health.UP]
     backends = [route for balancer in balancers for route in balancer.facts.backends if route.has_response_counters]
     traffic = [route.traffic for route in backends if route.traffic and route.requests_s is not None]
@@ -144,14 +150,16 @@ def _find_success(snapshot: Snapshot) -> Answer:
         window_s, rate = max(part.window_s for part in traffic), _count_successes_per_s(backends)
         answers = pluralize(succeeded + failed, "answer")
         evidence = f"the load balancers counted {answers} in {window_s:.0f} s, {failed} failed"
-        return _make_answer(Result.YES, evidence, balancers, f"{rate:.0f}/s" if rate >= 1 else "")
-    if probes := [probe for probe in snapshot.probes if probe.result is Result.YES]:
+        return _make_answer(SuccessState.YES, evidence, balancers, f"{rate:.0f}/s" if rate >= 1 else "")
+    if probes := [probe for probe in snapshot.probes if probe.result is SuccessState.YES]:
         figure = f"{max(probe.latency_ms or 0.0 for probe in probes):.0f} ms"
-        return _make_answer(Result.YES, f"probes get answers from {join_names(p.name for p in probes)}", probes, figure)
+        return _make_answer(
+            SuccessState.YES, f"probes get answers from {join_names(p.name for p in probes)}", probes, figure
+        )
     reason = "too few requests were counted" if backends else "the load balancers do not count answers"
     if not balancers:
         reason = "the cluster file has no load balancer"
-    return Answer(evidence=reason if snapshot.probes else f"{reason}; add [[probes]] to the cluster file")
+    return Availability(evidence=reason if snapshot.probes else f"{reason}; add [[probes]] to the cluster file")
 
 
 def _list_routes(balancers: Iterable[Balancer]) -> list[Route]:
@@ -166,23 +174,25 @@ def _has_current_success(balancers: Iterable[Balancer]) -> bool:
     return any(route.traffic and route.traffic.succeeded_per_s for b in balancers for route in b.facts.backends)
 
 
-def _make_answer(result: Result, evidence: str, sources: Iterable[Balancer | Probe], figure: str = "") -> Answer:
+def _make_answer(
+    result: SuccessState, evidence: str, sources: Iterable[Balancer | Probe], figure: str = ""
+) -> Availability:
     age_s = max((source.age_s for source in sources if source.age_s is not None), default=None)
-    return Answer(result=result, evidence=evidence, headline_value=figure, age_s=age_s)
+    return Availability(result=result, evidence=evidence, headline_value=figure, age_s=age_s)
 
 
 def list_failing_probes(snapshot: Snapshot) -> list[Probe]:
     """The probes that fail for a reason outside this machine and its network."""
     failing = [probe for probe in snapshot.probes if probe.failure and not is_probe_blocked(probe, snapshot)]
-    if failing and (is_console_cut_off(snapshot) or is_console_impaired(snapshot)):
+    if failing and (is_console_offline(snapshot) or is_console_impaired(snapshot)):
         return [probe for probe in failing if probe.failure is not ProbeFailure.UNREACHED]
     return failing
 
 
 def list_failing_addresses(snapshot: Snapshot) -> list[Probe]:
     """The failing probes that clients depend on: with a working address of the site, not those of load balancers."""
-    site_answers = any(not probe.balancer and probe.result is Result.YES for probe in snapshot.probes)
-    failing = (probe for probe in list_failing_probes(snapshot) if not is_withdrawn(snapshot, probe.balancer))
+    site_answers = any(not probe.balancer and probe.result is SuccessState.YES for probe in snapshot.probes)
+    failing = (probe for probe in list_failing_probes(snapshot) if not is_balancer_withdrawn(snapshot, probe.balancer))
     return [probe for probe in failing if not (probe.balancer and site_answers)]
 
 
@@ -193,13 +203,13 @@ def has_failing_address(balancer: str, snapshot: Snapshot) -> bool:
 
 def is_probe_blocked(probe: Probe, snapshot: Snapshot) -> bool:
     """The probe gets no answer at all, while the counters show that clients are served at its address."""
-    if probe.failure is not ProbeFailure.UNREACHED or probe.result is not Result.NO:
+    if probe.failure is not ProbeFailure.UNREACHED or probe.result is not SuccessState.NO:
         return False
     # The counted clients may all use another address that leads to the same load balancers.
-    if any(other.balancer == probe.balancer and other.result is Result.YES for other in snapshot.probes):
+    if any(other.balancer == probe.balancer and other.result is SuccessState.YES for other in snapshot.probes):
         return False
     facts = [balancer.facts for balancer in snapshot.balancers if probe.balancer in ("", balancer.name)]
-    if any(route.blocked or route.fault for fact in facts for route in (*fact.frontends, *fact.backends)):
+    if any(route.is_blocking_clients or route.fault for fact in facts for route in (*fact.frontends, *fact.backends)):
         return False
     served = sum(route.traffic.succeeded_per_s for fact in facts for route in fact.backends if route.traffic)
     return served - sum(other.traffic.succeeded_per_s for other in snapshot.probes) >= MIN_CLIENT_REQUESTS_PER_S

@@ -6,21 +6,21 @@ from console.cluster.snapshot import AppServer, Balancer, Health, Member, ProbeF
 
 def is_console_impaired(snapshot: Snapshot) -> bool:
     """It has just been suspended, or it misses answers while it gets too little CPU time."""
-    if not snapshot.console.starved:
+    if not snapshot.console.is_cpu_starved:
         return snapshot.console.suspended_s > 0
     parts = (part for tier in _list_tiers(snapshot) for part in tier)
-    return any(map(is_silent, parts)) or any(probe.failure is ProbeFailure.UNREACHED for probe in snapshot.probes)
+    return any(map(is_unresponsive, parts)) or any(probe.failure is ProbeFailure.UNREACHED for probe in snapshot.probes)
 
 
-def is_console_cut_off(snapshot: Snapshot) -> bool:
+def is_console_offline(snapshot: Snapshot) -> bool:
     """Nothing answers in several tiers, not even with a refusal."""
     tiers = _list_tiers(snapshot)
-    if len(tiers) < 2 or not all(is_silent(part) for tier in tiers for part in tier):
+    if len(tiers) < 2 or not all(is_unresponsive(part) for tier in tiers for part in tier):
         return False
     return not find_login_refusal(snapshot.replica_set)
 
 
-def is_silent(part: AppServer | Balancer | Member) -> bool:
+def is_unresponsive(part: AppServer | Balancer | Member) -> bool:
     """It was asked, and its state is unknown."""
     return part.health is Health.UNKNOWN and part.age_s is not None
 

@@ -4,7 +4,7 @@ Ages and other values that change all the time are not compared, so equal snapsh
 """
 
 from console.cluster.snapshot.cluster import Approval, Bar, FaultTolerance, Finding, Hold, Lease, SetChange, Snapshot
-from console.cluster.snapshot.entries import ServerEntries, get_state_key, reuse_entries
+from console.cluster.snapshot.entries import ServerPoolEntries, get_state_key, reuse_unchanged_entries
 from console.cluster.snapshot.node import Node, Size
 from console.cluster.snapshot.pools import AppServer, Backend, Balancer, PoolMember, WrittenLine, sum_sessions
 from console.cluster.snapshot.replica_set import (
@@ -13,22 +13,22 @@ from console.cluster.snapshot.replica_set import (
     MissingPrivilege,
     PeerView,
     ReplicaSet,
+    ReplicaSetFacts,
     Rollback,
-    SetFacts,
     SpareMember,
     SyncProgress,
     WriteConcern,
     WriteProbe,
 )
-from console.cluster.snapshot.service import Answer, ConsoleState, Result, Service
+from console.cluster.snapshot.service import Availability, ConsoleState, ServiceAvailability, SuccessState
 from console.cluster.snapshot.states import Admin, Health, MemberState, ServiceState, Severity
 from console.cluster.snapshot.traffic import BalancerFacts, Fault, Load, Probe, ProbeFailure, Route, ServerLoad, Traffic
 
 __all__ = [
     "Admin",
-    "Answer",
     "AppServer",
     "Approval",
+    "Availability",
     "Backend",
     "Balancer",
     "BalancerFacts",
@@ -51,25 +51,25 @@ __all__ = [
     "Probe",
     "ProbeFailure",
     "ReplicaSet",
-    "Result",
+    "ReplicaSetFacts",
     "Rollback",
     "Route",
-    "ServerEntries",
     "ServerLoad",
-    "Service",
+    "ServerPoolEntries",
+    "ServiceAvailability",
     "ServiceState",
     "SetChange",
-    "SetFacts",
     "Severity",
     "Size",
     "Snapshot",
     "SpareMember",
+    "SuccessState",
     "SyncProgress",
     "Traffic",
     "WriteConcern",
     "WriteProbe",
     "WrittenLine",
     "get_state_key",
-    "reuse_entries",
+    "reuse_unchanged_entries",
     "sum_sessions",
 ]

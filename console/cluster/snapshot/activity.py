@@ -45,7 +45,7 @@ class Effect(StrEnum):
         return self is Effect.STOP or self.is_temporary
 
     @property
-    def lasting_state(self) -> str:
+    def resulting_state(self) -> str:
         """The state of the target until the operator ends it, as text; empty if there is none."""
         return _LASTING_STATES.get(self, "")
 
@@ -85,7 +85,7 @@ def read_effect(stored: object, action: object = "") -> Effect:
     return _EFFECTS.get(str(stored or action).partition("-")[0], Effect.OTHER)
 
 
-def read_old_activity(lease_text: str, find_node: Callable[[str], object]) -> Activity:
+def parse_legacy_activity(lease_text: str, find_node: Callable[[str], object]) -> Activity:
     """The same fallback for a lease of version 0.1.0, whose text begins with a title such as `Restart db2: `."""
     verb, *rest = lease_text.partition(":")[0].split() or [""]
     return Activity(verb.lower(), next(filter(find_node, rest), ""), read_effect(None, verb.lower()))

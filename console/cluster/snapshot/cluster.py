@@ -4,16 +4,16 @@ from datetime import datetime, timedelta
 
 from msgspec import field
 
-from console.cluster.base.freshness import NOT_READ_YET
+from console.cluster.base.freshness import NOT_READ_YET_REASON
 from console.cluster.base.immutable import Immutable, Uncompared
-from console.cluster.base.times import format_clock, format_time
+from console.cluster.base.times import format_time, format_time_of_day
 from console.cluster.snapshot.activity import Activity
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest
 from console.cluster.snapshot.installation import Installation
 from console.cluster.snapshot.node import Node
 from console.cluster.snapshot.pools import AppServer, Backend, Balancer
 from console.cluster.snapshot.replica_set import Member, ReplicaSet, SpareMember
-from console.cluster.snapshot.service import ConsoleState, Service
+from console.cluster.snapshot.service import ConsoleState, ServiceAvailability
 from console.cluster.snapshot.states import Admin, Severity
 from console.cluster.snapshot.traffic import Load, Probe
 from console.cluster.text import pluralize
@@ -79,7 +79,7 @@ class SetChange(Immutable, kw_only=True):
     """Seconds since then, both by the clock of the replica set."""
 
 
-class Stop(Immutable, kw_only=True):
+class PlannedStop(Immutable, kw_only=True):
     """Who has stopped the service of a node, why, and when."""
 
     owner: str
@@ -103,13 +103,13 @@ class Hold(Immutable, kw_only=True):
     """When it should be back in service; None: no end."""
     stopped: bool = False
     """Its service was stopped, too: the action `start` ends the hold."""
-    later_stop: Stop | None = None
+    later_stop: PlannedStop | None = None
     """Its service was stopped during this hold: `start` ends only the stop."""
 
     @property
-    def stop(self) -> Stop | None:
+    def stop(self) -> PlannedStop | None:
         """None if no operator has stopped the service."""
-        return Stop(owner=self.owner, reason=self.reason, since=self.since) if self.stopped else self.later_stop
+        return PlannedStop(owner=self.owner, reason=self.reason, since=self.since) if self.stopped else self.later_stop
 
     def describe(self, now: datetime | None = None) -> str:
         """`drain set by ann@bastion1 at 02:00 UTC, until 2026-11-24 02:00 UTC: kernel`; `now` as in `format_time`."""
@@ -160,7 +160,7 @@ class Snapshot(Immutable, kw_only=True):
     replica_set: ReplicaSet = field(default_factory=ReplicaSet)
     nodes: tuple[Node, ...] = ()
     tolerance: FaultTolerance = FaultTolerance()
-    service: Service = Service()
+    service: ServiceAvailability = ServiceAvailability()
     probes: tuple[Probe, ...] = ()
     console: ConsoleState = ConsoleState()
     findings: tuple[Finding, ...] = ()
@@ -192,7 +192,7 @@ class Snapshot(Immutable, kw_only=True):
         """Until when the lease is valid; empty if it is free."""
         if self.lease is None:
             return ""
-        return f"lease until {format_clock(self.at + timedelta(seconds=self.lease.left_s))} unless renewed"
+        return f"lease until {format_time_of_day(self.at + timedelta(seconds=self.lease.left_s))} unless renewed"
 
     def app_server(self, name: str) -> AppServer | None:
         return next((server for server in self.app_servers if server.name == name), None)
@@ -204,7 +204,7 @@ class Snapshot(Immutable, kw_only=True):
     def get_inspection(self, request: InspectionRequest) -> Inspection:
         """The latest result of a request; before the first one, an inspection without facts."""
         found = (inspection for inspection in self.inspections if inspection.request == request)
-        return next(found, Inspection(request=request, problem=NOT_READ_YET))
+        return next(found, Inspection(request=request, problem=NOT_READ_YET_REASON))
 
     def get_member_name(self, address: str) -> str:
         """The name of the member at an address; the address itself if there is none."""
@@ -224,7 +224,7 @@ class Snapshot(Immutable, kw_only=True):
     def find_hold(self, name: str) -> Hold | None:
         return next((hold for hold in self.holds if hold.target == name), None)
 
-    def find_stop(self, name: str) -> Stop | None:
+    def find_planned_stop(self, name: str) -> PlannedStop | None:
         """The recorded stop of a node; None if there is none."""
         hold = self.find_hold(name)
         return hold.stop if hold else None

@@ -61,6 +61,6 @@ class DiskFacts(Immutable, kw_only=True):
         return next((found for found in self.layers if found.layer == layer), None)
 
     @property
-    def sized_layer(self) -> LayerSize:
+    def resize_target_layer(self) -> LayerSize:
         """The layer whose size an operator gives: the logical volume if there is one, otherwise the disk."""
         return next((found for found in self.layers if found.layer.kind is LayerKind.LOGICAL_VOLUME), self.layers[0])

@@ -14,7 +14,7 @@ _IGNORED_FIELDS = {"server", "address", "position", "options", "sessions", "queu
 _get_entry_state = attrgetter(*(name for name in list_compared_fields(PoolMember) if name not in _IGNORED_FIELDS))
 
 
-class ServerEntries(tuple[PoolMember, ...]):
+class ServerPoolEntries(tuple[PoolMember, ...]):
     """The entries of one server in all pools; their state is determined only once."""
 
     @cached_property
@@ -22,13 +22,13 @@ class ServerEntries(tuple[PoolMember, ...]):
         return _intern_state(tuple(map(_get_entry_state, self)))
 
 
-def reuse_entries(before: tuple[PoolMember, ...], entries: Sequence[PoolMember]) -> ServerEntries:
+def reuse_unchanged_entries(before: tuple[PoolMember, ...], entries: Sequence[PoolMember]) -> ServerPoolEntries:
     """The new entries of a server; if they equal the previous ones, their cached state is kept."""
-    if not isinstance(before, ServerEntries) or len(before) != len(entries):
-        return ServerEntries(entries)
+    if not isinstance(before, ServerPoolEntries) or len(before) != len(entries):
+        return ServerPoolEntries(entries)
     if all(map(is_, before, entries)):
         return before
-    after = ServerEntries(entries)
+    after = ServerPoolEntries(entries)
     if "state" in vars(before) and after == before:
         vars(after)["state"] = before.state
     return after
@@ -36,7 +36,7 @@ def reuse_entries(before: tuple[PoolMember, ...], entries: Sequence[PoolMember])
 
 def get_state_key(entries: Sequence[PoolMember]) -> object:
     """The same object for entries that differ only in the server's name and address, and in numbers."""
-    return entries.state if isinstance(entries, ServerEntries) else ServerEntries(entries).state
+    return entries.state if isinstance(entries, ServerPoolEntries) else ServerPoolEntries(entries).state
 
 
 @lru_cache(maxsize=STATE_CACHE_SIZE)

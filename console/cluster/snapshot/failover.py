@@ -1,5 +1,7 @@
 """The program that moves virtual addresses between the hosts of the load balancers."""
 
+from msgspec import field
+
 from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.snapshot.states import ServiceState
 
@@ -18,7 +20,7 @@ class VirtualRouter(Immutable, kw_only=True):
     """It takes the addresses from a running host with a lower priority."""
     check_weights: tuple[int, ...] = ()
     """One for each check: negative is added to the priority on failure, positive on success; 0 ends `is_eligible`."""
-    interval_s: float = 1.0
+    advertisement_interval_s: float = field(name="interval_s", default=1.0)
     """The time between two announcements of the holder."""
 
 
@@ -40,7 +42,7 @@ class Failover(Immutable, kw_only=True):
     program: str = ""
     """Set by the console, like the ages: the name of the plugin."""
     age_s: Uncompared[float | None] = None
-    change_age_s: Uncompared[float | None] = None
+    address_change_age_s: Uncompared[float | None] = field(name="change_age_s", default=None)
     """The age of the first read with these `held_addresses`; None if no read had others."""
 
     @property
@@ -64,7 +66,7 @@ class Failover(Immutable, kw_only=True):
         """None also while the program does not run."""
         return next((router for router in self.routers if self.is_running and address in router.addresses), None)
 
-    def can_hold(self, address: str) -> bool:
+    def can_hold_address(self, address: str) -> bool:
         router = self.find_router(address)
         return router is not None and router.is_eligible
 
@@ -75,7 +77,7 @@ class Failover(Immutable, kw_only=True):
             return "holder"
         if not self.is_running:
             return str(self.state)
-        return "unknown" if self.reason else "standby" if all(map(self.can_hold, self.addresses)) else "fault"
+        return "unknown" if self.reason else "standby" if all(map(self.can_hold_address, self.addresses)) else "fault"
 
     def describe(self) -> str:
         """`holds 10.0.0.9`, `standby`, or `unknown: REASON`."""

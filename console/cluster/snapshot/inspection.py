@@ -3,12 +3,14 @@
 from datetime import datetime
 from enum import StrEnum
 
+from msgspec import field
+
 from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.snapshot.disk import DiskFacts
 from console.cluster.snapshot.running import RunningOperation
 
 
-class Topic(StrEnum):
+class InspectionTopic(StrEnum):
     """What an inspection reads."""
 
     RELOAD = "reload"
@@ -29,7 +31,7 @@ class Topic(StrEnum):
 class InspectionRequest(Immutable):
     """What to read, and where."""
 
-    topic: Topic
+    topic: InspectionTopic
     member: str
     """The name of its node; empty for the whole set."""
     path: str = ""
@@ -47,7 +49,7 @@ class DataDirectory(Immutable):
     """Differs for the same path on another host or file system."""
 
 
-class OldData(StrEnum):
+class OldDataState(StrEnum):
     """The state of the files that a resync moves aside."""
 
     NONE = "none"
@@ -56,27 +58,27 @@ class OldData(StrEnum):
     PARTLY_DELETED = "partly deleted"
 
 
-class DataFacts(Immutable, kw_only=True):
+class DataDirectoryInfo(Immutable, kw_only=True):
     """The data directory of a member."""
 
     directory: DataDirectory
-    old_data: OldData = OldData.NONE
-    old_path: str
-    old_bytes: int = 0
+    old_data: OldDataState = OldDataState.NONE
+    old_data_path: str = field(name="old_path")
+    old_data_bytes: int = field(name="old_bytes", default=0)
     moved_at_s: int = 0
     """When the old data was moved, in seconds since 1970."""
     free_bytes: Uncompared[int]
-    source_bytes: Uncompared[int | None] = None
+    primary_data_bytes: Uncompared[int | None] = field(name="source_bytes", default=None)
     """The disk space that the Primary uses for data, indexes and oplog."""
 
 
-class OplogFacts(Immutable, kw_only=True):
+class OplogInfo(Immutable, kw_only=True):
     """The limits of a member's oplog."""
 
     size_bytes: int
     used_bytes: Uncompared[int]
     retention_hours: float = 0.0
-    stored_hours: float | None = None
+    configured_retention_hours: float | None = field(name="stored_hours", default=None)
     """The retention in its configuration file; None if that has none."""
     config_path: str = ""
     config_problem: str = ""
@@ -107,12 +109,12 @@ class Certificate(Immutable, kw_only=True):
     expires_at: datetime
 
 
-class CertificateFacts(Immutable, kw_only=True):
+class CertificateInfo(Immutable, kw_only=True):
     """The certificate that a new connection to a member gets, and the one in its file."""
 
     path: str
-    served: Certificate
-    stored: Certificate
+    in_use: Certificate = field(name="served")
+    on_disk: Certificate = field(name="stored")
     defects: tuple[str, ...] = ()
     """Why clients or members would reject the stored one."""
 
@@ -122,11 +124,11 @@ class Inspection(Immutable, kw_only=True):
 
     request: InspectionRequest
     problem: str = ""
-    data: DataFacts | None = None
-    oplog: OplogFacts | None = None
+    data: DataDirectoryInfo | None = None
+    oplog: OplogInfo | None = None
     cache: CacheFacts | None = None
     disk: DiskFacts | None = None
-    certificate: CertificateFacts | None = None
+    certificate: CertificateInfo | None = None
     operation: RunningOperation | None = None
     """None if it does not run."""
     backup_lock: str = ""
@@ -134,6 +136,6 @@ class Inspection(Immutable, kw_only=True):
     age_s: Uncompared[float | None] = None
 
     @property
-    def source(self) -> str:
+    def request_key(self) -> str:
         """A unique name for its request."""
         return repr(self.request)

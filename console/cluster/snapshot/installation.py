@@ -2,10 +2,12 @@
 
 from enum import StrEnum
 
+from msgspec import field
+
 from console.cluster.base.immutable import Immutable
 
 
-class ItemKind(StrEnum):
+class ComparedItemKind(StrEnum):
     """What is compared."""
 
     KEY = "key file"
@@ -16,7 +18,7 @@ class ItemKind(StrEnum):
 class ComparedItem(Immutable, kw_only=True):
     """One thing that must be equal on all application servers."""
 
-    kind: ItemKind
+    kind: ComparedItemKind
     path: str
     value: str = ""
     """The version, or a label that is equal for equal files within one console; empty if it was not read."""
@@ -35,7 +37,7 @@ class Installation(Immutable, kw_only=True):
 
     node: str
     items: tuple[ComparedItem, ...] = ()
-    runs_tasks: bool | None = None
+    runs_background_tasks: bool | None = field(name="runs_tasks", default=None)
     """Whether it runs the background tasks; None if unknown."""
     reason: str = ""
     """Why nothing was read."""

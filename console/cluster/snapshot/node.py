@@ -2,6 +2,8 @@
 
 from typing import Any
 
+from msgspec import field
+
 from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.snapshot.past import AutomaticRestart
 from console.cluster.snapshot.states import Health, ServiceState
@@ -44,7 +46,7 @@ class Node(Immutable, kw_only=True):
     load1: Uncompared[float | None] = None
     cpus_used: Uncompared[float | None] = None
     """CPUs that this node itself keeps busy: its service where that is measured, else its host; None while unknown."""
-    cpus_used_reason: Uncompared[str] = ""
+    cpu_usage_error: Uncompared[str] = field(name="cpus_used_reason", default="")
     """Why `cpus_used` is unknown."""
     boot_id: str = ""
     """Changes when the host is rebooted; empty while unknown."""
@@ -59,7 +61,7 @@ class Node(Immutable, kw_only=True):
     has_service: bool = False
     """The cluster file configures its service."""
     service: ServiceState = ServiceState.UNKNOWN
-    service_reason: str = ""
+    service_state_reason: str = field(name="service_reason", default="")
     service_denial_reason: str = ""
     """Why the user may not start and stop it."""
     stop_timeout_s: float | None = None
@@ -67,16 +69,16 @@ class Node(Immutable, kw_only=True):
     service_restarting: bool = False
     """It has exited, and the service manager will start it again."""
     automatic_restart: Uncompared[AutomaticRestart | None] = None
-    service_age_s: Uncompared[float | None] = None
+    service_state_age_s: Uncompared[float | None] = field(name="service_age_s", default=None)
     has_size: bool = False
     """The cluster file configures its size."""
     has_disk: bool = False
     """The cluster file configures how its disk is enlarged."""
     size: Size | None = None
     """None if it could not be read."""
-    size_reason: str = ""
+    size_read_error: str = field(name="size_reason", default="")
     resize_denial_reason: str = ""
-    size_age_s: Uncompared[float | None] = None
+    size_reading_age_s: Uncompared[float | None] = field(name="size_age_s", default=None)
     can_resize_live: bool = False
     """A new size takes effect at once; otherwise at the next start of the service."""
     max_size: Size = Size()
@@ -88,5 +90,5 @@ class Node(Immutable, kw_only=True):
         """The state of its service, with the reason if there is one."""
         if not self.has_service:
             return "not configured"
-        reason = self.service_reason
+        reason = self.service_state_reason
         return str(self.service) if reason in ("", str(self.service)) else f"{self.service}: {reason}"

@@ -2,6 +2,8 @@
 
 from datetime import datetime
 
+from msgspec import field
+
 from console.cluster.base.immutable import Immutable
 
 
@@ -18,9 +20,9 @@ class PastElection(Immutable, kw_only=True):
     """An election that was won. Members are given by their addresses in the configuration."""
 
     term: int
-    stopped_at: datetime
+    writes_stopped_at: datetime = field(name="stopped_at")
     """The last write before it."""
-    resumed_at: datetime
+    writes_resumed_at: datetime = field(name="resumed_at")
     winner: str = ""
     """Empty if no member remembers it."""
     voters: tuple[str, ...] = ()
@@ -34,13 +36,13 @@ class MemberHistory(Immutable, kw_only=True):
 
     address: str
     started_at: datetime | None = None
-    returned_at: datetime | None = None
+    reconnected_at: datetime | None = field(name="returned_at", default=None)
     """When the other members reached it again."""
-    lost_at: datetime | None = None
+    contact_lost_at: datetime | None = field(name="lost_at", default=None)
     """Its last heartbeat, if it is down."""
 
 
-class SetHistory(Immutable, kw_only=True):
+class ReplicaSetHistory(Immutable, kw_only=True):
     """What the members of a replica set remember."""
 
     elections: tuple[PastElection, ...] = ()

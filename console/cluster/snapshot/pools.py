@@ -86,7 +86,7 @@ class PoolMember(Immutable, kw_only=True):
         return self.known and self.admin is Admin.READY and usable
 
     @property
-    def impaired(self) -> bool:
+    def is_impaired(self) -> bool:
         """It fails real requests or cannot take more, whatever its health check reports."""
         return self.fault is not None or self.saturated
 
@@ -191,7 +191,7 @@ class AppServer(Immutable, kw_only=True):
         return self.health is Health.UP and bool(serving) and not any(entry.fault for entry in serving)
 
     @property
-    def known_entries(self) -> list[PoolMember]:
+    def known_pool_entries(self) -> list[PoolMember]:
         """Its entries on the load balancers that answer."""
         return [entry for entry in self.entries if entry.known]
 
@@ -235,13 +235,13 @@ class Balancer(Immutable, kw_only=True):
     @property
     def accepts_clients(self) -> bool:
         """It is not known to be down, or to have a closed or full frontend."""
-        return self.health is not Health.DOWN and not any(route.blocked for route in self.facts.frontends)
+        return self.health is not Health.DOWN and not any(route.is_blocking_clients for route in self.facts.frontends)
 
     @property
     def can_take_over(self) -> bool:
         """It accepts clients, and its host has or would take their virtual addresses."""
         host = self.failover
-        return self.accepts_clients and (host is None or all(map(host.can_hold, host.addresses)))
+        return self.accepts_clients and (host is None or all(map(host.can_hold_address, host.addresses)))
 
     def find_backend(self, backend: str) -> Backend | None:
         return next((pool for pool in self.pools if pool.name == backend), None)

@@ -2,9 +2,11 @@
 
 from datetime import date, datetime
 
+from msgspec import field
+
 from console.cluster.base.immutable import Immutable, Uncompared
-from console.cluster.snapshot.past import SetHistory
-from console.cluster.snapshot.service import NEARLY_FULL_SHARE
+from console.cluster.snapshot.past import ReplicaSetHistory
+from console.cluster.snapshot.service import NEARLY_FULL_RATIO
 from console.cluster.snapshot.states import Health, MemberState
 
 
@@ -18,7 +20,7 @@ class PeerView(Immutable, kw_only=True):
     """The last heartbeat message, where there is one."""
     heartbeat_age_s: Uncompared[float | None] = None
     lag_s: Uncompared[float | None] = None
-    up_s: Uncompared[float | None] = None
+    uptime_s: Uncompared[float | None] = field(name="up_s", default=None)
     """For how long it has been seen as up; for the member itself, the age of its process."""
 
 
@@ -42,7 +44,7 @@ class Connections(Immutable, kw_only=True):
     @classmethod
     def from_usage(cls, used: int, limit: int, *, rejects: bool = False) -> "Connections":
         """Compute the level from the numbers; a client needs two connections, one of them to monitor the member."""
-        is_near_limit = used >= NEARLY_FULL_SHARE * limit
+        is_near_limit = used >= NEARLY_FULL_RATIO * limit
         is_exhausted = is_near_limit and (rejects or limit - used < 2)
         return cls(used=used, limit=limit, is_near_limit=is_near_limit, is_exhausted=is_exhausted)
 
@@ -51,7 +53,7 @@ class Rollback(Immutable, kw_only=True):
     """A member has discarded writes that the new Primary does not have."""
 
     at: datetime
-    time_known: bool = True
+    is_time_known: bool = field(name="time_known", default=True)
     """False if `at` is only the earliest possible time."""
     writes: int | None = None
     """The number of discarded operations, if known."""
@@ -237,16 +239,16 @@ class WriteProbe(Immutable, kw_only=True):
     error: str = ""
     failed_twice: bool = False
     """The write before it failed too."""
-    refusal: str = ""
+    refusal_reason: str = field(name="refusal", default="")
     """Why this console may not write; that says nothing about clients."""
     age_s: Uncompared[float] = 0.0
     """Its age when the member was read."""
 
 
-class SetFacts(Immutable, kw_only=True):
+class ReplicaSetFacts(Immutable, kw_only=True):
     """Facts about the whole set. Each is None, or the value from the most authoritative member that reports one."""
 
-    chaining: bool | None = None
+    is_chaining_allowed: bool | None = field(name="chaining", default=None)
     """Whether a secondary may copy from another secondary."""
     commit_wait_s: float | None = None
     """How long the oldest write on the Primary has waited for a majority; 0 if that is no longer than usual.
@@ -289,8 +291,8 @@ class ReplicaSet(Immutable, kw_only=True):
     """The default write concern; None while unknown."""
     elections_last_minute: Uncompared[int] = 0
     """Elections in the last minute, as seen by this console."""
-    facts: SetFacts = SetFacts()
-    history: Uncompared[SetHistory | None] = None
+    facts: ReplicaSetFacts = ReplicaSetFacts()
+    history: Uncompared[ReplicaSetHistory | None] = None
     """None until it has been read."""
 
     @property

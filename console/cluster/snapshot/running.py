@@ -1,5 +1,7 @@
 """What clients are running on a member. None of these values holds a value of a query."""
 
+from msgspec import field
+
 from console.cluster.base.immutable import Immutable, Uncompared
 
 
@@ -19,7 +21,7 @@ class RunningOperation(Immutable, kw_only=True):
     """Its fields and operators, with `?` for each value; empty in a snapshot."""
     waits_for_lock: bool = False
     may_write: bool = False
-    protection: str = ""
+    protection_reason: str = field(name="protection", default="")
     """Why it must not be ended; empty if it may."""
 
 

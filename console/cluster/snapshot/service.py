@@ -3,16 +3,18 @@
 from datetime import timedelta
 from enum import StrEnum
 
+from msgspec import field
+
 from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.snapshot.past import FailurePeriod
 
-NEARLY_FULL_SHARE = 0.8
+NEARLY_FULL_RATIO = 0.8
 """The share of a connection limit from which there is a warning."""
 CERT_WARNING_PERIOD = timedelta(days=14)
 """The automatic renewal of a certificate usually begins 30 days before its end, so it has failed by then."""
 
 
-class Result(StrEnum):
+class SuccessState(StrEnum):
     """Whether the operations of clients succeed."""
 
     YES = "yes"
@@ -21,10 +23,10 @@ class Result(StrEnum):
     NOT_MEASURED = "not measured"
 
 
-class Answer(Immutable, kw_only=True):
+class Availability(Immutable, kw_only=True):
     """Whether requests, or writes, succeed."""
 
-    result: Result = Result.NOT_MEASURED
+    result: SuccessState = SuccessState.NOT_MEASURED
     evidence: Uncompared[str] = "not read yet"
     """What shows it, or why it is not measured; a phrase without a full stop."""
     headline_value: Uncompared[str] = ""
@@ -35,9 +37,9 @@ class Answer(Immutable, kw_only=True):
     """Another reading may change the result, so commands that run once take one."""
 
     @property
-    def failing(self) -> bool:
+    def is_failing(self) -> bool:
         """Some or all operations fail."""
-        return self.result in (Result.PARTLY, Result.NO)
+        return self.result in (SuccessState.PARTLY, SuccessState.NO)
 
     def describe(self) -> str:
         """The result with its evidence and age."""
@@ -45,17 +47,17 @@ class Answer(Immutable, kw_only=True):
         return f"{self.result} ({self.evidence}{age})"
 
 
-class Service(Immutable, kw_only=True):
+class ServiceAvailability(Immutable, kw_only=True):
     """Both answers. The verdict, runs and runbooks read them, and do not decide again."""
 
-    requests: Answer = Answer()
-    writes: Answer = Answer()
+    requests: Availability = Availability()
+    writes: Availability = Availability()
     request_failures: Uncompared[tuple[FailurePeriod, ...]] = ()
     """Those that have just begun or ended."""
 
     @property
-    def failing(self) -> bool:
-        return self.requests.failing or self.writes.failing
+    def is_failing(self) -> bool:
+        return self.requests.is_failing or self.writes.is_failing
 
     @property
     def pending(self) -> bool:
@@ -63,7 +65,7 @@ class Service(Immutable, kw_only=True):
         return self.requests.pending or self.writes.pending
 
     @property
-    def answers(self) -> dict[str, Answer]:
+    def by_name(self) -> dict[str, Availability]:
         """Both answers, by the name that operators see."""
         return {"requests": self.requests, "writes": self.writes}
 
@@ -71,7 +73,7 @@ class Service(Immutable, kw_only=True):
 class ConsoleState(Immutable, kw_only=True):
     """What has just kept this console from observing the cluster."""
 
-    starved: bool = False
+    is_cpu_starved: bool = field(name="starved", default=False)
     """It gets too little CPU time to keep its deadlines."""
     suspended_s: float = 0.0
     """For how long it did not run."""

@@ -3,8 +3,10 @@
 from datetime import datetime
 from enum import StrEnum
 
+from msgspec import field
+
 from console.cluster.base.immutable import Immutable, Uncompared
-from console.cluster.snapshot.service import Result
+from console.cluster.snapshot.service import SuccessState
 
 
 class Fault(StrEnum):
@@ -21,15 +23,15 @@ class Traffic(Immutable, kw_only=True):
     succeeded: int = 0
     failed: int = 0
     window_s: float = 0.0
-    unanswered: int = 0
+    unanswered_requests: int = field(name="unanswered", default=0)
     """Requests that arrived since the last answer."""
     succeeded_per_s: float = 0.0
     """Between the last two reads only."""
-    pending: bool = False
+    needs_more_readings: bool = field(name="pending", default=False)
     """There are too few reads, or first signs of a fault."""
 
     @property
-    def failed_share(self) -> float:
+    def failure_ratio(self) -> float:
         """From 0 to 1."""
         return self.failed / max(1, self.failed + self.succeeded)
 
@@ -57,7 +59,7 @@ class Route(Immutable, kw_only=True):
     saturated: bool = False
 
     @property
-    def blocked(self) -> bool:
+    def is_blocking_clients(self) -> bool:
         """New clients are refused, or have to wait."""
         return self.closed or self.saturated
 
@@ -69,7 +71,7 @@ class BalancerFacts(Immutable, kw_only=True):
     """Those that lead to the backends of this cluster."""
     backends: tuple[Route, ...] = ()
     """If a plugin reports none, they are the sums of their servers."""
-    pending: bool = False
+    needs_more_readings: bool = field(name="pending", default=False)
     """Set by the console: the next reads may show a fault of a frontend, backend or server."""
     worker_id: Uncompared[int | None] = None
     """A number that each reload changes; only needed if the process ID stays."""
@@ -101,13 +103,13 @@ class Probe(Immutable, kw_only=True):
     name: str
     balancer: str = ""
     """The load balancer whose own address it is; empty for an address of the whole site."""
-    result: Result = Result.NOT_MEASURED
+    result: SuccessState = SuccessState.NOT_MEASURED
     failure: ProbeFailure | None = None
     reason: Uncompared[str] = ""
     certificate_expires_at: datetime | None = None
     latency_ms: Uncompared[float | None] = None
     traffic: Uncompared[Traffic] = Traffic()
-    sent: Uncompared[int] = 0
+    sent_requests: Uncompared[int] = field(name="sent", default=0)
     """Requests since this console started."""
     age_s: Uncompared[float | None] = None
 

@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 from console.cluster.identity import DUPLICATE_ADDRESS_MESSAGE, is_ip
 from console.ports.config.clusterfile import ClusterTable
 
-EXPECTED_HOST_TEXT = "expected a host name or an IP address alone"
+HOST_FORMAT_HINT = "expected a host name or an IP address alone"
 MAX_PORT = 65535
 
 
@@ -27,14 +27,14 @@ def _check_address(address: str) -> str:
     if is_ip(address):
         return ""
     if not address.strip() or re.search(r"\s", address.strip()):
-        return f"{EXPECTED_HOST_TEXT}, got '{address}'"
+        return f"{HOST_FORMAT_HINT}, got '{address}'"
     parts = urlsplit(address.strip() if "://" in address else f"//{address.strip()}")
     host = parts.hostname or ""
     try:
         port = parts.port
     except ValueError:
-        return f"{EXPECTED_HOST_TEXT}, got '{address}'"
+        return f"{HOST_FORMAT_HINT}, got '{address}'"
     if address == host or address.lower() == host:
         return ""
     fix = f'address = "{host}"' + (f" and port = {port}" if port else "")
-    return f"{EXPECTED_HOST_TEXT}, got '{address}'" + (f"; write {fix}" if host else "")
+    return f"{HOST_FORMAT_HINT}, got '{address}'" + (f"; write {fix}" if host else "")

@@ -153,7 +153,7 @@ class ClusterFile:
             _require_unique("$.balancers", [str(balancer.get("name", "")) for balancer in table.balancers])
             _check_probes(table)
             _check_failover(table)
-            _require_unique("$.journal", [get_copy_name(copy) for copy in table.journal], required_key="plugin")
+            _require_unique("$.journal", [get_journal_copy_name(copy) for copy in table.journal], required_key="plugin")
         except (ClusterFileError, InvalidValueError) as error:
             raise ClusterFileError(f"{path}: {error}") from None
         file = cls(table, path, plugins)
@@ -206,7 +206,7 @@ class ClusterFile:
         return sanitize(layout)
 
     @cached_property
-    def shell_names(self) -> dict[str, str]:
+    def shell_hosts_by_node(self) -> dict[str, str]:
         """The shell name of each node that has a shell."""
         return {node.name: node.ssh or node.name for node in self.table.nodes if self.has_shell(node)}
 
@@ -235,7 +235,7 @@ class ClusterFile:
 
             tables = {str(item): {**table, key: item} for item in items}
             return ServiceGroup({item: self.make_plugin(port, tables[item], key_path, name, shells) for item in tables})
-        hosts = self.shell_names if shells or port == "shell" else {}
+        hosts = self.shell_hosts_by_node if shells or port == "shell" else {}
         context = Context(name=name, shells=shells, nodes=self._addresses, lines=self.layout.nodes, hosts=hosts)
         try:
             instance = provider(_convert(settings, provider.Settings, key_path, self.secrets), context)
@@ -246,10 +246,10 @@ class ClusterFile:
             raise ClusterFileError(f"{self.path}: {key_path}: {error}") from None
 
 
-T = TypeVar("T")
+DecodedT = TypeVar("DecodedT")
 
 
-def _convert(raw: object, target: type[T], key_path: str, secrets: list[Secret]) -> T:
+def _convert(raw: object, target: type[DecodedT], key_path: str, secrets: list[Secret]) -> DecodedT:
     def decode_secret(kind: type, value: object) -> Secret:
         if kind is not Secret:
             raise NotImplementedError(f"no rule to decode {kind}")
@@ -262,7 +262,7 @@ def _convert(raw: object, target: type[T], key_path: str, secrets: list[Secret])
         raise ClusterFileError(str(error)) from None
 
 
-def get_copy_name(copy: Mapping[str, Any]) -> str:
+def get_journal_copy_name(copy: Mapping[str, Any]) -> str:
     """The name of a `[[journal]]` table, or else that of its plugin."""
     return str(copy.get("name") or copy.get("plugin", ""))
 

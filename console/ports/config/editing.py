@@ -9,6 +9,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from msgspec import field
+
 from console.cluster.base.immutable import Immutable
 from console.ports.config.clusterfile import MAX_FILE_BYTES, ClusterFileError
 from console.ports.system.files import read_limited
@@ -22,7 +24,7 @@ class NewNode(Immutable, kw_only=True):
     address: str
     """With a port if the operator gave one."""
     domain: str
-    lines: str
+    toml_text: str = field(name="lines")
     """Its `[[nodes]]` table once it has joined the cluster."""
     path: str
     write_problem: str = ""
@@ -31,10 +33,10 @@ class NewNode(Immutable, kw_only=True):
     @property
     def spare_lines(self) -> str:
         """Its table until then."""
-        return f"{self.lines}spare = true\n"
+        return f"{self.toml_text}spare = true\n"
 
     @property
-    def arguments(self) -> list[str]:
+    def cli_arguments(self) -> list[str]:
         """The arguments that name it on the command line."""
         return [f"{self.name}={self.address}", *([f"--domain={self.domain}"] if self.domain else [])]
 
@@ -74,7 +76,7 @@ def _remove_spare_setting(text: str, node: NewNode) -> str:
     import tomlkit
 
     newline = "\r\n" if "\r\n" in text else "\n"
-    old, new = (lines.replace("\n", newline) for lines in (node.spare_lines, node.lines))
+    old, new = (lines.replace("\n", newline) for lines in (node.spare_lines, node.toml_text))
     if old in text:  # tomlkit would move the table to those of the other nodes
         return text.replace(old, new)
     document: Any = tomlkit.parse(text)
@@ -113,7 +115,7 @@ def save_node(node: NewNode, *, spare: bool = False) -> None:
 
 def _add_to_file(path: Path, node: NewNode, *, spare: bool) -> None:
     content = read_limited(path, MAX_FILE_BYTES)
-    listed, [table] = parse_toml(decode_text(content)).get("nodes", []), parse_toml(node.lines)["nodes"]
+    listed, [table] = parse_toml(decode_text(content)).get("nodes", []), parse_toml(node.toml_text)["nodes"]
     if not isinstance(listed, list):
         raise TextError("its `nodes` are not a list of tables")
     is_spare = {**table, "spare": True} in listed
@@ -124,7 +126,9 @@ def _add_to_file(path: Path, node: NewNode, *, spare: bool) -> None:
     mark, encoding = next((pair for pair in BYTE_ORDER_MARKS if content.startswith(pair[0])), (b"", "utf-8"))
     text = content.removeprefix(mark).decode(encoding, "surrogateescape")
     text = (
-        _remove_spare_setting(text, node) if is_spare else append_node(text, node.spare_lines if spare else node.lines)
+        _remove_spare_setting(text, node)
+        if is_spare
+        else append_node(text, node.spare_lines if spare else node.toml_text)
     )
     _replace_file(path, mark + text.encode(encoding, "surrogateescape"))
 

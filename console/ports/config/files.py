@@ -18,11 +18,11 @@ READ_CHUNK_SCRIPT = 'exec <"$1" || exit; tail -c "+$2" | head -c "$3" | base64'
 """Prints some bytes of a file, from a position that counts from 1."""
 CHUNK_BYTES = 180_000
 """Shells return at most 256 KiB, and base64 needs a third more."""
-COPY_HINT = "copy it to this machine, and give the path of the copy"
+COPY_FILE_HINT = "copy it to this machine, and give the path of the copy"
 TOO_LARGE_MESSAGE = f"larger than {CONFIG_LIMIT_BYTES // 1024} KiB: check that this is the right file, or shorten it"
 FIX_BY_ERROR = {
     "No such file or directory": "check the path on that host",
-    "Permission denied": f"make it readable for this user there, or {COPY_HINT}",
+    "Permission denied": f"make it readable for this user there, or {COPY_FILE_HINT}",
 }
 
 
@@ -56,7 +56,7 @@ class RemoteFiles:
     async def read(self, path: str) -> str:
         size = parse_digits((await self._run(path, "stat", "-L", "-c", "%s", "--", path)).strip())
         if size is None:
-            raise Unread(f"{path} on {self.host} cannot be read: `stat` printed no size there; {COPY_HINT}")
+            raise Unread(f"{path} on {self.host} cannot be read: `stat` printed no size there; {COPY_FILE_HINT}")
         if size > CONFIG_LIMIT_BYTES:
             raise Unread(f"{path} on {self.host}: {TOO_LARGE_MESSAGE}")
         raw = bytearray()
@@ -68,7 +68,7 @@ class RemoteFiles:
             except ValueError:
                 chunk = b""
             if not chunk:
-                raise Unread(f"{path} on {self.host} was only read in part: {COPY_HINT}")
+                raise Unread(f"{path} on {self.host} was only read in part: {COPY_FILE_HINT}")
             raw += chunk
         return _decode(f"{path} on {self.host}", bytes(raw))
 
@@ -82,7 +82,7 @@ class RemoteFiles:
             raise Unread(str(error)) from None
         if result.status:
             reason = clean(result.stderr.strip().rpartition(": ")[2] or f"{argv[0]} ended with status {result.status}")
-            raise Unread(f"{path} on {self.host} cannot be read: {reason}; {FIX_BY_ERROR.get(reason, COPY_HINT)}")
+            raise Unread(f"{path} on {self.host} cannot be read: {reason}; {FIX_BY_ERROR.get(reason, COPY_FILE_HINT)}")
         return result.stdout
 
 

@@ -16,7 +16,7 @@ class Machine(Immutable):
     server: WrittenServer
     """Its name and address, and the port and settings of its health check."""
     other_ports: tuple[int, ...] = ()
-    all_ports: bool = False
+    matches_any_port: bool = False
     """It has several ports and no other node has its address, so it is written without a port."""
 
 

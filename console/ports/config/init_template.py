@@ -31,7 +31,7 @@ class BalancerHost(Immutable, kw_only=True):
     """The other host on which a load balancer's configuration was read."""
 
     address: str
-    shell_name: str
+    ssh_destination: str
     """The name to pass to `Shells.on`."""
 
 
@@ -57,17 +57,17 @@ class InitTemplate:
     shell_plugin: str = ""
     health_path: str = ""
     """Empty: the path of a load balancer's check, or only a TCP connection."""
-    token_plugins: Mapping[str, str] = field(default_factory=dict)
+    plugin_by_health_path: Mapping[str, str] = field(default_factory=dict)
     """Plugins with a setting `token`, by the end of the path that they check."""
     token_references: Mapping[str, SecretReference] = field(default_factory=dict)
-    """Where each of `tokens`, and each typed secret, is stored."""
+    """Where each of `health_check_tokens`, and each typed secret, is stored."""
     probe_urls: Sequence[str] = ()
     """The URLs that the operator has given."""
     write_probe: bool = False
     shell_settings: Mapping[str, TomlValue] = field(default_factory=dict)
     inventories: Mapping[str, Inventory] = field(default_factory=dict)
     """By node; empty without discovery."""
-    virtual_probes: Sequence[tuple[Mapping[str, str], str]] = ()
+    virtual_address_probes: Sequence[tuple[Mapping[str, str], str]] = ()
     """The table for each virtual address, and why its test has failed."""
     logins: Mapping[str, Login] = field(default_factory=dict)
     """`monitor` and `operator`."""
@@ -89,10 +89,10 @@ class InitTemplate:
         """By node: its port, its name for SSH, and what was found on its host."""
         settings: dict[str, dict[str, Any]] = {node.name: {} for node in self.nodes}
         for name, host in self.balancer_hosts.items():
-            if host.shell_name != name:
-                settings[name]["ssh"] = host.shell_name
+            if host.ssh_destination != name:
+                settings[name]["ssh"] = host.ssh_destination
         for name, _, machine in list_nodes(self):
-            if machine.server.port is not None and not machine.all_ports:
+            if machine.server.port is not None and not machine.matches_any_port:
                 settings[name]["port"] = machine.server.port
         for name, found in self.inventories.items():
             settings[name].update(found.settings)
@@ -105,12 +105,12 @@ class InitTemplate:
         return sorted({address for found in self.inventories.values() for address in found.virtual_addresses})
 
     @property
-    def lacks_token(self) -> bool:
+    def is_health_token_missing(self) -> bool:
         """An application with its own health plugin was found, but no token for it."""
         applications = {found.application for found in self.inventories.values()} - {""}
-        return bool(applications) and str(self.shared_health["plugin"]) not in applications
+        return bool(applications) and str(self.shared_health_check["plugin"]) not in applications
 
-    def refer_to(self, secret: SecretReference | Secret) -> SecretReference:
+    def get_secret_reference(self, secret: SecretReference | Secret) -> SecretReference:
         """Where a secret is stored; empty until a typed one has been stored."""
         return self.token_references.get(secret.reveal(), {}) if isinstance(secret, Secret) else secret
 
@@ -133,13 +133,13 @@ class InitTemplate:
         return tuple(group_servers(self.servers))
 
     @property
-    def tokens(self) -> tuple[str, ...]:
+    def health_check_tokens(self) -> tuple[str, ...]:
         """The secrets in the paths of the health checks, each once."""
         requests = (_split_request(machine.server, self) for machine in self.machines)
         return tuple(dict.fromkeys(token for _, _, secrets in requests for token in secrets.values()))
 
     @cached_property
-    def shared_health(self) -> Mapping[str, TomlValue]:
+    def shared_health_check(self) -> Mapping[str, TomlValue]:
         """The settings that most health checks have."""
         tables = [_make_health_table(machine.server, self) for machine in self.machines]
         counts = Counter(map(str, tables))
@@ -148,7 +148,7 @@ class InitTemplate:
     @property
     def notes(self) -> tuple[str, ...]:
         """What the operator still has to do."""
-        has_own_check = self.inventories and self.servers and "token" in self.shared_health
+        has_own_check = self.inventories and self.servers and "token" in self.shared_health_check
         notes = [
             f"{name}: {note}"
             for name, _, balancer in self.balancers
@@ -157,9 +157,11 @@ class InitTemplate:
         ]
         notes += [f"{name}: {note}" for name, found in self.inventories.items() for note in found.notes]
         notes += [
-            f"the probe {table['url']} is not active: {reason}" for table, reason in self.virtual_probes if reason
+            f"the probe {table['url']} is not active: {reason}"
+            for table, reason in self.virtual_address_probes
+            if reason
         ]
-        if self.lacks_token:
+        if self.is_health_token_missing:
             notes.append("the application's own health check needs its token: repeat with --health-token FILE")
         notes += [
             f"{server.name} has a loopback address ({server.address} on {name}): give its node one reachable from here"
@@ -174,7 +176,7 @@ class InitTemplate:
             notes.append(
                 "a replica set that requires a login can only be changed if [replica_set.operator] has a user for that"
             )
-        if self.balancers and not self.probe_urls and all(reason for _, reason in self.virtual_probes):
+        if self.balancers and not self.probe_urls and all(reason for _, reason in self.virtual_address_probes):
             notes.append("no probe is active: remove the `#` before the [[probes]] that this machine can reach")
         if not all(self.domains.get(node.name) for node in self.nodes):
             notes.append("failure domains are unknown: set `domain` of each node to its rack or data centre")
@@ -192,7 +194,7 @@ class InitTemplate:
 def _split_request(server: WrittenServer, template: InitTemplate) -> tuple[str, str, dict[str, str]]:
     """The plugin of a health check, its path without secrets, and these secrets by name."""
     path, secrets = split_query(template.health_path or server.check.path)
-    for suffix, plugin in template.token_plugins.items():
+    for suffix, plugin in template.plugin_by_health_path.items():
         is_its_path = path.partition("?")[0].rstrip("/").endswith(suffix)
         if template.health_token:
             return plugin, path if is_its_path else suffix, {}
@@ -217,7 +219,7 @@ def _make_health_table(server: WrittenServer, template: InitTemplate) -> dict[st
     default = {"env": "WK_HEALTH_TOKEN"}
     references = {name: template.token_references.get(token, default) for name, token in secrets.items()}
     if template.health_token:
-        return {**settings, "token": template.refer_to(template.health_token)}
+        return {**settings, "token": template.get_secret_reference(template.health_token)}
     if plugin != "http":
         return {**settings, **({} if check.body_token else {"method": "GET"}), **references}
     if references:
@@ -232,10 +234,10 @@ def _make_health_table(server: WrittenServer, template: InitTemplate) -> dict[st
 def find_health_overrides(machine: Machine, template: InitTemplate) -> dict[str, TomlValue]:
     """The `health` of a server whose check is not the shared one."""
     server = machine.server
-    own, shared = _make_health_table(server, template), dict(template.shared_health)
+    own, shared = _make_health_table(server, template), dict(template.shared_health_check)
     port: dict[str, TomlValue] = {}
     check_port = server.check.port or server.port
-    if check_port and (machine.all_ports or check_port != server.port):
+    if check_port and (machine.matches_any_port or check_port != server.port):
         port = {"port": check_port}
     if own["plugin"] != shared["plugin"] or shared.keys() - own.keys():
         return {**own, **port}
@@ -248,12 +250,12 @@ def list_nodes(template: InitTemplate) -> Iterator[tuple[str, tuple[str, ...], M
     """Each host once: servers by their names in the load balancers, members by their host names."""
     taken = {name: 1 for name, _, _ in template.balancers}
     for machine in template.machines:
-        yield make_unique(machine.server.name, taken), ("app",), machine
+        yield make_unique_name(machine.server.name, taken), ("app",), machine
     for member in template.replica_set[1].members if template.replica_set else ():
-        yield make_unique(member.name, taken), ("member",), Machine(member)
+        yield make_unique_name(member.name, taken), ("member",), Machine(member)
 
 
-def make_unique(name: str, taken: dict[str, int]) -> str:
+def make_unique_name(name: str, taken: dict[str, int]) -> str:
     """The name, with a number if it is taken; `taken` has the last number of each name."""
     unique = name
     while unique in taken:

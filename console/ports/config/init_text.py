@@ -14,7 +14,7 @@ from console.ports.config.init_template import (
     TomlValue,
     find_health_overrides,
     list_nodes,
-    make_unique,
+    make_unique_name,
 )
 
 
@@ -48,7 +48,7 @@ def _render_lines(template: InitTemplate) -> Iterator[str]:
     yield from _render_probes(template)
     if template.servers:
         yield "\n[health]"
-        yield from _render_pairs(template.shared_health)
+        yield from _render_pairs(template.shared_health_check)
     if found := next((found for found in template.inventories.values() if found.application), None):
         yield "\n[application]"
         yield from _render_pairs(found.application_settings)
@@ -60,7 +60,7 @@ def _render_lines(template: InitTemplate) -> Iterator[str]:
 
 def _render_login(template: InitTemplate, use: str) -> Iterator[str]:
     login = template.logins[use]
-    return _render_pairs({"username": login.username, "password": template.refer_to(login.password)})
+    return _render_pairs({"username": login.username, "password": template.get_secret_reference(login.password)})
 
 
 def _render_operator(template: InitTemplate) -> Iterator[str]:
@@ -99,7 +99,7 @@ def _render_nodes(template: InitTemplate) -> Iterator[str]:
 
 def _render_ports(machine: Machine) -> Iterator[str]:
     server = machine.server
-    if machine.all_ports:
+    if machine.matches_any_port:
         ports = ", ".join(str(port) for port in (server.port, *machine.other_ports) if port)
         yield f"# No `port`: changes apply to all pool entries with this address ({ports})."
     elif machine.other_ports:
@@ -110,20 +110,22 @@ def _render_probes(template: InitTemplate) -> Iterator[str]:
     """Guessed addresses are comments: one that does not work from this machine would be a false alarm."""
     active = [
         *({"url": url} for url in template.probe_urls),
-        *(t for t, reason in template.virtual_probes if not reason),
+        *(t for t, reason in template.virtual_address_probes if not reason),
     ]
     for probe in active:
         yield "\n[[probes]]"
         yield from _render_pairs(probe)
-    guesses = [*(table for table, _ in template.virtual_probes), *_propose_probes(template)]
-    proposals = dict.fromkeys(tuple(table.items()) for table in guesses if (table, "") not in template.virtual_probes)
+    guesses = [*(table for table, _ in template.virtual_address_probes), *_propose_probes(template)]
+    proposals = dict.fromkeys(
+        tuple(table.items()) for table in guesses if (table, "") not in template.virtual_address_probes
+    )
     if proposals:
         yield "\n# Probes request the addresses that clients use. Remove the `#` before those that this machine can"
         yield "# reach, then run `watchkeeper config test`. For https, `host` is the name in the certificate."
     taken = {probe["url"]: 1 for probe in active}
     for table in map(dict, proposals):
-        if make_unique(table["url"], taken) != table["url"]:  # the URL is the default of the name
-            table["name"] = make_unique(table.get("host") or table.get("balancer", "site"), taken)
+        if make_unique_name(table["url"], taken) != table["url"]:  # the URL is the default of the name
+            table["name"] = make_unique_name(table.get("host") or table.get("balancer", "site"), taken)
         yield "\n# [[probes]]"
         yield from (f"# {line}" for line in _render_pairs(table))
 

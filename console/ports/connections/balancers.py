@@ -5,12 +5,12 @@ from functools import partial
 
 from console.cluster.base.reason import ReasonCode, classify
 from console.cluster.base.times import format_date
-from console.cluster.identity import NodeIndex, match_entries, split
+from console.cluster.identity import NodeIndex, match_pool_members, split
 from console.cluster.layout import NodeLine
 from console.cluster.snapshot import Health, ProbeFailure
 from console.cluster.views import BalancerView
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.connections.row import DEFAULT_FIX, CheckFailed, CheckSkipped, ConnectionTester, PendingTests
+from console.ports.connections.row import DEFAULT_FIX_HINT, CheckFailed, CheckSkipped, ConnectionTester, PendingTests
 from console.ports.instances import PluginInstances
 from console.ports.prober import Prober
 from console.ports.protocols import BalancerPort, JournalCopy, NotKept, ReadsBack
@@ -47,7 +47,7 @@ async def _check_health(plugins: PluginInstances, node: NodeLine) -> str:
     view = await health.look(node.name, node.address, node.check_port)
     if view.health is not Health.UP:
         rejected = classify(view.reason).code in (ReasonCode.HTTP_NOT_FOUND, ReasonCode.HTTP_CLIENT_ERROR)
-        raise CheckFailed(view.reason or str(view.health), default_fix=WRONG_PATH_FIX if rejected else DEFAULT_FIX)
+        raise CheckFailed(view.reason or str(view.health), default_fix=WRONG_PATH_FIX if rejected else DEFAULT_FIX_HINT)
     return "healthy" + (f", answered in {view.latency_ms:.0f} ms" if view.latency_ms is not None else "")
 
 
@@ -96,17 +96,17 @@ async def _check_backends(view: BalancerView) -> str:
 
 
 async def _check_servers(view: BalancerView, nodes: NodeIndex) -> str:
-    matched = match_entries(nodes, view.servers)
+    matched = match_pool_members(nodes, view.servers)
     known = {node.name: node for node in nodes}
-    if unknown := [name for name in matched.entries if name not in known]:
-        address, port = split(matched.entries[unknown[0]][0].address)
+    if unknown := [name for name in matched.members_by_node if name not in known]:
+        address, port = split(matched.members_by_node[unknown[0]][0].address)
         raise CheckFailed(
             f"unknown servers in its pools: {', '.join(unknown)}; no node has this name or address",
             f'Add [[nodes]] with name = "{unknown[0]}", address = "{address}" and roles = ["app"]'
             + (f", port = {port}" if port else "")
             + ", or add its address to `also` of its node",
         )
-    unused = sorted(name for name, node in known.items() if not matched.entries[name] and not node.spare)
+    unused = sorted(name for name, node in known.items() if not matched.members_by_node[name] and not node.spare)
     return "every server matches a node" + (f"; in no pool: {', '.join(unused)}" if unused else "")
 
 

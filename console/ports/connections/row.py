@@ -15,7 +15,7 @@ from console.cluster.text import clean
 from console.ports.secrets import describe_error
 
 TEST_TIMEOUT_S = 10.0
-DEFAULT_FIX = "Check its log, and test the connection by hand from this machine"
+DEFAULT_FIX_HINT = "Check its log, and test the connection by hand from this machine"
 START_SERVICE_FIX = "Start the service there, or correct address and port in the cluster file"
 FIX_BY_REASON = {
     ReasonCode.UNRESOLVED_NAME: "Correct the name in the cluster file, or add it to DNS",
@@ -68,7 +68,7 @@ class ConnectionRow(Immutable, kw_only=True):
 class CheckFailed(Exception):
     """A test failed; without a given fix, `fix` is found by the code of the reason."""
 
-    def __init__(self, message: str, fix: str = "", default_fix: str = DEFAULT_FIX, *, command: str = "") -> None:
+    def __init__(self, message: str, fix: str = "", default_fix: str = DEFAULT_FIX_HINT, *, command: str = "") -> None:
         super().__init__(message)
         text = fix or FIX_BY_REASON.get(classify(message).code, default_fix)
         self.fix, self.command = f"{text}, then: {command}" if command else text, command

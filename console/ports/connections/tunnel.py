@@ -22,21 +22,21 @@ from console.ports.connections.row import (
 from console.ports.instances import PluginInstances
 from console.ports.protocols import ProvidesTunnel
 
-NETWORK_CODES = (ReasonCode.NO_ANSWER, ReasonCode.CONNECTION_REFUSED, ReasonCode.UNRESOLVED_NAME)
-MAX_NAMES = 8
+NETWORK_ERROR_CODES = (ReasonCode.NO_ANSWER, ReasonCode.CONNECTION_REFUSED, ReasonCode.UNRESOLVED_NAME)
+MAX_LISTED_NAMES = 8
 NO_SHELL_TEXT = "not tested: if this machine may only use SSH, add a [shell] table with `tunnel = true`"
-ServiceTests = Callable[[ConnectionTester, ClusterFile, PluginInstances], list[PendingTests]]
+ServiceTestFactory = Callable[[ConnectionTester, ClusterFile, PluginInstances], list[PendingTests]]
 
 
 async def propose_tunnel(
-    runner: ConnectionTester, file: ClusterFile, plugins: PluginInstances, make_tests: ServiceTests
+    runner: ConnectionTester, file: ClusterFile, plugins: PluginInstances, make_tests: ServiceTestFactory
 ) -> None:
     """Add a row if services were not reached directly; their tests are repeated through the tunnel."""
     remote = {table["name"] for table in file.table.balancers if re.search("(tcp|https?)://", str(table))}
     unreached = {
         (subject, test): code
         for (subject, test), code in runner.failure_codes.items()
-        if code in NETWORK_CODES
+        if code in NETWORK_ERROR_CODES
         and (test in ("health", "probe", "status") or (test == "answers" and subject in remote))
     }
     if plugins.shells is None and ReasonCode.NO_ANSWER in unreached.values():
@@ -45,7 +45,7 @@ async def propose_tunnel(
         await runner.run("network", "tunnel", partial(_check, file, set(unreached), make_tests), 4 * TEST_TIMEOUT_S)
 
 
-async def _check(file: ClusterFile, unreached: set[tuple[str, str]], make_tests: ServiceTests) -> str:
+async def _check(file: ClusterFile, unreached: set[tuple[str, str]], make_tests: ServiceTestFactory) -> str:
     table = replace(file.table, shell={**(file.table.shell or {}), "tunnel": True})
     tunnelled, rows = ClusterFile(table, file.path, file.plugins), list[ConnectionRow]()
     plugins, runner = await asyncio.to_thread(PluginInstances.from_file, tunnelled), ConnectionTester(rows.append)
@@ -55,8 +55,8 @@ async def _check(file: ClusterFile, unreached: set[tuple[str, str]], make_tests:
         await plugins.close()
     repeated = unreached & {(row.subject, row.test) for row in rows}
     # A service that refuses the login has been reached too.
-    failures = (*NETWORK_CODES, ReasonCode.TUNNEL_LOST)
+    failures = (*NETWORK_ERROR_CODES, ReasonCode.TUNNEL_LOST)
     if not (names := sorted({key[0] for key in repeated if runner.failure_codes.get(key) not in failures})):
         raise CheckSkipped("not proposed: what does not answer directly does not answer through SSH either")
-    services = join_names(names) if len(names) <= MAX_NAMES else f"{len(names)} services"
+    services = join_names(names) if len(names) <= MAX_LISTED_NAMES else f"{len(names)} services"
     raise CheckFailed(f"only SSH reaches {services}", f"Add the line `tunnel = true` below [shell] in {file.path}")

@@ -14,12 +14,12 @@ from console.ports.instances import PluginInstances
 from console.ports.protocols import ExplainsLog, FindsMemberLogs, LogRecord, ShellError, TellsLog
 from console.ports.secrets import describe_error
 
-DEFAULT_LINES = 200
+DEFAULT_LINE_COUNT = 200
 MAX_LINES = 1000
 MAX_CHARACTERS = 512 * 1024
 FOLLOW_INTERVAL_S = 2.0
 READ_TIMEOUT_S = 20.0
-COMPONENT_WIDTH = 8
+COMPONENT_COLUMN_WIDTH = 8
 
 
 class LogTail(Immutable, kw_only=True):
@@ -37,14 +37,14 @@ class LogTail(Immutable, kw_only=True):
     """Why it cannot be read, with the fix; empty if it was read."""
     note: str = ""
     """What is missing in the lines, with the fix."""
-    hides_connections: bool | None = None
+    hides_connection_lines: bool | None = None
     """Whether routine lines about clients were left out; None for a log that has none."""
 
 
 async def read_log(
     plugins: PluginInstances,
     node: str,
-    lines: int = DEFAULT_LINES,
+    lines: int = DEFAULT_LINE_COUNT,
     *,
     secrets: Collection[str] = (),
     connections: bool = False,
@@ -57,7 +57,7 @@ async def read_log(
         async with asyncio.timeout(READ_TIMEOUT_S):
             members = plugins.replica_set if isinstance(plugins.replica_set, FindsMemberLogs) else None
             if members and (found := await members.read_member_log(node, service, lines, connections=connections)):
-                log = replace(log, command=found.command, note=found.note, hides_connections=not connections)
+                log = replace(log, command=found.command, note=found.note, hides_connection_lines=not connections)
                 text = "\n".join(found.lines)
             elif service:
                 text = await service.log(lines)
@@ -99,7 +99,7 @@ def _parse_line(port: ExplainsLog, line: str) -> LogRecord | None:
 def format_record(record: LogRecord) -> str:
     """Component, message and details of a record, in columns."""
     details = f"  {record.details}" if record.details else ""
-    return f"{record.component:<{COMPONENT_WIDTH}} {record.message}{details}"
+    return f"{record.component:<{COMPONENT_COLUMN_WIDTH}} {record.message}{details}"
 
 
 def find_new_lines(before: Sequence[str], after: Sequence[str]) -> tuple[tuple[str, ...], bool]:

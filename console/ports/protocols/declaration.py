@@ -5,7 +5,7 @@ from typing import TypeVar
 
 from console.cluster.base.immutable import Immutable
 
-Provider = TypeVar("Provider")
+ProtocolT = TypeVar("ProtocolT")
 UNSUPPORTED_REASON = "its plugin does not support it"
 
 
@@ -15,9 +15,9 @@ class Capability(Immutable):
     name: str
     """As `plugins list` shows it; also the key in `Backend.unsupported`."""
     ports: tuple[str, ...]
-    task: str
+    action_description: str
     """Completes "Cannot …" in a refusal."""
-    backend_field: str
+    refusal_field_name: str
     """The field of `Backend` in which a plugin may also give a reason; new capabilities have none."""
 
 
@@ -27,10 +27,10 @@ CAPABILITIES: dict[type, Capability] = {}
 
 def capability(
     name: str, *ports: str, task: str = "", backend_field: str = ""
-) -> Callable[[type[Provider]], type[Provider]]:
+) -> Callable[[type[ProtocolT]], type[ProtocolT]]:
     """Register the decorated protocol; see `Capability`."""
 
-    def register(protocol: type[Provider]) -> type[Provider]:
+    def register(protocol: type[ProtocolT]) -> type[ProtocolT]:
         CAPABILITIES[protocol] = Capability(name, ports, task or name, backend_field)
         return protocol
 

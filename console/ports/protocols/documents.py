@@ -20,7 +20,7 @@ class SharedDocument(Immutable, kw_only=True):
 
 
 @runtime_checkable
-class KeepsDocuments(Protocol):
+class SharedDocumentStore(Protocol):
     """A `LeaseStore` that also keeps the progress of runs."""
 
     async def list_documents(self, max_age_s: float | None = None) -> Sequence[SharedDocument]:

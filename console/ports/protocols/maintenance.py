@@ -71,7 +71,7 @@ class ResizesCache(Protocol):
 
 @capability("compatibility version", "replica_set", task="set the compatibility version")
 @runtime_checkable
-class SetsCompatibility(Protocol):
+class SetsCompatibilityVersion(Protocol):
     """A replica set with a feature compatibility version."""
 
     async def set_compatibility(self, series: str) -> None:

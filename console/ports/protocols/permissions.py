@@ -30,7 +30,7 @@ class Permission(Immutable, kw_only=True):
     """Why text is missing, with the fix."""
     comment: str = "#"
     """What begins a comment there, so that everything can be pasted."""
-    group_text: str = ""
+    unix_group_template: str = ""
     """The same for all users of a Unix group, with `{group}` for its name; empty: `text` names no user."""
 
 

@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Sequence
 from typing import Protocol, runtime_checkable
 
 from console.cluster.base.immutable import Immutable
-from console.cluster.snapshot.past import SetHistory
+from console.cluster.snapshot.past import ReplicaSetHistory
 from console.cluster.views import MemberConfig, MemberView, SpareView
 from console.ports.protocols.declaration import capability
 
@@ -63,7 +63,7 @@ class ProbesWritesOnDemand(Protocol):
 class ReadsHistory(Protocol):
     """A replica set whose members remember elections."""
 
-    async def read_history(self) -> SetHistory:
+    async def read_history(self) -> ReplicaSetHistory:
         """Return the latest elections, starts and absences, with a bounded amount of work. Never raises."""
 
 

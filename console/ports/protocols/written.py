@@ -125,9 +125,9 @@ class ReadsSet(Protocol):
         """Return the members that the set reports, otherwise those in the URI. Raises ValueError for an invalid URI."""
 
 
-class ReadsSetThroughTunnel(ReadsSet, Protocol):
+class ReadsReplicaSetThroughTunnel(ReadsSet, Protocol):
     """Also finds members that this machine cannot reach directly."""
 
     @staticmethod
-    async def read_through(uri: str, tunnel: Tunnel | None) -> WrittenSet:
+    async def read_through_tunnel(uri: str, tunnel: Tunnel | None) -> WrittenSet:
         """Return the same as `read`, through a tunnel. Raises ValueError for an invalid URI."""

@@ -5,16 +5,20 @@ from collections.abc import Callable
 from contextvars import Context
 from typing import TypeVarTuple
 
-Arguments = TypeVarTuple("Arguments")
-GRID_S = 0.25
+CallbackArgs = TypeVarTuple("CallbackArgs")
+TIMER_RESOLUTION_S = 0.25
 
 
 class CoarseEventLoop(asyncio.SelectorEventLoop):
-    """Fires longer timers together, up to GRID_S late: waking up takes more CPU time than most of their work."""
+    """Fires longer timers together, up to TIMER_RESOLUTION_S late: waking up costs more than most of their work."""
 
     def call_at(
-        self, when: float, callback: Callable[[*Arguments], object], *args: *Arguments, context: Context | None = None
+        self,
+        when: float,
+        callback: Callable[[*CallbackArgs], object],
+        *args: *CallbackArgs,
+        context: Context | None = None,
     ) -> asyncio.TimerHandle:
-        if when - self.time() > GRID_S:
-            when += -when % GRID_S
+        if when - self.time() > TIMER_RESOLUTION_S:
+            when += -when % TIMER_RESOLUTION_S
         return super().call_at(when, callback, *args, context=context)

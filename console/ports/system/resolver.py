@@ -14,7 +14,7 @@ from console.cluster.identity.address import is_ip
 if TYPE_CHECKING:
     from console.ports.protocols import Tunnel
 
-Addresses = list[tuple[Any, ...]]
+AddressInfoList = list[tuple[Any, ...]]
 
 
 class Resolver:
@@ -26,7 +26,7 @@ class Resolver:
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
-        self._pending: dict[tuple[Any, ...], asyncio.Future[Addresses]] = {}
+        self._pending: dict[tuple[Any, ...], asyncio.Future[AddressInfoList]] = {}
 
     @staticmethod
     def install() -> None:
@@ -37,7 +37,7 @@ class Resolver:
 
     async def getaddrinfo(
         self, host: Any, port: Any, *, family: int = 0, type: int = 0, proto: int = 0, flags: int = 0
-    ) -> Addresses:
+    ) -> AddressInfoList:
         """As `asyncio.loop.getaddrinfo`; the same lookup is never made twice at a time."""
         lookup = (host, port, family, type, proto, flags)
         if lookup not in self._pending:
@@ -46,7 +46,7 @@ class Resolver:
         return await asyncio.shield(self._pending[lookup])
 
     def _look_up(self, lookup: tuple[Any, ...]) -> None:
-        result: Addresses | Exception
+        result: AddressInfoList | Exception
         try:
             result = socket.getaddrinfo(*lookup)
         except (OSError, UnicodeError) as error:
@@ -54,7 +54,7 @@ class Resolver:
         with suppress(RuntimeError):  # the loop has ended
             self._loop.call_soon_threadsafe(self._complete, lookup, result)
 
-    def _complete(self, lookup: tuple[Any, ...], result: Addresses | Exception) -> None:
+    def _complete(self, lookup: tuple[Any, ...], result: AddressInfoList | Exception) -> None:
         future = self._pending.pop(lookup)
         if isinstance(result, Exception):
             future.set_exception(result)

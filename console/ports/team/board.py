@@ -14,36 +14,36 @@ from msgspec.structs import replace
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot.activity import Effect
-from console.ports.protocols import KeepsDocuments, Refused, SharedDocument
+from console.ports.protocols import Refused, SharedDocument, SharedDocumentStore
 from console.ports.team.summaries import (
-    FileSummary,
+    ClusterFileSummary,
+    DocumentSummary,
     NewerFormatError,
-    SharedWork,
-    Summary,
+    SharedRun,
     compute_digest,
     decode_summary,
     encode_summary,
 )
 
-WORK_KEYS = tuple(f"run/{number}" for number in range(200))
-FILE_KEYS = tuple(f"file/{number}" for number in range(50))
-FILE_MAX_AGE_S = 14 * 86400.0
+RUN_DOCUMENT_KEYS = tuple(f"run/{number}" for number in range(200))
+FILE_SUMMARY_KEYS = tuple(f"file/{number}" for number in range(50))
+MAX_FILE_SUMMARY_AGE_S = 14 * 86400.0
 """A cluster file that was not used for this time is no longer compared."""
 UNSUPPORTED_REASON = "the lease is turned off, or the plugin of the replica set cannot store shared runs"
 WAIT_TIMEOUT_S = 5.0
 FULL_READ_INTERVAL_S = 300.0
-READ_OVERLAP_S = 15.0
+INCREMENTAL_READ_OVERLAP_S = 15.0
 """Between full reads, only new writes are read; a write is visible only after a majority has it."""
 
 
-class Entry(Immutable):
+class BoardEntry(Immutable):
     """One document without its content."""
 
     key: str
     revision: int
-    written_s: float
+    written_at_s: float
     """By the monotonic clock."""
-    summary: Summary | ValueError
+    summary: DocumentSummary | ValueError
 
 
 class TeamBoard:
@@ -58,7 +58,7 @@ class TeamBoard:
         self.on_server_ready: Callable[[str], None] = lambda server: None
         """Called for each server that another console has made ready since the previous read."""
         self._get_store = get_store
-        self._entries: dict[str, Entry] = {}
+        self._entries: dict[str, BoardEntry] = {}
         """Replaced, never changed: other threads read it."""
         self._read_s = self._fully_read_s = float("-inf")
         self._lock = asyncio.Lock()
@@ -66,44 +66,48 @@ class TeamBoard:
 
     @property
     def is_supported(self) -> bool:
-        return isinstance(self._get_store(), KeepsDocuments)
+        return isinstance(self._get_store(), SharedDocumentStore)
 
     @property
-    def store(self) -> KeepsDocuments:
+    def store(self) -> SharedDocumentStore:
         """Raises Refused if there is none."""
-        if not isinstance(store := self._get_store(), KeepsDocuments):
+        if not isinstance(store := self._get_store(), SharedDocumentStore):
             raise Refused(UNSUPPORTED_REASON)
         return store
 
-    def list_work(self) -> list[SharedWork]:
+    def list_runs(self) -> list[SharedRun]:
         """All shared runs, oldest first; one whose console has stopped writing is not running."""
         runs = (
-            work if self._read_s - entry.written_s < work.running_for_s else replace(work, running_for_s=0.0)
+            work if self._read_s - entry.written_at_s < work.heartbeat_ttl_s else replace(work, heartbeat_ttl_s=0.0)
             for entry in self._entries.values()
-            if isinstance(work := entry.summary, SharedWork)
+            if isinstance(work := entry.summary, SharedRun)
         )
-        return sorted(runs, key=lambda work: work.line.started_s)
+        return sorted(runs, key=lambda work: work.main_change.started_at_s)
 
-    def list_foreign_work(self) -> list[SharedWork]:
+    def list_runs_of_others(self) -> list[SharedRun]:
         """The runs that belong to other journals."""
-        return [work for work in self.list_work() if work.journal_id != self.journal_id]
+        return [work for work in self.list_runs() if work.journal_id != self.journal_id]
 
-    def find_work(self, run: str) -> SharedWork | None:
+    def find_run(self, run: str) -> SharedRun | None:
         """The run with this id, or else the runbook with such a change."""
-        matches = [work for work in self.list_work() if any(line.run == run for line in work.lines)]
+        matches = [work for work in self.list_runs() if any(line.run == run for line in work.all_changes)]
         return min(matches, key=lambda work: work.id != run, default=None)
 
-    def find_foreign_work(self, run: str) -> SharedWork | None:
-        work = self.find_work(run)
+    def find_run_of_others(self, run: str) -> SharedRun | None:
+        work = self.find_run(run)
         return work if work and work.journal_id != self.journal_id else None
 
-    def list_unfinished_work(self) -> list[SharedWork]:
+    def list_unfinished_runs(self) -> list[SharedRun]:
         """The running and interrupted runs of other journals."""
-        return [work for work in self.list_foreign_work() if work.is_unfinished and not self._is_superseded(work)]
+        return [work for work in self.list_runs_of_others() if work.is_unfinished and not self._is_superseded(work)]
 
-    def list_other_files(self) -> list[FileSummary]:
-        recent = (entry.summary for entry in self._entries.values() if self._read_s - entry.written_s < FILE_MAX_AGE_S)
-        return [file for file in recent if isinstance(file, FileSummary) and file.id != self.console_id]
+    def list_other_cluster_files(self) -> list[ClusterFileSummary]:
+        recent = (
+            entry.summary
+            for entry in self._entries.values()
+            if self._read_s - entry.written_at_s < MAX_FILE_SUMMARY_AGE_S
+        )
+        return [file for file in recent if isinstance(file, ClusterFileSummary) and file.id != self.console_id]
 
     def list_problems(self) -> list[str]:
         """Why runs of other operators may be missing."""
@@ -111,7 +115,7 @@ class TeamBoard:
         problems = [f"The shared document {entry.key} is ignored: it {entry.summary}" for entry in invalid]
         return [f"Cannot read the runs of other operators: {self.problem}"] if self.problem else problems
 
-    def find_entry(self, id: str) -> Entry | None:
+    def find_entry(self, id: str) -> BoardEntry | None:
         entries = self._entries.values()
         return next((e for e in entries if not isinstance(e.summary, ValueError) and e.summary.id == id), None)
 
@@ -122,12 +126,14 @@ class TeamBoard:
             fully = fully or bool(self.problem) or started_s - self._fully_read_s > FULL_READ_INTERVAL_S
             try:
                 documents = await self.store.list_documents(
-                    None if fully else started_s - self._read_s + READ_OVERLAP_S
+                    None if fully else started_s - self._read_s + INCREMENTAL_READ_OVERLAP_S
                 )
             except Exception as error:
                 self.problem = str(error) or type(error).__name__
                 raise
-            entries = {d.key: _make_entry(d) for d in documents if d.key in WORK_KEYS or d.key in FILE_KEYS}
+            entries = {
+                d.key: _make_entry(d) for d in documents if d.key in RUN_DOCUMENT_KEYS or d.key in FILE_SUMMARY_KEYS
+            }
             if self._read_s > float("-inf") and (ready := _collect_ready_runs(entries)):
                 for _, server in ready - _collect_ready_runs(self._entries):
                     self.on_server_ready(server)
@@ -145,7 +151,9 @@ class TeamBoard:
         if pending:
             self.problem = f"no answer within {WAIT_TIMEOUT_S:g} s"
 
-    async def write(self, summary: Summary, previous: Entry | None, content: bytes | None = None) -> Entry | None:
+    async def write(
+        self, summary: DocumentSummary, previous: BoardEntry | None, content: bytes | None = None
+    ) -> BoardEntry | None:
         """Replace a document, or add one; None if another console was faster. Raises Refused or Unclear."""
         async with self._lock:
             if previous is None and self.find_entry(summary.id):
@@ -154,11 +162,11 @@ class TeamBoard:
             document = SharedDocument(key=key, revision=revision + 1, summary=encode_summary(summary), content=content)
             if not await self.store.write_document(document):
                 return None
-            self._entries = {**self._entries, key: Entry(key, document.revision, time.monotonic(), summary)}
+            self._entries = {**self._entries, key: BoardEntry(key, document.revision, time.monotonic(), summary)}
             return self._entries[key]
 
     @asynccontextmanager
-    async def keep_reading(self, get_interval_s: Callable[[], float]) -> AsyncIterator[None]:
+    async def poll_forever(self, get_interval_s: Callable[[], float]) -> AsyncIterator[None]:
         async def poll() -> None:
             while True:
                 await asyncio.sleep(get_interval_s())
@@ -177,38 +185,40 @@ class TeamBoard:
         with suppress(Exception):  # it is kept in `problem`
             await self.read()
 
-    def _is_superseded(self, work: SharedWork) -> bool:
-        is_stopped = work.line.outcome == "partial" and not work.is_runbook
-        return is_stopped and any(line.supersedes(work.line) for other in self.list_work() for line in other.lines)
+    def _is_superseded(self, work: SharedRun) -> bool:
+        is_stopped = work.main_change.outcome == "partial" and not work.is_runbook
+        return is_stopped and any(
+            line.supersedes(work.main_change) for other in self.list_runs() for line in other.all_changes
+        )
 
-    def _choose_place(self, summary: Summary) -> tuple[str, int]:
+    def _choose_place(self, summary: DocumentSummary) -> tuple[str, int]:
         """Key and revision of the document that is needed least."""
 
         def rank(key: str) -> tuple[int, float]:
             if (entry := self._entries.get(key)) is None:
                 return 1, 0.0
             if isinstance(old := entry.summary, ValueError):
-                return 3 if isinstance(old, NewerFormatError) else 0, entry.written_s
+                return 3 if isinstance(old, NewerFormatError) else 0, entry.written_at_s
             # A former owner must still learn of the takeover.
-            is_needed = isinstance(old, SharedWork) and (old.is_unfinished or old.former_journal_ids)
-            return 3 if is_needed else 2, entry.written_s
+            is_needed = isinstance(old, SharedRun) and (old.is_unfinished or old.former_journal_ids)
+            return 3 if is_needed else 2, entry.written_at_s
 
-        key = min(WORK_KEYS if isinstance(summary, SharedWork) else FILE_KEYS, key=rank)
+        key = min(RUN_DOCUMENT_KEYS if isinstance(summary, SharedRun) else FILE_SUMMARY_KEYS, key=rank)
         return key, self._entries[key].revision if key in self._entries else 0
 
 
-def _collect_ready_runs(entries: dict[str, Entry]) -> set[tuple[str, str]]:
+def _collect_ready_runs(entries: dict[str, BoardEntry]) -> set[tuple[str, str]]:
     """Id and target of each run that has made a server ready."""
     lines = (
-        line for entry in entries.values() if isinstance(entry.summary, SharedWork) for line in entry.summary.lines
+        line for entry in entries.values() if isinstance(entry.summary, SharedRun) for line in entry.summary.all_changes
     )
     return {(line.run, line.target) for line in lines if line.effect == Effect.READY and line.outcome == "done"}
 
 
-def _make_entry(document: SharedDocument) -> Entry:
-    summary: Summary | ValueError
+def _make_entry(document: SharedDocument) -> BoardEntry:
+    summary: DocumentSummary | ValueError
     try:
         summary = decode_summary(document.summary)
     except ValueError as error:
         summary = error
-    return Entry(document.key, document.revision, time.monotonic() - document.age_s, summary)
+    return BoardEntry(document.key, document.revision, time.monotonic() - document.age_s, summary)

@@ -5,12 +5,13 @@ from datetime import UTC, datetime
 from typing import Annotated
 
 import msgspec
+from msgspec import field
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot.activity import Effect, read_effect
 
 FORMAT_VERSION = 1
-ALTERED = "was altered or damaged"
+ALTERED_DOCUMENT_MESSAGE = "was altered or damaged"
 
 RunId = Annotated[str, msgspec.Meta(pattern=r"\A[0-9A-Za-z]{1,32}\Z")]
 UnixTime = Annotated[float, msgspec.Meta(ge=0, le=1e11)]
@@ -20,11 +21,11 @@ class NewerFormatError(ValueError):
     """The document has a format that this version does not know."""
 
 
-class ChangeLine(Immutable, kw_only=True):
+class ChangeSummary(Immutable, kw_only=True):
     """One run of an action or of a runbook; the fields are those of `PastChange`."""
 
     run: RunId
-    started_s: UnixTime
+    started_at_s: UnixTime = field(name="started_s")
     operator: str
     action: str
     effect: str
@@ -35,27 +36,27 @@ class ChangeLine(Immutable, kw_only=True):
 
     @property
     def at(self) -> datetime:
-        return datetime.fromtimestamp(self.started_s, UTC)
+        return datetime.fromtimestamp(self.started_at_s, UTC)
 
     @property
     def subject(self) -> str:
         return f"{self.action} {self.target}".strip()
 
-    def supersedes(self, stopped: "ChangeLine") -> bool:
+    def supersedes(self, stopped: "ChangeSummary") -> bool:
         """Whether it has completed what a stopped run has left."""
-        is_later = self.outcome == "done" and self.target == stopped.target and self.started_s > stopped.started_s
+        is_later = self.outcome == "done" and self.target == stopped.target and self.started_at_s > stopped.started_at_s
         effect = read_effect(self.effect)
         return is_later and (self.action == stopped.action or effect.returns_to_service or effect is Effect.RESTART)
 
 
-class SharedWork(Immutable, kw_only=True, tag="work"):
+class SharedRun(Immutable, kw_only=True, tag="work"):
     """A single run, or a run of a runbook with its changes."""
 
-    line: ChangeLine
-    changes: tuple[ChangeLine, ...] = ()
+    main_change: ChangeSummary = field(name="line")
+    changes: tuple[ChangeSummary, ...] = ()
     """The newest changes of a runbook, oldest first."""
     is_runbook: bool
-    position: str
+    progress_text: str = field(name="position")
     """The stage or step that it has reached."""
     owner: str
     journal_id: str
@@ -63,38 +64,38 @@ class SharedWork(Immutable, kw_only=True, tag="work"):
     former_journal_ids: tuple[str, ...] = ()
     """One for each takeover."""
     is_unfinished: bool
-    running_for_s: float
+    heartbeat_ttl_s: float = field(name="running_for_s")
     """It counts as running for this time after each write; 0: it does not run."""
     content_digest: str
     """Empty: its records are too large to be shared."""
 
     @property
     def id(self) -> str:
-        return self.line.run
+        return self.main_change.run
 
     @property
-    def lines(self) -> tuple[ChangeLine, ...]:
-        return self.line, *self.changes
+    def all_changes(self) -> tuple[ChangeSummary, ...]:
+        return self.main_change, *self.changes
 
     @property
     def is_running(self) -> bool:
-        return self.running_for_s > 0
+        return self.heartbeat_ttl_s > 0
 
     @property
     def state(self) -> str:
-        return "running" if self.is_running else "stopped" if self.line.outcome == "partial" else "interrupted"
+        return "running" if self.is_running else "stopped" if self.main_change.outcome == "partial" else "interrupted"
 
     @property
     def summary(self) -> str:
-        state = f"{self.state} at {self.position}" if self.is_unfinished else self.line.outcome
-        return f"run {self.id}: {self.line.subject} by {self.owner} (reason: {self.line.reason}), {state}"
+        state = f"{self.state} at {self.progress_text}" if self.is_unfinished else self.main_change.outcome
+        return f"run {self.id}: {self.main_change.subject} by {self.owner} (reason: {self.main_change.reason}), {state}"
 
     @property
     def resume_command(self) -> str:
         return f"watchkeeper {'runbook' if self.is_runbook else 'journal'} resume {self.id}"
 
 
-class FileSummary(Immutable, kw_only=True, tag="file"):
+class ClusterFileSummary(Immutable, kw_only=True, tag="file"):
     """The names in the cluster file of one operator."""
 
     id: str
@@ -104,7 +105,7 @@ class FileSummary(Immutable, kw_only=True, tag="file"):
     members: tuple[str, ...]
 
 
-Summary = SharedWork | FileSummary
+DocumentSummary = SharedRun | ClusterFileSummary
 
 
 class _Envelope(Immutable):
@@ -117,20 +118,20 @@ def compute_digest(data: bytes) -> str:
     return hashlib.sha256(data).hexdigest()
 
 
-def encode_summary(summary: Summary) -> str:
+def encode_summary(summary: DocumentSummary) -> str:
     data = msgspec.json.encode(summary)
     return msgspec.json.encode(_Envelope(FORMAT_VERSION, compute_digest(data), msgspec.Raw(data))).decode()
 
 
-def decode_summary(text: str) -> Summary:
+def decode_summary(text: str) -> DocumentSummary:
     """Raises ValueError, whose message completes "The document …"."""
     try:
         envelope = msgspec.json.decode(text, type=_Envelope)
         if envelope.version == FORMAT_VERSION and envelope.checksum == compute_digest(bytes(envelope.data)):
-            summary: Summary = msgspec.json.decode(envelope.data, type=Summary)
+            summary: DocumentSummary = msgspec.json.decode(envelope.data, type=DocumentSummary)
             return summary
     except (msgspec.DecodeError, RecursionError, UnicodeError):
-        raise ValueError(ALTERED) from None
+        raise ValueError(ALTERED_DOCUMENT_MESSAGE) from None
     if envelope.version > FORMAT_VERSION:
         raise NewerFormatError(f"has the format {envelope.version}, which needs a newer Watchkeeper")
-    raise ValueError(ALTERED)
+    raise ValueError(ALTERED_DOCUMENT_MESSAGE)

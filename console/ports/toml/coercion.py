@@ -13,8 +13,8 @@ from console.cluster.base.duration import Duration
 from console.cluster.text import suggest_name
 
 PARSER_BY_SUFFIX: Mapping[str, tuple[Callable[[str], int | float], str]] = {
-    "_s": (lambda text: float(Duration(text)), duration.DURATION_HINT),
-    "_bytes": (lambda text: int(ByteSize(text)), bytesize.SIZE_HINT),
+    "_s": (lambda text: float(Duration(text)), duration.DURATION_FORMAT_HINT),
+    "_bytes": (lambda text: int(ByteSize(text)), bytesize.SIZE_FORMAT_HINT),
 }
 """The parser of a number and the expected format, by the suffix of its key."""
 KEY_ALIASES: Mapping[str, tuple[str, ...]] = {

@@ -12,7 +12,7 @@ from console.cluster.text import suggest_name
 from console.ports.toml.coercion import KEY_ALIASES, UnknownValueError, coerce_values
 from console.ports.toml.wrong_type import describe_expected_type
 
-T = TypeVar("T")
+DecodedT = TypeVar("DecodedT")
 
 
 class InvalidValueError(Exception):
@@ -24,7 +24,9 @@ class InvalidValueError(Exception):
         self.message = message
 
 
-def decode_table(raw: object, target: type[T], prefix: str, hook: Callable[[type, Any], Any] | None = None) -> T:
+def decode_table(
+    raw: object, target: type[DecodedT], prefix: str, hook: Callable[[type, Any], Any] | None = None
+) -> DecodedT:
     """Decode into a struct; `hook` decodes values of other types. Raises InvalidValueError."""
     with suppress(msgspec.ValidationError):
         return msgspec.convert(raw, target, dec_hook=hook)

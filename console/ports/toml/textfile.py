@@ -8,17 +8,19 @@ from typing import Any
 from console.ports.toml.fixes import suggest_fix
 
 MAX_FILE_BYTES = 1024 * 1024
-MAX_NESTING = 20
+MAX_NESTING_DEPTH = 20
 """Tables and lists within each other; the deepest setting of this console has 6."""
-TOO_DEEP_MESSAGE = f"tables and lists are nested more than {MAX_NESTING} deep: remove brackets or dots"
+NESTING_TOO_DEEP_MESSAGE = f"tables and lists are nested more than {MAX_NESTING_DEPTH} deep: remove brackets or dots"
 MAX_BRACKETS_AND_DOTS = 100_000
 """Opening brackets and dots in a file: each may begin a table, for which the parser needs about 1 KiB."""
-DEEP_KEY_PATTERN = re.compile(rf"\.(?:[\w \t-]+\.){{{MAX_NESTING - 1}}}")
+DEEPLY_NESTED_KEY_PATTERN = re.compile(rf"\.(?:[\w \t-]+\.){{{MAX_NESTING_DEPTH - 1}}}")
 """The parser's time and memory for a dotted key grow with the square of its parts."""
 LONG_TOKEN_PATTERN = re.compile(r"\b\w{10001}")
 """The parser needs far more memory for a number than its digits do."""
 ESCAPE_PATTERN = re.compile(r'\\[\\"]')
-STRING_OR_COMMENT = re.compile(r"""(?s)"{3}.*?(?:"{3,5}|\Z)|'{3}.*?(?:'{3,5}|\Z)|"[^"\n]*"?|'[^'\n]*'?|#[^\n]*""")
+STRING_OR_COMMENT_PATTERN = re.compile(
+    r"""(?s)"{3}.*?(?:"{3,5}|\Z)|'{3}.*?(?:'{3,5}|\Z)|"[^"\n]*"?|'[^'\n]*'?|#[^\n]*"""
+)
 """For a text whose escapes were removed."""
 BYTE_ORDER_MARKS = (
     (codecs.BOM_UTF8, "utf-8"),
@@ -28,7 +30,7 @@ BYTE_ORDER_MARKS = (
     (codecs.BOM_UTF16_BE, "utf-16-be"),
 )
 """The order matters: the marks of UTF-32 begin like those of UTF-16."""
-QUOTED_STRING = re.compile(r""""[^"]*"?|'[^']*'?""")
+QUOTED_STRING_PATTERN = re.compile(r""""[^"]*"?|'[^']*'?""")
 """For a text whose escapes were removed; the closing quote may be missing."""
 NO_BREAK_SPACES = "\u00a0\u2007\u202f"
 """Spaces that look like any other."""
@@ -76,7 +78,7 @@ def parse_toml(text: str) -> dict[str, Any]:
     try:
         tables = tomllib.loads(text)
         level: list[Any] = [tables]
-        for _ in range(MAX_NESTING):
+        for _ in range(MAX_NESTING_DEPTH):
             inner = (item.values() if isinstance(item, dict) else item for item in level)
             level = [value for values in inner for value in values if isinstance(value, dict | list)]
         if not level:
@@ -85,15 +87,17 @@ def parse_toml(text: str) -> dict[str, Any]:
         pass
     except ValueError as error:  # a TOMLDecodeError, or a number with thousands of digits
         raise TextError(f"not valid TOML: {error}{_make_hint(text, str(error))}") from None
-    raise TextError(TOO_DEEP_MESSAGE)
+    raise TextError(NESTING_TOO_DEEP_MESSAGE)
 
 
 def _check_structure(text: str) -> None:
     """Raises TextError for a text that would need too much time or memory to parse."""
-    structure = STRING_OR_COMMENT.sub(lambda match: "_" + "\n" * match[0].count("\n"), ESCAPE_PATTERN.sub("_", text))
-    if key := DEEP_KEY_PATTERN.search(structure):
+    structure = STRING_OR_COMMENT_PATTERN.sub(
+        lambda match: "_" + "\n" * match[0].count("\n"), ESCAPE_PATTERN.sub("_", text)
+    )
+    if key := DEEPLY_NESTED_KEY_PATTERN.search(structure):
         line = structure.count("\n", 0, key.start()) + 1
-        raise TextError(f"line {line}: {TOO_DEEP_MESSAGE}")
+        raise TextError(f"line {line}: {NESTING_TOO_DEEP_MESSAGE}")
     if LONG_TOKEN_PATTERN.search(structure):
         raise TextError("a number or key has more than 10,000 characters: shorten it")
     if sum(map(structure.count, "[{.")) > MAX_BRACKETS_AND_DOTS:
@@ -107,7 +111,7 @@ def _decode_line(number: int, line: bytes, comments: str) -> str:
     try:
         return line.decode("utf-8")
     except UnicodeDecodeError as error:
-        before = QUOTED_STRING.sub("", ESCAPE_PATTERN.sub("_", line[: error.start].decode("utf-8")))
+        before = QUOTED_STRING_PATTERN.sub("", ESCAPE_PATTERN.sub("_", line[: error.start].decode("utf-8")))
         if comments and comments in before:
             return line.decode("latin-1")
         raise TextError(f"line {number}: not UTF-8; save the file as UTF-8") from None

@@ -24,19 +24,19 @@ class ActivityTracker:
         """When the cluster last changed or had a critical finding, or an operator last used the console."""
 
     @property
-    def is_changing(self) -> bool:
+    def is_change_running(self) -> bool:
         return bool(self._changing_nodes)
 
     @property
     def is_active(self) -> bool:
         """Whether any change is running or being planned."""
-        return self.is_changing or time.monotonic() - self._last_plan_s < PLAN_EXPIRY_S
+        return self.is_change_running or time.monotonic() - self._last_plan_s < PLAN_EXPIRY_S
 
     @property
     def is_idle(self) -> bool:
         return not self.is_active and time.monotonic() - self._last_activity_s >= IDLE_AFTER_S
 
-    def note_activity(self) -> None:
+    def record_activity(self) -> None:
         """Note that the cluster has changed or has a critical finding, or that an operator uses the console."""
         self._last_activity_s = time.monotonic()
 
@@ -46,7 +46,7 @@ class ActivityTracker:
     def is_planning(self, node: str) -> bool:
         return time.monotonic() - self._planned_s.get(node, float("-inf")) < PLAN_EXPIRY_S
 
-    def note_plan(self, node: str) -> None:
+    def record_planning(self, node: str) -> None:
         self._last_plan_s = self._planned_s[node] = time.monotonic()
 
     @contextmanager

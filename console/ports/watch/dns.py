@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from console.cluster.identity import is_ip, normalize_host, split
 from console.cluster.snapshot import Snapshot
-from console.cluster.views import NamesView
+from console.cluster.views import ResolvedHostsView
 
 DNS_TIMEOUT_S = 2.0
 
@@ -24,11 +24,11 @@ def list_hosts_to_resolve(snapshot: Snapshot) -> set[str]:
     return {host for host in hosts if not is_ip(host) and "/" not in host}
 
 
-async def resolve_hosts(hosts: Iterable[str]) -> NamesView:
+async def resolve_hosts(hosts: Iterable[str]) -> ResolvedHostsView:
     """The addresses of these hosts; names that do not resolve within DNS_TIMEOUT_S are left out."""
     names = sorted(hosts)
     results = await asyncio.gather(*map(_resolve, names))
-    return NamesView(addresses=tuple((name, ips) for name, ips in zip(names, results, strict=True) if ips))
+    return ResolvedHostsView(addresses=tuple((name, ips) for name, ips in zip(names, results, strict=True) if ips))
 
 
 async def _resolve(host: str) -> tuple[str, ...]:

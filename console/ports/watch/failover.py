@@ -7,9 +7,9 @@ from console.cluster.snapshot.failover import Failover
 from console.ports.protocols import FailoverPort
 from console.ports.watch.attention import ActivityTracker
 from console.ports.watch.pace import AdaptiveInterval
-from console.ports.watch.source import Source
+from console.ports.watch.source import PolledSource
 
-INTERVAL_FACTORS = 2.0, 5.0
+POLL_INTERVAL_FACTORS = 2.0, 5.0
 """Times the interval of the load balancers, after a change and without one: each read is a command on the host."""
 
 
@@ -20,9 +20,11 @@ class FailoverSources:
         self._ports = ports
         self._activity = activity
         self._requested: set[str] = set()
-        intervals_s = [interval_s * factor for factor in INTERVAL_FACTORS]
+        intervals_s = [interval_s * factor for factor in POLL_INTERVAL_FACTORS]
         self.sources = [
-            Source(partial(self._read, node), Failover(node=node), AdaptiveInterval(*intervals_s), background=True)
+            PolledSource(
+                partial(self._read, node), Failover(node=node), AdaptiveInterval(*intervals_s), background=True
+            )
             for node in ports
         ]
 
@@ -30,7 +32,7 @@ class FailoverSources:
     def is_changing(self) -> bool:
         return any(map(self._activity.is_changing_node, self._ports))
 
-    def request_for(self, nodes: Collection[str]) -> list[Source]:
+    def request_full_reads(self, nodes: Collection[str]) -> list[PolledSource]:
         """The sources that plans for these nodes need; their next read is thorough."""
         if self._ports.keys().isdisjoint(nodes):
             return []

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable
 from contextlib import suppress
 
-from console.cluster.snapshot.past import SetHistory
+from console.cluster.snapshot.past import ReplicaSetHistory
 from console.cluster.views import MemberView
 from console.ports.protocols import ReadsHistory
 from console.ports.secrets import describe_error, hide_secrets
@@ -17,7 +17,7 @@ MAX_RETRY_DELAY_S = 3600.0
 class HistoryReader:
     """Passes each result to `store`."""
 
-    def __init__(self, plugin: object, store: Callable[[SetHistory], None]) -> None:
+    def __init__(self, plugin: object, store: Callable[[ReplicaSetHistory], None]) -> None:
         self._plugin = plugin if isinstance(plugin, ReadsHistory) else None
         self._store = store
         self._term = 0
@@ -25,7 +25,7 @@ class HistoryReader:
         """By address, the process that answers; empty if none does."""
         self._is_due = asyncio.Event()
 
-    def note_view(self, view: MemberView) -> None:
+    def record_member_view(self, view: MemberView) -> None:
         """Read again when a new Primary has acknowledged its first write, and when a member is back."""
         before, self._processes[view.address] = self._processes.get(view.address), view.itself.process_id
         if view.itself.process_id not in ("", before):
@@ -45,14 +45,14 @@ class HistoryReader:
                     await self._is_due.wait()
             retry_delay_s = min(MAX_RETRY_DELAY_S, 2 * retry_delay_s) if problem else RETRY_DELAY_S
 
-    async def read(self) -> SetHistory:
+    async def read(self) -> ReplicaSetHistory:
         """Never raises."""
         try:
             async with asyncio.timeout(READ_TIMEOUT_S):
-                history = await self._plugin.read_history() if self._plugin else SetHistory()
+                history = await self._plugin.read_history() if self._plugin else ReplicaSetHistory()
         except TimeoutError:
-            history = SetHistory(problem=f"reading them took more than {READ_TIMEOUT_S:g} s")
+            history = ReplicaSetHistory(problem=f"reading them took more than {READ_TIMEOUT_S:g} s")
         except Exception as error:  # noqa: BLE001 - a plugin may raise anything; it must not end the watch
-            history = SetHistory(problem=hide_secrets(f"the plugin failed: {describe_error(error)}"))
+            history = ReplicaSetHistory(problem=hide_secrets(f"the plugin failed: {describe_error(error)}"))
         self._store(history)
         return history

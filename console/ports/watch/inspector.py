@@ -5,7 +5,7 @@ import time
 from collections.abc import Awaitable, Callable
 
 from console.cluster.base.reason import describe_timeout
-from console.cluster.snapshot.inspection import Inspection, InspectionRequest, Topic
+from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic
 from console.ports.protocols import DiskPort, InspectsMembers, Refused
 from console.ports.protocols.declaration import UNSUPPORTED_REASON
 from console.ports.secrets import describe_error, hide_secrets
@@ -47,8 +47,10 @@ class Inspector:
 
     async def read(self, request: InspectionRequest) -> None:
         """Read now; a failure is published as the problem of the inspection."""
-        if request.topic is Topic.SIZE:
-            parts = (InspectionRequest(topic, request.member) for topic in (Topic.CACHE, Topic.DISK))
+        if request.topic is InspectionTopic.SIZE:
+            parts = (
+                InspectionRequest(topic, request.member) for topic in (InspectionTopic.CACHE, InspectionTopic.DISK)
+            )
             await asyncio.gather(*(self.read(part) for part in parts if self._get_plugin(part)))
             self._ended_s[request] = time.monotonic()
             await self._publish(Inspection(request=request), self._ended_s[request])

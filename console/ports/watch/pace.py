@@ -6,7 +6,7 @@ from msgspec.structs import replace
 
 from console.cluster.views import BalancerView, MemberView, View
 
-RECENT_CHANGE_S = 15.0
+RECENT_CHANGE_WINDOW_S = 15.0
 """For this time after a change, more changes are likely."""
 
 
@@ -20,21 +20,25 @@ class AdaptiveInterval:
         """While nothing changes."""
         self._changed_s = time.monotonic()
 
-    def note_change(self) -> None:
+    def record_change(self) -> None:
         """Use the shortest interval for a while."""
         self._changed_s = time.monotonic()
 
     @property
     def interval_s(self) -> float:
         """The time until the next read."""
-        return self.min_interval_s if time.monotonic() - self._changed_s < RECENT_CHANGE_S else self.max_interval_s
+        return (
+            self.min_interval_s if time.monotonic() - self._changed_s < RECENT_CHANGE_WINDOW_S else self.max_interval_s
+        )
 
 
 def strip_measurements(view: View) -> object:
     """A view without the numbers that change all the time, such as sessions and lag."""
     match view:
         case BalancerView():
-            servers = [(s.backend, s.server, s.admin, s.check, s.weight, s.stopping, s.impaired) for s in view.servers]
+            servers = [
+                (s.backend, s.server, s.admin, s.check, s.weight, s.stopping, s.is_impaired) for s in view.servers
+            ]
             return view.health, view.reason, view.process_id, view.writable, view.facts, servers
         case MemberView():
             return replace(view, itself=replace(view.itself, lag_s=None, progress=None))

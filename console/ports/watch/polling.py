@@ -6,13 +6,13 @@ from collections.abc import AsyncGenerator, Collection, Iterable, Iterator, Mapp
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 
-from console.cluster.base.freshness import is_unread
+from console.cluster.base.freshness import is_not_read_yet
 from console.cluster.history.samples import Sample
 from console.cluster.merging.observation_store import ObservationStore
-from console.cluster.merging.pools import get_entry_key
+from console.cluster.merging.pools import get_pool_member_key
 from console.cluster.observed import get_source_key, is_unanswered
 from console.cluster.snapshot import Health, Hold, Severity, Snapshot
-from console.cluster.snapshot.inspection import InspectionRequest, Topic
+from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
 from console.cluster.views import BalancerView, View
 from console.ports.balancer_reload import BalancerReload
 from console.ports.config.clusterfile import WatchTable
@@ -24,7 +24,7 @@ from console.ports.watch.failover import FailoverSources
 from console.ports.watch.history import HistoryReader
 from console.ports.watch.inspector import Inspector
 from console.ports.watch.pace import strip_measurements
-from console.ports.watch.source import Source, make_probe_source, make_sources, spread_reads
+from console.ports.watch.source import PolledSource, make_probe_source, make_sources, stagger_reads
 from console.ports.watch.starvation import TICK_INTERVAL_S, StallDetector
 
 PUBLISH_INTERVAL_S = 0.05
@@ -37,7 +37,7 @@ IDLE_INTERVAL_FACTOR = 1.5
 """While nothing needs attention, sources are read this many times less often; a late answer is still not too old."""
 FAST_POLL_INTERVAL_S = 0.25
 """How often load balancers and the health check of the changed node are read while an action runs."""
-CHANGED_NODE_INTERVAL_S = 1.0
+CHANGED_NODE_POLL_INTERVAL_S = 1.0
 """How often service and size of the changed node are read meanwhile; each read is a command there."""
 MEMBER_POLL_INTERVAL_S = 0.5
 """How often all members are read while an action runs; while one is planned, half as often."""
@@ -108,13 +108,13 @@ class Poller:
         self._reload = BalancerReload(plugins)
         self._disks = plugins.disks
         self._sources += [*self._probes, *self._failover.sources]
-        spread_reads(self._sources, self._probes)
-        self._set_history = HistoryReader(plugins.replica_set, self._store.put_set_history)
+        stagger_reads(self._sources, self._probes)
+        self._set_history = HistoryReader(plugins.replica_set, self._store.put_replica_set_history)
 
     def _find_inspected_plugin(self, request: InspectionRequest) -> object:
-        if request.topic is Topic.DISK:
+        if request.topic is InspectionTopic.DISK:
             return self._disks.get(request.member)
-        return self._reload if request.topic is Topic.RELOAD else self._replica_set
+        return self._reload if request.topic is InspectionTopic.RELOAD else self._replica_set
 
     def _start_tasks(self) -> None:
         loops = [
@@ -142,9 +142,9 @@ class Poller:
     def metrics_interval_s(self) -> float:
         return IDLE_METRICS_INTERVAL_S if self._activity.is_idle else METRICS_INTERVAL_S
 
-    def note_user_activity(self) -> None:
+    def record_user_activity(self) -> None:
         was_idle = self._activity.is_idle
-        self._activity.note_activity()
+        self._activity.record_activity()
         if was_idle:
             self._reschedule()
 
@@ -152,10 +152,10 @@ class Poller:
         """Use the holds that a run has just read."""
         self._store.set_holds(holds)
 
-    def forget_lost_state(self, server: str) -> None:
+    def forget_state_lost_on_reload(self, server: str) -> None:
         """Forget the state that this server lost in a reload, because an operator has set it again."""
         app = self.snapshot().app_server(server)
-        self._store.forget_lost_admin_states([get_entry_key(entry) for entry in app.entries] if app else [])
+        self._store.forget_lost_admin_states([get_pool_member_key(entry) for entry in app.entries] if app else [])
 
     async def follow(self) -> AsyncGenerator[Snapshot]:
         """Yield the present snapshot, then each different one; at most one in PUBLISH_INTERVAL_S.
@@ -175,9 +175,9 @@ class Poller:
             start_s = time.thread_time()
             revision, newest = self._revision, self.snapshot()
             if any(finding.severity is Severity.CRITICAL for finding in newest.findings):
-                self._activity.note_activity()
-            if self._requests_fail != newest.service.requests.failing:
-                self._requests_fail = newest.service.requests.failing
+                self._activity.record_activity()
+            if self._requests_fail != newest.service.requests.is_failing:
+                self._requests_fail = newest.service.requests.is_failing
                 self._reschedule()
             self._refresh_health(self._checks.update(newest))
             self._refresh_services(_collect_health(last), _collect_health(newest))
@@ -193,14 +193,14 @@ class Poller:
         """
         due = [s for s in self._sources if (s.node in nodes if s.node else background or not s.background)]
         # Files change rarely, and runbooks refresh twice a second.
-        due = [s for s in due if not s.installation or s.installation in nodes or s.last_read_s < 0]
+        due = [s for s in due if not s.installation_node_name or s.installation_node_name in nodes or s.last_read_s < 0]
         sources = self._sources
-        snapshot = await self._read([*due, *self._failover.request_for(nodes)])
+        snapshot = await self._read([*due, *self._failover.request_full_reads(nodes)])
         return snapshot if sources is self._sources else await self.refresh(background=background, nodes=nodes)
 
     async def read_installations(self) -> None:
         """Read the files of all application servers again."""
-        await self._read([source for source in self._sources if source.installation])
+        await self._read([source for source in self._sources if source.installation_node_name])
 
     async def inspect(self, *requests: InspectionRequest | None) -> None:
         """Read these inspections now; before them the members, whose addresses they need."""
@@ -220,11 +220,11 @@ class Poller:
             snapshot = await self._read(repeated)
         return snapshot
 
-    async def read_set_history(self) -> None:
+    async def read_replica_set_history(self) -> None:
         """Read now what the replica set remembers."""
         await self._set_history.read()
 
-    async def _read(self, due: list[Source]) -> Snapshot:
+    async def _read(self, due: list[PolledSource]) -> Snapshot:
         start_s = time.monotonic()
         for source in due:
             source.request_read()
@@ -234,14 +234,14 @@ class Poller:
                 await asyncio.gather(self._read_members(), self._wait_for_reads(start_s, due))
         return await self._resolve_snapshot()
 
-    def note_plan(self, node: str) -> None:
+    def record_planning(self, node: str) -> None:
         """Note that a change of that node is being planned: read what the plan relies on now, and then often."""
         is_new = not self._activity.is_planning(node)
-        self._activity.note_plan(node)
+        self._activity.record_planning(node)
         self._activated.set()
         if is_new:
             for source in self._sources:
-                if node and source.installation == node:
+                if node and source.installation_node_name == node:
                     source.request_read()
             self._reschedule()
 
@@ -253,16 +253,16 @@ class Poller:
             self._reschedule()
             yield
 
-    def _get_interval_s(self, source: Source) -> float:
+    def _get_interval_s(self, source: PolledSource) -> float:
         """How often a source is read at present."""
         activity, pace = self._activity, source.pace
         changed = activity.is_changing_node(source.node or source.server)
         if source in self._failover.sources and self._failover.is_changing:
-            return CHANGED_NODE_INTERVAL_S
+            return CHANGED_NODE_POLL_INTERVAL_S
         if source.node:
-            fast_s = CHANGED_NODE_INTERVAL_S if changed else pace.min_interval_s
+            fast_s = CHANGED_NODE_POLL_INTERVAL_S if changed else pace.min_interval_s
             return min(pace.min_interval_s, fast_s) if changed or activity.is_planning(source.node) else pace.interval_s
-        if activity.is_changing and not source.background and (changed or not source.server):
+        if activity.is_change_running and not source.background and (changed or not source.server):
             return min(pace.min_interval_s, FAST_POLL_INTERVAL_S)
         if self._requests_fail and source.phase is not None:  # to time the end of the interruption
             return pace.min_interval_s if source.reads_counters else max(MIN_PROBE_INTERVAL_S, pace.min_interval_s / 2)
@@ -284,7 +284,7 @@ class Poller:
             await asyncio.sleep(TICK_INTERVAL_S)
             state = self._stalls.tick()
             if state.suspended_s and state != before:
-                self._activity.note_activity()
+                self._activity.record_activity()
                 for source in self._sources:
                     source.request_read()
             before = state
@@ -307,7 +307,7 @@ class Poller:
             if source.node in changed or source in self._failover.sources:
                 source.request_read()
 
-    async def _wait_for_reads(self, start_s: float, due: list[Source]) -> None:
+    async def _wait_for_reads(self, start_s: float, due: list[PolledSource]) -> None:
         async with self._changed:
             await self._changed.wait_for(lambda: all(source.last_read_s >= start_s for source in due))
 
@@ -324,7 +324,7 @@ class Poller:
         while True:
             await self._activated.wait()
             while self._activity.is_active:
-                interval_s = MEMBER_POLL_INTERVAL_S if self._activity.is_changing else 2 * MEMBER_POLL_INTERVAL_S
+                interval_s = MEMBER_POLL_INTERVAL_S if self._activity.is_change_running else 2 * MEMBER_POLL_INTERVAL_S
                 await asyncio.sleep(max(0.0, self._members_read_s + interval_s - time.monotonic()))
                 with suppress(Exception):  # after a plugin failure, its members become UNKNOWN by age
                     await self._read_members()
@@ -343,16 +343,16 @@ class Poller:
             await asyncio.sleep(DNS_INTERVAL_S)
             await self._resolve_snapshot()
 
-    async def _poll(self, source: Source) -> None:
+    async def _poll(self, source: PolledSource) -> None:
         async for view, start_s in source.poll(self._get_interval_s):
             if await self._put(view, start_s, source.pace.max_interval_s):
-                source.pace.note_change()
+                source.pace.record_change()
 
     async def _follow_members(self, replica_set: ReplicaSetPort) -> None:
         while True:
             with suppress(Exception):  # after a plugin failure, its members become UNKNOWN by age
                 async for view in replica_set.follow():
-                    self._set_history.note_view(view)
+                    self._set_history.record_member_view(view)
                     self._pushed_s[view.address] = time.monotonic()
                     await self._put(view, self._pushed_s[view.address])
             await asyncio.sleep(PLUGIN_RESTART_DELAY_S)
@@ -373,9 +373,9 @@ class Poller:
             before, now = self._states.get(get_source_key(view)), strip_measurements(view)
             self._states[get_source_key(view)], changed = now, now != before
             if changed:
-                self._activity.note_activity()
+                self._activity.record_activity()
         # While a change is running, every value may be needed by its proof.
-        self._revision += changed or self._activity.is_changing
+        self._revision += changed or self._activity.is_change_running
         async with self._changed:
             self._changed.notify_all()
         return changed
@@ -393,4 +393,4 @@ class Poller:
 def _collect_health(snapshot: Snapshot) -> dict[str, Health]:
     """The health of every part that has been read, by name."""
     tiers = snapshot.app_servers, snapshot.balancers, snapshot.replica_set.members
-    return {part.name: part.health for tier in tiers for part in tier if not is_unread(part)}
+    return {part.name: part.health for tier in tiers for part in tier if not is_not_read_yet(part)}

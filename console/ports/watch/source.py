@@ -29,19 +29,19 @@ HEALTH_BACKOFF_FACTOR = 2.5
 """The same for the health check of a server that passes the check of a load balancer."""
 MAX_CHECKS_PER_S = 50.0
 """Each health check takes up to 1 ms of CPU time."""
-CONFIG_INTERVAL_S = 30.0
+CONFIG_POLL_INTERVAL_S = 30.0
 """How often it is checked whether the configuration of a load balancer can be written."""
 MIN_SPARE_INTERVAL_S, MAX_SPARE_INTERVAL_S = 2.0, 30.0
 """How often a spare member is read: within FRESH_S while a plan may rely on it."""
 
-BACKGROUND_DELAY_S = 5.0
+BACKGROUND_READ_DELAY_S = 5.0
 """Without a request: logins to hosts need more CPU time than everything else, and would delay the other tiers."""
-MIN_PAUSE_SHARE = 0.1
+MIN_PAUSE_FRACTION = 0.1
 READ_TIMEOUT_S = 30.0
 """A read that takes longer is cancelled; plugins have their own, shorter deadlines."""
 
 
-class Source:
+class PolledSource:
     """One polled source: at an interval with jitter, and at once on request."""
 
     def __init__(
@@ -56,7 +56,7 @@ class Source:
     ) -> None:
         self.pace = pace
         self.background = background
-        """Neither a preflight nor a proof waits for it, and it is first read after BACKGROUND_DELAY_S."""
+        """Neither a preflight nor a proof waits for it, and it is first read after BACKGROUND_READ_DELAY_S."""
         self.node = node
         """The node of a service, a size or a spare, which are waited for only while an action changes that node."""
         self.server = server
@@ -76,7 +76,7 @@ class Source:
         return isinstance(self._unknown, BalancerView) and not self.background
 
     @property
-    def installation(self) -> str:
+    def installation_node_name(self) -> str:
         """The server whose files it reads; empty for other sources."""
         return self._unknown.node if isinstance(self._unknown, Installation) else ""
 
@@ -89,9 +89,9 @@ class Source:
         """Apply the current interval, which may be shorter than when the wait began."""
         self._woken.set()
 
-    async def poll(self, interval_s: Callable[["Source"], float]) -> AsyncIterator[tuple[View, float]]:
+    async def poll(self, interval_s: Callable[["PolledSource"], float]) -> AsyncIterator[tuple[View, float]]:
         """Yield each view with the time at which its read began; a failed plugin is reported as a view."""
-        delay_s = min(BACKGROUND_DELAY_S, self.pace.min_interval_s) if self.background else 0.0
+        delay_s = min(BACKGROUND_READ_DELAY_S, self.pace.min_interval_s) if self.background else 0.0
         if self.node:
             delay_s = random.uniform(delay_s, self.pace.min_interval_s)  # not every host at the same time
         if delay_s:
@@ -126,7 +126,7 @@ class Source:
         since_s, jitter = time.monotonic(), random.uniform(0.9, 1.1)
 
         def get_due_s(length_s: float) -> float:
-            share = jitter if phase is None else MIN_PAUSE_SHARE + (phase - since_s / length_s) % 1
+            share = jitter if phase is None else MIN_PAUSE_FRACTION + (phase - since_s / length_s) % 1
             return since_s + length_s * share
 
         while not self._requested and (left_s := get_due_s(interval_s()) - time.monotonic()) > 0:
@@ -138,7 +138,7 @@ class Source:
 
 def make_sources(
     plugins: PluginInstances, layout: Layout, intervals: WatchTable, *, read_only: bool = False
-) -> list[Source]:
+) -> list[PolledSource]:
     """Every source that the cluster file gives; with `read_only`, without those that only a change needs."""
     sources = [
         *_make_health_sources(plugins, layout, intervals.health_s),
@@ -147,17 +147,19 @@ def make_sources(
     ]
     if isinstance(plugins.replica_set, KeepsLease):
         pace = _make_slow_pace(intervals.lease_s)
-        sources.append(Source(plugins.replica_set.lease.look, LeaseView(health=Health.UNKNOWN), pace, background=True))
+        sources.append(
+            PolledSource(plugins.replica_set.lease.look, LeaseView(health=Health.UNKNOWN), pace, background=True)
+        )
     return sources
 
 
-def make_probe_source(prober: Prober, interval_s: float, has_counters: Callable[[], bool]) -> Source:
+def make_probe_source(prober: Prober, interval_s: float, has_counters: Callable[[], bool]) -> PolledSource:
     """The source of a probe; `has_counters` returns whether the load balancers count failed answers."""
     pace = AdaptiveInterval(interval_s, interval_s)
-    return Source(lambda: prober.measure(counted=has_counters()), prober.empty_result, pace, background=True)
+    return PolledSource(lambda: prober.measure(counted=has_counters()), prober.empty_result, pace, background=True)
 
 
-def spread_reads(sources: list[Source], probes: list[Source]) -> None:
+def stagger_reads(sources: list[PolledSource], probes: list[PolledSource]) -> None:
     """Let load balancers and probes take turns: the same number of reads then shows more exactly when requests fail."""
     balancers, origin = [source for source in sources if source.reads_counters], random.random()
     for group, offset in ((balancers, 0.0), (probes, 0.5)) if probes else ():
@@ -165,7 +167,7 @@ def spread_reads(sources: list[Source], probes: list[Source]) -> None:
             source.phase = origin + index / len(group) + offset / max(len(balancers), len(probes))
 
 
-def _make_health_sources(plugins: PluginInstances, layout: Layout, interval_s: float) -> Iterator[Source]:
+def _make_health_sources(plugins: PluginInstances, layout: Layout, interval_s: float) -> Iterator[PolledSource]:
     async def read(check: HealthCheck, node: NodeLine) -> HealthView:
         return await check.look(node.name, node.address, node.check_port)
 
@@ -174,32 +176,34 @@ def _make_health_sources(plugins: PluginInstances, layout: Layout, interval_s: f
     for node, check in checks:
         unknown = HealthView(server=node.name, health=Health.UNKNOWN)
         pace = AdaptiveInterval(max(interval_s, min_s), max(interval_s * HEALTH_BACKOFF_FACTOR, min_s))
-        yield Source(partial(read, check, node), unknown, pace, server=node.name)
+        yield PolledSource(partial(read, check, node), unknown, pace, server=node.name)
 
 
-def _make_balancer_sources(plugins: PluginInstances, interval_s: float, *, read_only: bool) -> Iterator[Source]:
-    def make(name: str, look: Callable[[], Awaitable[BalancerView]], every_s: float, *, background: bool) -> Source:
+def _make_balancer_sources(plugins: PluginInstances, interval_s: float, *, read_only: bool) -> Iterator[PolledSource]:
+    def make(
+        name: str, look: Callable[[], Awaitable[BalancerView]], every_s: float, *, background: bool
+    ) -> PolledSource:
         async def read() -> BalancerView:
             return mark_unsupported_backends(plugins.balancers[name], await look())
 
         pace = AdaptiveInterval(every_s, every_s * BACKOFF_FACTOR)
-        return Source(read, BalancerView(balancer=name, health=Health.UNKNOWN), pace, background=background)
+        return PolledSource(read, BalancerView(balancer=name, health=Health.UNKNOWN), pace, background=background)
 
     for name, port in plugins.balancers.items():
         yield make(name, port.look, interval_s, background=False)
     for name, port in plugins.balancers.items():  # last, so that a complete read ends with the more complete view
         if isinstance(port, LooksAtConfiguration) and not read_only:
-            yield make(name, port.look_at_configuration, CONFIG_INTERVAL_S, background=True)
+            yield make(name, port.look_at_configuration, CONFIG_POLL_INTERVAL_S, background=True)
 
 
-def _make_node_sources(plugins: PluginInstances, intervals: WatchTable) -> Iterator[Source]:
+def _make_node_sources(plugins: PluginInstances, intervals: WatchTable) -> Iterator[PolledSource]:
     """Spare members, hosts, services and sizes."""
     if isinstance(plugins.replica_set, LooksAtSpares):
         for node in plugins.replica_set.spares:
             # A command that reads the cluster once sets a long interval for the load balancers; it applies here too.
             pace = AdaptiveInterval(max(MIN_SPARE_INTERVAL_S, intervals.balancers_s), MAX_SPARE_INTERVAL_S)
             unknown: View = SpareView(itself=SpareMember(name=node, address="", health=Health.UNKNOWN))
-            yield Source(partial(plugins.replica_set.look_at_spare, node), unknown, pace, node=node)
+            yield PolledSource(partial(plugins.replica_set.look_at_spare, node), unknown, pace, node=node)
     if (facts := plugins.host_facts) and (shells := plugins.shells):
 
         async def read_host(node: str) -> HostView:
@@ -207,15 +211,15 @@ def _make_node_sources(plugins: PluginInstances, intervals: WatchTable) -> Itera
 
         for node in plugins.hosts:
             unknown = HostView(node=node, health=Health.UNKNOWN)
-            yield Source(partial(read_host, node), unknown, _make_slow_pace(intervals.hosts_s), background=True)
+            yield PolledSource(partial(read_host, node), unknown, _make_slow_pace(intervals.hosts_s), background=True)
     for node, service in plugins.services.items():
         unknown = ServiceView(node=node, state=ServiceState.UNKNOWN)
-        yield Source(service.look, unknown, _make_slow_pace(intervals.services_s), background=True, node=node)
+        yield PolledSource(service.look, unknown, _make_slow_pace(intervals.services_s), background=True, node=node)
     for node, reader in plugins.installations.items():
-        yield Source(reader.look, Installation(node=node), _make_slow_pace(intervals.services_s), background=True)
+        yield PolledSource(reader.look, Installation(node=node), _make_slow_pace(intervals.services_s), background=True)
     for node, size in plugins.sizes.items():
         unknown = SizeView(node=node, size=None)
-        yield Source(size.look, unknown, _make_slow_pace(intervals.services_s), background=True, node=node)
+        yield PolledSource(size.look, unknown, _make_slow_pace(intervals.services_s), background=True, node=node)
 
 
 def _make_slow_pace(interval_s: float) -> AdaptiveInterval:

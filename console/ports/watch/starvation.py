@@ -7,9 +7,9 @@ from pathlib import Path
 
 from console.cluster.snapshot import ConsoleState
 
-WINDOW_TICKS = 3
+CPU_WAIT_SAMPLE_COUNT = 3
 MAX_CPU_WAIT_S = 0.3
-"""A process that waits longer than this for a CPU, within WINDOW_TICKS, misses deadlines."""
+"""A process that waits longer than this for a CPU, within CPU_WAIT_SAMPLE_COUNT, misses deadlines."""
 SCHEDSTAT_PATH = Path("/proc/self/schedstat")
 """Linux: nanoseconds on a CPU, nanoseconds spent waiting for one, and a count."""
 TICK_INTERVAL_S = 1.0
@@ -26,7 +26,7 @@ class StallDetector:
     def __init__(self) -> None:
         self._last = _read_clocks()
         self._starved_until_s = self._suspended_until_s = self._gap_s = 0.0
-        self._waits: deque[float] = deque(maxlen=WINDOW_TICKS)
+        self._waits: deque[float] = deque(maxlen=CPU_WAIT_SAMPLE_COUNT)
 
     def is_overloaded(self) -> bool:
         """Whether it has recently waited too long for a CPU; the start, before the first call, does not count."""
@@ -48,7 +48,7 @@ class StallDetector:
             if elapsed_s - TICK_INTERVAL_S - waited_s - worked_s >= MIN_SUSPENSION_S:
                 self._gap_s, self._suspended_until_s = elapsed_s, now_s + SUSPENDED_NOTICE_S
         suspended_s = self._gap_s if now_s < self._suspended_until_s else 0.0
-        return ConsoleState(starved=now_s < self._starved_until_s, suspended_s=suspended_s)
+        return ConsoleState(is_cpu_starved=now_s < self._starved_until_s, suspended_s=suspended_s)
 
 
 def _read_clocks() -> tuple[float, float, float]:

@@ -2,17 +2,17 @@
 
 from textual.content import Content
 
-from console.cluster.base.times import format_clock
+from console.cluster.base.times import format_time_of_day
 from console.cluster.events.grouping import group_changes
 from console.cluster.text import clean
 from console.tui.commands import list_commands
 from console.tui.feed import Feed
 from console.tui.keymap import Keymap
 from console.tui.replay.feed import ReplayFeed
-from console.tui.screens.verdict import CONDITION_CELLS
+from console.tui.screens.verdict import CELL_BY_CLUSTER_CONDITION
 from console.tui.widgets.styled_text import ALERT, KEY_STYLE, MUTED, WARN, Cell, line
 
-KEY_GROUPS = {
+COMMANDS_BY_LABEL = {
     "live": ("live",),
     "step": ("step-back", "step"),
     "event": ("previous-event", "next-event"),
@@ -26,11 +26,11 @@ KEY_GROUPS = {
 def draw_replay_bar(feed: ReplayFeed, live_feed: Feed, keymap: Keymap, width: int, has_live: bool) -> list[Content]:
     keys = {command.id: keymap.format_keys(command).split()[0] for command in list_commands("replay")}
     cells: list[Cell] = []
-    for label, names in KEY_GROUPS.items():
+    for label, names in COMMANDS_BY_LABEL.items():
         if has_live or label != "live":
             cells += [Cell(f" {' '.join(keys[f'replay.{name}'] for name in names)} ", KEY_STYLE), Cell(f"{label} ")]
     if live_feed.verdict is not None:  # an operator who studies the past must notice a new failure
-        cells[2:2] = [CONDITION_CELLS[live_feed.verdict.condition], Cell("  ")]
+        cells[2:2] = [CELL_BY_CLUSTER_CONDITION[live_feed.verdict.condition], Cell("  ")]
     badge = [Cell(" REPLAY ", ALERT), Cell(" DAMAGED (e)  " if feed.damage else " ", WARN)]
     text, style = _describe_moment(feed)
     return [line(*badge, Cell(clean(text, max(10, width - line(*badge).cell_length)), style)), line(*cells)]
@@ -43,4 +43,4 @@ def _describe_moment(feed: ReplayFeed) -> Cell:
         return Cell("no event in the hour before", MUTED)
     newest = feed.events.changes[0][0]
     events = group_changes(newest, (change for at, change in reversed(feed.events.changes) if at == newest))
-    return Cell(f"last event {format_clock(newest, zone=False)}: {'; '.join(event.message for event in events)}")
+    return Cell(f"last event {format_time_of_day(newest, zone=False)}: {'; '.join(event.message for event in events)}")

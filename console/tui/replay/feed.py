@@ -6,15 +6,15 @@ from typing import Never
 
 from textual.dom import DOMNode
 
-from console.cluster.assessment.verdict import judge_cluster
+from console.cluster.assessment.verdict import assess_cluster
 from console.cluster.events.grouping import EventLog
 from console.cluster.events.timeline_entry import to_timeline_entry
 from console.cluster.history.samples import Sample, make_sample
 from console.cluster.incidents.tracker import IncidentTracker
 from console.ports.system.error import OperatorError
-from console.replay.archive import shorten_damage
-from console.replay.player import Moment, Player
-from console.tui.feed import MAX_EVENTS, NOT_IN_REPLAY, Feed
+from console.replay.archive import limit_damage_notes
+from console.replay.player import Player, ReplayPosition
+from console.tui.feed import MAX_EVENTS, UNAVAILABLE_IN_REPLAY_MESSAGE, Feed
 
 
 class ReplayFeed(Feed):
@@ -22,7 +22,7 @@ class ReplayFeed(Feed):
 
     is_replay = True
 
-    def __init__(self, owner: DOMNode, player: Player, moment: Moment) -> None:
+    def __init__(self, owner: DOMNode, player: Player, moment: ReplayPosition) -> None:
         super().__init__(owner)
         self.player = player
         self.archive = player.archive
@@ -30,17 +30,17 @@ class ReplayFeed(Feed):
 
     @property
     def session(self) -> Never:
-        raise OperatorError(NOT_IN_REPLAY)
+        raise OperatorError(UNAVAILABLE_IN_REPLAY_MESSAGE)
 
     @property
     def chart_samples(self) -> tuple[Sample, ...]:
-        return self.charts.combine([make_sample(self.moment.snapshot, self.moment.at.timestamp())])
+        return self.charts.combine_samples([make_sample(self.moment.snapshot, self.moment.at.timestamp())])
 
-    async def move(self, find: Callable[[Player, Moment], Moment]) -> None:
+    async def move(self, find: Callable[[Player, ReplayPosition], ReplayPosition]) -> None:
         """Show the moment that is found from the current one. Raises RecordingError."""
         self.moment, self.events = await asyncio.to_thread(self._read_moment, find)
         self.snapshot = self.newest_snapshot = self.moment.snapshot
-        self.verdict = judge_cluster(self.snapshot)
+        self.verdict = assess_cluster(self.snapshot)
         self.refresh()
 
     async def load_charts(self) -> None:
@@ -52,7 +52,7 @@ class ReplayFeed(Feed):
             self.recorded_actions, self.damage = await asyncio.to_thread(self.player.archive.read_actions)
             self.tracker = await asyncio.to_thread(self._read_incidents)
             self.refresh()
-            self.damage = shorten_damage(
+            self.damage = limit_damage_notes(
                 self.damage + await asyncio.to_thread(self.player.archive.recording.find_damage)
             )
         except OperatorError as error:
@@ -77,7 +77,7 @@ class ReplayFeed(Feed):
         )
         return tracker
 
-    def _read_moment(self, find: Callable[[Player, Moment], Moment]) -> tuple[Moment, EventLog]:
+    def _read_moment(self, find: Callable[[Player, ReplayPosition], ReplayPosition]) -> tuple[ReplayPosition, EventLog]:
         moment, events = find(self.player, self.moment), EventLog(MAX_EVENTS)
         for event in self.player.read_recent_events(moment)[-MAX_EVENTS:]:
             events.appendleft(event)

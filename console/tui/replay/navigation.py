@@ -11,20 +11,20 @@ from typing import TYPE_CHECKING
 from textual.content import Content
 from textual.widgets import Input
 
-from console.cluster.base.times import format_clock, format_time
+from console.cluster.base.times import format_time, format_time_of_day
 from console.ports.system.error import OperatorError
 from console.tui.navigation import NavigationApp
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.dashboard.screen import Dashboard
 from console.tui.view import View
-from console.tui.view_factory import is_view_in_replay
+from console.tui.view_factory import is_available_in_replay
 from console.tui.widgets.common import KeyBar
 
 if TYPE_CHECKING:
-    from console.replay.player import Moment, Player
+    from console.replay.player import Player, ReplayPosition
     from console.tui.replay.feed import ReplayFeed
 
-LIVE_ACTIONS = ("actions", "mark", "open_page", "open_next_step", "pause")
+LIVE_ONLY_ACTIONS = ("actions", "mark", "open_page", "open_next_step", "pause")
 """They need the cluster, so the key bar of a replay leaves them out."""
 
 
@@ -44,7 +44,11 @@ class ReplayApp(NavigationApp):
     def is_action_offered(self, action: str, parameters: tuple[object, ...]) -> bool:
         if self.replay is None:
             return True
-        return is_view_in_replay(str(parameters[0]), self.replay) if action == "view" else action not in LIVE_ACTIONS
+        return (
+            is_available_in_replay(str(parameters[0]), self.replay)
+            if action == "view"
+            else action not in LIVE_ONLY_ACTIONS
+        )
 
     def draw_replay_bar(self, width: int) -> list[Content]:
         if self.replay is None:
@@ -70,7 +74,7 @@ class ReplayApp(NavigationApp):
         verb, _, rest = text.partition(" ")
         if verb == "replay":
             typed = rest.strip().removeprefix("--at") or "0s"
-            at = parse_time(typed, self.feed.newest_time, in_past=self.replay is None)
+            at = parse_time(typed, self.feed.newest_snapshot_time, in_past=self.replay is None)
             await self._show_moment(*await self._find_moment(at, later=typed.startswith("+")))
         elif verb == "export":
             sentences = await asyncio.to_thread(self._export, shlex.split(rest))
@@ -94,11 +98,13 @@ class ReplayApp(NavigationApp):
 
     def action_replay_export(self) -> None:
         """Suggest the period around this moment in the prompt."""
-        from console.replay.archive import EXPORT_MARGIN
+        from console.replay.archive import EXPORT_TIME_MARGIN
 
         if isinstance(self.screen, View):
-            times = (self.feed.newest_time + EXPORT_MARGIN * side for side in (-1, 1))
-            self.screen.action_command(f"export {' '.join(format_clock(at, 'minutes', zone=False) for at in times)}")
+            times = (self.feed.newest_snapshot_time + EXPORT_TIME_MARGIN * side for side in (-1, 1))
+            self.screen.action_command(
+                f"export {' '.join(format_time_of_day(at, 'minutes', zone=False) for at in times)}"
+            )
 
     def action_replay_end(self) -> None:
         """Return to the screen from which the replay was started."""
@@ -117,13 +123,13 @@ class ReplayApp(NavigationApp):
         with self._show_errors():
             await self.feed.load_charts()
 
-    async def _find_moment(self, at: datetime, *, later: bool) -> "tuple[Player, Moment]":
+    async def _find_moment(self, at: datetime, *, later: bool) -> "tuple[Player, ReplayPosition]":
         from console.replay.player import Player
 
         player = Player(self.feed.require_archive())
         return player, await asyncio.to_thread(player.seek, at, later=later)
 
-    async def _show_moment(self, player: "Player", moment: "Moment") -> None:
+    async def _show_moment(self, player: "Player", moment: "ReplayPosition") -> None:
         from console.tui.replay.feed import ReplayFeed
 
         if self.replay is None:
@@ -144,7 +150,7 @@ class ReplayApp(NavigationApp):
         await self._move(lambda _, first: first)
         self.run_worker(report_damage())
 
-    async def _move(self, find: "Callable[[Player, Moment], Moment]") -> None:
+    async def _move(self, find: "Callable[[Player, ReplayPosition], ReplayPosition]") -> None:
         if self.replay is not None:
             with self._show_errors():
                 await self.replay.move(find)
@@ -156,9 +162,11 @@ class ReplayApp(NavigationApp):
 
         if len(arguments) not in (2, 3):
             raise OperatorError("Type: export FROM TO [FILE], for example: export 03:00 03:20")
-        start, end = (parse_time(text, self.feed.newest_time, in_past=self.replay is None) for text in arguments[:2])
+        start, end = (
+            parse_time(text, self.feed.newest_snapshot_time, in_past=self.replay is None) for text in arguments[:2]
+        )
         if end < start:  # a time of day that has not come yet
-            end = parse_time(arguments[1], self.feed.newest_time)
+            end = parse_time(arguments[1], self.feed.newest_snapshot_time)
         default = self.journal_folder / f"{make_file_stem('replay', self.cluster, start, end)}.sqlite3"
         target = Path(arguments[2]).expanduser().absolute() if arguments[2:] else default
         return self.feed.require_archive().export(target, start, end)

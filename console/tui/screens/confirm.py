@@ -12,7 +12,7 @@ from console.change.engine.run import Confirmation
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput
-from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
+from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import WARN, Cell, line, paragraph
 from console.tui.widgets.text_field import TextField
 
@@ -56,7 +56,7 @@ class ConfirmDialog(ModalScreen[Confirmation | None]):
     def on_input_changed(self) -> None:
         """Update the equivalent command."""
         if self._make_command is not None:
-            redraw_blocks(self, "script")
+            redraw_text_blocks(self, "script")
 
     def on_input_submitted(self, event: Input.Submitted) -> None:
         """Go to the confirmation text, then to the button."""
@@ -82,7 +82,9 @@ class ConfirmDialog(ModalScreen[Confirmation | None]):
 
     def _draw_shell_command(self, width: int) -> list[Content]:
         reason = self.query_one("#why", Input).value.strip() if self.is_mounted else ""
-        return [Content(""), shell.draw_wrapped(self._make_command(reason), width)] if self._make_command else []
+        return (
+            [Content(""), shell.draw_wrapped_command(self._make_command(reason), width)] if self._make_command else []
+        )
 
     def action_back(self) -> None:
         self.dismiss(None)

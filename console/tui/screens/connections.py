@@ -10,7 +10,7 @@ from textual.app import ComposeResult
 from textual.content import Content
 from textual.timer import Timer
 
-from console.cluster.base.times import format_with_age
+from console.cluster.base.times import format_time_with_age
 from console.ports.connections import ConnectionRow, RowStatus
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
@@ -19,7 +19,7 @@ from console.tui.list_view import ListView
 from console.tui.screens.text import TextScreen
 from console.tui.screens.title import compose_header
 from console.tui.screens.verdict import LiveLine
-from console.tui.widgets.common import redraw_blocks
+from console.tui.widgets.common import redraw_text_blocks
 from console.tui.widgets.styled_text import BOLD, CHANGING, DOWN, INACTIVE, MUTED, UP, Cell, heading, line, paragraph
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
@@ -124,7 +124,7 @@ class ConnectionsScreen(ListView[ConnectionRow]):
         table.show(TableData("CONNECTIONS", self._summarize(), COLUMNS, self._make_rows(), "starting…"))
         if at_top:  # no other row was selected: stay on the worst
             table.cursor = 0
-        redraw_blocks(self, "standing")
+        redraw_text_blocks(self, "standing")
         self.on_table_moved()
 
     def _make_rows(self) -> tuple[Row, ...]:
@@ -152,7 +152,7 @@ class ConnectionsScreen(ListView[ConnectionRow]):
         if self._finished_at is None:
             return line(Cell(" testing every connection of the cluster file…", CHANGING))
         now = self._feed.snapshot.at if self._feed.snapshot else self._finished_at
-        return line(Cell(f" tested {format_with_age(self._finished_at, now)}", MUTED))
+        return line(Cell(f" tested {format_time_with_age(self._finished_at, now)}", MUTED))
 
     def draw_item(self, test: ConnectionRow, width: int) -> list[Content]:
         """Its message, its fix, and the equivalent command."""
@@ -161,7 +161,7 @@ class ConnectionsScreen(ListView[ConnectionRow]):
         room = max(1, self.app.size.height // 2 - other_lines)
         if len(rows) > room:  # keep room for the fix and for some rows of the table
             message = Content("\n").join([*rows[: room - 1], Content.assemble(rows[room - 1][: width - 2], " …")])
-        command = shell.draw_wrapped(shell.format_connection_test(), width)
+        command = shell.draw_wrapped_command(shell.format_connection_test(), width)
         return [heading(f"{test.subject}: {test.test}", width), message, *fix, command]
 
 

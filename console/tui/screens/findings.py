@@ -17,10 +17,10 @@ from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.list_view import ListView
 from console.tui.screens.title import compose_header
-from console.tui.widgets.common import TextBlock, redraw_blocks
+from console.tui.widgets.common import TextBlock, redraw_text_blocks
 from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import CHANGING, DOWN, MUTED, UP, WARN, Cell, heading, paragraph
-from console.tui.widgets.symbols import SEVERITY_CELLS
+from console.tui.widgets.symbols import CELL_BY_SEVERITY
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
 
@@ -83,7 +83,7 @@ class FindingsScreen(ListView[Finding]):
         # Not by message: its numbers change, and the cursor must stay on the finding.
         groups = groupby((*snapshot.findings, *unmet), lambda item: f"{item.code} {item.severity} {item.subject}")
         self.items = {f"{key} {index}": item for key, group in groups for index, item in enumerate(group)}
-        redraw_blocks(self, "evidence")
+        redraw_text_blocks(self, "evidence")
         self._steps = {finding: suggest_next_step(finding, snapshot) for finding in self.items.values()}
         rows = tuple(Row(key, _make_cells(finding, self._steps[finding])) for key, finding in self.items.items())
         counts = f"{pluralize(len(snapshot.findings), 'finding')}, {pluralize(len(unmet), 'unmet requirement')}"
@@ -101,7 +101,7 @@ class FindingsScreen(ListView[Finding]):
 
 
 def _make_cells(finding: Finding, step: NextStep) -> tuple[Cell, ...]:
-    severity = SEVERITY_CELLS[finding.severity]
-    style = CHANGING if step.action or step.runbook or step.adopted_member else ""
+    severity = CELL_BY_SEVERITY[finding.severity]
+    style = CHANGING if step.action or step.runbook or step.member_to_adopt else ""
     message = Cell(finding.message, DOWN if severity.style == DOWN else "")
     return severity, Cell(finding.subject), message, Cell(step.label, style)

@@ -7,7 +7,7 @@ from textual.app import ComposeResult
 from textual.content import Content
 from textual.message import Message
 
-from console.cluster.base.times import format_clock
+from console.cluster.base.times import format_time_of_day
 from console.cluster.snapshot import Severity
 from console.cluster.text import clean, pluralize
 from console.fleet import ClusterStatus, Fleet
@@ -18,7 +18,7 @@ from console.tui.screens.title import format_environment
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import BOLD, CHANGING, DOWN, MUTED, UNKNOWN, UP, Cell, heading, line, paragraph
-from console.tui.widgets.symbols import SEVERITY_CELLS
+from console.tui.widgets.symbols import CELL_BY_SEVERITY
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
 
@@ -101,15 +101,15 @@ class FleetScreen(ListView[ClusterStatus]):
 
 def _make_cells(state: ClusterStatus, current: str) -> tuple[Cell, ...]:
     name = Cell(f"{state.name} ◄" if state.name == current else state.name, BOLD)
-    seen = Cell(format_clock(state.at, zone=False) if state.at else "-", MUTED)
+    seen = Cell(format_time_of_day(state.at, zone=False) if state.at else "-", MUTED)
     none = Cell("-", MUTED)
     snapshot = state.snapshot
     if snapshot is None:
         status = Cell("■ error", DOWN) if state.problem else Cell("loading…", CHANGING)
         return name, none, status, none, none, seen, Cell(clean(state.problem), DOWN)
     tolerance, primary = snapshot.tolerance, snapshot.replica_set.primary
-    status = SEVERITY_CELLS[state.worst_finding.severity] if state.worst_finding else Cell("● ok", UP)
-    status = SEVERITY_CELLS[Severity.CRITICAL] if snapshot.service.failing else status
+    status = CELL_BY_SEVERITY[state.worst_finding.severity] if state.worst_finding else Cell("● ok", UP)
+    status = CELL_BY_SEVERITY[Severity.CRITICAL] if snapshot.service.is_failing else status
     may_lose = Cell(tolerance.short_description, UP if tolerance.app_servers and tolerance.members else DOWN)
     message = Cell(state.worst_finding.message if state.worst_finding else "")
     missing = Cell("none", DOWN) if snapshot.replica_set.has_primary is False else Cell("unknown", UNKNOWN)

@@ -19,14 +19,17 @@ def draw_headroom(feed: Feed, width: int) -> list[Content]:
         message = "Reading the state of every node for the first time. The headroom is unknown until then."
         return [heading("HEADROOM", width), paragraph("  ", message, width, CHANGING)]
     if feed.connected and (recorder := feed.session.recorder):
-        snapshot = recorder.peaks.add_to(snapshot)
+        snapshot = recorder.peaks.add_to_snapshot(snapshot)
     enough, now, lost = (13, 10, 15) if width >= MIN_WIDTH_FOR_FULL_TITLES else (12, 8, 10)
     lost_title = "with one lost" if width >= MIN_WIDTH_FOR_FULL_TITLES else "one lost"
     titles = Cell(f"  {'enough':<{enough}}{'now':<{now}}{lost_title:<{lost}}resource", MUTED)
     lines = [heading("HEADROOM", width), line(titles)]
     for row in measure_headroom(snapshot):
-        status = {True: Cell("● yes", UP), False: Cell("■ no", DOWN), None: Cell("? unknown", MUTED)}[row.sufficient]
-        cells = Cell(f"  {status.text:<{enough}}", status.style), Cell(f"{row.current:<{now}}{row.after_loss:<{lost}}")
+        status = {True: Cell("● yes", UP), False: Cell("■ no", DOWN), None: Cell("? unknown", MUTED)}[row.is_sufficient]
+        cells = (
+            Cell(f"  {status.text:<{enough}}", status.style),
+            Cell(f"{row.current:<{now}}{row.after_node_loss:<{lost}}"),
+        )
         lines.append(paragraph(cells, row.label, width))
     lines += [Content(""), heading("ADVICE", width)]
     for advice in advise(snapshot, feed.session.sizing if feed.connected else None):

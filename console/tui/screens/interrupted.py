@@ -18,10 +18,10 @@ from console.change.runbook.stage_keys import get_stage_title
 from console.change.takeover.transfer import Takeover
 from console.change.team.sharing import list_team_problems
 from console.change.team.work import list_shared_changes
-from console.cluster.base.times import format_clock, format_time
+from console.cluster.base.times import format_time, format_time_of_day
 from console.cluster.text import clean, pluralize
 from console.ports.system.error import OperatorError
-from console.ports.team.summaries import SharedWork
+from console.ports.team.summaries import SharedRun
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
@@ -32,7 +32,7 @@ from console.tui.screens.takeover import TakeoverDialog
 from console.tui.screens.text import QuestionDialog
 from console.tui.screens.title import compose_header
 from console.tui.view import View
-from console.tui.widgets.common import TextBlock, redraw_blocks
+from console.tui.widgets.common import TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import CHANGING, DOWN, MUTED, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
 from console.tui.widgets.symbols import format_outcome
 from console.tui.widgets.table import Table
@@ -53,9 +53,9 @@ STEP_STATE_CELLS = {
 }
 TEAM_CHECK_INTERVAL_S = 1.0
 MAX_LISTED_CHANGES = 4
-Unfinished = RecordedRun | Progress | SharedWork
-Recovery = Literal["resume", "undo", "close"]
-RECOVERY_TEXTS: dict[Recovery, tuple[str, str]] = {
+UnfinishedRun = RecordedRun | Progress | SharedRun
+RecoveryChoice = Literal["resume", "undo", "close"]
+RECOVERY_TEXTS: dict[RecoveryChoice, tuple[str, str]] = {
     "resume": ("Resume", "Resume this run after its last completed change"),
     "undo": ("Roll back", "Roll back every started step of this run, in reverse order"),
     "close": ("Close", "Close this run without changing the cluster"),
@@ -72,8 +72,8 @@ class InterruptedRunsScreen(View[Run | None]):
     def __init__(self, feed: Feed, driver: RunbookDriver, config_dir: Path) -> None:
         super().__init__()
         self._feed, self._driver, self._config_dir = feed, driver, config_dir
-        self._runs: dict[str, Unfinished] = {}
-        self._shared: list[SharedWork] = []
+        self._runs: dict[str, UnfinishedRun] = {}
+        self._shared: list[SharedRun] = []
         self._observations: dict[str, tuple[StepObservation, ...]] = {}
         self._requested_run = ""
         """The run whose state was requested last."""
@@ -94,7 +94,7 @@ class InterruptedRunsScreen(View[Run | None]):
 
     def on_table_moved(self) -> None:
         """Read the current state of the selected run."""
-        redraw_blocks(self, "whole")
+        redraw_text_blocks(self, "whole")
         run = self.query_one(Table).selected_key
         if (
             run
@@ -114,20 +114,20 @@ class InterruptedRunsScreen(View[Run | None]):
         self._confirm("close")
 
     def _follow_team(self) -> None:
-        if self._feed.session.team.list_unfinished_work() != self._shared:
+        if self._feed.session.team.list_unfinished_runs() != self._shared:
             self._read_journal()
 
     def _read_journal(self) -> None:
         session = self._feed.session
-        own: dict[str, Unfinished] = {}
+        own: dict[str, UnfinishedRun] = {}
         try:
             own |= {change.run: change for change in session.list_unfinished_runs()}
             own |= {runbook.id: runbook for runbook in session.list_stopped_runbooks()}
             self._problem = ""
         except JournalError as error:
             self._problem = str(error)
-        self._shared = session.team.list_unfinished_work()
-        self._runs = {id: run for id, run in own.items() if not session.team.find_foreign_work(id)}
+        self._shared = session.team.list_unfinished_runs()
+        self._runs = {id: run for id, run in own.items() if not session.team.find_run_of_others(id)}
         self._runs |= {work.id: work for work in self._shared}
         rows = tuple(Row(run, _make_cells(change)) for run, change in self._runs.items())
         summary, empty_text = Cell(pluralize(len(rows), "run"), WARN if rows else UP), "● no interrupted runs"
@@ -142,20 +142,20 @@ class InterruptedRunsScreen(View[Run | None]):
             self._problem = ""
         except (PlanError, JournalError) as error:
             self._problem = str(error)
-        redraw_blocks(self, "whole")
+        redraw_text_blocks(self, "whole")
 
     def _show_problem(self, problem: str) -> None:
         self._problem = problem
-        redraw_blocks(self, "whole")
+        redraw_text_blocks(self, "whole")
 
-    def _confirm(self, choice: Recovery) -> None:
+    def _confirm(self, choice: RecoveryChoice) -> None:
         run = self._runs.get(self.query_one(Table).selected_key or "")
-        is_runbook = run.is_runbook if isinstance(run, SharedWork) else isinstance(run, Progress)
+        is_runbook = run.is_runbook if isinstance(run, SharedRun) else isinstance(run, Progress)
         if is_runbook and choice == "close":
             self._show_problem("A runbook cannot be closed. Resume it or roll it back; you can skip each stage.")
         elif is_runbook and self._driver.is_active:
             self._show_problem(f"{self._driver.title} is running in this console. Finish or stop it first.")
-        elif isinstance(run, SharedWork):
+        elif isinstance(run, SharedRun):
             self.run_worker(self._take_over(choice, run), group="takeover", exclusive=True)
         elif isinstance(run, Progress) and choice == "resume":
             self.post_message(RunbooksScreen.RunbookSelected(run.runbook, run))
@@ -164,7 +164,7 @@ class InterruptedRunsScreen(View[Run | None]):
         elif run:
             self._confirm_own_run(choice, run)
 
-    async def _take_over(self, choice: Recovery, work: SharedWork) -> None:
+    async def _take_over(self, choice: RecoveryChoice, work: SharedRun) -> None:
         session = self._feed.session
         try:
             takeover = await Takeover.prepare(session, work, self._config_dir)
@@ -196,7 +196,7 @@ class InterruptedRunsScreen(View[Run | None]):
         else:
             await self.run_action("app.view('runbooks')")
 
-    def _confirm_own_run(self, choice: Recovery, change: RecordedRun) -> None:
+    def _confirm_own_run(self, choice: RecoveryChoice, change: RecordedRun) -> None:
         run = change.run
         try:
             confirm_text = None if choice == "close" else self._feed.session.load_interrupted_plan(run).confirm_text
@@ -209,11 +209,11 @@ class InterruptedRunsScreen(View[Run | None]):
             if confirmation is not None:
                 self.run_worker(self._recover(choice, run, confirmation))
 
-        make_command = partial(shell.format_recovery, choice, run, confirm_text)
+        make_command = partial(shell.format_recovery_command, choice, run, confirm_text)
         question = f"{description}: {change.action} {change.target}."
         self.app.push_screen(ConfirmDialog(question, label, confirm_text, make_command), on_answer)
 
-    async def _recover(self, choice: Recovery, run: str, confirmation: Confirmation) -> None:
+    async def _recover(self, choice: RecoveryChoice, run: str, confirmation: Confirmation) -> None:
         session = self._feed.session
         try:
             if choice == "close":
@@ -232,7 +232,7 @@ class InterruptedRunsScreen(View[Run | None]):
         if run is None or run not in self._runs:
             return lines
         lines = [heading("CURRENT STATE", width), paragraph("  ", self._runs[run].summary, width), *lines]
-        if isinstance(work := self._runs[run], SharedWork):
+        if isinstance(work := self._runs[run], SharedRun):
             return [*lines, *_draw_shared_work(work, width)]
         if isinstance(work, Progress):
             return lines
@@ -245,23 +245,27 @@ class InterruptedRunsScreen(View[Run | None]):
         return lines if self._observations[run] else [*lines, line(Cell("  no step was started", MUTED))]
 
 
-def _draw_shared_work(work: SharedWork, width: int) -> list[Content]:
+def _draw_shared_work(work: SharedRun, width: int) -> list[Content]:
     hint = "It can be taken over when it is stopped, or its console has died."
     if not work.is_running:
         hint = "To take it over, choose resume or roll back. You are asked first."
     changes = list_shared_changes([work])
     rows = [
-        line(Cell(f"  {format_clock(change.at)}  ", MUTED), Cell(f"{change.subject}  "), format_outcome(change.outcome))
+        line(
+            Cell(f"  {format_time_of_day(change.at)}  ", MUTED),
+            Cell(f"{change.subject}  "),
+            format_outcome(change.outcome),
+        )
         for change in reversed(changes[:MAX_LISTED_CHANGES])
         if change.run != work.id
     ]
     return [*rows, paragraph("  ", hint, width, MUTED)]
 
 
-def _make_cells(change: Unfinished) -> tuple[Cell, ...]:
-    if isinstance(change, SharedWork):
-        started, state = format_time(change.line.at, zone=False), f"{change.state} at {change.position}"
-        subject, style = clean(change.line.subject), CHANGING if change.is_running else ""
+def _make_cells(change: UnfinishedRun) -> tuple[Cell, ...]:
+    if isinstance(change, SharedRun):
+        started, state = format_time(change.main_change.at, zone=False), f"{change.state} at {change.progress_text}"
+        subject, style = clean(change.main_change.subject), CHANGING if change.is_running else ""
         return (
             Cell(change.id),
             Cell(subject, "bold"),
@@ -287,5 +291,5 @@ def _make_cells(change: Unfinished) -> tuple[Cell, ...]:
         Cell(change.user),
         Cell(format_time(change.started_at, zone=False)),
         Cell(f"{change.verified_steps}/{change.step_count}"),
-        Cell(change.last_intent or "none", "" if change.last_intent else MUTED),
+        Cell(change.last_step_description or "none", "" if change.last_step_description else MUTED),
     )

@@ -30,7 +30,7 @@ from console.tui.feed import Feed
 from console.tui.list_view import ListView
 from console.tui.screens.records import RecordsScreen, draw_change
 from console.tui.screens.title import compose_header
-from console.tui.widgets.common import TextBlock, redraw_blocks
+from console.tui.widgets.common import TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import CHANGING, DOWN, MUTED, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
 from console.tui.widgets.symbols import format_outcome
 from console.tui.widgets.table import Table
@@ -78,7 +78,7 @@ class JournalScreen(ListView[PastChange]):
     async def action_verify(self) -> None:
         """Verify every record against the hash chain."""
         self._verification = await asyncio.to_thread(verify_chain, self._folder / JOURNAL_FILE)
-        redraw_blocks(self, "verdict")
+        redraw_text_blocks(self, "verdict")
 
     def action_detail(self) -> None:
         """Open the records of the change."""
@@ -89,7 +89,7 @@ class JournalScreen(ListView[PastChange]):
 
     async def _open_shared_change(self, change: PastChange) -> None:
         team = self._feed.session.team
-        work = team.find_work(change.run)
+        work = team.find_run(change.run)
         try:
             records = await read_shared_records(team, work.id if work else change.run, self._cluster)
         except OperatorError as error:
@@ -100,7 +100,7 @@ class JournalScreen(ListView[PastChange]):
 
     def _add_shared_changes(self, changes: tuple[PastChange, ...]) -> tuple[PastChange, ...]:
         """With the changes of other operators, which have no records in this journal."""
-        shared = list_shared_changes(self._feed.session.team.list_foreign_work()) if self._feed.connected else []
+        shared = list_shared_changes(self._feed.session.team.list_runs_of_others()) if self._feed.connected else []
         known = {change.run for change in changes}
         others = (change for change in shared if change.run not in known)
         return tuple(heapq.merge(changes, others, key=lambda change: change.at, reverse=True))
@@ -130,7 +130,7 @@ class JournalScreen(ListView[PastChange]):
         today = self._feed.snapshot.at if self._feed.snapshot else None
         rows = tuple(Row(key, _make_cells(change, self._cluster, today)) for key, change in self.items.items())
         self.query_one(Table).show(TableData("CHANGES", summary, COLUMNS, rows, problem or EMPTY_TEXT))
-        redraw_blocks(self, "verdict")
+        redraw_text_blocks(self, "verdict")
         self.on_table_moved()
 
     def _load_changes(self) -> tuple[PastChange, ...]:

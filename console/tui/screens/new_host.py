@@ -12,11 +12,11 @@ from textual.widgets import Button, Input
 
 from console.change.model.action import Action
 from console.ports.config.editing import NewNode, save_node
-from console.ports.new_node import draft_node
+from console.ports.new_node import draft_node_table
 from console.ports.system.error import OperatorError
 from console.session import Session
 from console.tui.commands import make_bindings
-from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
+from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import BOLD, DOWN, MUTED, Cell, line, paragraph
 from console.tui.widgets.text_field import TextField
 
@@ -45,7 +45,7 @@ class HostDialog(ModalScreen[str | None]):
 
     def on_input_changed(self, event: Input.Changed) -> None:
         self._values[str(event.input.name)], self._error = event.value.strip(), ""
-        redraw_blocks(self, "script")
+        redraw_text_blocks(self, "script")
 
     def on_input_submitted(self, event: Input.Submitted) -> None:
         event.stop()
@@ -57,7 +57,7 @@ class HostDialog(ModalScreen[str | None]):
             self.dismiss(None)
         elif not self._is_working:
             self._is_working, self._error = True, ""
-            redraw_blocks(self, "script")
+            redraw_text_blocks(self, "script")
             self.run_worker(self._finish())
 
     def action_back(self) -> None:
@@ -77,7 +77,7 @@ class HostDialog(ModalScreen[str | None]):
             if self.is_active:
                 self.dismiss(name)
         self._is_working = False
-        redraw_blocks(self, "script")
+        redraw_text_blocks(self, "script")
 
     def _draw_status(self, width: int) -> list[Content]:
         if self._error:
@@ -114,7 +114,7 @@ class NewHostDialog(HostDialog):
         return name
 
 
-class AdoptionDialog(HostDialog):
+class AdoptMemberDialog(HostDialog):
     """Adds a member of the replica set to the cluster file."""
 
     def __init__(self, session: Session, address: str) -> None:
@@ -126,14 +126,14 @@ class AdoptionDialog(HostDialog):
 
     def _draft_node(self) -> NewNode:
         host = f"{self._values['name']}={self._address}"
-        return draft_node(self._session.file, "member", host, self._values["domain"])
+        return draft_node_table(self._session.file, "member", host, self._values["domain"])
 
     def _draw_details(self, width: int) -> list[Content]:
         try:
             node = self._draft_node()
         except OperatorError as error:
             return [paragraph(Cell("■ ", DOWN), str(error), width, DOWN)]
-        lines = [paragraph((), text, width) for text in node.lines.splitlines()]
+        lines = [paragraph((), text, width) for text in node.toml_text.splitlines()]
         if node.write_problem:
             lines.append(paragraph(Cell("■ ", DOWN), f"Ask the file's owner: {node.write_problem}.", width, DOWN))
         return lines

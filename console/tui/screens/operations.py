@@ -10,7 +10,12 @@ from console.cluster.snapshot.running import MemberOperations, RunningOperation
 from console.cluster.text import join_names
 from console.ports.inspection.running import POLL_INTERVAL_S, read_operations
 from console.ports.system.error import OperatorError
-from console.presentation.running import format_running_time, present_backup_lock, present_missing, present_operation
+from console.presentation.running import (
+    format_running_time,
+    present_backup_lock,
+    present_missing_data,
+    present_operation,
+)
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.list_view import ListView
@@ -22,7 +27,7 @@ from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
 
 TITLE = "OPERATIONS"
-SLOW_S = 5.0
+SLOW_OPERATION_THRESHOLD_S = 5.0
 COLUMNS = (
     Column("member", 6, 16),
     Column("duration", 8, 9, align_right=True),
@@ -41,14 +46,14 @@ class PlanOpener(Protocol):
     def open_plan(self, action: str, target: str, values: Mapping[str, str]) -> None: ...
 
 
-class Entry(NamedTuple):
+class OperationRow(NamedTuple):
     """An operation of a member; None stands for its backup lock."""
 
     member: str
     operation: RunningOperation | None
 
 
-class OperationsScreen(ListView[Entry]):
+class OperationsScreen(ListView[OperationRow]):
     """Reads one member, or all, only while no other screen covers it."""
 
     BINDINGS = make_bindings("operations", "view")
@@ -90,7 +95,7 @@ class OperationsScreen(ListView[Entry]):
         entry = self.selected_item
         return entry.operation.id if entry and entry.operation else ""
 
-    def draw_item(self, item: Entry, width: int) -> list[Content]:
+    def draw_item(self, item: OperationRow, width: int) -> list[Content]:
         """All its facts, also those whose columns are hidden."""
         if item.operation is None:
             return [heading(item.member, width), *draw_rows([present_backup_lock(item.member)], width)]
@@ -116,15 +121,15 @@ class OperationsScreen(ListView[Entry]):
         operations = [(running.member, operation) for running in members for operation in running.operations]
         operations.sort(key=lambda pair: -pair[1].duration_s)
         self.items = {
-            **{running.member: Entry(running.member, None) for running in members if running.backup_lock},
-            **{f"{member} {operation.id}": Entry(member, operation) for member, operation in operations},
+            **{running.member: OperationRow(running.member, None) for running in members if running.backup_lock},
+            **{f"{member} {operation.id}": OperationRow(member, operation) for member, operation in operations},
         }
         rows = tuple(Row(key, _make_cells(*entry)) for key, entry in self.items.items())
         answered = [running.member for running in members if not running.problem]
         summary = Cell(f"{len(operations)} on {join_names(answered)}; values are shown as ?" if answered else "", MUTED)
         empty_text = "no running operations of clients" if answered else "no member can be read"
         self.query_one(Table).show(TableData(TITLE, summary, COLUMNS, rows, empty_text))
-        missing = [row._replace(label=running.member) for running in members for row in present_missing(running)]
+        missing = [row._replace(label=running.member) for running in members for row in present_missing_data(running)]
         self.query_one("#evidence", TextBlock).show(lambda width: draw_rows(missing, width) or [Content("")])
         self.on_table_moved()
 
@@ -134,7 +139,7 @@ def _make_cells(member: str, operation: RunningOperation | None) -> tuple[Cell, 
         return Cell(member), *(Cell(text, WARN) for text in ("-", "backup lock", "all", "", "holds", "", ""))
     return (
         Cell(member),
-        Cell(format_running_time(operation), WARN if operation.duration_s >= SLOW_S else ""),
+        Cell(format_running_time(operation), WARN if operation.duration_s >= SLOW_OPERATION_THRESHOLD_S else ""),
         *map(Cell, (operation.command, operation.collection, operation.plan.partition(" ")[0])),
         Cell("waits", WARN) if operation.waits_for_lock else Cell(""),
         Cell(operation.client.rpartition(":")[0] or operation.client),

@@ -8,7 +8,7 @@ from textual.app import ComposeResult
 from textual.content import Content
 
 from console.change.journal import PastChange, Record
-from console.cluster.base.times import format_clock, format_time
+from console.cluster.base.times import format_time, format_time_of_day
 from console.cluster.text import clean, pluralize
 from console.presentation.records import present_record, summarize_record
 from console.tui.commands import make_bindings
@@ -100,8 +100,8 @@ def draw_change(change: PastChange, width: int) -> list[Content]:
 def _make_cells(record: Record) -> tuple[Cell, ...]:
     message = summarize_record(record)
     outcome = Cell(clean(record.outcome or ""), OUTCOME_STYLES.get(record.outcome or "", CHANGING))
-    if record.corruption:
-        outcome, message = Cell("CORRUPT", DOWN), record.corruption
+    if record.corruption_reason:
+        outcome, message = Cell("CORRUPT", DOWN), record.corruption_reason
     kind = Cell(clean(record.kind), INACTIVE if record.kind.startswith("plan") else "")
     step = Cell(str(record.step or ""))
-    return (Cell(format_clock(record.at, zone=False)), kind, step, outcome, Cell(clean(message, limit=400)))
+    return (Cell(format_time_of_day(record.at, zone=False)), kind, step, outcome, Cell(clean(message, limit=400)))

@@ -8,7 +8,7 @@ from textual.content import Content
 
 from console.ports.system.error import OperatorError
 from console.replay.archive import make_file_stem
-from console.replay.player import find_first_sign
+from console.replay.player import find_detection_time
 from console.replay.report import IncidentReport
 from console.replay.report_formats import draw_text_charts, render_markdown, save_report
 from console.tui.commands import make_bindings
@@ -33,7 +33,7 @@ class ReportScreen(TextScreen, inherit_bindings=False):
 
     @property
     def selected_time(self) -> datetime:
-        return find_first_sign(self._report.incident)
+        return find_detection_time(self._report.incident)
 
     async def action_save(self) -> None:
         try:

@@ -4,7 +4,7 @@ from functools import partial
 
 from textual.containers import VerticalScroll
 
-from console.change.takeover.review import Review
+from console.change.takeover.review import TakeoverReview
 from console.presentation.team import present_takeover
 from console.tui.screens.confirm import ConfirmDialog
 from console.tui.widgets.common import TextBlock
@@ -16,9 +16,11 @@ class TakeoverDialog(ConfirmDialog):
 
     AUTO_FOCUS = "#why"
 
-    def __init__(self, review: Review, verb: str, cluster: str) -> None:
+    def __init__(self, review: TakeoverReview, verb: str, cluster: str) -> None:
         work = review.work
-        question = f"Take over {work.line.subject} from {work.owner}? Make sure that they have stopped working on it."
+        question = (
+            f"Take over {work.main_change.subject} from {work.owner}? Make sure that they have stopped working on it."
+        )
         super().__init__(question, f"Take over and {verb}", cluster)
         self._review = review
 

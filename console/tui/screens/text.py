@@ -16,9 +16,9 @@ from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.keymap import Keymap
 from console.tui.view import View
-from console.tui.widgets.common import DrawFunction, KeyBar, TextBlock, redraw_blocks
+from console.tui.widgets.common import DrawFunction, KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import KEY_STYLE, MUTED, Cell, heading, line, paragraph
-from console.tui.widgets.table import CHANGED_SYMBOL, CURSOR_SYMBOL, MARKED_SYMBOL
+from console.tui.widgets.table import CHANGED_ROW_SYMBOL, CURSOR_SYMBOL, MARKED_ROW_SYMBOL
 
 MIN_TERMINAL_SIZE = (60, 15)
 """The minimum size of the terminal in columns and lines."""
@@ -79,7 +79,7 @@ class TextScreen(View[None]):
         yield from self.compose_footer()
 
     def on_mount(self) -> None:
-        self._feed.change_signal.subscribe(self, lambda _: redraw_blocks(self, "text"))
+        self._feed.change_signal.subscribe(self, lambda _: redraw_text_blocks(self, "text"))
 
     @property
     def clipboard_text(self) -> str:
@@ -171,7 +171,7 @@ def is_large_enough(size: Size) -> bool:
 
 def draw_help(width: int, keymap: Keymap) -> list[Content]:
     """The signs in tables, and all commands by screen."""
-    legend = f"Before a row: {CURSOR_SYMBOL} selected, {MARKED_SYMBOL} marked, {CHANGED_SYMBOL} just changed."
+    legend = f"Before a row: {CURSOR_SYMBOL} selected, {MARKED_ROW_SYMBOL} marked, {CHANGED_ROW_SYMBOL} just changed."
     lines = [paragraph("  ", legend, width, MUTED), Content("")]
     for scope, title in SCREEN_TITLES.items():
         lines.append(heading(title, width))

@@ -12,7 +12,7 @@ from textual.theme import Theme
 from console.cluster.snapshot import Admin, Health, Severity
 from console.cluster.text import pluralize
 from console.presentation.rows import Status
-from console.presentation.states import MEMBER_LEVELS
+from console.presentation.states import SEVERITY_BY_MEMBER_STATE
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.screens.title import format_environment
@@ -21,7 +21,13 @@ from console.tui.themes import ThemeLibrary
 from console.tui.view import View
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.styled_text import BOLD, CHANGING, KEY_STYLE, MUTED, WARN, Cell, heading, line
-from console.tui.widgets.symbols import HEALTH_CELLS, SEVERITY_CELLS, SPARE_CELL, format_server_state, format_status
+from console.tui.widgets.symbols import (
+    CELL_BY_HEALTH,
+    CELL_BY_SEVERITY,
+    SPARE_NODE_CELL,
+    format_server_state,
+    format_status,
+)
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
 
@@ -85,12 +91,12 @@ class ThemesScreen(View[None]):
 
     def _draw_preview(self, width: int) -> list[Content]:
         """Every style of the screens with an example."""
-        health = [HEALTH_CELLS[state] for state in Health]
+        health = [CELL_BY_HEALTH[state] for state in Health]
         pools = [format_server_state(admin, check) for admin in Admin for check in (Health.UP, Health.DOWN)]
-        severity = [SEVERITY_CELLS[level] for level in Severity]
-        members = [format_status(Status(*state)) for state in MEMBER_LEVELS.items()]
+        severity = [CELL_BY_SEVERITY[level] for level in Severity]
+        members = [format_status(Status(*state)) for state in SEVERITY_BY_MEMBER_STATE.items()]
         examples = {
-            "health": [*_add_gaps(health), SPARE_CELL],
+            "health": [*_add_gaps(health), SPARE_NODE_CELL],
             "pools": _add_gaps(pools),
             "members": _add_gaps(members),
             "findings": [*_add_gaps([*severity, format_environment("production")]), format_environment("test")],

@@ -13,19 +13,25 @@ from console.change.reports.timeline_document import export_timeline
 from console.cluster.base.times import format_time
 from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.incidents.incident import Incident
-from console.cluster.incidents.observation import NOT_OBSERVED
+from console.cluster.incidents.observation import NOT_OBSERVED_CODE
 from console.cluster.incidents.timeline import build_timeline
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import pluralize
-from console.presentation.incidents import NO_ROWS, SOURCES, describe_history_problem, present_events, present_incident
+from console.presentation.incidents import (
+    DATA_SOURCES_NOTE,
+    EMPTY_TIMELINE_TEXT,
+    describe_history_problem,
+    present_events,
+    present_incident,
+)
 from console.presentation.rows import Section
-from console.replay.player import find_first_sign
+from console.replay.player import find_detection_time
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.list_view import ListView
 from console.tui.screens.text import TextScreen
 from console.tui.screens.title import compose_header
-from console.tui.widgets.common import TextBlock, redraw_blocks
+from console.tui.widgets.common import TextBlock, redraw_text_blocks
 from console.tui.widgets.rows import draw_rows, draw_sections
 from console.tui.widgets.styled_text import (
     DOWN,
@@ -96,7 +102,7 @@ class TimelineScreen(ListView[Incident]):
 
     @property
     def selected_time(self) -> datetime | None:
-        return find_first_sign(self.selected_item) if self.selected_item else None
+        return find_detection_time(self.selected_item) if self.selected_item else None
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Only an incident has a report."""
@@ -110,7 +116,7 @@ class TimelineScreen(ListView[Incident]):
 
         if incident := self.selected_item:
             report = await asyncio.to_thread(
-                read_report, self._feed.require_archive(), incident, self._feed.newest_time
+                read_report, self._feed.require_archive(), incident, self._feed.newest_snapshot_time
             )
             self.app.push_screen(ReportScreen(self._feed, report, self._folder))
 
@@ -118,7 +124,9 @@ class TimelineScreen(ListView[Incident]):
         """Export the timeline as Markdown to the directory of the journal."""
         now = self._feed.snapshot.at if self._feed.snapshot else None
         try:
-            path = await asyncio.to_thread(export_timeline, self._folder, self._cluster, self._incidents, now, SOURCES)
+            path = await asyncio.to_thread(
+                export_timeline, self._folder, self._cluster, self._incidents, now, DATA_SOURCES_NOTE
+            )
         except OSError as error:
             self.notify(f"Export failed: {error.strerror} ({self._folder})", severity="error", markup=False)
         else:
@@ -156,14 +164,14 @@ class TimelineScreen(ListView[Incident]):
         is_first_list = not self.items
         self.items = {item.id: item for item in self._incidents}
         rows = tuple(Row(key, _make_cells(item, today)) for key, item in self.items.items())
-        empty_text = "no incidents are known; the journal has not been read" if self._problem else NO_ROWS
+        empty_text = "no incidents are known; the journal has not been read" if self._problem else EMPTY_TIMELINE_TEXT
         failures = pluralize(sum(item.is_failure for item in self._incidents), "incident")
         changed = pluralize(sum(item.kind == "change" for item in self._incidents), "change")
         summary = Cell(f"{failures}, {changed}", MUTED) if rows else Cell("")
         self.query_one(Table).show(TableData("TIMELINE", summary, COLUMNS, rows, empty_text))
         if is_first_list and rows and today and self._feed.is_replay:
             self.query_one(Table).cursor = _find_row_at(self._incidents, today)
-        redraw_blocks(self, "since")
+        redraw_text_blocks(self, "since")
         self.on_table_moved()
 
     def draw_item(self, item: Incident, width: int) -> list[Content]:
@@ -173,8 +181,12 @@ class TimelineScreen(ListView[Incident]):
 
     def _draw_period(self, width: int) -> list[Content]:
         tracker = self._feed.tracker
-        obstacle = f"Not observed at present: {tracker.obstacle}." if tracker and tracker.obstacle else ""
-        sources = SOURCES if self._feed.snapshot else "Not connected yet: only changes from the journal are shown."
+        obstacle = (
+            f"Not observed at present: {tracker.unobserved_reason}." if tracker and tracker.unobserved_reason else ""
+        )
+        sources = (
+            DATA_SOURCES_NOTE if self._feed.snapshot else "Not connected yet: only changes from the journal are shown."
+        )
         problems = filter(
             None, (self._problem, *self._feed.damage, obstacle, describe_history_problem(self._feed.snapshot))
         )
@@ -201,7 +213,7 @@ def _make_cells(incident: Incident, now: datetime | None) -> tuple[Cell, ...]:
 def _format_kind(incident: Incident) -> Cell:
     if incident.kind == "change":
         return format_outcome(next(entry.outcome for entry in incident.entries if entry.operator))
-    if incident.cause.code == NOT_OBSERVED:
+    if incident.cause.code == NOT_OBSERVED_CODE:
         return Cell("? gap", UNKNOWN)
     if not incident.is_failure:
         return Cell("· event", INACTIVE)

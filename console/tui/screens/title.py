@@ -20,7 +20,7 @@ def compose_header(feed: Feed, title: str, run: str = "") -> ComposeResult:
 def draw_title(title: str, feed: Feed, width: int, run: str = "") -> Content:
     """A title with cluster and environment."""
     if feed.is_replay and feed.snapshot is not None:
-        mark, name = format_replay_mark(feed.snapshot), f"   {feed.snapshot.cluster}"
+        mark, name = format_replay_indicator(feed.snapshot), f"   {feed.snapshot.cluster}"
         return line(mark, f" {clean(title, max(10, width - len(mark.text) - len(name) - 1))}{name}")
     if not feed.connected:
         return line(Cell(f" {title}", "bold"))
@@ -30,7 +30,7 @@ def draw_title(title: str, feed: Feed, width: int, run: str = "") -> Content:
     return line(f" {clean(title, room)}{cluster}", badge, tail)
 
 
-def format_replay_mark(snapshot: Snapshot) -> Cell:
+def format_replay_indicator(snapshot: Snapshot) -> Cell:
     """The beginning of every screen of a replay."""
     return Cell(f" REPLAY {format_time(snapshot.at)} ", ALERT)
 

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from textual.content import Content
 
 from console.cluster.assessment.verdict import Condition
-from console.cluster.snapshot import Answer, FaultTolerance, Result, Service
+from console.cluster.snapshot import Availability, FaultTolerance, ServiceAvailability, SuccessState
 from console.cluster.text import pluralize
 from console.tui.feed import Feed
 from console.tui.widgets.common import TextBlock
@@ -22,7 +22,7 @@ from console.tui.widgets.styled_text import (
     line,
 )
 
-CONDITION_CELLS = {
+CELL_BY_CLUSTER_CONDITION = {
     Condition.READING: Cell("◎ READING", CHANGING),
     Condition.HEALTHY: Cell("● HEALTHY", UP + " bold"),
     Condition.DEGRADED: Cell("▲ DEGRADED", WARN + " bold"),
@@ -40,10 +40,10 @@ def format_condition(feed: Feed) -> Cell:
     """The state and for how long: `■ NO PRIMARY for 8 s`."""
     if feed.verdict is None or feed.snapshot is None:
         return Cell("")
-    cell = CONDITION_CELLS[feed.verdict.condition]
+    cell = CELL_BY_CLUSTER_CONDITION[feed.verdict.condition]
     if feed.verdict_since is None or feed.verdict.condition is Condition.HEALTHY:
         return cell
-    elapsed_s = max(0.0, (feed.newest_time - feed.verdict_since).total_seconds())
+    elapsed_s = max(0.0, (feed.newest_snapshot_time - feed.verdict_since).total_seconds())
     duration = f"{elapsed_s:.0f} s" if feed.verdict.condition in OUTAGE_CONDITIONS else format_duration(elapsed_s)
     return Cell(f"{cell.text} for {duration}", cell.style)
 
@@ -79,7 +79,7 @@ def draw_verdict(feed: Feed, width: int) -> Content:
     losses = [Cell(text, MUTED) for text in _describe_losses(feed.newest_snapshot.tolerance)]
     choices = [[*detailed, Cell(reason), losses[0]]]
     if condition is Condition.HEALTHY:
-        choices += [[*brief, Cell(reason), loss] for loss in losses if feed.verdict.noteworthy]
+        choices += [[*brief, Cell(reason), loss] for loss in losses if feed.verdict.is_noteworthy]
         choices += [[*answers, loss] for loss in losses for answers in (detailed, brief)]
     else:
         room = width - _join(brief).cell_length - 3
@@ -87,24 +87,24 @@ def draw_verdict(feed: Feed, width: int) -> Content:
     return next((content for content in map(_join, choices) if content.cell_length < width), _join(brief))
 
 
-def _describe_answer(name: str, answer: Answer, figures: bool = False) -> Cell:
+def _describe_answer(name: str, answer: Availability, figures: bool = False) -> Cell:
     """`requests ok 238/s`, `66 % of requests fail`."""
     match answer.result:
-        case Result.YES:
+        case SuccessState.YES:
             return Cell(f"{name} ok {answer.headline_value * figures}".rstrip(), UP)
-        case Result.PARTLY:
+        case SuccessState.PARTLY:
             share = f"{answer.headline_value} of" if answer.headline_value else "some"
             return Cell(f"{share} {name} fail", DOWN)
-        case Result.NO:
+        case SuccessState.NO:
             return Cell(f"{name} fail", DOWN)
-        case Result.NOT_MEASURED:
+        case SuccessState.NOT_MEASURED:
             return Cell(f"{name} not measured", MUTED)
 
 
-def _describe_service(service: Service, figures: bool) -> list[Cell]:
-    if service.requests.result is service.writes.result is Result.NOT_MEASURED:
+def _describe_service(service: ServiceAvailability, figures: bool) -> list[Cell]:
+    if service.requests.result is service.writes.result is SuccessState.NOT_MEASURED:
         return [_describe_answer("requests and writes", service.requests)]
-    return [_describe_answer(name, answer, figures) for name, answer in service.answers.items()]
+    return [_describe_answer(name, answer, figures) for name, answer in service.by_name.items()]
 
 
 def _describe_losses(limit: FaultTolerance) -> tuple[str, ...]:

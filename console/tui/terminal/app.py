@@ -17,7 +17,7 @@ from textual.screen import Screen
 from console.tui.terminal.framebuffer import FrameBuffer
 from console.tui.terminal.glyphs import CharacterSet
 from console.tui.terminal.internals import CompositorUpdate
-from console.tui.terminal.safety import HIGHLIGHT_VARIABLES, CharacterFilter, NoColourFilter
+from console.tui.terminal.safety import HIGHLIGHT_THEME_VARIABLES, CharacterFilter, NoColourFilter
 
 MAX_PENDING_WRITES = 6
 """Writes that may be pending before frames are skipped: two frames of three writes each."""
@@ -101,7 +101,7 @@ class TerminalApp(App[int]):
             filters = [f for f in super().get_line_filters() if not isinstance(f, (Monochrome, NoColor))]
             if os.environ.get("NO_COLOR"):
                 colours = self.get_css_variables()
-                filters.append(NoColourFilter(colours[name] for name in HIGHLIGHT_VARIABLES))
+                filters.append(NoColourFilter(colours[name] for name in HIGHLIGHT_THEME_VARIABLES))
             self._cached_filters[key] = [*filters, CharacterFilter(self.charset)]
         return self._cached_filters[key]
 

@@ -10,7 +10,7 @@ from textual.filter import LineFilter
 from console.tui.terminal.glyphs import CharacterSet
 
 REPLACEMENT_CHARACTER = "�"
-HIGHLIGHT_VARIABLES = (
+HIGHLIGHT_THEME_VARIABLES = (
     "primary",
     "cursor",
     "loud",

@@ -5,19 +5,19 @@ from collections.abc import Sequence
 from math import ceil, floor, log10
 
 from console.cluster.history.samples import RETENTION_S, SAMPLE_INTERVAL_S
-from console.cluster.history.series import Point, Series
+from console.cluster.history.series import DataPoint, Series
 from console.tui.widgets.styled_text import BOLD, CHANGING, MUTED, Cell
 
 AXIS_LABEL_WIDTH = 6
 MAX_SAMPLE_GAP_S = 3 * SAMPLE_INTERVAL_S
 """No line is drawn between samples that are further apart than this."""
-BRAILLE_BASE = 0x2800
+BRAILLE_BASE_CODE_POINT = 0x2800
 BRAILLE_DOT_BITS = ((0x40, 0x04, 0x02, 0x01), (0x80, 0x20, 0x10, 0x08))
 """The bits of a braille character, by column, from the bottom up."""
 
 SCROLL_INTERVAL_S = 60.0
 """How often a graph without an axis moves; until then, its last columns fill up."""
-EVENT_MARK = "▲"
+EVENT_MARKER_SYMBOL = "▲"
 SPARKLINE_BLOCKS = "▁▂▃▄▅▆▇█"
 
 ValueRange = tuple[float, float] | None
@@ -93,7 +93,7 @@ def _find_axis_max(series: Series) -> float:
 def _add_marks(text: str, columns: Sequence[int]) -> list[Cell]:
     """A line with a mark in some of its free columns."""
     free = {column for column in columns if len(text.rstrip()) < column < len(text)}
-    return [Cell(EVENT_MARK, CHANGING) if n in free else Cell(letter, MUTED) for n, letter in enumerate(text)]
+    return [Cell(EVENT_MARKER_SYMBOL, CHANGING) if n in free else Cell(letter, MUTED) for n, letter in enumerate(text)]
 
 
 def _align_time(now_s: float, column_s: float) -> float:
@@ -102,7 +102,7 @@ def _align_time(now_s: float, column_s: float) -> float:
 
 
 def compute_column_ranges(
-    points: Sequence[Point], now_s: float, columns: int, span_s: float = RETENTION_S
+    points: Sequence[DataPoint], now_s: float, columns: int, span_s: float = RETENTION_S
 ) -> list[ValueRange]:
     """The lowest and highest value in each column, for the last `span_s` seconds.
 
@@ -153,7 +153,7 @@ def _draw_title(series: Series, width: int) -> list[Cell]:
     return [*cells, Cell(" " * max(0, width - sum(len(cell.text) for cell in cells)))]
 
 
-def _interpolate(points: Sequence[Point], after: int, at_s: float) -> float | None:
+def _interpolate(points: Sequence[DataPoint], after: int, at_s: float) -> float | None:
     if not 0 < after < len(points):
         return None
     (left_s, left), (right_s, right) = points[after - 1], points[after]
@@ -175,7 +175,7 @@ def _plot_braille(columns: Sequence[ValueRange], top: float, height: int) -> lis
         for level in range(extent[0], extent[1] + 1):
             cells[height - 1 - level // 4][column // 2] |= BRAILLE_DOT_BITS[column % 2][level % 4]
         previous = (low, high)
-    return ["".join(chr(BRAILLE_BASE + bits) if bits else " " for bits in row) for row in cells]
+    return ["".join(chr(BRAILLE_BASE_CODE_POINT + bits) if bits else " " for bits in row) for row in cells]
 
 
 def _plot_blocks(columns: Sequence[ValueRange], top: float, height: int) -> list[str]:

@@ -6,7 +6,7 @@ from rich.cells import cell_len
 
 from console.tui.widgets.table_data import Column, LazyRows, Row, list_row_keys
 
-MAX_MEASURED_ROWS = 50
+MAX_ROWS_FOR_COLUMN_SIZING = 50
 """In larger tables whose rows are made when they are needed, only the visible ones decide how wide the columns are."""
 
 
@@ -38,7 +38,7 @@ class ColumnLayout:
     def _measure(self, index: int, column: Column, heading: str, rows: Sequence[Row], visible: Sequence[Row]) -> int:
         if column.expands:
             return column.min_width
-        if len(rows) <= MAX_MEASURED_ROWS or not isinstance(rows, LazyRows):
+        if len(rows) <= MAX_ROWS_FOR_COLUMN_SIZING or not isinstance(rows, LazyRows):
             cells = [cell_len(row.cells[index].text) for row in rows]
         elif index == 0:
             cells = [max(map(len, list_row_keys(rows)))]

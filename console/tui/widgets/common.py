@@ -28,7 +28,7 @@ from console.tui.widgets.text_field import TextField
 PROMPT_KEYS = (("enter", "accept"), ("tab", "complete"), ("esc", "cancel"))
 DrawFunction = Callable[[int], Sequence[Content]]
 """Returns the lines for a width."""
-NOTICE_HEIGHT_DIVISOR = 4
+SCREEN_TO_NOTICE_HEIGHT_RATIO = 4
 """Notices take at most one of so many parts of the height: findings and the selected row stay visible."""
 NOTICE_PREFIXES = {"information": Cell(" ► ", CHANGING), "warning": Cell(" ▲ ", WARN), "error": Cell(" ■ ", DOWN)}
 """What is before a notice, by severity."""
@@ -87,7 +87,7 @@ class TextBlock(Widget):
             return [line(Cell(" ■ internal error: this part cannot be shown", DOWN))]
 
 
-def redraw_blocks(parent: Widget, *ids: str) -> None:
+def redraw_text_blocks(parent: Widget, *ids: str) -> None:
     """Draw the text blocks with these ids again."""
     for id in ids:
         parent.query_one(f"#{id}", TextBlock).redraw_text()
@@ -113,7 +113,7 @@ def _count_rows(lines: Sequence[Content]) -> int:
     return sum(1 + line.plain.count("\n") for line in lines)
 
 
-class InstructionSource(Protocol):
+class TourInstructionSource(Protocol):
     """Lines above the key bar: the tour of the demo."""
 
     def draw_instruction(self, width: int, height: int) -> list[Content]:
@@ -166,8 +166,8 @@ class KeyBar(TextBlock):
     def _draw_notices(self, width: int) -> list[Content]:
         """The notices, then the bar of a replay or the tour."""
         height = self.app.size.height
-        tour: InstructionSource | None = getattr(self.app, "tour", None)
-        notices = draw_notices(self.app._notifications, width, height // NOTICE_HEIGHT_DIVISOR)
+        tour: TourInstructionSource | None = getattr(self.app, "tour", None)
+        notices = draw_notices(self.app._notifications, width, height // SCREEN_TO_NOTICE_HEIGHT_RATIO)
         draw_replay_bar: DrawFunction = getattr(self.app, "draw_replay_bar", lambda _: ())
         if replay_bar := draw_replay_bar(width):
             return [*notices, *replay_bar]

@@ -33,9 +33,9 @@ class LogPager(Pager):
         """Index of the selected line."""
 
     @property
-    def at_end(self) -> bool:
+    def is_at_end(self) -> bool:
         """Whether the last line is visible and selected."""
-        return super().at_end and self.cursor >= len(self._lines) - 1
+        return super().is_at_end and self.cursor >= len(self._lines) - 1
 
     def show(self, lines: Sequence[Line], *, end: bool = False) -> None:
         """Show other lines; the same line stays selected, or the last one is if requested."""

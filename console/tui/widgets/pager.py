@@ -69,7 +69,7 @@ class Pager(ScrollView, can_focus=True):
         """Index of the current match; -1 if there is none."""
 
     @property
-    def at_end(self) -> bool:
+    def is_at_end(self) -> bool:
         """Whether the last line is visible."""
         return self.scroll_offset.y >= self.max_scroll_y
 

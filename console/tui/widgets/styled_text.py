@@ -25,7 +25,7 @@ MUTED, BOLD, ALERT, WARN = "$quiet", "bold", "$on-loud on $loud bold", "$warning
 
 def format_duration(seconds: float | None) -> str:
     """A duration in one unit: 42 s, 5 min, 3 h, 12 d; `-` for None."""
-    return "-" if seconds is None else duration.format_span(seconds)
+    return "-" if seconds is None else duration.format_time_span(seconds)
 
 
 def line(*cells: Cell | str) -> Content:

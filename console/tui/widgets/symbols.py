@@ -4,10 +4,15 @@ from console.change.model.events import EventKind, Outcome
 from console.cluster.assessment.topology import FailureDomain
 from console.cluster.snapshot import Admin, Health, MemberState
 from console.presentation.rows import Level, Status
-from console.presentation.states import FINDING_LEVELS, HEALTH_STATUS, SPARE_STATUS, classify_entry
+from console.presentation.states import (
+    FINDING_SEVERITY_LEVELS,
+    SPARE_NODE_STATUS,
+    STATUS_BY_HEALTH,
+    classify_pool_member,
+)
 from console.tui.widgets.styled_text import CHANGING, DOWN, INACTIVE, MUTED, UNKNOWN, UP, WARN, Cell
 
-LEVEL_SYMBOLS = {
+SEVERITY_SYMBOLS = {
     Level.PLAIN: Cell(" "),
     Level.QUIET: Cell("·", MUTED),
     Level.INFO: Cell("·", INACTIVE),
@@ -27,14 +32,16 @@ MEMBER_STATE_SYMBOLS: dict[str, Cell] = {
 
 def format_status(status: Status) -> Cell:
     """The word with the symbol and the colour of its severity."""
-    symbol = MEMBER_STATE_SYMBOLS.get(status.label, LEVEL_SYMBOLS[status.severity])
+    symbol = MEMBER_STATE_SYMBOLS.get(status.label, SEVERITY_SYMBOLS[status.severity])
     return Cell(f"{symbol.text} {status.label}", symbol.style)
 
 
-HEALTH_CELLS = {health: format_status(status) for health, status in HEALTH_STATUS.items()}
-SPARE_CELL = format_status(SPARE_STATUS)
-SEVERITY_CELLS = {severity: format_status(Status(severity, level)) for severity, level in FINDING_LEVELS.items()}
-EVENT_CELLS = {
+CELL_BY_HEALTH = {health: format_status(status) for health, status in STATUS_BY_HEALTH.items()}
+SPARE_NODE_CELL = format_status(SPARE_NODE_STATUS)
+CELL_BY_SEVERITY = {
+    severity: format_status(Status(severity, level)) for severity, level in FINDING_SEVERITY_LEVELS.items()
+}
+CELL_BY_EVENT_KIND = {
     EventKind.REFUSED: Cell("■ refused", DOWN),
     EventKind.DOING: Cell("► running", CHANGING),
     EventKind.PROVED: Cell("● proved", UP),
@@ -44,7 +51,7 @@ EVENT_CELLS = {
     EventKind.DONE: Cell("● done", UP),
     EventKind.UNKNOWN: Cell("? unknown", UNKNOWN),
 }
-OUTCOME_CELLS = {
+CELL_BY_OUTCOME = {
     Outcome.REFUSED: Cell("■ REFUSED", DOWN),
     Outcome.DONE: Cell("● DONE", UP),
     Outcome.FAILED: Cell("○ FAILED", WARN),
@@ -52,7 +59,7 @@ OUTCOME_CELLS = {
     Outcome.PARTIAL: Cell("▲ STOPPED between two steps", WARN),
 }
 
-JOURNAL_OUTCOME_CELLS = {
+CELL_BY_JOURNAL_OUTCOME = {
     "": Cell("◎ not finished", CHANGING),
     "done": Cell("● done", UP),
     "failed": Cell("○ failed, rolled back", WARN),
@@ -67,23 +74,23 @@ JOURNAL_OUTCOME_CELLS = {
     "CORRUPT": Cell("■ CORRUPT", DOWN),
 }
 
-DOMAIN_LOSS_SYMBOLS = {True: Cell("●"), False: Cell("■", DOWN), None: Cell("?", UNKNOWN)}
+FAULT_TOLERANCE_SYMBOLS = {True: Cell("●"), False: Cell("■", DOWN), None: Cell("?", UNKNOWN)}
 """Whether service and writes continue without a failure domain."""
 
 
-def format_domain_loss(domain: FailureDomain) -> Cell:
+def format_domain_failure_impact(domain: FailureDomain) -> Cell:
     """The impact of losing a whole failure domain."""
-    symbol = DOMAIN_LOSS_SYMBOLS[domain.is_loss_tolerated] if domain.name else Cell("", MUTED)
+    symbol = FAULT_TOLERANCE_SYMBOLS[domain.is_loss_tolerated] if domain.name else Cell("", MUTED)
     return Cell(f"{symbol.text} {domain.summary}".strip(), symbol.style)
 
 
 def format_outcome(outcome: str) -> Cell:
     """The outcome of a run in the journal."""
-    return JOURNAL_OUTCOME_CELLS.get(outcome, Cell(outcome))
+    return CELL_BY_JOURNAL_OUTCOME.get(outcome, Cell(outcome))
 
 
 def format_server_state(admin: Admin, check: Health) -> Cell:
     """The state of a server on a load balancer, for a narrow column."""
-    level = classify_entry(admin, check)
-    style = "" if level is Level.OK else LEVEL_SYMBOLS[level].style
+    level = classify_pool_member(admin, check)
+    style = "" if level is Level.OK else SEVERITY_SYMBOLS[level].style
     return Cell(f"{admin} {'?' if check is Health.UNKNOWN else check}", style)

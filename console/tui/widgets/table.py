@@ -26,8 +26,8 @@ from console.tui.widgets.table_data import Row, SortOrder, TableData, list_row_k
 
 HEADER_HEIGHT = 2
 CURSOR_SYMBOL = "▌"
-MARKED_SYMBOL = "*"
-CHANGED_SYMBOL = "~"
+MARKED_ROW_SYMBOL = "*"
+CHANGED_ROW_SYMBOL = "~"
 
 
 class Table(ScrollView, can_focus=True):
@@ -126,8 +126,8 @@ class Table(ScrollView, can_focus=True):
     def _filter_rows(self, data: TableData) -> Sequence[Row]:
         """The rows to show, filtered and sorted."""
         rows, collapsed = data.rows, data.hide_normal_rows and not self.filter_text and self.order is None
-        if (collapsed or self.problems_only) and data.unusual_keys is not None:
-            keys = data.unusual_keys | self.marks
+        if (collapsed or self.problems_only) and data.abnormal_row_keys is not None:
+            keys = data.abnormal_row_keys | self.marks
             rows = [rows[index] for index, key in enumerate(list_row_keys(rows)) if key in keys]
         if self.filter_text:
             is_match = make_matcher(self.filter_text)
@@ -135,7 +135,7 @@ class Table(ScrollView, can_focus=True):
         if self.problems_only:
             rows = [row for row in rows if row.has_problem]
         elif collapsed:
-            rows = [row for row in rows if row.is_unusual or row.key in self.marks]
+            rows = [row for row in rows if row.has_abnormal_state or row.key in self.marks]
         return rows if self.order is None else sort_rows(rows, self.order)
 
     def action_sort(self, letter: str) -> None:
@@ -273,8 +273,8 @@ class Table(ScrollView, can_focus=True):
         if index not in self._strips:
             is_selected = self.has_focus and index == self.cursor
             row = self._rows[index]
-            changed = CHANGED_SYMBOL if row.key in self._changed else " "
-            mark = MARKED_SYMBOL if row.key in self.marks else CURSOR_SYMBOL if is_selected else changed
+            changed = CHANGED_ROW_SYMBOL if row.key in self._changed else " "
+            mark = MARKED_ROW_SYMBOL if row.key in self.marks else CURSOR_SYMBOL if is_selected else changed
             self._strips[index] = self._draw_row(row.cells, "table--cursor" if is_selected else "", mark)
         return self._strips[index]
 
@@ -289,7 +289,7 @@ class Table(ScrollView, can_focus=True):
         """The title, active filters and marks, and the summary."""
         data, flags = self._data, []
         if self.marks:
-            flags.append(Cell(f"{MARKED_SYMBOL} {len(self.marks)} marked  ", "$accent bold"))
+            flags.append(Cell(f"{MARKED_ROW_SYMBOL} {len(self.marks)} marked  ", "$accent bold"))
         if self.problems_only:
             flags.append(Cell("! faults  ", "$warning bold"))
         if self.filter_text:

@@ -9,7 +9,7 @@ from console.tui.widgets.styled_text import CHANGING, DOWN, INACTIVE, UNKNOWN, W
 
 PROBLEM_STYLES = (DOWN, UNKNOWN, WARN)
 """The styles of cells with problems, including unknown states."""
-UNUSUAL_STYLES = (*PROBLEM_STYLES, CHANGING, INACTIVE)
+ABNORMAL_STATE_STYLES = (*PROBLEM_STYLES, CHANGING, INACTIVE)
 """Also those of nodes that are out of service by plan."""
 
 DIGITS_PATTERN = re.compile(r"(\d+)")
@@ -48,9 +48,9 @@ class Row(Immutable):
         return any(cell.style in PROBLEM_STYLES for cell in self.cells)
 
     @property
-    def is_unusual(self) -> bool:
+    def has_abnormal_state(self) -> bool:
         """Whether it differs from a row in normal operation."""
-        return any(cell.style in UNUSUAL_STYLES for cell in self.cells)
+        return any(cell.style in ABNORMAL_STATE_STYLES for cell in self.cells)
 
     @property
     def text(self) -> str:
@@ -97,7 +97,7 @@ class TableData(Immutable):
     empty_text: str = "none"
     hide_normal_rows: bool = False
     """Only rows that differ are shown until the table is filtered or sorted."""
-    unusual_keys: frozenset[str] | None = None
+    abnormal_row_keys: frozenset[str] | None = None
     """The keys of the rows that may differ from normal operation; None: any row may."""
 
 

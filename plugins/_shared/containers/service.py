@@ -21,7 +21,7 @@ SERVICE_STATES = {
 }
 """The states for State.Status; `restarting` and `removing` are unknown."""
 NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]*")
-UNIT_LABEL = "PODMAN_SYSTEMD_UNIT"
+SYSTEMD_UNIT_LABEL = "PODMAN_SYSTEMD_UNIT"
 """The label of a container that a systemd unit creates, as Quadlet does; podman-compose sets it for all containers."""
 STOP_TIMEOUT_S = 60
 LEGACY_STOP_OPTIONS = ("--time", "30")
@@ -149,7 +149,7 @@ def _check_auto_remove(container: Mapping[str, Any]) -> str:
     """Why the container could not be started again after a stop, with the fix; empty: it can."""
     if not container["HostConfig"].get("AutoRemove"):
         return ""
-    unit = ((container.get("Config") or {}).get("Labels") or {}).get(UNIT_LABEL)
+    unit = ((container.get("Config") or {}).get("Labels") or {}).get(SYSTEMD_UNIT_LABEL)
     if unit:
         return f'systemd runs this container: use `plugin = "systemd"` with `unit = "{unit}"` for it'
     return "the container was created with `--rm` and is deleted when it stops: create it again without `--rm`"

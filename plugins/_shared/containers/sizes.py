@@ -107,13 +107,13 @@ class ContainerSize:
         return memory_bytes + total - memory if memory and total >= memory else UNLIMITED_SWAP
 
 
-def get_period_us(limits: Mapping[str, Any]) -> int:
+def get_cpu_period_us(limits: Mapping[str, Any]) -> int:
     """The scheduler's period for `CpuQuota`, in µs."""
     return limits.get("CpuPeriod") or DEFAULT_CPU_PERIOD_US
 
 
 def _parse_limits(limits: Mapping[str, Any]) -> Size:
     """Memory and CPUs in a HostConfig; 0 means no limit, and CPUs may be a quota per period."""
-    quota_cpus = max(0, limits.get("CpuQuota") or 0) / get_period_us(limits)
+    quota_cpus = max(0, limits.get("CpuQuota") or 0) / get_cpu_period_us(limits)
     cpus = (limits.get("NanoCpus") or 0) / NANOCPUS_PER_CPU or quota_cpus
     return Size(cpus=cpus or None, memory_bytes=limits.get("Memory") or None)

@@ -7,14 +7,14 @@ from typing import Any
 
 from console.api import DiskFacts, Layer, LayerKind, LayerSize, Refused, clean
 
-MOUNT_COMMAND = ("findmnt", "--json", "--bytes", "--output", "TARGET,FSTYPE,MAJ:MIN,SIZE,USED,OPTIONS", "--target")
-DEVICES_COMMAND = ("lsblk", "--json", "--bytes", "--paths", "--output", "NAME,TYPE,SIZE,MAJ:MIN")
+FIND_MOUNT_COMMAND = ("findmnt", "--json", "--bytes", "--output", "TARGET,FSTYPE,MAJ:MIN,SIZE,USED,OPTIONS", "--target")
+LIST_DEVICES_COMMAND = ("lsblk", "--json", "--bytes", "--paths", "--output", "NAME,TYPE,SIZE,MAJ:MIN")
 FILE_SYSTEMS = {"xfs": LayerKind.XFS, "ext4": LayerKind.EXT4}
-SUPPORTED_TYPES = re.compile(r"(disk|loop)( part)?( lvm)?")
-SIMPLE_PATH = re.compile(r"/[\w./@+-]*", re.ASCII)
+SUPPORTED_LAYOUT_PATTERN = re.compile(r"(disk|loop)( part)?( lvm)?")
+SAFE_PATH_PATTERN = re.compile(r"/[\w./@+-]*", re.ASCII)
 """These paths become arguments of sudo, and parts of its rules."""
 
-Device = Mapping[str, Any]
+BlockDevice = Mapping[str, Any]
 
 
 def parse_layout(path: str, mounts: str, devices: str, *, only_lvm: bool) -> DiskFacts:
@@ -35,7 +35,7 @@ def parse_layout(path: str, mounts: str, devices: str, *, only_lvm: bool) -> Dis
         raise Refused(f"{path} is not on a logical volume: choose another plugin in the `disk` table")
     layers.append(LayerSize(Layer(FILE_SYSTEMS[mount["fstype"]], mount["target"], top["name"]), int(top["size"])))
     for found in layers:
-        if not SIMPLE_PATH.fullmatch(found.layer.name):
+        if not SAFE_PATH_PATTERN.fullmatch(found.layer.name):
             raise Refused(f"the path {clean(found.layer.name)} has unusual characters: enlarge it by hand")
     return DiskFacts(path=path, layers=tuple(layers), usable_bytes=int(mount["size"]), used_bytes=int(mount["used"]))
 
@@ -45,7 +45,7 @@ def list_disks_of_size(devices: str, size_bytes: int) -> list[str]:
     return [disk["name"] for disk in disks if disk["type"] == "disk" and int(disk["size"]) == size_bytes]
 
 
-def _find_stacks(devices: Sequence[Device], number: str) -> Iterator[tuple[Device, ...]]:
+def _find_stacks(devices: Sequence[BlockDevice], number: str) -> Iterator[tuple[BlockDevice, ...]]:
     """Each way from a disk up to the device with this number."""
     for device in devices:
         if device["maj:min"].strip() == number:
@@ -53,10 +53,10 @@ def _find_stacks(devices: Sequence[Device], number: str) -> Iterator[tuple[Devic
         yield from ((device, *upper) for upper in _find_stacks(device.get("children", ()), number))
 
 
-def _list_lower_layers(path: str, stacks: Sequence[Sequence[Device]]) -> list[LayerSize]:
+def _list_lower_layers(path: str, stacks: Sequence[Sequence[BlockDevice]]) -> list[LayerSize]:
     stack = stacks[0]
     types = [device["type"] for device in stack]
-    if len(stacks) > 1 or not SUPPORTED_TYPES.fullmatch(" ".join(types)):
+    if len(stacks) > 1 or not SUPPORTED_LAYOUT_PATTERN.fullmatch(" ".join(types)):
         layout = clean(" on ".join(reversed(types))) + (f", across {len(stacks)} devices" if stacks[1:] else "")
         fix = (
             'set `disk = { plugin = "lvm" }` to use free space of its group'
@@ -72,5 +72,5 @@ def _list_lower_layers(path: str, stacks: Sequence[Sequence[Device]]) -> list[La
     return layers
 
 
-def _make_layer(kind: LayerKind, device: Device, parent: str = "") -> LayerSize:
+def _make_layer(kind: LayerKind, device: BlockDevice, parent: str = "") -> LayerSize:
     return LayerSize(Layer(kind, device["name"], parent), int(device["size"]))

@@ -65,7 +65,7 @@ def _parse_ext4(found: LayerSize, output: str) -> LayerSize:
     return replace(found, max_bytes=MAX_32_BIT_COUNT * block_bytes, limit_reason="it lacks the feature 64bit")
 
 
-PARSERS: Mapping[LayerKind, Callable[[LayerSize, str], LayerSize]] = {
+PARSER_BY_LAYER_KIND: Mapping[LayerKind, Callable[[LayerSize, str], LayerSize]] = {
     LayerKind.PARTITION: _parse_partition,
     LayerKind.PHYSICAL_VOLUME: _parse_physical_volume,
     LayerKind.LOGICAL_VOLUME: _parse_logical_volume,

@@ -13,12 +13,12 @@ from plugins._shared.inventory.mongod import find_service
 from plugins._shared.inventory.services import list_containers, list_units
 
 from .commands import make_grow_argvs, make_read_argv
-from .layout import DEVICES_COMMAND, MOUNT_COMMAND, list_disks_of_size, parse_layout
-from .measurements import PARSERS
+from .layout import FIND_MOUNT_COMMAND, LIST_DEVICES_COMMAND, list_disks_of_size, parse_layout
+from .measurements import PARSER_BY_LAYER_KIND
 
 COMMAND_TIMEOUT_S = 100.0
 MISSING_PROGRAMS_SCRIPT = 'PATH=$PATH:/usr/sbin:/sbin; for name; do command -v "$name" >/dev/null || echo "$name"; done'
-EXAMPLE_BYTES = 2**40
+PLACEHOLDER_SIZE_BYTES = 2**40
 """The size in commands that only ask sudo for permission."""
 
 
@@ -103,7 +103,7 @@ class NodeDisk:
         except api.Refused as problem:
             where = f"sudoers on {self._commands.host} (edit it with visudo)"
             return (*outside, api.Permission(where=where, problem=f"the rules for its disk are unknown: {problem}"))
-        return (*outside, *await self._commands.list_permissions([allow_any_size(argv) for argv in argvs]))
+        return (*outside, *await self._commands.list_permissions([make_sudo_rule_for_any_size(argv) for argv in argvs]))
 
     async def _grow_volume(self, disk: api.Layer, size_bytes: int) -> bool:
         """Enlarge it if it is still smaller, after the kernel has read its size again; returns whether it was."""
@@ -126,11 +126,11 @@ class NodeDisk:
         raise api.Refused("its data directory was not found: set `data_path` of the node")
 
     async def _read_layout(self, path: str) -> api.DiskFacts:
-        mounts = await self._commands.read([*MOUNT_COMMAND, path], statuses=(0, 1))
+        mounts = await self._commands.read([*FIND_MOUNT_COMMAND, path], statuses=(0, 1))
         if not mounts.strip():
             fix = "set `data_path` to a directory on the same file system that this user can reach"
             raise api.Refused(f"findmnt does not find {path}: {fix}")
-        return parse_layout(path, mounts, await self._commands.read(DEVICES_COMMAND), only_lvm=self.only_lvm)
+        return parse_layout(path, mounts, await self._commands.read(LIST_DEVICES_COMMAND), only_lvm=self.only_lvm)
 
     async def _require_commands(self, facts: api.DiskFacts) -> None:
         """Every layer can be enlarged, before the first one is."""
@@ -143,7 +143,7 @@ class NodeDisk:
     async def _measure(self, found: api.LayerSize) -> api.LayerSize:
         if not (argv := make_read_argv(found.layer)):
             return found
-        return PARSERS[found.layer.kind](found, await self._commands.read(self._commands.full_argv(argv)))
+        return PARSER_BY_LAYER_KIND[found.layer.kind](found, await self._commands.read(self._commands.full_argv(argv)))
 
     async def _limit_unclear_disk(self, disk: api.LayerSize, volume_bytes: int | None) -> api.LayerSize:
         """Only its size shows which device a hypervisor's drive is, unless `device` says it."""
@@ -151,7 +151,7 @@ class NodeDisk:
         if self._device:
             if (await self._commands.read(["readlink", "-m", "--", self._device])).strip() != name:
                 reason = f"its `disk` table names another device, {self._device}: correct it"
-        elif volume_bytes and set(list_disks_of_size(await self._commands.read(DEVICES_COMMAND), volume_bytes)) - {
+        elif volume_bytes and set(list_disks_of_size(await self._commands.read(LIST_DEVICES_COMMAND), volume_bytes)) - {
             name
         }:
             reason = f'another disk has the size of the drive: if the drive is {name}, add device = "{name}" to `disk`'
@@ -173,12 +173,16 @@ async def require_sudo(commands: CommandRunner, argvs: list[list[str]]) -> None:
         raise ReadError(f"{denial} on {commands.host}; `watchkeeper config roles --use administrator` prints all rules")
 
 
-def allow_any_size(argv: list[str]) -> SudoCommand:
-    """The rule for a command, with any number in the place of EXAMPLE_BYTES."""
+def make_sudo_rule_for_any_size(argv: list[str]) -> SudoCommand:
+    """The rule for a command, with any number in the place of PLACEHOLDER_SIZE_BYTES."""
     pattern = escape_regex(" ".join(argv[1:]))
-    return SudoCommand(argv, pattern.replace(str(EXAMPLE_BYTES), "[0-9]+") if str(EXAMPLE_BYTES) in pattern else "")
+    return SudoCommand(
+        argv, pattern.replace(str(PLACEHOLDER_SIZE_BYTES), "[0-9]+") if str(PLACEHOLDER_SIZE_BYTES) in pattern else ""
+    )
 
 
 def _list_argvs(facts: api.DiskFacts) -> list[list[str]]:
-    groups = ((make_read_argv(found.layer), *make_grow_argvs(found.layer, EXAMPLE_BYTES)) for found in facts.layers)
+    groups = (
+        (make_read_argv(found.layer), *make_grow_argvs(found.layer, PLACEHOLDER_SIZE_BYTES)) for found in facts.layers
+    )
     return [argv for group in groups for argv in group if argv]

@@ -13,13 +13,13 @@ from console import api
 from plugins._shared.host.node_commands import CommandRunner, ReadError
 from plugins._shared.host.sudo import SudoCommand
 
-DEADLINE_S = 5.0
+COMMAND_TIMEOUT_S = 5.0
 VERSION_PATTERN = "[0-9]+[.][0-9.]+"
 DIGEST_PATTERN = re.compile(r"([0-9a-f]{64}) ")
-PATH_PATTERN = re.compile(r"/[\w./@+-]*")
+SAFE_PATH_PATTERN = re.compile(r"/[\w./@+-]*")
 """Other characters would need quoting in sudo rules."""
-TASK_LOG_AGE_MIN = 24 * 60
-LABEL_KEY = secrets.token_bytes(32)
+MAX_TASK_LOG_AGE_MINUTES = 24 * 60
+DIGEST_HMAC_KEY = secrets.token_bytes(32)
 """Never stored: with a plain digest in a recording, a weak password in a file could be guessed."""
 DENIED_MESSAGE, MISSING_MESSAGE = "Permission denied", "No such file"
 """In the C locale; the exit status is the same for both."""
@@ -47,11 +47,11 @@ class LinuxInstallation:
 
     def __init__(self, settings: Settings, context: api.Context) -> None:
         self._settings = settings
-        self._commands = CommandRunner(context, DEADLINE_S, sudo=settings.sudo)
+        self._commands = CommandRunner(context, COMMAND_TIMEOUT_S, sudo=settings.sudo)
         self._files = [
-            *((api.ItemKind.KEY, path) for path in settings.key_files),
-            *((api.ItemKind.FILE, path) for path in settings.equal_files),
-            *([(api.ItemKind.VERSION, settings.version_file)] if settings.version_file else []),
+            *((api.ComparedItemKind.KEY, path) for path in settings.key_files),
+            *((api.ComparedItemKind.FILE, path) for path in settings.equal_files),
+            *([(api.ComparedItemKind.VERSION, settings.version_file)] if settings.version_file else []),
         ]
         self._argvs = [self._make_argv(kind, path) for kind, path in self._files]
         if settings.tasks_directory and settings.task_servers is None:
@@ -62,7 +62,7 @@ class LinuxInstallation:
     async def look(self) -> api.Installation:
         reads = asyncio.gather(*(self._read_item(kind, path) for kind, path in self._files))
         items, runs_tasks = await asyncio.gather(reads, self._detect_tasks())
-        return api.Installation(node=self._commands.node, items=tuple(items), runs_tasks=runs_tasks)
+        return api.Installation(node=self._commands.node, items=tuple(items), runs_background_tasks=runs_tasks)
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         """A sudo rule for each file that the user may not read."""
@@ -74,19 +74,19 @@ class LinuxInstallation:
             needed.append(SudoCommand(argv))
         return await self._commands.list_permissions(needed)
 
-    async def _read_item(self, kind: api.ItemKind, path: str) -> api.ComparedItem:
+    async def _read_item(self, kind: api.ComparedItemKind, path: str) -> api.ComparedItem:
         shown = posixpath.join(self._settings.directory, path)
         try:
             output = await self._read(self._make_argv(kind, path))
         except ReadError as problem:
             is_optional = isinstance(problem, MissingFileError) and path in self._settings.optional_files
             return api.ComparedItem(kind=kind, path=shown, problem=str(problem), is_optional=is_optional)
-        if kind is api.ItemKind.VERSION and (match := re.match(VERSION_PATTERN, output)):
+        if kind is api.ComparedItemKind.VERSION and (match := re.match(VERSION_PATTERN, output)):
             return api.ComparedItem(kind=kind, path=shown, value=match[0])
         if match := DIGEST_PATTERN.match(output):
-            label = hmac.digest(LABEL_KEY, match[1].encode(), "sha256").hex()[:16]
+            label = hmac.digest(DIGEST_HMAC_KEY, match[1].encode(), "sha256").hex()[:16]
             return api.ComparedItem(kind=kind, path=shown, value=label)
-        missing = "version number" if kind is api.ItemKind.VERSION else "digest"
+        missing = "version number" if kind is api.ComparedItemKind.VERSION else "digest"
         return api.ComparedItem(kind=kind, path=shown, problem=f"no {missing} was found")
 
     async def _detect_tasks(self) -> bool | None:
@@ -117,17 +117,17 @@ class LinuxInstallation:
     async def _run_as_user(self, argv: list[str]) -> api.Completed:
         return await self._commands.run_unchecked(["env", "LC_ALL=C", *argv])
 
-    def _make_argv(self, kind: api.ItemKind, path: str) -> list[str]:
-        program = ["grep", "-oEm1", VERSION_PATTERN] if kind is api.ItemKind.VERSION else ["sha256sum"]
+    def _make_argv(self, kind: api.ComparedItemKind, path: str) -> list[str]:
+        program = ["grep", "-oEm1", VERSION_PATTERN] if kind is api.ComparedItemKind.VERSION else ["sha256sum"]
         return [*program, self._resolve(path)]
 
     def _make_tasks_argv(self) -> list[str]:
         folder = self._resolve(self._settings.tasks_directory)
-        return ["find", "-H", folder, "-type", "f", "-mmin", f"-{TASK_LOG_AGE_MIN}", "-print", "-quit"]
+        return ["find", "-H", folder, "-type", "f", "-mmin", f"-{MAX_TASK_LOG_AGE_MINUTES}", "-print", "-quit"]
 
     def _resolve(self, path: str) -> str:
         full = posixpath.join(self._settings.directory, path).replace("{node}", self._commands.node)
-        if not path or not PATH_PATTERN.fullmatch(full):
+        if not path or not SAFE_PATH_PATTERN.fullmatch(full):
             expected = "an absolute path, or one below an absolute `directory`, without spaces or wildcards"
             raise ValueError(f"expected {expected}, got {full!r}")
         return full

@@ -126,7 +126,7 @@ class CommandRunner:
             "for user in $(getent passwd | cut -d: -f1); do if id -nGz $user | grep -qzxF {group}; "
             f"then usermod --append --groups {group} $user; fi; done"
         )
-        return (Permission(where=location, text=command, note=note, group_text=for_group),)
+        return (Permission(where=location, text=command, note=note, unix_group_template=for_group),)
 
     async def _run_or_raise(self, argv: Sequence[str]) -> Completed:
         """As `run_unchecked`, but raises ShellError."""

@@ -7,14 +7,14 @@ from itertools import pairwise
 from console.api import MALFORMED, Immutable, Shell, split
 from plugins._shared.host.output import TRUNCATION_MARK, get_first_line
 
-END_MARKER = "end of list"
-LIST_SCRIPT = f"""
+END_OF_LIST_MARKER = "end of list"
+LIST_PROCESSES_SCRIPT = f"""
 [ -r /proc/1/status ] || {{ echo "/proc does not show the processes of other users" >&2; exit 1; }}
 for file in $(echo /proc/[0-9]*/comm | xargs grep -slE "$1"); do
     grep -sHE '^(State|PPid|Uid|NSpid):' "${{file%comm}}status"
     grep -saH '' "${{file%comm}}cmdline"
 done
-echo /proc/1/comm | xargs grep -q '' && echo {END_MARKER}
+echo /proc/1/comm | xargs grep -q '' && echo {END_OF_LIST_MARKER}
 """
 """The last line proves that the programs work: without it, an empty list would mean nothing."""
 TCP_ESTABLISHED = "01"
@@ -53,8 +53,8 @@ class HostProcess(Immutable, kw_only=True):
 
 async def list_processes(shell: Shell, name: str, deadline_s: float) -> list[HostProcess]:
     """The processes whose name matches a regular expression. Raises ProcessListError or ShellError."""
-    result = await shell.run(["sh", "-c", LIST_SCRIPT, "sh", name], timeout_s=deadline_s)
-    if not result.stdout.rstrip().endswith(END_MARKER) or TRUNCATION_MARK in result.stdout:
+    result = await shell.run(["sh", "-c", LIST_PROCESSES_SCRIPT, "sh", name], timeout_s=deadline_s)
+    if not result.stdout.rstrip().endswith(END_OF_LIST_MARKER) or TRUNCATION_MARK in result.stdout:
         raise ProcessListError(get_first_line(result.stderr) or "the list of processes is incomplete")
     fields: dict[str, dict[str, str]] = {}
     for line in result.stdout.split("\n"):

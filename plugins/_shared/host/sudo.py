@@ -21,7 +21,7 @@ DENIAL_PATTERN = re.compile(
 )
 """The errors of sudo and sudo-rs if no rule allows a command without a password."""
 ESCAPE_PATTERN = re.compile(r"\\(.)")
-LOOKUP_SCRIPT = """id -un; sudo --version | head -n 1
+SUDO_ENVIRONMENT_SCRIPT = """id -un; sudo --version | head -n 1
 for folder in /usr/local/sbin /usr/local/bin /usr/sbin /usr/bin /sbin /bin; do
   case "$1" in /*) echo "$1"; exit;; esac
   [ -x "$folder/$1" ] && echo "$folder/$1" && exit
@@ -33,12 +33,12 @@ WILDCARD_PATTERN = re.compile(r"[*?\[\]\\]|^\^")
 """Wildcards of sudo; sudo-rs has none in arguments."""
 NUMBER_PATTERN = "-?[0-9][0-9.]*"
 UNQUOTED_USER_PATTERN = re.compile(r"[\w.\\-]+")
-MIN_REGEX_VERSION = (1, 9, 10)
-RunCommand = Callable[[Sequence[str]], Awaitable[Completed]]
+MIN_SUDO_VERSION_FOR_REGEX = (1, 9, 10)
+CommandExecutor = Callable[[Sequence[str]], Awaitable[Completed]]
 
 
 async def find_denied_command(
-    run: RunCommand, argvs: Sequence[Sequence[str]]
+    run: CommandExecutor, argvs: Sequence[Sequence[str]]
 ) -> tuple[Sequence[str], Completed | None] | None:
     """The first command not allowed without a password, and sudo's answer if it refused; None: all are allowed.
 
@@ -124,7 +124,7 @@ class SudoEnvironment(Immutable):
     @property
     def _supports_regex(self) -> bool:
         match = re.match(r"Sudo version (\d+)\.(\d+)\.(\d+)", self.version)
-        return match is not None and tuple(map(int, match.groups())) >= MIN_REGEX_VERSION
+        return match is not None and tuple(map(int, match.groups())) >= MIN_SUDO_VERSION_FOR_REGEX
 
     def _format_arguments(self, arguments: str) -> str:
         if not arguments:
@@ -154,7 +154,9 @@ def escape_regex(text: str) -> str:
     return re.sub(r"[][\\.+*?^$(){}|]", r"\\\g<0>", text)
 
 
-async def list_sudo_permissions(run: RunCommand, host: str, commands: Sequence[SudoCommand]) -> tuple[Permission, ...]:
+async def list_sudo_permissions(
+    run: CommandExecutor, host: str, commands: Sequence[SudoCommand]
+) -> tuple[Permission, ...]:
     """One line for each of these commands on one host, or why they are unknown."""
     where = f"sudoers on {host} (edit it with visudo)"
     permissions = []
@@ -163,15 +165,15 @@ async def list_sudo_permissions(run: RunCommand, host: str, commands: Sequence[S
             line = await make_sudoers_line(run, command.argv, command.pattern, command.run_as)
             missing = "" if line else f"{command.argv[0]} or sudo is not installed on {host}"
             for_group = line and "%{group}" + line[line.index(" ALL=(") :]
-            permissions.append(Permission(where=where, text=line, problem=missing, group_text=for_group))
+            permissions.append(Permission(where=where, text=line, problem=missing, unix_group_template=for_group))
     except ShellError as problem:
         return (Permission(where=where, problem=str(problem)),)
     return tuple(permissions)
 
 
-async def make_sudoers_line(run: RunCommand, argv: Sequence[str], pattern: str = "", run_as: str = "root") -> str:
+async def make_sudoers_line(run: CommandExecutor, argv: Sequence[str], pattern: str = "", run_as: str = "root") -> str:
     """The line to add for a command; empty if the host does not answer. Raises the errors of `run`."""
-    lines = (await run(["sh", "-c", LOOKUP_SCRIPT, "sh", argv[0]])).stdout.splitlines()
+    lines = (await run(["sh", "-c", SUDO_ENVIRONMENT_SCRIPT, "sh", argv[0]])).stdout.splitlines()
     return SudoEnvironment(*lines).format_line(argv[1:], pattern, run_as) if len(lines) == 3 else ""
 
 

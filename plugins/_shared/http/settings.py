@@ -14,7 +14,7 @@ from console.api import Health, Immutable, Reason, ReasonCode, Secret, Tunnel, T
 from plugins._shared.tunnel import guard_tunnel
 
 MAX_BODY_BYTES = 64 * 1024
-STATUS_REASONS = {401: ReasonCode.HTTP_DENIED, 403: ReasonCode.HTTP_DENIED, 404: ReasonCode.HTTP_NOT_FOUND}
+REASON_BY_HTTP_STATUS = {401: ReasonCode.HTTP_DENIED, 403: ReasonCode.HTTP_DENIED, 404: ReasonCode.HTTP_NOT_FOUND}
 LOOPBACK_HOSTS = ("127.0.0.1", "::1", "localhost")
 
 
@@ -86,7 +86,7 @@ class Response(Immutable):
             # Without the query, which may repeat a token.
             return Reason(f"redirect to {location.partition('?')[0]} (not followed)")
         code = ReasonCode.HTTP_CLIENT_ERROR if 400 <= self.status < 500 else ReasonCode.OTHER
-        return Reason(f"HTTP {self.status}", STATUS_REASONS.get(self.status, code))
+        return Reason(f"HTTP {self.status}", REASON_BY_HTTP_STATUS.get(self.status, code))
 
 
 def make_tls_context(scheme: str, ca_file: str) -> ssl.SSLContext:
@@ -101,8 +101,8 @@ def make_tls_context(scheme: str, ca_file: str) -> ssl.SSLContext:
 
 
 @asynccontextmanager
-async def guard_request(tunnel: Tunnel | None, host: str, port: int) -> AsyncIterator[None]:
-    """As `Tunnel.guard`, but raises RequestError."""
+async def guard_tunnelled_request(tunnel: Tunnel | None, host: str, port: int) -> AsyncIterator[None]:
+    """As `Tunnel.guard_connection`, but raises RequestError."""
     has_started = False
     try:
         async with guard_tunnel(tunnel, host, port):

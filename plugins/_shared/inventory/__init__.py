@@ -7,12 +7,12 @@ from typing import Any
 from console import api
 
 from . import mongod, passwork
-from .addresses import find_failover, find_virtual_addresses, has_address
-from .services import Service, find_listener, list_containers, list_units, read_output
+from .addresses import find_failover_service, find_virtual_addresses, has_address
+from .services import Service, find_service_on_port, list_containers, list_units, read_output
 
-WEB_PROGRAMS = (r"php[\d.-]*(php-)?fpm[\d.]*|php", r"nginx|apache2|httpd|apachectl")
+WEB_PROGRAM_PATTERNS = (r"php[\d.-]*(php-)?fpm[\d.]*|php", r"nginx|apache2|httpd|apachectl")
 """In the order in which they are started."""
-SIZE_SCRIPT = "nproc; grep MemTotal /proc/meminfo"
+CPU_AND_MEMORY_SCRIPT = "nproc; grep MemTotal /proc/meminfo"
 
 
 class InventoryReader:
@@ -25,19 +25,19 @@ class InventoryReader:
         if "member" in node.roles:
             services, paths = await mongod.find_service(shell, candidates, node.port)
         elif "balancer" in node.roles:
-            services = [service for service in candidates if service.matches(re.escape(program))]
+            services = [service for service in candidates if service.matches_program(re.escape(program))]
             services = services if len(services) == 1 else []
         else:
             services = await _find_web_services(shell, candidates, node.port)
         notes = [] if services else [*notes, "no unit or container was identified: set `service` to stop and start it"]
         application = await passwork.find_installation(shell, services) if "app" in node.roles else {}
         return api.Inventory(
-            has_address=await has_address(shell, node.address),
+            has_node_address=await has_address(shell, node.address),
             settings={**_make_settings(services, is_member="member" in node.roles), **paths},
             services=tuple(service.name for service in services),
             size=await _read_size(shell, services[0].limits if services else api.Size()),
             virtual_addresses=await find_virtual_addresses(shell, units, node.address) if program else (),
-            failover=find_failover(units) if program else {},
+            failover=find_failover_service(units) if program else {},
             application="passwork" if application else "",
             application_settings=application,
             notes=tuple(notes),
@@ -46,12 +46,16 @@ class InventoryReader:
 
 async def _find_web_services(shell: api.Shell, candidates: Sequence[Service], port: int | None) -> list[Service]:
     """What listens on the port; a web server together with its PHP-FPM."""
-    backends, servers = ([service for service in candidates if service.matches(name)] for name in WEB_PROGRAMS)
-    front = await find_listener(shell, candidates, port) or (servers[0] if len(servers) == 1 else None)
+    backends, servers = (
+        [service for service in candidates if service.matches_program(name)] for name in WEB_PROGRAM_PATTERNS
+    )
+    front = await find_service_on_port(shell, candidates, port) or (servers[0] if len(servers) == 1 else None)
     if front is None or front not in (*servers, *backends):
         return [front] if front else []
     related = [
-        other for other in (*backends, *servers) if (other.plugin, other.project) == (front.plugin, front.project)
+        other
+        for other in (*backends, *servers)
+        if (other.plugin, other.compose_project) == (front.plugin, front.compose_project)
     ]
     return list(dict.fromkeys(other for other in related if other in backends or other == front or len(servers) == 1))
 
@@ -68,7 +72,7 @@ def _make_settings(services: Sequence[Service], *, is_member: bool) -> dict[str,
 
 
 async def _read_size(shell: api.Shell, limits: api.Size) -> api.Size:
-    host = re.match(r"(\d{1,6})\s+MemTotal:\s+(\d{1,15})", await read_output(shell, "sh", "-c", SIZE_SCRIPT))
+    host = re.match(r"(\d{1,6})\s+MemTotal:\s+(\d{1,15})", await read_output(shell, "sh", "-c", CPU_AND_MEMORY_SCRIPT))
     if host is None:
         return limits
     return api.Size(cpus=limits.cpus or int(host[1]), memory_bytes=limits.memory_bytes or int(host[2]) * 1024)

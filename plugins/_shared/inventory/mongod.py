@@ -3,11 +3,11 @@
 from collections.abc import Sequence
 
 from console import api
-from plugins._shared.mongod_options import DEFAULT_CONFIG, parse_arguments, parse_config
+from plugins._shared.mongod_options import DEFAULT_CONFIG_PATH, parse_arguments, parse_config
 
 from .services import Service, read_output
 
-PROGRAMS = r"mongo|mongod|mongodb|psmdb|percona-server-mongodb|mongodb-(community|enterprise)-server"
+PROGRAM_NAME_PATTERN = r"mongo|mongod|mongodb|psmdb|percona-server-mongodb|mongodb-(community|enterprise)-server"
 DEFAULT_PORT, DEFAULT_DATA_PATH = 27017, "/data/db"
 
 
@@ -17,7 +17,7 @@ async def find_service(
     """The one mongod with this port, and the settings for its paths; nothing if it could be several."""
     found, port = [], port or DEFAULT_PORT
     for service in services:
-        if service.matches(PROGRAMS):
+        if service.matches_program(PROGRAM_NAME_PATTERN):
             options = await _read_options(shell, service)
             if port in service.ports if service.ports else options.get("--port", str(port)) == str(port):
                 found.append((service, options))
@@ -34,7 +34,7 @@ async def _read_options(shell: api.Shell, service: Service) -> dict[str, str]:
     arguments = running.split("\0") if running else service.arguments
     options = parse_arguments(arguments)
     defaults = {"--port": str(DEFAULT_PORT), "--dbpath": DEFAULT_DATA_PATH}
-    path = options.get("--config") or (DEFAULT_CONFIG if "$OPTIONS" in arguments else "")
+    path = options.get("--config") or (DEFAULT_CONFIG_PATH if "$OPTIONS" in arguments else "")
     if not path:
         return options if service.plugin == "systemd" else defaults | options
     config = parse_config(await read_output(shell, "cat", "--", service.to_host_path(path)))

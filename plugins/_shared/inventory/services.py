@@ -13,7 +13,7 @@ CONTAINER_FIELDS = (
     *(".NetworkSettings.Ports", ".HostConfig.Memory", ".HostConfig.NanoCpus"),
 )
 """Not the environment, which has secrets."""
-CONTAINER_FORMAT = f"[{','.join('{{json ' + name + '}}' for name in CONTAINER_FIELDS)}]"
+CONTAINER_INSPECT_FORMAT = f"[{','.join('{{json ' + name + '}}' for name in CONTAINER_FIELDS)}]"
 NOT_INSTALLED_STATUS = 127
 
 
@@ -28,14 +28,14 @@ class Service(api.Immutable, kw_only=True):
     limits: api.Size = api.Size()
     process_id: int = 0
     user_id: int = 0
-    project: str = ""
+    compose_project: str = ""
     """Of Docker Compose."""
     ports: tuple[int, ...] = ()
     """The ports of the host that a container publishes."""
     mounts: tuple[tuple[str, str], ...] = ()
     """Path in the container, and path on the host."""
 
-    def matches(self, pattern: str) -> bool:
+    def matches_program(self, pattern: str) -> bool:
         return any(re.fullmatch(pattern, name) for name in (self.program, self.name.removesuffix(".service")))
 
     def to_host_path(self, path: str) -> str:
@@ -85,7 +85,7 @@ async def list_containers(shell: api.Shell) -> tuple[list[Service], list[str]]:
             notes.append(f"`{engine} ps` fails for this user, so containers are unknown")
         if listed.status or not listed.stdout.strip():
             continue
-        text = await read_output(shell, engine, "inspect", "--format", CONTAINER_FORMAT, *listed.stdout.split())
+        text = await read_output(shell, engine, "inspect", "--format", CONTAINER_INSPECT_FORMAT, *listed.stdout.split())
         try:
             containers |= {found.name: found for found in (_parse_container(engine, row) for row in text.splitlines())}
         except api.MALFORMED:
@@ -101,13 +101,13 @@ def _parse_container(engine: str, line: str) -> Service:
         program=re.split("[:@]", image.rpartition("/")[2])[0],
         arguments=tuple(arguments or ()),
         limits=api.Size(cpus=nano_cpus / 1e9 or None, memory_bytes=memory_bytes or None),
-        project=(labels or {}).get("com.docker.compose.project", ""),
+        compose_project=(labels or {}).get("com.docker.compose.project", ""),
         ports=tuple(int(binding["HostPort"]) for bindings in (ports or {}).values() for binding in bindings or ()),
         mounts=tuple((mount["Destination"], mount["Source"]) for mount in mounts or ()),
     )
 
 
-async def find_listener(shell: api.Shell, services: Sequence[Service], port: int | None) -> Service | None:
+async def find_service_on_port(shell: api.Shell, services: Sequence[Service], port: int | None) -> Service | None:
     """The one service that has this port: by its published ports, or by the control group or user of the socket."""
     sockets = await read_output(shell, "ss", "-Hltne", f"sport = :{port}") if port else ""
     units = set(re.findall(r"cgroup:\S*/(\S+\.service)\s", sockets))

@@ -9,27 +9,27 @@ import pymongo
 from pymongo.errors import OperationFailure
 
 from console import api
-from plugins.mongodb.client import Client, Options, T, make_read_client
+from plugins.mongodb.client import Client, ClientOptions, ResultT, make_read_client
 from plugins.mongodb.configuration import Document
 from plugins.mongodb.documents import get_process_id
 from plugins.mongodb.errors import (
-    CALL_ERRORS,
-    UNAUTHORIZED,
+    DRIVER_ERRORS,
+    UNAUTHORIZED_CODE,
     classify_connection_error,
     get_error_code,
     get_error_message,
     is_connection_error,
 )
-from plugins.mongodb.member import MemberWatch
-from plugins.mongodb.users import Users
+from plugins.mongodb.member import MemberWatcher
+from plugins.mongodb.users import DatabaseUsers
 
-from .host import ROLES_HINT, MemberHost
+from .host import MISSING_PERMISSION_HINT, MemberHost
 from .process import MongodProcess, read_process
 
 READ_TIMEOUT_S = 10.0
 CHANGE_TIMEOUT_S = 300.0
 SAME_PROCESS_TIMEOUT_S = 3.0
-WRITE_CONCERN_FAILED = 64
+WRITE_CONCERN_FAILED_CODE = 64
 
 
 class MemberAccess:
@@ -38,9 +38,9 @@ class MemberAccess:
     def __init__(
         self,
         context: api.Context,
-        options: Options,
-        users: Users,
-        watches: Mapping[str, MemberWatch],
+        options: ClientOptions,
+        users: DatabaseUsers,
+        watches: Mapping[str, MemberWatcher],
         find_node: Callable[[str], api.NodeLine | None],
     ) -> None:
         self.context = context
@@ -58,7 +58,7 @@ class MemberAccess:
             if self._is_named(watch.view, member):
                 watch.expire_measurements()
 
-    def find_view(self, member: str) -> api.MemberView:
+    def find_member_view(self, member: str) -> api.MemberView:
         """The latest view of a member that answers; without a name, that of the Primary."""
         views = [view for watch in self._watches.values() if (view := watch.view).itself.health is api.Health.UP]
         matches = [view for view in views if (self._is_named(view, member) if member else view.itself.writable)]
@@ -69,34 +69,38 @@ class MemberAccess:
         return matches[0]
 
     @asynccontextmanager
-    async def open_monitor(self, member: str) -> AsyncIterator[Client]:
+    async def open_monitoring_client(self, member: str) -> AsyncIterator[Client]:
         """A new connection with the monitoring user."""
-        view = self.find_view(member)
+        view = self.find_member_view(member)
         login = None if view.access_control is False else self._users.monitor_login
         try:
             async with make_read_client(view.address, self.options, login, READ_TIMEOUT_S) as client:
                 yield client
-        except CALL_ERRORS as error:
+        except DRIVER_ERRORS as error:
             raise api.Refused(_describe_error(error)) from None
 
-    async def poll(self, member: str, read: Callable[[Client], Coroutine[Any, Any, T]], privilege: str) -> T:
+    async def poll(
+        self, member: str, read: Callable[[Client], Coroutine[Any, Any, ResultT]], privilege: str
+    ) -> ResultT:
         """Read over the open connections of the monitoring user: frequent logins would fill the member's log."""
         try:
-            return await self._watches[self.find_view(member).address].query(read)
-        except CALL_ERRORS as error:
-            if get_error_code(error) == UNAUTHORIZED:
-                raise api.Refused(f"the monitoring user lacks the privilege {privilege}; {ROLES_HINT}") from None
+            return await self._watches[self.find_member_view(member).address].query(read)
+        except DRIVER_ERRORS as error:
+            if get_error_code(error) == UNAUTHORIZED_CODE:
+                raise api.Refused(
+                    f"the monitoring user lacks the privilege {privilege}; {MISSING_PERMISSION_HINT}"
+                ) from None
             raise api.Refused(
                 f"{member} does not answer" if is_connection_error(error) else _describe_error(error)
             ) from None
 
     async def read_process(self, member: str) -> MongodProcess:
-        async with self.open_monitor(member) as client:
+        async with self.open_monitoring_client(member) as client:
             return await read_process(client)
 
     async def require_privilege(self, member: str, privilege: str) -> None:
         """Refuse unless the operator's user has it."""
-        if self.find_view(member).access_control is False:
+        if self.find_member_view(member).access_control is False:
             return
         try:
             status = await self.send(member, {"connectionStatus": 1, "showPrivileges": True}, READ_TIMEOUT_S)
@@ -104,23 +108,23 @@ class MemberAccess:
             raise api.Refused(str(problem)) from None
         granted = status["authInfo"].get("authenticatedUserPrivileges", ())
         if not any({privilege, "anyAction"} & set(entry["actions"]) for entry in granted):
-            raise api.Refused(f"the operator's user lacks the privilege {privilege}; {ROLES_HINT}")
+            raise api.Refused(f"the operator's user lacks the privilege {privilege}; {MISSING_PERMISSION_HINT}")
 
     async def send(
         self, member: str, command: Document, timeout_s: float = CHANGE_TIMEOUT_S, *, process: str | None = None
     ) -> Document:
         """Send a command with the operator's user; with `process`, only to that server process. Also raises Unclear."""
-        address, timeout_ms = self.find_view(member).address, int(timeout_s * 1000)
+        address, timeout_ms = self.find_member_view(member).address, int(timeout_s * 1000)
         try:
-            async with await self._users.connect_operator(
+            async with await self._users.connect_as_operator(
                 address, READ_TIMEOUT_S, socketTimeoutMS=timeout_ms
             ) as client:
                 if process is not None:
                     return await _send_to_process(client, command, process)
                 return await client.admin.command(dict(command))
-        except CALL_ERRORS as error:
+        except DRIVER_ERRORS as error:
             is_refusal = (
-                isinstance(error, OperationFailure) and not error.timeout and error.code != WRITE_CONCERN_FAILED
+                isinstance(error, OperationFailure) and not error.timeout and error.code != WRITE_CONCERN_FAILED_CODE
             )
             raise (api.Refused if is_refusal else api.Unclear)(_describe_error(error)) from None
 
@@ -145,8 +149,8 @@ async def _send_to_process(client: Client, command: Document, process: str) -> D
 
 
 def _describe_error(error: BaseException) -> str:
-    if get_error_code(error) == UNAUTHORIZED:
-        return f"a database user lacks a privilege; {ROLES_HINT}"
+    if get_error_code(error) == UNAUTHORIZED_CODE:
+        return f"a database user lacks a privilege; {MISSING_PERMISSION_HINT}"
     if is_connection_error(error):
         return f"a new connection failed: {classify_connection_error(error, READ_TIMEOUT_S)[1]}"
     return f"MongoDB refused: {get_error_message(error)}"

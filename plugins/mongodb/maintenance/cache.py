@@ -10,8 +10,8 @@ from .access import MemberAccess
 from .process import MongodProcess
 
 MIB, GIB = 2**20, 2**30
-ENGINE_SECTION = "storage.wiredTiger.engineConfig"
-CACHE_SETTING, CACHE_FLAG = f"{ENGINE_SECTION}.cacheSizeGB", "--wiredTigerCacheSizeGB"
+WIREDTIGER_CONFIG_SECTION = "storage.wiredTiger.engineConfig"
+CACHE_SETTING, CACHE_FLAG = f"{WIREDTIGER_CONFIG_SECTION}.cacheSizeGB", "--wiredTigerCacheSizeGB"
 
 
 async def inspect_cache(access: MemberAccess, member: str) -> api.CacheFacts:
@@ -27,7 +27,7 @@ async def inspect_cache(access: MemberAccess, member: str) -> api.CacheFacts:
         is_fixed=process.get_option(CACHE_SETTING) is not None,
     )
     try:
-        file = await open_cache_file(access, member, process)
+        file = await open_cache_config_file(access, member, process)
         text = await file.read()
         write_setting(text, CACHE_SETTING, 1)  # refuses a layout that cannot be edited
         stored_gib = read_setting(text, CACHE_SETTING)
@@ -39,11 +39,11 @@ async def inspect_cache(access: MemberAccess, member: str) -> api.CacheFacts:
         return replace(facts, problem=str(problem))
 
 
-async def open_cache_file(access: MemberAccess, member: str, process: MongodProcess) -> TextFile:
+async def open_cache_config_file(access: MemberAccess, member: str, process: MongodProcess) -> TextFile:
     """The configuration file, if its setting decides the cache at the next start. Raises Refused."""
     if process.has_argument(CACHE_FLAG):
         raise api.Refused(f"{CACHE_FLAG} on the command line of its mongod overrides the file: remove it there")
-    engine = process.get_option(ENGINE_SECTION) or {}
+    engine = process.get_option(WIREDTIGER_CONFIG_SECTION) or {}
     if "cacheSizePct" in engine or "cache_size" in engine.get("configString", ""):
         raise api.Refused("its mongod has the cache in cacheSizePct or configString: use cacheSizeGB instead")
     return await access.get_host(member).open_config(process)

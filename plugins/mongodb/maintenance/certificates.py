@@ -15,19 +15,19 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from console import api
 from plugins._shared.host.output import get_message
-from plugins.mongodb.client import Options
+from plugins.mongodb.client import ClientOptions
 
-from .host import MemberHost, format_script, require_absolute
+from .host import MemberHost, format_script, require_absolute_path
 from .process import MongodProcess
 
-PEM_SCRIPT = """command -v openssl >/dev/null || { echo 'openssl is not installed' >&2; exit 1; }
+READ_PEM_SCRIPT = """command -v openssl >/dev/null || { echo 'openssl is not installed' >&2; exit 1; }
 sed -n '/^-----BEGIN CERTIFICATE-----/,/^-----/p' "$file" || exit
 grep -e '^-----BEGIN ENCRYPTED' -e '^Proc-Type: 4,ENCRYPTED' "$file" || openssl pkey -in "$file" -pubout || true"""
 """Prints the certificates of a file, and the public part of its key."""
 PUBLIC_KEY_PATTERN = re.compile(r"-----BEGIN PUBLIC KEY-----.*?-----END PUBLIC KEY-----", re.DOTALL)
-ENCRYPTED_PATTERN = re.compile(r"BEGIN ENCRYPTED|4,ENCRYPTED")
-MEMBERSHIP_ATTRIBUTES = (NameOID.ORGANIZATION_NAME, NameOID.ORGANIZATIONAL_UNIT_NAME, NameOID.DOMAIN_COMPONENT)
-USAGE_NAMES = {ExtendedKeyUsageOID.SERVER_AUTH: "serverAuth", ExtendedKeyUsageOID.CLIENT_AUTH: "clientAuth"}
+ENCRYPTED_KEY_PATTERN = re.compile(r"BEGIN ENCRYPTED|4,ENCRYPTED")
+CLUSTER_MEMBERSHIP_OIDS = (NameOID.ORGANIZATION_NAME, NameOID.ORGANIZATIONAL_UNIT_NAME, NameOID.DOMAIN_COMPONENT)
+KEY_USAGE_NAMES = {ExtendedKeyUsageOID.SERVER_AUTH: "serverAuth", ExtendedKeyUsageOID.CLIENT_AUTH: "clientAuth"}
 
 Certificates = Sequence[x509.Certificate]
 
@@ -41,15 +41,15 @@ class PemFile(api.Immutable):
 
 
 async def inspect_certificates(
-    host: MemberHost, process: MongodProcess, served_der: bytes, names: Collection[str], options: Options
-) -> api.CertificateFacts:
+    host: MemberHost, process: MongodProcess, served_der: bytes, names: Collection[str], options: ClientOptions
+) -> api.CertificateInfo:
     """Check the files for these host names, with the authorities of the member and of this console. Raises Refused."""
     await host.require_process(process)
     command = await host.make_script_command(f"/proc/{process.pid}")
 
     async def read(option: str) -> PemFile | None:
         path = process.get_option(f"net.tls.{option}")
-        return await _read_pem(host, command, require_absolute(path)) if path else None
+        return await _read_pem(host, command, require_absolute_path(path)) if path else None
 
     server, authority = await read("certificateKeyFile"), await read("CAFile")
     if server is None:
@@ -64,15 +64,15 @@ async def inspect_certificates(
     uses_x509 = process.get_option("security.clusterAuthMode") in ("x509", "sendX509")
     if uses_x509 and any(_list_membership(file.chain[0]) != _list_membership(served) for file in (server, client)):
         defects.append("O, OU or DC of its subject differ, so the other members would reject its login")
-    return api.CertificateFacts(
+    return api.CertificateInfo(
         path=server.path,
-        served=_summarize(served),
-        stored=_summarize(server.chain[0]),
+        in_use=_summarize(served),
+        on_disk=_summarize(server.chain[0]),
         defects=tuple(dict.fromkeys(defects)),
     )
 
 
-async def fetch_certificate(address: str, options: Options, context: api.Context) -> bytes:
+async def fetch_certificate(address: str, options: ClientOptions, context: api.Context) -> bytes:
     """The certificate that a new connection gets. It is only read, so it is not verified here. Raises OSError."""
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
@@ -87,7 +87,7 @@ async def fetch_certificate(address: str, options: Options, context: api.Context
 
 
 async def _read_pem(host: MemberHost, command: Sequence[str], path: str) -> PemFile:
-    result = await host.run(command, format_script(PEM_SCRIPT, file=path))
+    result = await host.run(command, format_script(READ_PEM_SCRIPT, file=path))
     if result.status:
         raise api.Refused(f"{host.name}: {get_message(result)}")
     try:
@@ -99,11 +99,11 @@ async def _read_pem(host: MemberHost, command: Sequence[str], path: str) -> PemF
 def _check_file(file: PemFile, usage: x509.ObjectIdentifier, authority: PemFile | None) -> Iterator[str]:
     certificate, key = file.chain[0], PUBLIC_KEY_PATTERN.search(file.text)
     has_key = key is not None and serialization.load_pem_public_key(key[0].encode()) == certificate.public_key()
-    if not has_key and not ENCRYPTED_PATTERN.search(file.text):  # MongoDB itself refuses a wrong encrypted key
+    if not has_key and not ENCRYPTED_KEY_PATTERN.search(file.text):  # MongoDB itself refuses a wrong encrypted key
         yield "its private key is missing, or belongs to another certificate"
     with suppress(x509.ExtensionNotFound):
         if usage not in certificate.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value:
-            yield f"it lacks the usage {USAGE_NAMES[usage]}, which connections between members need"
+            yield f"it lacks the usage {KEY_USAGE_NAMES[usage]}, which connections between members need"
     start, end = certificate.not_valid_before_utc, certificate.not_valid_after_utc
     if not start <= datetime.now(UTC) < end:
         yield f"it is valid only from {start:%Y-%m-%d %H:%M} to {end:%Y-%m-%d %H:%M} UTC"
@@ -143,18 +143,18 @@ def _is_trusted(chain: Certificates, authorities: Certificates) -> bool:
     return True
 
 
-def _verifies_members(options: Options) -> bool:
+def _verifies_members(options: ClientOptions) -> bool:
     uses_tls = any(value for name, value in options.items() if name.startswith(("tls", "ssl")))
     return uses_tls and not options.get("tlsinsecure") and not options.get("tlsallowinvalidcertificates")
 
 
-def _load_own_authorities(options: Options) -> Certificates:
+def _load_own_authorities(options: ClientOptions) -> Certificates:
     path = options.get("tlscafile") or ssl.get_default_verify_paths().cafile
     return x509.load_pem_x509_certificates(Path(path).read_bytes()) if path else []
 
 
 def _list_membership(certificate: x509.Certificate) -> set[str]:
-    return {part.rfc4514_string() for part in certificate.subject if part.oid in MEMBERSHIP_ATTRIBUTES}
+    return {part.rfc4514_string() for part in certificate.subject if part.oid in CLUSTER_MEMBERSHIP_OIDS}
 
 
 def _summarize(certificate: x509.Certificate) -> api.Certificate:

@@ -7,7 +7,7 @@ import yaml
 
 from console.api import Refused
 
-UNKNOWN_LAYOUT = "its layout is not understood: it must be YAML without anchors, repeated keys or `__exec`"
+UNKNOWN_LAYOUT_MESSAGE = "its layout is not understood: it must be YAML without anchors, repeated keys or `__exec`"
 
 
 def read_setting(text: str, name: str) -> float | None:
@@ -26,7 +26,7 @@ def write_setting(text: str, name: str, value: float | None) -> str:
     number = None if value is None else repr(float(value)).removesuffix(".0")
     edited = _edit(text, yaml.compose(text, yaml.BaseLoader), name.split("."), number)
     if _parse(edited) != {key: item for key, item in {**_parse(text), name: number}.items() if item is not None}:
-        raise Refused(UNKNOWN_LAYOUT)
+        raise Refused(UNKNOWN_LAYOUT_MESSAGE)
     return edited
 
 
@@ -36,16 +36,16 @@ def _parse(text: str) -> dict[str, Any]:
         has_anchors = any(isinstance(token, yaml.AnchorToken) for token in yaml.scan(text))
         root = yaml.compose(text, yaml.BaseLoader)
     except (yaml.YAMLError, RecursionError):
-        raise Refused(UNKNOWN_LAYOUT) from None
+        raise Refused(UNKNOWN_LAYOUT_MESSAGE) from None
     if has_anchors or not isinstance(root, yaml.MappingNode):
-        raise Refused(UNKNOWN_LAYOUT)
+        raise Refused(UNKNOWN_LAYOUT_MESSAGE)
     return dict(_flatten(root, ""))
 
 
 def _flatten(mapping: yaml.MappingNode, prefix: str) -> Iterator[tuple[str, Any]]:
     names = [str(key.value) for key, _ in mapping.value]
     if len(set(names)) < len(names) or (not prefix and {"__exec", "__rest"} & set(names)):
-        raise Refused(UNKNOWN_LAYOUT)
+        raise Refused(UNKNOWN_LAYOUT_MESSAGE)
     for name, (_, node) in zip(names, mapping.value, strict=True):
         if isinstance(node, yaml.MappingNode):
             yield from _flatten(node, f"{prefix}{name}.")

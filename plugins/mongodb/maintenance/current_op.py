@@ -11,7 +11,7 @@ from plugins.mongodb.lease import DATABASE
 from plugins.mongodb.masking import COLLECTION_COMMANDS, format_query
 
 MAX_OPERATIONS = 200
-BUSY_CLIENTS = {
+ACTIVE_CLIENT_FILTER = {
     "active": True,
     "opid": {"$exists": True},
     "client": {"$exists": True},
@@ -27,13 +27,15 @@ READ_COMMANDS = ("find", "count", "distinct", "explain", "listCollections", "lis
 PROTECTED_COMMANDS = ("fsync", "shutdown", "setFeatureCompatibilityVersion", "commitTransaction", "abortTransaction")
 
 
-async def read_running(client: Client, member: str, number: int | None = None) -> tuple[str, api.MemberOperations]:
-    """The ID of the server process, and its operations, or only the one with this number. Raises one of CALL_ERRORS."""
+async def read_running_operations(
+    client: Client, member: str, number: int | None = None
+) -> tuple[str, api.MemberOperations]:
+    """The server's process ID and its operations, or only the one with this number. Raises one of DRIVER_ERRORS."""
     # First: after a restart during this read, the IDs must match nothing.
     process = get_process_id(await client.admin.command("hello"))
     pipeline: list[Document] = [
         {"$currentOp": {"allUsers": True, "truncateOps": True}},
-        {"$match": BUSY_CLIENTS if number is None else {**BUSY_CLIENTS, "opid": number}},
+        {"$match": ACTIVE_CLIENT_FILTER if number is None else {**ACTIVE_CLIENT_FILTER, "opid": number}},
         {"$set": {"microsecs_running": RUNNING_MICROSECONDS}},
         {"$sort": {"microsecs_running": -1}},
         {"$limit": MAX_OPERATIONS + 1},
@@ -75,11 +77,11 @@ def parse_operation(entry: Document, process: str) -> api.RunningOperation:
         query=format_query(command),
         waits_for_lock=bool(entry.get("waitingForLock")),
         may_write="transaction" in entry or not _is_read(name, command),
-        protection=_find_protection(name),
+        protection_reason=_find_protection(name),
     )
 
 
-def parse_number(operation: str) -> int:
+def parse_operation_number(operation: str) -> int:
     """MongoDB's number in the ID of an operation."""
     return int(operation.rpartition("-")[0])
 

@@ -10,15 +10,15 @@ from plugins._shared.host.output import get_message
 from .host import MemberHost, format_script
 from .process import MongodProcess
 
-OLD_DATA_NAME = ".watchkeeper-old-data"
+OLD_DATA_DIR_NAME = ".watchkeeper-old-data"
 """Inside the data directory, which is often a mount point: files are renamed, and never copied."""
-REFUSED_STATUS = 3
+REFUSED_EXIT_STATUS = 3
 CHANGE_TIMEOUT_S = 600.0
 
-Change = Literal["move_aside", "move_back", "delete"]
+DirectoryOperation = Literal["move_aside", "move_back", "delete"]
 
 
-async def read_directory(host: MemberHost, path: str, process: MongodProcess | None = None) -> api.DataFacts:
+async def read_directory(host: MemberHost, path: str, process: MongodProcess | None = None) -> api.DataDirectoryInfo:
     """The state of a data directory; with `process`, only if that uses it and it can be moved. Raises Refused."""
     user = {"pid": process.pid, "hostname": process.hostname} if process else {}
     script = _make_script(task="identify" if process else "report", path=path, **user)
@@ -27,17 +27,19 @@ async def read_directory(host: MemberHost, path: str, process: MongodProcess | N
         raise api.Refused(f"{host.name}: {get_message(result)}")
     real_path, identity, state, *numbers = result.stdout.splitlines()[-1].split()
     old_kib, moved_at_s, free_blocks, block_bytes = map(int, numbers)
-    return api.DataFacts(
+    return api.DataDirectoryInfo(
         directory=api.DataDirectory(real_path, identity),
-        old_data=api.OldData[state],
-        old_path=f"{real_path}/{OLD_DATA_NAME}",
-        old_bytes=old_kib * 1024,
+        old_data=api.OldDataState[state],
+        old_data_path=f"{real_path}/{OLD_DATA_DIR_NAME}",
+        old_data_bytes=old_kib * 1024,
         moved_at_s=moved_at_s,
         free_bytes=free_blocks * block_bytes,
     )
 
 
-async def change_directory(host: MemberHost, directory: api.DataDirectory, task: Change, moved_at_s: int = 0) -> None:
+async def run_directory_operation(
+    host: MemberHost, directory: api.DataDirectory, task: DirectoryOperation, moved_at_s: int = 0
+) -> None:
     """Raises Refused or Unclear."""
     command = await host.make_script_command(directory.path)
     script = _make_script(task=task, path=directory.path, identity=directory.identity, moved_at=moved_at_s)
@@ -46,12 +48,12 @@ async def change_directory(host: MemberHost, directory: api.DataDirectory, task:
     except api.ShellError as problem:
         raise api.Unclear(str(problem)) from None
     if result.status:
-        error = api.Refused if result.status == REFUSED_STATUS else api.Unclear
+        error = api.Refused if result.status == REFUSED_EXIT_STATUS else api.Unclear
         raise error(f"{host.name}: {get_message(result) or f'exit status {result.status}'}")
 
 
 def _make_script(**variables: object) -> str:
-    return format_script(_read_script(), old=OLD_DATA_NAME, **variables)
+    return format_script(_read_script(), old=OLD_DATA_DIR_NAME, **variables)
 
 
 @cache

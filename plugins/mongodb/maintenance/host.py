@@ -12,13 +12,13 @@ from .process import MongodProcess
 
 COMMAND_TIMEOUT_S = 20.0
 DEFAULT_DATA_PATH = "/data/db"
-SCRIPT_COMMAND = ("/bin/sh", "-s")
-ROLES_HINT = "`watchkeeper config roles --use administrator` prints the missing permissions"
-PROCESS_SCRIPT = """root_mount() { cut -d' ' -f3-5 "/proc/$1/mountinfo" | grep ' /$' | tail -n 1; }
+SHELL_STDIN_COMMAND = ("/bin/sh", "-s")
+MISSING_PERMISSION_HINT = "`watchkeeper config roles --use administrator` prints the missing permissions"
+VERIFY_PROCESS_SCRIPT = """root_mount() { cut -d' ' -f3-5 "/proc/$1/mountinfo" | grep ' /$' | tail -n 1; }
 grep -q '^mongod' "/proc/$1/comm" && [ "$(root_mount "$1")" = "$(root_mount self)" ] && uname -n"""
 """Prints the name of the host if this PID is a mongod with the same root file system."""
-OWNER_SCRIPT = 'owner=$(stat -L -c %u -- "$1") && id -u && echo "$owner" && { id -un "$owner" || echo "#$owner"; }'
-WRITABLE_SCRIPT = 'file=$(readlink -f -- "$1"); [ "$(id -u)" = 0 ] || { [ -O "$file" ] && [ -w "${file%/*}" ]; }'
+FILE_OWNER_SCRIPT = 'owner=$(stat -L -c %u -- "$1") && id -u && echo "$owner" && { id -un "$owner" || echo "#$owner"; }'
+CHECK_WRITABLE_SCRIPT = 'file=$(readlink -f -- "$1"); [ "$(id -u)" = 0 ] || { [ -O "$file" ] && [ -w "${file%/*}" ]; }'
 
 
 class MemberHost:
@@ -42,7 +42,7 @@ class MemberHost:
 
     async def require_process(self, process: MongodProcess, fix: str = "") -> None:
         """Refuse unless the process runs directly on this host, so that its paths are valid here."""
-        result = await self.run(("sh", "-c", PROCESS_SCRIPT, "sh", str(process.pid)))
+        result = await self.run(("sh", "-c", VERIFY_PROCESS_SCRIPT, "sh", str(process.pid)))
         if result.status or result.stdout.strip().lower() != process.hostname.lower():
             raise api.Refused(
                 f"its mongod (PID {process.pid} on {process.hostname}) is not visible on the host {self.name}: it runs "
@@ -54,7 +54,7 @@ class MemberHost:
         reported = str(process.get_option("storage.dbPath") or DEFAULT_DATA_PATH)
         if not self._data_path:
             await self.require_process(process, ". For a container, set `data_path` to its volume on the host")
-        return require_absolute(self._data_path or reported)
+        return require_absolute_path(self._data_path or reported)
 
     async def open_config(self, process: MongodProcess) -> TextFile:
         """The configuration file with which the process was started; for a container, `config_path` of its node."""
@@ -63,20 +63,20 @@ class MemberHost:
         if not self.config_path:
             await self.require_process(process, ". For a container, set `config_path` to its mongod.conf on the host")
         path = self.config_path or path
-        file = await self.open_file(require_absolute(path))
+        file = await self.open_file(require_absolute_path(path))
         # Ask first: sudo reports each refused command as an incident.
         if file.sudo and await sudo.find_denied_command(self.run, [("cat", "--", path)]):
-            raise api.Refused(f"sudo does not allow changing {path}; {ROLES_HINT}")
+            raise api.Refused(f"sudo does not allow changing {path}; {MISSING_PERMISSION_HINT}")
         return file
 
     async def open_file(self, path: str) -> TextFile:
         """A file, with sudo unless the SSH user can replace it."""
-        needs_sudo = bool((await self.run(("sh", "-c", WRITABLE_SCRIPT, "sh", path))).status)
+        needs_sudo = bool((await self.run(("sh", "-c", CHECK_WRITABLE_SCRIPT, "sh", path))).status)
         return TextFile(self.node, self.shell, path, needs_sudo, has_secrets=True)
 
-    async def find_other_owner(self, path: str) -> str:
+    async def find_owner_for_sudo(self, path: str) -> str:
         """The owner of a path as sudo names it; empty if the SSH user is that owner, or root."""
-        result = await self.run(("sh", "-c", OWNER_SCRIPT, "sh", path))
+        result = await self.run(("sh", "-c", FILE_OWNER_SCRIPT, "sh", path))
         if result.status:
             raise api.Refused(f"{self.name}: {get_message(result)}")
         own_id, owner_id, owner = result.stdout.splitlines()[-3:]
@@ -84,13 +84,13 @@ class MemberHost:
 
     async def make_script_command(self, path: str) -> tuple[str, ...]:
         """The command that runs the script in its input as the owner of this path."""
-        if not (owner := await self.find_other_owner(path)):
-            return SCRIPT_COMMAND
-        allowed = await self.run((*sudo.SUDO_PREFIX, "-l", "-u", owner, *SCRIPT_COMMAND))
+        if not (owner := await self.find_owner_for_sudo(path)):
+            return SHELL_STDIN_COMMAND
+        allowed = await self.run((*sudo.SUDO_PREFIX, "-l", "-u", owner, *SHELL_STDIN_COMMAND))
         rules = await self.run(sudo.LIST_RULES_COMMAND)
-        if allowed.status or sudo.needs_password(shlex.join(SCRIPT_COMMAND), rules.stdout):
-            raise api.Refused(f"sudo on {self.name} does not allow commands as {owner}; {ROLES_HINT}")
-        return (*sudo.SUDO_PREFIX, "-u", owner, *SCRIPT_COMMAND)
+        if allowed.status or sudo.needs_password(shlex.join(SHELL_STDIN_COMMAND), rules.stdout):
+            raise api.Refused(f"sudo on {self.name} does not allow commands as {owner}; {MISSING_PERMISSION_HINT}")
+        return (*sudo.SUDO_PREFIX, "-u", owner, *SHELL_STDIN_COMMAND)
 
 
 def format_script(script: str, **variables: object) -> str:
@@ -99,7 +99,7 @@ def format_script(script: str, **variables: object) -> str:
     return f"{{\n{assignments}{script}\n}} </dev/null\n"
 
 
-def require_absolute(path: str) -> str:
+def require_absolute_path(path: str) -> str:
     if not path.startswith("/"):
         raise api.Refused(f"the path {path} is relative: configure it as an absolute path")
     return path

@@ -10,55 +10,55 @@ from plugins._shared.host.textfile import TextFile
 from plugins.mongodb.configuration import Document
 
 from .access import MemberAccess, format_command
-from .cache import CACHE_SETTING, GIB, inspect_cache, make_cache_command, open_cache_file
-from .data_directory import OLD_DATA_NAME, change_directory, read_directory
+from .cache import CACHE_SETTING, GIB, inspect_cache, make_cache_command, open_cache_config_file
+from .data_directory import OLD_DATA_DIR_NAME, read_directory, run_directory_operation
 from .process import MongodProcess, read_process
-from .running import RunningMixin
+from .running import RunningOperationsMixin
 
 MIB = 2**20
 RETENTION_SETTING, RETENTION_FLAG = "storage.oplogMinRetentionHours", "--oplogMinRetentionHours"
 SOURCE_TIMEOUT_S = 3.0
-FIRST_MAJOR_WITH_CONFIRM = 7
-ROTATE_COMMAND = {"rotateCertificates": 1}
+MIN_VERSION_WITH_CONFIRM_OPTION = 7
+ROTATE_CERTIFICATES_COMMAND = {"rotateCertificates": 1}
 
 
-class MaintenanceMixin(RunningMixin):
+class MaintenanceMixin(RunningOperationsMixin):
     """Inspects and changes single members. YAML and certificates are imported late, for a fast start."""
 
     _access: MemberAccess
 
     async def inspect(self, request: api.InspectionRequest) -> api.Inspection:
         match request.topic:
-            case api.Topic.DATA:
+            case api.InspectionTopic.DATA:
                 return api.Inspection(request=request, data=await self._inspect_data(request.member, request.path))
-            case api.Topic.OPLOG:
+            case api.InspectionTopic.OPLOG:
                 return api.Inspection(request=request, oplog=await self._inspect_oplog(request.member))
-            case api.Topic.CACHE:
+            case api.InspectionTopic.CACHE:
                 return api.Inspection(request=request, cache=await inspect_cache(self._access, request.member))
-            case api.Topic.CERTIFICATE:
+            case api.InspectionTopic.CERTIFICATE:
                 return api.Inspection(request=request, certificate=await self._inspect_certificate(request.member))
-            case api.Topic.OPERATION:
+            case api.InspectionTopic.OPERATION:
                 return await self._inspect_operation(request)
-            case api.Topic.BACKUP_LOCK:
+            case api.InspectionTopic.BACKUP_LOCK:
                 return await self._inspect_backup_lock(request)
-            case api.Topic.COMPATIBILITY:
+            case api.InspectionTopic.COMPATIBILITY:
                 await self._access.require_privilege("", "setFeatureCompatibilityVersion")
                 return api.Inspection(request=request)
             case _:
                 raise api.Refused(f"{request.topic} does not apply to a member")
 
     async def move_data(self, member: str, directory: api.DataDirectory, *, back: bool) -> None:
-        await change_directory(self._access.get_host(member), directory, "move_back" if back else "move_aside")
+        await run_directory_operation(self._access.get_host(member), directory, "move_back" if back else "move_aside")
 
     def move_data_command(self, member: str, directory: api.DataDirectory, *, back: bool) -> str:
-        arguments = f"{OLD_DATA_NAME}/* ." if back else f"(the files of the database) {OLD_DATA_NAME}/"
+        arguments = f"{OLD_DATA_DIR_NAME}/* ." if back else f"(the files of the database) {OLD_DATA_DIR_NAME}/"
         return f"{member}: in {directory.path}: mv {arguments}"
 
     async def delete_old_data(self, member: str, directory: api.DataDirectory, moved_at_s: int) -> None:
-        await change_directory(self._access.get_host(member), directory, "delete", moved_at_s)
+        await run_directory_operation(self._access.get_host(member), directory, "delete", moved_at_s)
 
     def delete_old_data_command(self, member: str, directory: api.DataDirectory) -> str:
-        return f"{member}: in {directory.path}: rm -rf --one-file-system {OLD_DATA_NAME}"
+        return f"{member}: in {directory.path}: rm -rf --one-file-system {OLD_DATA_DIR_NAME}"
 
     async def resize_oplog(self, member: str, size_bytes: int | None, hours: float | None) -> None:
         await self._access.send(member, _make_resize_command(size_bytes, hours))
@@ -84,7 +84,7 @@ class MaintenanceMixin(RunningMixin):
         return format_command(make_cache_command(size_bytes), member)
 
     async def store_cache(self, member: str, size_bytes: int | None) -> None:
-        file = await open_cache_file(self._access, member, await self._access.read_process(member))
+        file = await open_cache_config_file(self._access, member, await self._access.read_process(member))
         await _store_setting(file, CACHE_SETTING, size_bytes and size_bytes / GIB)
 
     def store_cache_command(self, member: str, size_bytes: int | None) -> str:
@@ -99,14 +99,14 @@ class MaintenanceMixin(RunningMixin):
 
     async def rotate_certificates(self, member: str, fingerprint: str) -> None:
         facts = await self._inspect_certificate(member)
-        if facts.defects or facts.stored.fingerprint != fingerprint:
+        if facts.defects or facts.on_disk.fingerprint != fingerprint:
             raise api.Refused(f"{facts.path} on {member} has changed since it was checked: make a new plan")
-        await self._access.send(member, ROTATE_COMMAND)
+        await self._access.send(member, ROTATE_CERTIFICATES_COMMAND)
 
     def rotate_certificates_command(self, member: str) -> str:
-        return format_command(ROTATE_COMMAND, member)
+        return format_command(ROTATE_CERTIFICATES_COMMAND, member)
 
-    async def _inspect_data(self, member: str, known_path: str) -> api.DataFacts:
+    async def _inspect_data(self, member: str, known_path: str) -> api.DataDirectoryInfo:
         host = self._access.get_host(member)
         if known_path:
             facts = await read_directory(host, known_path)
@@ -115,17 +115,19 @@ class MaintenanceMixin(RunningMixin):
             facts = await read_directory(host, await host.find_data_path(process), process)
         timeout_s = SOURCE_TIMEOUT_S if known_path else None  # a rollback must not depend on the Primary
         with suppress(api.Refused, TimeoutError):  # the size stays unknown, which the plan reports
-            async with asyncio.timeout(timeout_s), self._access.open_monitor("") as primary:
-                facts = replace(facts, source_bytes=int((await primary.admin.command("listDatabases"))["totalSize"]))
+            async with asyncio.timeout(timeout_s), self._access.open_monitoring_client("") as primary:
+                facts = replace(
+                    facts, primary_data_bytes=int((await primary.admin.command("listDatabases"))["totalSize"])
+                )
         return facts
 
-    async def _inspect_oplog(self, member: str) -> api.OplogFacts:
+    async def _inspect_oplog(self, member: str) -> api.OplogInfo:
         from .config_text import read_setting, write_setting
 
         await self._access.require_privilege(member, "replSetResizeOplog")
-        async with self._access.open_monitor(member) as client:
+        async with self._access.open_monitoring_client(member) as client:
             process, stats = await read_process(client), await client["local"].command("collStats", "oplog.rs")
-        facts = api.OplogFacts(
+        facts = api.OplogInfo(
             size_bytes=int(stats["maxSize"]),
             used_bytes=int(stats["size"]),
             retention_hours=float(process.status.get("oplogTruncation", {}).get("oplogMinRetentionHours", 0)),
@@ -134,7 +136,9 @@ class MaintenanceMixin(RunningMixin):
             file = await self._open_retention_file(member, process)
             text = await file.read()
             write_setting(text, RETENTION_SETTING, 1)  # refuses a layout that cannot be edited
-            facts = replace(facts, config_path=file.path, stored_hours=read_setting(text, RETENTION_SETTING))
+            facts = replace(
+                facts, config_path=file.path, configured_retention_hours=read_setting(text, RETENTION_SETTING)
+            )
             return replace(facts, config_problem=await file.check_writable())
         except api.Refused as problem:
             return replace(facts, config_problem=str(problem))
@@ -144,11 +148,11 @@ class MaintenanceMixin(RunningMixin):
             raise api.Refused(f"{RETENTION_FLAG} on the command line of its mongod overrides the file: remove it there")
         return await self._access.get_host(member).open_config(process)
 
-    async def _inspect_certificate(self, member: str) -> api.CertificateFacts:
+    async def _inspect_certificate(self, member: str) -> api.CertificateInfo:
         from .certificates import fetch_certificate, inspect_certificates
 
-        access, view = self._access, self._access.find_view(member)
-        async with access.open_monitor(member) as client:
+        access, view = self._access, self._access.find_member_view(member)
+        async with access.open_monitoring_client(member) as client:
             process = await read_process(client)
             if not process.get_option("net.tls.certificateKeyFile"):
                 raise api.Refused("it does not use TLS: net.tls.certificateKeyFile is not set")
@@ -175,5 +179,5 @@ def _make_resize_command(size_bytes: int | None, hours: float | None) -> Documen
 
 
 def _make_compatibility_command(series: str) -> Document:
-    needs_confirm = int(series.partition(".")[0]) >= FIRST_MAJOR_WITH_CONFIRM
+    needs_confirm = int(series.partition(".")[0]) >= MIN_VERSION_WITH_CONFIRM_OPTION
     return {"setFeatureCompatibilityVersion": series, **({"confirm": True} if needs_confirm else {})}

@@ -5,7 +5,7 @@ from typing import Any
 from console.api import Immutable, split
 from plugins.mongodb.client import Client
 from plugins.mongodb.configuration import Document
-from plugins.mongodb.measurements import EXCLUDED_METRICS, EXCLUDED_SECTIONS
+from plugins.mongodb.measurements import EXCLUDED_METRICS, EXCLUDED_STATUS_SECTIONS
 
 
 class MongodProcess(Immutable, kw_only=True):
@@ -32,9 +32,9 @@ class MongodProcess(Immutable, kw_only=True):
 
 
 async def read_process(client: Client) -> MongodProcess:
-    """Needs the privileges serverStatus and getCmdLineOpts. Raises one of CALL_ERRORS."""
+    """Needs the privileges serverStatus and getCmdLineOpts. Raises one of DRIVER_ERRORS."""
     started = await client.admin.command("getCmdLineOpts")
-    status = await client.admin.command({"serverStatus": 1, **EXCLUDED_SECTIONS, "metrics": EXCLUDED_METRICS})
+    status = await client.admin.command({"serverStatus": 1, **EXCLUDED_STATUS_SECTIONS, "metrics": EXCLUDED_METRICS})
     return MongodProcess(
         hostname=split(status["host"])[0],
         pid=int(status["pid"]),

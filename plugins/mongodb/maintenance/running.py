@@ -7,12 +7,12 @@ from msgspec.structs import replace
 from console import api
 
 from .access import MemberAccess, format_command
-from .current_op import parse_number, read_running
+from .current_op import parse_operation_number, read_running_operations
 
 UNLOCK_COMMAND = {"fsyncUnlock": 1}
 
 
-class RunningMixin:
+class RunningOperationsMixin:
     """Lists and ends operations. Each change first reads again whether its ID still exists."""
 
     _access: MemberAccess
@@ -22,13 +22,13 @@ class RunningMixin:
 
     async def end_operation(self, member: str, operation: str) -> None:
         process, found = await self._find_operation(member, operation)
-        if found and found.protection:
-            raise api.Refused(found.protection)
+        if found and found.protection_reason:
+            raise api.Refused(found.protection_reason)
         if found:
-            await self._access.send(member, {"killOp": 1, "op": parse_number(operation)}, process=process)
+            await self._access.send(member, {"killOp": 1, "op": parse_operation_number(operation)}, process=process)
 
     def end_operation_command(self, member: str, operation: str) -> str:
-        return format_command({"killOp": 1, "op": parse_number(operation)}, member)
+        return format_command({"killOp": 1, "op": parse_operation_number(operation)}, member)
 
     async def release_backup_lock(self, member: str, lock: str) -> None:
         was_changed = False
@@ -58,8 +58,8 @@ class RunningMixin:
         return api.Inspection(request=request, backup_lock=lock)
 
     async def _find_operation(self, member: str, operation: str) -> tuple[str, api.RunningOperation | None]:
-        process, running = await self._read_running(member, parse_number(operation))
+        process, running = await self._read_running(member, parse_operation_number(operation))
         return process, next((found for found in running.operations if found.id == operation), None)
 
     async def _read_running(self, member: str, number: int | None = None) -> tuple[str, api.MemberOperations]:
-        return await self._access.poll(member, partial(read_running, member=member, number=number), "inprog")
+        return await self._access.poll(member, partial(read_running_operations, member=member, number=number), "inprog")

@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.model.plan import Plan
 from console.cluster.snapshot import Admin
 from console.session import Session
@@ -21,12 +21,12 @@ async def open_pair(folder: Path, name: str = "") -> AsyncIterator[tuple[Session
         yield opened
 
 
-async def make_plan(session: Session, action: str, target: str, **values: Value) -> Plan:
+async def make_plan(session: Session, action: str, target: str, **values: ParameterValue) -> Plan:
     await session.refresh_for_plan(action, target)
     return session.make_plan(action, target, values)
 
 
-async def run_action(session: Session, action: str, target: str, **values: Value) -> None:
+async def run_action(session: Session, action: str, target: str, **values: ParameterValue) -> None:
     await complete(session, await make_plan(session, action, target, **values))
 
 

@@ -8,7 +8,7 @@ import pytest
 from console.change.engine.run import Confirmation
 from console.change.model.events import Outcome
 from console.cluster.snapshot import Admin
-from plugins.memory import WORLDS, World
+from plugins.memory import WORLDS_BY_NAME, World
 from tests.change.action_cases import complete
 from tests.change.balancers.pair import Clients, make_plan, open_pair
 from tests.change.engine.test_interrupted import written
@@ -25,14 +25,14 @@ def make_world(case: str) -> World:
         balancer.admin_states |= dict.fromkeys((("app", "app2"), ("web", "app2")), Admin.MAINT)
         balancer.config_refusal = "read-only" * ("read-only" in case)
     if case == "start":
-        world.stopped, world.address.stopped = {"lb1"}, {"lb1"}
+        world.stopped_nodes, world.address.stopped_hosts = {"lb1"}, {"lb1"}
         world.kill("lb1")
     return world
 
 
 def describe_state(world: World) -> object:
     pools = [(b.admin_states, b.config_lines) for name, b in world.balancers.items() if world.is_up(name)]
-    return deepcopy((pools, world.stopped, world.address.stopped, world.address.find_holders()))
+    return deepcopy((pools, world.stopped_nodes, world.address.stopped_hosts, world.address.find_holders()))
 
 
 @pytest.mark.parametrize(
@@ -40,15 +40,15 @@ def describe_state(world: World) -> object:
 )
 async def test_a_kill_at_any_step(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, case: str, resumes: bool) -> None:
     monkeypatch.setattr("console.change.journal.unfinished.is_alive", lambda body: False)
-    WORLDS[cluster := tmp_path.name] = make_world(case)
+    WORLDS_BY_NAME[cluster := tmp_path.name] = make_world(case)
     async with open_pair(tmp_path / "complete", cluster) as (session, finished):
         plan = await make_plan(session, case.split(maxsplit=1)[0], "lb1", **({"cpus": 1} if case == "resize" else {}))
         await complete(session, plan)
         records = [record for record in session.journal.read_records() if record.run == session.run.id]
     for count, record in enumerate(records, 1):
         for applied in (record.step - 1, record.step) if record.kind == "step.intent" else ():
-            folder, WORLDS[cluster] = tmp_path / f"{count}-{applied}", make_world(case)
-            clients = Clients(WORLDS[cluster])
+            folder, WORLDS_BY_NAME[cluster] = tmp_path / f"{count}-{applied}", make_world(case)
+            clients = Clients(WORLDS_BY_NAME[cluster])
             async with open_pair(folder / "before", cluster) as (session, _):
                 for step in plan.steps[:applied]:
                     await step.op.apply(session.plugins)

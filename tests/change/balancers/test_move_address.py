@@ -8,7 +8,7 @@ import pytest
 
 from console.change.model.plan import PlanError, describe_refusals
 from console.cluster.assessment.next_step import suggest_next_step
-from console.cluster.snapshot import Admin, Result
+from console.cluster.snapshot import Admin, SuccessState
 from plugins.memory import World
 from tests.change.action_cases import ActionCase, Example
 from tests.change.balancers.pair import KILLED_IN_MEMORY, make_plan, open_pair, run_action
@@ -23,7 +23,7 @@ def configure(*names: str, **fields: object) -> Fault:
 
 
 def split(world: World) -> None:
-    world.address.is_split = True
+    world.address.is_partitioned = True
 
 
 CASE = ActionCase(
@@ -41,7 +41,7 @@ CASE = ActionCase(
     ("fault", "expected"),
     [
         (configure("lb2", is_eligible=False), "on lb2: fault"),
-        (lambda world: world.address.stopped.add("lb2"), "run `start lb2` first"),
+        (lambda world: world.address.stopped_hosts.add("lb2"), "run `start lb2` first"),
         (lambda world: world.kill("lb2"), "lb2 can serve the clients: no, down"),
         (lambda world: world.balancers["lb1"].admin_states.update({("web", "app2"): Admin.MAINT}), "`maint app2`"),
         (lambda world: (lb := world.balancers["lb2"]).weights.update(dict.fromkeys(lb.weights, 0)), "no server of app"),
@@ -69,19 +69,19 @@ async def test_a_wrong_target_gives_no_plan(tmp_path: Path, target: str, expecte
 
 
 @pytest.mark.parametrize(
-    "fault", [lambda world: world.kill("lb1"), lambda world: world.address.stopped.update(world.balancers)]
+    "fault", [lambda world: world.kill("lb1"), lambda world: world.address.stopped_hosts.update(world.balancers)]
 )
 async def test_the_next_step_ends_the_outage(tmp_path: Path, fault: Fault) -> None:
     async with open_pair(tmp_path) as (session, world):
         fault(world)
         await asyncio.sleep(8)
         snapshot = session.snapshot
-        assert snapshot.service.requests.result is Result.NO
+        assert snapshot.service.requests.result is SuccessState.NO
         assert snapshot.findings[0].code in ("address-holder-down", "address-without-holder")
         step = suggest_next_step(snapshot.findings[0], snapshot)
         await run_action(session, step.action, step.target)
         assert world.is_up(*world.address.find_holders())
-        assert not session.snapshot.service.requests.failing
+        assert not session.snapshot.service.requests.is_failing
 
 
 @pytest.mark.parametrize(

@@ -89,7 +89,7 @@ async def test_an_ordinary_step_down_is_measured_and_replaces_a_damaged_file(tmp
     [result] = history.list_results("step-down")
     assert result.requests is None
     assert result.writes
-    assert result.writes.gap_s == pytest.approx(2, abs=0.15)
+    assert result.writes.longest_outage_s == pytest.approx(2, abs=0.15)
 
 
 async def test_the_server_drill_shows_requests_that_do_not_recover_and_restores_the_server(tmp_path: Path) -> None:

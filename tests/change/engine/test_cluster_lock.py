@@ -201,7 +201,7 @@ async def test_a_set_that_elects_again_and_again_is_not_changed(tmp_path: Path) 
         for _ in range(3):
             successor = world.find_successor(world.primary, 10)
             assert successor
-            await world.hand_over(successor)
+            await world.hand_over_primary(successor)
             await session.refresh()
         plan = session.make_plan("step-down", "")
         assert [(c.name, c.value) for c in plan.refusals] == [("elections in the last minute", "3")]
@@ -228,7 +228,7 @@ def test_of_two_on_one_machine_one_has_the_turn_and_clusters_do_not_disturb_each
     other = HostLock.acquire(tmp_path, "staging", "cccc", "drain app1")
     first.release(forget_dead=True)
     again = HostLock.acquire(tmp_path, "prod", "bbbb", "drain app1")
-    assert again.dead_runs == ()
+    assert again.crashed_run_ids == ()
     again.release(forget_dead=True)
     other.release(forget_dead=True)
     assert {path.stat().st_mode & 0o777 for path in tmp_path.iterdir()} == {0o600}
@@ -247,12 +247,12 @@ def test_whoever_died_having_the_turn_is_told_to_the_next_until_that_is_settled(
     for run in ("aaaa", "bbbb"):
         subprocess.run([sys.executable, "-c", DYING, str(tmp_path), run, "prod"], check=False)
     lock = HostLock.acquire(tmp_path, "prod", "cccc", "drain app1")
-    assert lock.dead_runs == ("aaaa", "bbbb")
+    assert lock.crashed_run_ids == ("aaaa", "bbbb")
     lock.release(forget_dead=False)
     lock = HostLock.acquire(tmp_path, "prod", "cccc", "drain app1")
-    assert lock.dead_runs == ("aaaa", "bbbb")
+    assert lock.crashed_run_ids == ("aaaa", "bbbb")
     lock.release(forget_dead=True)
-    assert HostLock.acquire(tmp_path, "prod", "cccc", "drain app1").dead_runs == ()
+    assert HostLock.acquire(tmp_path, "prod", "cccc", "drain app1").crashed_run_ids == ()
 
 
 async def test_a_run_that_died_on_this_machine_is_not_shown_as_running(tmp_path: Path) -> None:

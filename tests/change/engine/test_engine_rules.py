@@ -16,12 +16,12 @@ from msgspec.structs import replace
 
 from console.api import Refused, Unclear
 from console.change.engine.cluster_lock import ClusterLock, LockLost
-from console.change.engine.holds import record_holds
+from console.change.engine.holds import record_maintenance_holds
 from console.change.engine.lease import HeldLease, release_stale_lease
 from console.change.engine.precondition import wait_for_precondition
 from console.change.engine.reconcile import StepState, find_rollback_blocker, observe_steps
 from console.change.engine.run import Confirmation, Run, RunRefused
-from console.change.engine.sender import Sender
+from console.change.engine.sender import OperationSender
 from console.change.engine.step_runner import StepRunner
 from console.change.journal.host_lock import HostLock
 from console.change.model.events import EventKind, Outcome
@@ -59,7 +59,9 @@ class Rig:
         self.write_s, self.secrets, self.plugins = 0.0, (), SimpleNamespace(balancers={})
         self.safety = SimpleNamespace(lease_ttl_s=60, block_s=300)
         self.watch = SimpleNamespace(
-            snapshot=lambda: self.snapshot, set_holds=lambda holds: None, forget_lost_state=self.forgotten.append
+            snapshot=lambda: self.snapshot,
+            set_holds=lambda holds: None,
+            forget_state_lost_on_reload=self.forgotten.append,
         )
         self.journal = SimpleNamespace(
             path=folder / "journal", cluster="prod", append=self.record, list_unfinished=list
@@ -116,8 +118,8 @@ class Rig:
     def leave_dead_run(self, run: str = "") -> tuple[str, ...]:
         """Record this run as dead on this machine; return those that were recorded before."""
         lock = HostLock.acquire(self.journal.path.parent, "prod", "test", "")
-        replace(lock, dead_runs=(run,)).release(forget_dead=False)
-        return lock.dead_runs
+        replace(lock, crashed_run_ids=(run,)).release(forget_dead=False)
+        return lock.crashed_run_ids
 
 
 def make_op(error: Exception | None = None, duration_s: float = 0, causes_election: bool = False) -> Any:
@@ -188,7 +190,7 @@ async def test_when_and_how_a_step_ends(
 async def test_when_and_how_a_rollback_ends(
     rig: Rig, undo: Any, after_s: float, no_data: bool, end_s: float, text: str
 ) -> None:
-    step = rig.make_step(undo=undo, undo_proof=rig.prove_after(after_s, no_data=no_data))
+    step = rig.make_step(undo=undo, undo_proof=rig.prove_after(after_s, is_data_missing=no_data))
     assert text in await finish(rig.start(step, rolls_back=True))
     assert rig.now_s == end_s
 
@@ -199,7 +201,7 @@ async def test_a_precondition_is_given_up_at_its_deadline(rig: Rig) -> None:
 
 
 async def test_progress_is_not_reported_without_data(rig: Rig) -> None:
-    run = rig.start(rig.make_step(proof=rig.prove_after(1, no_data=True), timeout_choices=("undo",)))
+    run = rig.start(rig.make_step(proof=rig.prove_after(1, is_data_missing=True), timeout_choices=("undo",)))
     await run.wait()
     assert [event.kind for event in run.events] == ["doing", "proved", "done"]
 
@@ -212,7 +214,7 @@ async def test_a_resumed_run_that_is_stopped_counts_the_earlier_steps(rig: Rig) 
 
 
 async def test_a_step_without_effect_needs_no_rollback(rig: Rig) -> None:
-    step = rig.make_step(proof=rig.prove_after(inf, unchanged=True, final=True))
+    step = rig.make_step(proof=rig.prove_after(inf, is_unchanged=True, is_final=True))
     assert await finish(rig.start(step)) == "failed: seen. No changes were made"
 
 
@@ -253,7 +255,7 @@ async def test_a_stop_by_the_operator_is_not_ascribed_to_the_guard(rig: Rig, sto
     ("choice", "sent", "text"), [("end-sessions", 2, "failed: timed out"), ("extend", 1, "service got worse")]
 )
 async def test_errors_are_expected_only_after_sessions_were_ended(rig: Rig, choice: str, sent: int, text: str) -> None:
-    step = rig.make_step(inf, op=Wait(), timeout_choices=(choice,), end_sessions_op=make_op())
+    step = rig.make_step(inf, op=Wait(), timeout_choices=(choice,), end_sessions_operation=make_op())
     run = rig.start(step, parameters={"at-deadline": choice})
     await asyncio.sleep(3)
     rig.snapshot = NO_REQUESTS
@@ -276,7 +278,7 @@ async def test_the_log_is_shown_after_a_refused_start(
 
 async def test_an_exited_service_fails_neither_a_proof_that_holds_nor_another_rollback(rig: Rig) -> None:
     rig.serve()
-    rig.snapshot = with_node(WORKING, "app2", service=ServiceState.STOPPED, service_age_s=0)
+    rig.snapshot = with_node(WORKING, "app2", service=ServiceState.STOPPED, service_state_age_s=0)
     assert await rig.start(rig.make_step(op=START, stable_for_s=4)).wait() is Outcome.DONE
     first = rig.make_step(undo=make_op(), undo_proof=rig.prove_after(9), timeout_s=9)
     assert await rig.start(first, rig.make_step(undo=START), rolls_back=True).wait() is Outcome.DONE
@@ -306,7 +308,7 @@ async def test_a_rollback_waits_for_the_sessions_of_a_drained_server(
 )
 async def test_the_answer_to_an_operation(rig: Rig, op: Any, expected: tuple[object, ...]) -> None:
     run, lock = await rig.lock()
-    sender = Sender(run, rig, lock)
+    sender = OperationSender(run, rig, lock)
     answer = await sender.send(1, op, "change", 1)
     assert ((answer.accepted, answer.refused, answer.message), sender.has_sent_operation) == (expected, True)
 
@@ -316,7 +318,7 @@ async def test_only_a_slow_journal_costs_a_second_check_of_the_lock(rig: Rig, wr
     run, _ = await rig.lock()
     rig.write_s, steps = write_s, []
     lock = SimpleNamespace(check_held=lambda step, **_: asyncio.sleep(0, steps.append(step)))
-    await Sender(run, rig, lock).send(1, make_op(), "change", 1)
+    await OperationSender(run, rig, lock).send(1, make_op(), "change", 1)
     assert len(steps) == checks
 
 
@@ -345,8 +347,8 @@ async def test_the_guard_waits_no_longer_than_its_limits(rig: Rig, snapshot: Any
 async def test_what_a_finished_plan_does_to_holds_and_lost_drains(
     rig: Rig, effect: Effect, admin: Admin | None, rolled_back: bool, kinds: list[str], forgotten: list[str]
 ) -> None:
-    run, lock = await rig.lock(replace(get_plan(), effect=effect, hold=admin and PlannedHold(admin=admin)))
-    assert await record_holds(run, rig, lock, rolled_back=rolled_back) == ""
+    run, lock = await rig.lock(replace(get_plan(), effect=effect, hold=admin and PlannedHold(admin_state=admin)))
+    assert await record_maintenance_holds(run, rig, lock, rolled_back=rolled_back) == ""
     assert (rig.kinds, rig.forgotten, bool(rig.stored.holds)) == (kinds, forgotten, "hold.begun" in kinds)
 
 
@@ -358,8 +360,8 @@ async def test_an_earlier_hold_is_kept_only_if_nothing_changes(
     rig: Rig, admin: Admin, steps: int, reasons: list[str]
 ) -> None:
     rig.stored.holds["app2"] = replace(with_spares(WORKING).holds[0], admin=admin)
-    run, lock = await rig.lock(replace(get_plan(), steps=get_plan().steps[:steps], hold=PlannedHold(admin=admin)))
-    await record_holds(run, rig, lock, rolled_back=False)
+    run, lock = await rig.lock(replace(get_plan(), steps=get_plan().steps[:steps], hold=PlannedHold(admin_state=admin)))
+    await record_maintenance_holds(run, rig, lock, rolled_back=False)
     assert [hold.reason for hold in rig.stored.holds.values()] == reasons
 
 
@@ -370,7 +372,7 @@ async def test_without_the_lease_nothing_is_stored_for_other_consoles(rig: Rig, 
         replace(get_plan(), steps=get_plan("freeze db2").steps[:steps]), replace(YES, without_lease=True)
     )
     assert run.events[-1].message == "Could not acquire the lease: denied. Continuing without it, as confirmed"
-    assert await record_holds(run, rig, lock, rolled_back=False) == ""
+    assert await record_maintenance_holds(run, rig, lock, rolled_back=False) == ""
     assert rig.kinds == ["lease.degraded", "hold.begun"]
 
 
@@ -390,7 +392,7 @@ async def test_when_a_freeze_is_stored(
     run, lock = await rig.lock(get_plan(command))
     if lost:
         rig.stored.grant_to("bob")
-    message = await record_holds(run, rig, lock, rolled_back=rolled_back)
+    message = await record_maintenance_holds(run, rig, lock, rolled_back=rolled_back)
     assert (len(rig.stored.freezes), bool(message)) == (frozen, warned)
 
 

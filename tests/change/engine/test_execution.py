@@ -130,7 +130,7 @@ async def test_an_undo_that_is_refused_too_is_unknown_and_says_where(tmp_path: P
 
 async def test_a_lost_answer_is_unknown_until_what_was_sent_is_seen(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.lose_answers("lb1", applied=True)
+        world.drop_responses("lb1", applied=True)
         run = session.start(session.make_plan("drain", "app2"), YES)
         assert await finished(run) is Outcome.DONE
         assert kinds(run) == [EventKind.UNKNOWN, EventKind.PROVED, EventKind.PROVED, EventKind.DONE]
@@ -140,7 +140,7 @@ async def test_a_lost_answer_is_unknown_until_what_was_sent_is_seen(tmp_path: Pa
 @pytest.mark.usefixtures("impatient")
 async def test_a_lost_answer_to_what_never_happened_is_undone_everywhere(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.lose_answers("lb1", applied=False)
+        world.drop_responses("lb1", applied=False)
         run = session.start(session.make_plan("drain", "app2"), YES)
         assert await finished(run) is Outcome.FAILED
         assert world.get_admin_states("app2") == {Admin.READY}

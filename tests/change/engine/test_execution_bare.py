@@ -19,7 +19,7 @@ YES = Confirmation("a test")
 
 async def bare(session: Session, world: World, *balancers: str) -> None:
     for name in balancers:
-        world.balancers[name].maint_only = True
+        world.balancers[name].supports_only_maint = True
     await session.refresh("app2")
 
 
@@ -118,7 +118,7 @@ async def test_a_server_joins_and_leaves_a_mixed_set(tmp_path: Path) -> None:
         await session.refresh()
         plan = session.make_plan("remove-server", "app4")
         assert await finished(session.start(plan, YES)) is Outcome.DONE
-        assert world.get_entries("app4") == set()
+        assert world.get_pool_entries("app4") == set()
 
 
 async def test_a_server_that_is_not_well_when_it_joins_a_mixed_set_is_gone_again(tmp_path: Path) -> None:
@@ -127,7 +127,7 @@ async def test_a_server_that_is_not_well_when_it_joins_a_mixed_set_is_gone_again
         plan = session.make_plan("add-server", "app4", {"hold": 1})
         world.balancers["lb2"].before_command = lambda command: world.kill("app4")
         assert await finished(session.start(plan, YES)) is Outcome.FAILED
-        assert world.get_entries("app4") == set()
+        assert world.get_pool_entries("app4") == set()
 
 
 async def test_a_restart_of_a_server_waits_although_sessions_are_not_counted(tmp_path: Path) -> None:

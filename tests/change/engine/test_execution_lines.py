@@ -69,7 +69,7 @@ async def test_a_maintenance_a_weight_and_a_way_out_outlive_a_reload(tmp_path: P
         assert (await change(session, "ready", "app2", {"persist": "yes"})).outcome is Outcome.DONE
         assert (await change(session, *CHANGES[1])).outcome is Outcome.DONE
         reload(world)
-        assert world.get_entries("app2") == set()
+        assert world.get_pool_entries("app2") == set()
 
 
 @EACH
@@ -137,7 +137,7 @@ async def test_where_a_configuration_cannot_be_written_the_plan_is_refused_with_
 
 async def test_what_writes_itself_needs_no_line(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.balancers["lb2"].maint_only = True
+        world.balancers["lb2"].supports_only_maint = True
         await session.refresh()
         run = await change(session, "maint", "app2", {"persist": "yes"})
         assert run.outcome is Outcome.DONE

@@ -130,7 +130,7 @@ async def test_a_lost_answer_is_judged_by_what_is_seen(
     tmp_path: Path, applied: bool, outcome: Outcome, left: int
 ) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.lose_reconfig_answers(applied=applied)
+        world.drop_reconfig_responses(applied=applied)
         run = start(session, "remove-member", "db3")
         assert await finished(run) is outcome
         assert EventKind.UNKNOWN in [event.kind for event in run.events]
@@ -198,16 +198,16 @@ async def test_a_freeze_is_done_by_its_answer(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         run = start(session, "freeze", "db2", seconds=300)
         assert await finished(run) is Outcome.DONE, last(run)
-        assert world.frozen == {"db2": 300}
+        assert world.freeze_seconds_by_member == {"db2": 300}
         assert "a freeze cannot be read back" in next(e.message for e in run.events if e.kind is EventKind.PROVED)
         run = start(session, "unfreeze", "db2")
         assert await finished(run) is Outcome.DONE, last(run)
-        assert world.frozen == {}
+        assert world.freeze_seconds_by_member == {}
 
 
 async def test_a_freeze_whose_answer_is_lost_is_never_called_done(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.lose_reconfig_answers(applied=True)
+        world.drop_reconfig_responses(applied=True)
         run = start(session, "freeze", "db2", seconds=300)
         assert await finished(run) is Outcome.UNKNOWN
         assert "whether the freeze is active cannot be read back" in last(run)

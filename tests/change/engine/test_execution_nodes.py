@@ -50,7 +50,7 @@ async def test_the_primary_hands_over_and_comes_back_as_a_secondary_of_the_new_s
         assert outcome is Outcome.DONE, run.events[-1].message
         assert world.primary != "db1"
         assert world.sizes["db1"] == Size(
-            cpus=2.0, memory_bytes=8 * GIB, cache_bytes=resize.compute_default_cache(8 * GIB)
+            cpus=2.0, memory_bytes=8 * GIB, cache_bytes=resize.compute_default_cache_bytes(8 * GIB)
         )
 
 
@@ -61,7 +61,7 @@ async def test_a_size_that_was_promised_and_not_taken_is_found_and_everything_is
         assert outcome is Outcome.FAILED
         assert "app2 has 2 cpus, 4 GiB of memory, 8 workers, not yet 4 cpus" in run.events[-1].message
         assert world.get_admin_states("app2") == {Admin.READY}
-        assert "app2" not in world.stopped
+        assert "app2" not in world.stopped_nodes
 
 
 async def test_who_is_needed_by_then_is_not_stopped(tmp_path: Path) -> None:
@@ -99,12 +99,12 @@ async def test_a_stopped_server_stays_out_until_it_is_started(tmp_path: Path) ->
     async with memory_session(tmp_path) as (session, world):
         outcome, run = await carried_out(session, "stop", "app2")
         assert outcome is Outcome.DONE, run.events[-1].message
-        assert (world.stopped, world.get_admin_states("app2")) == ({"app2"}, {Admin.MAINT})
+        assert (world.stopped_nodes, world.get_admin_states("app2")) == ({"app2"}, {Admin.MAINT})
         assert [hold.target for hold in (await session.refresh()).holds] == ["app2"], "other consoles show it"
         assert not session.make_plan("stop", "app2").steps, "no change needed"
         outcome, run = await carried_out(session, "start", "app2")
         assert outcome is Outcome.DONE, run.events[-1].message
-        assert (world.stopped, world.get_admin_states("app2")) == (set(), {Admin.READY})
+        assert (world.stopped_nodes, world.get_admin_states("app2")) == (set(), {Admin.READY})
         assert not (await session.refresh()).holds
 
 
@@ -114,14 +114,14 @@ async def test_a_server_that_another_operator_keeps_in_maintenance_stays_there(t
             outcome, run = await carried_out(session, action, "app2")
             assert outcome is Outcome.DONE, run.events[-1].message
             await session.refresh("app2")
-        assert (world.stopped, world.get_admin_states("app2")) == (set(), {Admin.MAINT})
+        assert (world.stopped_nodes, world.get_admin_states("app2")) == (set(), {Admin.MAINT})
         assert [(hold.target, hold.stopped) for hold in session.snapshot.holds] == [("app2", False)]
 
 
 async def test_a_server_whose_service_was_started_by_hand_only_needs_traffic_again(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         await carried_out(session, "stop", "app2")
-        world.stopped.clear()
+        world.stopped_nodes.clear()
         await session.refresh("app2")
         unhealthy = session.make_plan("start", "app2")
         assert [check.name for check in unhealthy.refusals] == ["health of app2"]
@@ -136,7 +136,7 @@ async def test_the_primary_steps_down_before_it_is_stopped_and_returns_as_a_seco
     async with memory_session(tmp_path) as (session, world):
         outcome, run = await carried_out(session, "stop", "db1")
         assert outcome is Outcome.DONE, run.events[-1].message
-        assert (world.stopped, world.primary != "db1") == ({"db1"}, True)
+        assert (world.stopped_nodes, world.primary != "db1") == ({"db1"}, True)
         outcome, run = await carried_out(session, "start", "db1")
         assert outcome is Outcome.DONE, run.events[-1].message
         assert turned(world) == ["db1: systemctl stop db1", "db1: systemctl start db1"]
@@ -152,7 +152,7 @@ async def test_a_service_that_does_not_start_is_as_before(tmp_path: Path) -> Non
         outcome, run = await carried_out(session, "start", "app2")
         assert outcome is Outcome.FAILED
         assert "app2: job failed, see its log. Rolled back" in run.events[-1].message
-        assert "app2" in world.stopped
+        assert "app2" in world.stopped_nodes
 
 
 async def test_a_set_without_a_majority_gets_its_members_back_without_the_lease(tmp_path: Path) -> None:

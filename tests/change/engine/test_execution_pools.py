@@ -33,7 +33,7 @@ def last(run: Run) -> str:
 
 def picture(world: World) -> list[Any]:
     """All that the balancers were told, to compare before with after."""
-    return [(b.admin_states, b.weights, b.addresses, b.checked_entries) for b in world.balancers.values()]
+    return [(b.admin_states, b.weights, b.addresses, b.health_checked_servers) for b in world.balancers.values()]
 
 
 def copied(world: World) -> list[Any]:
@@ -58,7 +58,7 @@ async def test_a_spare_server_joins_everywhere_by_rising_weights_and_is_counted(
         assert [spare.name for spare in session.snapshot.spare_servers] == ["app4"]
         run = await change(session, "add-server", "app4", {"hold": 1})
         assert await finished(run) is Outcome.DONE
-        assert (world.get_entries("app4"), world.get_admin_states("app4"), world.get_weights("app4")) == (
+        assert (world.get_pool_entries("app4"), world.get_admin_states("app4"), world.get_weights("app4")) == (
             EVERYWHERE,
             {Admin.READY},
             {100},
@@ -110,7 +110,7 @@ async def test_when_the_second_balancer_refuses_everything_is_as_it_was(
 async def test_a_lost_answer_to_what_happened_is_done(tmp_path: Path, action: str, example: Example) -> None:
     async with memory_session(tmp_path) as (session, world):
         plan = await example.prepare(session, action)
-        world.lose_answers("lb2", applied=True)
+        world.drop_responses("lb2", applied=True)
         run = start_confirmed(session, plan)
         assert await finished(run) is Outcome.DONE
         assert EventKind.UNKNOWN in [event.kind for event in run.events]
@@ -123,7 +123,7 @@ async def test_a_lost_answer_to_what_never_happened_is_undone_everywhere(
     async with memory_session(tmp_path) as (session, world):
         plan = await example.prepare(session, action)
         before = copied(world)
-        world.lose_answers("lb2", applied=False)
+        world.drop_responses("lb2", applied=False)
         run = start_confirmed(session, plan)
         assert await finished(run) is Outcome.FAILED
         assert last(run).endswith("Rolled back; no changes remain")
@@ -190,7 +190,7 @@ async def test_a_server_that_its_balancers_do_not_find_up_gets_no_traffic_and_is
         await at(run, "health-check app4", lambda: world.kill("app4"))
         assert await finished(run) is Outcome.FAILED
         assert not [command for command in world.commands if "app4 state ready" in command]
-        assert world.get_entries("app4") == set()
+        assert world.get_pool_entries("app4") == set()
 
 
 async def test_a_server_that_fails_requests_is_stopped_at_once_and_gone_again(tmp_path: Path) -> None:
@@ -200,7 +200,7 @@ async def test_a_server_that_fails_requests_is_stopped_at_once_and_gone_again(tm
         assert await finished(run) is Outcome.FAILED
         assert last(run).startswith("7 of 120 requests to app4 failed in app on lb")  # whichever is read first
         assert last(run).endswith("Rolled back; no changes remain")
-        assert world.get_entries("app4") == set()
+        assert world.get_pool_entries("app4") == set()
 
 
 async def test_a_server_that_answers_much_slower_than_the_others_is_gone_again(tmp_path: Path) -> None:
@@ -209,7 +209,7 @@ async def test_a_server_that_answers_much_slower_than_the_others_is_gone_again(t
         await at(run, "make app4 ready", lambda: world.latency_ms.update(app4=100.0))
         assert await finished(run) is Outcome.FAILED
         assert "app4 answers in 100 ms; the limit from the other servers is 59 ms" in last(run)
-        assert world.get_entries("app4") == set()
+        assert world.get_pool_entries("app4") == set()
 
 
 async def test_a_stop_between_two_weights_leaves_the_server_where_it_is(tmp_path: Path) -> None:
@@ -276,4 +276,4 @@ async def test_a_server_that_one_balancer_lost_at_a_reload_joins_it_again(tmp_pa
         [lacks] = {f.fix for f in snapshot.findings if f.code == "pool-membership"}
         assert lacks == "add-server app4"
         assert await finished(await change(session, "add-server", "app4", {"hold": 1})) is Outcome.DONE
-        assert world.get_entries("app4") == EVERYWHERE
+        assert world.get_pool_entries("app4") == EVERYWHERE

@@ -190,7 +190,7 @@ async def test_a_lost_answer_to_a_step_down_is_judged_by_what_is_seen_and_never_
     tmp_path: Path, applied: bool, outcome: Outcome
 ) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.lose_step_down_answer(applied=applied)
+        world.drop_step_down_response(applied=applied)
         run = session.start(session.make_plan("step-down", ""), YES)
         assert await finished(run) is outcome
         assert len(world.commands) == 1

@@ -10,7 +10,7 @@ from console.change.engine.run import Confirmation, Run
 from console.change.journal import Journal, Record
 from console.change.model.events import EventKind, Outcome
 from console.cluster.snapshot import Admin
-from plugins.memory import WORLDS, World
+from plugins.memory import WORLDS_BY_NAME, World
 from tests.change.memory_session import memory_session
 
 YES = Confirmation("a test")
@@ -59,7 +59,7 @@ async def test_a_run_continues_when_a_follower_fails(
 async def test_a_console_that_fails_lets_the_current_step_finish(
     tmp_path: Path, boundary: tuple[EventKind, int], failure: str
 ) -> None:
-    WORLDS["failing"] = world = World()
+    WORLDS_BY_NAME["failing"] = world = World()
 
     async def console() -> None:
         async with memory_session(tmp_path, name="failing") as (session, _):
@@ -89,7 +89,7 @@ async def test_a_console_that_fails_lets_the_current_step_finish(
 
 
 def test_an_event_loop_that_ends_during_a_run_leaves_an_end_in_the_journal(tmp_path: Path) -> None:
-    WORLDS["ending"] = world = World()
+    WORLDS_BY_NAME["ending"] = world = World()
     world.set_sessions("app2", 1)
 
     async def worker(waits: asyncio.Event) -> None:

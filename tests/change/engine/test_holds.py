@@ -77,9 +77,9 @@ async def test_a_stop_during_a_hold_keeps_both_reasons(tmp_path: Path, set_opera
         set_operator("Bob")
         await run(session, "stop", "app2")
         assert "kernel; stopped by " in session.snapshot.holds[0].describe()
-        assert not session.make_plan("start", "app2").held_by
+        assert not session.make_plan("start", "app2").hold_owner
         set_operator("Ann")
-        assert "Bob" in session.make_plan("start", "app2").held_by
+        assert "Bob" in session.make_plan("start", "app2").hold_owner
         await run(session, "start", "app2")
         assert session.snapshot.holds == before
 
@@ -129,5 +129,5 @@ async def test_a_lost_drain_without_a_hold_ends_in_every_console(tmp_path: Path)
         assert (await is_reported(ann), await is_reported(bob)) == (False, False)
         await lose_drain()
         for session in (ann, bob):
-            session.forget_lost_drain(session.make_plan("ready", "app2"))
+            session.forget_drain_lost_on_reload(session.make_plan("ready", "app2"))
         assert (await is_reported(ann), await is_reported(bob)) == (True, False)

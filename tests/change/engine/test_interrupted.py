@@ -16,7 +16,7 @@ from console.change.model.events import EventKind, Outcome
 from console.change.model.plan import PlanError
 from console.cluster.snapshot import Admin, Hold
 from console.session import Session
-from plugins.memory import WORLDS, World
+from plugins.memory import WORLDS_BY_NAME, World
 from plugins.memory.lease import MemoryLease
 from tests.change.memory_session import memory_session
 
@@ -101,7 +101,7 @@ def tell(world: World, command: str) -> None:
 
 
 def turn(world: World, verb: str, name: str) -> None:
-    (world.stopped.add if verb == "stop" else world.stopped.discard)(name)
+    (world.stopped_nodes.add if verb == "stop" else world.stopped_nodes.discard)(name)
     (world.kill if verb == "stop" else world.revive)(name)
 
 
@@ -112,9 +112,9 @@ async def killed(
     """A new console on the cluster and the journal that a kill after so many records left."""
     run = WHOLE[action] = WHOLE.get(action) or await whole(tmp_path / "whole", action, "app2")
     left = run.records[:after]
-    WORLDS[run.world] = World()
+    WORLDS_BY_NAME[run.world] = World()
     for command in sent(left, newest_applied=applied):
-        tell(WORLDS[run.world], command)
+        tell(WORLDS_BY_NAME[run.world], command)
     written(tmp_path / "killed", run.world, left)
     async with memory_session(tmp_path / "killed", name=run.world) as (session, world):
         yield session, world, run.records[0].run or ""
@@ -183,7 +183,7 @@ async def test_a_restart_that_was_killed_leaves_no_server_standing(tmp_path: Pat
         resumed = session.resume(run, Confirmation("a test"))
         assert await finished(resumed) is Outcome.DONE, last(resumed)
         assert world.get_admin_states("app2") == {Admin.READY}
-        assert world.stopped == set()
+        assert world.stopped_nodes == set()
         assert session.list_unfinished_runs() == []
         newest = {event.step: event.kind for event in resumed.events if event.step}
         assert newest == dict.fromkeys(range(1, len(resumed.plan.steps) + 1), EventKind.PROVED)
@@ -191,11 +191,11 @@ async def test_a_restart_that_was_killed_leaves_no_server_standing(tmp_path: Pat
 
 async def test_a_restart_that_was_killed_goes_back_too(tmp_path: Path) -> None:
     async with killed(tmp_path, 16, action="restart") as (session, world, run):
-        assert world.stopped == {"app2"}
+        assert world.stopped_nodes == {"app2"}
         undone = session.undo(run, Confirmation("go back"))
         assert await finished(undone) is Outcome.DONE, last(undone)
         assert world.get_admin_states("app2") == {Admin.READY}
-        assert world.stopped == set()
+        assert world.stopped_nodes == set()
 
 
 async def test_the_rollback_of_a_restart_does_not_stop_the_service_again(tmp_path: Path) -> None:
@@ -268,8 +268,8 @@ async def test_a_degraded_plan_is_resumed_only_with_its_words(tmp_path: Path) ->
         assert await finished(done) is Outcome.DONE
         assert session.journal
         records, cluster = list(session.journal.read_records())[:2], session.cluster
-    WORLDS[cluster] = World()
-    WORLDS[cluster].health = world.health
+    WORLDS_BY_NAME[cluster] = World()
+    WORLDS_BY_NAME[cluster].health = world.health
     written(tmp_path / "killed", cluster, records)
     async with memory_session(tmp_path / "killed", name=cluster) as (session, _):
         refused = session.resume(done.id, YES)
@@ -343,11 +343,11 @@ async def test_an_unknown_result_keeps_others_from_its_target_until_somebody_has
 @pytest.mark.parametrize("applied", [True, False])
 async def test_a_step_down_that_was_killed_is_done_or_sent_once_more(tmp_path: Path, applied: bool) -> None:
     run = await whole(tmp_path / "whole", "step-down", "")
-    WORLDS[run.world] = World()
+    WORLDS_BY_NAME[run.world] = World()
     written(tmp_path / "killed", run.world, run.records[:2])
     async with memory_session(tmp_path / "killed", name=run.world) as (session, world):
         if applied:
-            await world.hand_over("db2")
+            await world.hand_over_primary("db2")
         id = run.records[0].run or ""
         assert await finished(session.resume(id, YES)) is Outcome.DONE
         assert world.term == 2
@@ -356,10 +356,10 @@ async def test_a_step_down_that_was_killed_is_done_or_sent_once_more(tmp_path: P
 
 async def test_a_step_down_that_happened_is_not_undone_and_says_why(tmp_path: Path) -> None:
     run = await whole(tmp_path / "whole", "step-down", "")
-    WORLDS[run.world] = World()
+    WORLDS_BY_NAME[run.world] = World()
     written(tmp_path / "killed", run.world, run.records[:2])
     async with memory_session(tmp_path / "killed", name=run.world) as (session, world):
-        await world.hand_over("db2")
+        await world.hand_over_primary("db2")
         undone = session.undo(run.records[0].run or "", YES)
         assert await finished(undone) is Outcome.REFUSED
         assert "step 1 is applied and cannot be rolled back: only a new step-down moves the Primary back" in last(
@@ -375,7 +375,7 @@ async def test_an_unknown_run_is_told_with_those_that_there_are(tmp_path: Path) 
 
 async def test_a_plan_that_the_journal_does_not_have_whole_can_only_be_closed(tmp_path: Path) -> None:
     run = await whole(tmp_path / "whole", "drain", "app2")
-    WORLDS[run.world] = World()
+    WORLDS_BY_NAME[run.world] = World()
     confirmed = run.records[0]
     written(tmp_path / "killed", run.world, [confirmed])
     async with memory_session(tmp_path / "killed", name=run.world) as (session, _):

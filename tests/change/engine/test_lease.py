@@ -120,11 +120,11 @@ async def test_a_change_of_the_set_does_not_begin_while_it_cannot_be_written_dow
 
 
 async def test_a_lost_answer_is_no_grant_and_leaves_nothing_behind(kept: Set) -> None:
-    kept.kept.loses_answers = True
+    kept.kept.drops_responses = True
     with pytest.raises(Unclear):
         async with tenure(kept.console()):
             pass
-    kept.kept.loses_answers = False
+    kept.kept.drops_responses = False
     async with tenure(kept.console(), "bbbb") as held:
         assert held.state.fence == 2
 

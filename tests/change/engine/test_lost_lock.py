@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from console.change.engine.run import Confirmation, Run
-from console.change.engine.sender import Sender, SendResult
+from console.change.engine.sender import OperationSender, SendResult
 from console.change.journal import Journal
 from console.change.model.events import Outcome
 from console.change.model.operation import Operation
@@ -28,16 +28,16 @@ async def finished(run: Run) -> Outcome:
 def during(monkeypatch: pytest.MonkeyPatch) -> dict[int, Callable[[], None]]:
     """What happens while the nth operation is sent, counted from 1; `0` is called with every operation."""
     events: dict[int, Callable[[], None]] = {}
-    number, apply = 0, Sender._apply
+    number, apply = 0, OperationSender._apply
 
-    async def observed(sender: Sender, op: Operation, deadline_s: float) -> SendResult:
+    async def observed(sender: OperationSender, op: Operation, deadline_s: float) -> SendResult:
         nonlocal number
         number += 1
         events[0]()
         events.get(number, lambda: None)()
         return await apply(sender, op, deadline_s)
 
-    monkeypatch.setattr(Sender, "_apply", observed)
+    monkeypatch.setattr(OperationSender, "_apply", observed)
     return events
 
 

@@ -19,8 +19,8 @@ def test_the_expected_state_proves_nothing_if_it_was_read_before_the_operation()
     drain = find_action("drain")
     drained = with_balancer(with_pools(calm(), "app2", admin=Admin.DRAIN, sessions=0), "lb1", age_s=1.0)
     proofs = [step.proof for step in drain.make_plan(calm(), "app2", drain.parse_parameters({})).steps]
-    assert [proof.evaluate(drained, 1.1).holds for proof in proofs] == [True, True]
-    assert [proof.evaluate(drained, 0.9).holds for proof in proofs] == [False, False]
+    assert [proof.evaluate(drained, 1.1).is_satisfied for proof in proofs] == [True, True]
+    assert [proof.evaluate(drained, 0.9).is_satisfied for proof in proofs] == [False, False]
 
 
 async def test_the_engine_accepts_no_data_from_before_a_step_or_its_rollback(
@@ -36,7 +36,7 @@ async def test_the_engine_accepts_no_data_from_before_a_step_or_its_rollback(
         evaluations.add((state, since_s <= time.monotonic() - earliest_s))
         if state is Admin.DRAIN:
             earliest_s = time.monotonic()
-            return ProofResult(False, "failed by the test", final=True)
+            return ProofResult(False, "failed by the test", is_final=True)
         return evaluate(proof, snapshot, since_s)
 
     async with memory_session(tmp_path) as (session, _):

@@ -29,7 +29,7 @@ from console.change.planning.plan_storage import encode_plan
 from console.change.pools.proofs import HasAdminState
 from console.cluster.snapshot import Admin, SetChange
 from console.session import Session
-from plugins.memory import WORLDS, World
+from plugins.memory import WORLDS_BY_NAME, World
 from tests.change.memory_session import memory_session
 
 YES = Confirmation("a test", "app2")
@@ -43,7 +43,7 @@ async def session(tmp_path: Path) -> AsyncIterator[Session]:
 
 @pytest.fixture
 def world(session: Session) -> World:
-    return WORLDS[session.cluster]
+    return WORLDS_BY_NAME[session.cluster]
 
 
 async def finish(run: Run, outcome: Outcome = Outcome.DONE) -> str:
@@ -222,7 +222,7 @@ async def test_a_pool_change_does_not_delay_the_next_change_of_the_set(session: 
 async def test_a_change_that_times_out_without_its_lease_is_not_reported_as_harmless(
     session: Session, world: World
 ) -> None:
-    world.lose_answers("lb2", applied=False)
+    world.drop_responses("lb2", applied=False)
     world.balancers["lb2"].before_command = lambda _: world.lease_store.grant_to("bob")
     assert "Not rolled back: step 1" in await finish(
         session.start(session.make_plan("drain", "app2"), YES), Outcome.UNKNOWN

@@ -14,7 +14,7 @@ from console.change.engine.run import Confirmation
 from console.change.engine.service_guard import ServiceGuard
 from console.change.model.events import Outcome
 from console.cli.commands.change import follow_run
-from console.cluster.snapshot import Admin, Answer, Result, Service, ServiceState
+from console.cluster.snapshot import Admin, Availability, ServiceAvailability, ServiceState, SuccessState
 from console.session import Session
 from plugins.memory import World
 from tests.change.memory_session import memory_session
@@ -34,7 +34,7 @@ async def send_traffic(session: Session, world: World, fails: Callable[[str], bo
     task = asyncio.create_task(send())
     try:
         async for snapshot in session.follow():
-            if snapshot.service.requests.result is not Result.NOT_MEASURED and snapshot.load.requests_per_s:
+            if snapshot.service.requests.result is not SuccessState.NOT_MEASURED and snapshot.load.requests_per_s:
                 break
         yield
     finally:
@@ -63,7 +63,7 @@ async def test_errors_after_the_drain_stop_a_restart_which_can_be_rolled_back(tm
 
 async def test_errors_from_before_the_run_do_not_stop_it(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world), send_traffic(session, world, lambda name: name == "app2"):
-        assert session.snapshot.service.requests.failing
+        assert session.snapshot.service.requests.is_failing
         assert await session.start(session.make_plan("maint", "app2"), YES).wait() is Outcome.DONE
 
 
@@ -126,7 +126,9 @@ async def test_an_interruption_is_tolerated_until_service_has_recovered(
         guard.expect_interruption()
         for second, state in enumerate(seconds):
             clock.return_value = second
-            service = Service(requests=Answer(result=Result.NO if state == "x" else Result.YES))
+            service = ServiceAvailability(
+                requests=Availability(result=SuccessState.NO if state == "x" else SuccessState.YES)
+            )
             if guard.find_regression(replace(snapshot, service=service)):
                 reports.append(second)
     assert min(reports, default=None) == reported_at

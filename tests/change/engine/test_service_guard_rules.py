@@ -14,16 +14,19 @@ from console.change.engine.service_guard import (
     ServiceGuard,
 )
 from console.change.planning.registry import find_action
-from console.cluster.analysis.whatif import Grade
-from console.cluster.snapshot import Result, Snapshot
-from console.cluster.snapshot.service import Answer, Service
+from console.cluster.analysis.whatif import SafetyGrade
+from console.cluster.snapshot import Snapshot, SuccessState
+from console.cluster.snapshot.service import Availability, ServiceAvailability
 from tests.cluster.pictures import calm
 
 CALM = calm()
 
 
 def make_snapshot(requests: str = "yes", writes: str = "yes", *, pending: bool = False, rate: float = 0) -> Snapshot:
-    service = Service(requests=Answer(result=Result(requests), pending=pending), writes=Answer(result=Result(writes)))
+    service = ServiceAvailability(
+        requests=Availability(result=SuccessState(requests), pending=pending),
+        writes=Availability(result=SuccessState(writes)),
+    )
     return replace(CALM, service=service, load=replace(CALM.load, requests_per_s=rate))
 
 
@@ -31,7 +34,12 @@ WORKING, NO_REQUESTS, NO_WRITES = make_snapshot(), make_snapshot("no"), make_sna
 
 
 def make_guard(
-    command: str, step: int, before: Snapshot, after: Snapshot, grade: Grade = Grade.SAFE, stopped_by: str = ""
+    command: str,
+    step: int,
+    before: Snapshot,
+    after: Snapshot,
+    grade: SafetyGrade = SafetyGrade.SAFE,
+    stopped_by: str = "",
 ) -> ServiceGuard:
     name, target = command.split()
     plan = find_action(name).make_plan(CALM, target, find_action(name).parse_parameters({}))
@@ -59,7 +67,7 @@ def make_guard(
 )
 def test_what_counts_as_harm(command: str, before: Snapshot, after: Snapshot, harm: str) -> None:
     assert make_guard(command, 1, before, after).find_regression(after).partition(" fail")[0] == harm
-    assert make_guard(command, 1, before, after, Grade.UNSAFE).find_regression(after) == ""
+    assert make_guard(command, 1, before, after, SafetyGrade.UNSAFE).find_regression(after) == ""
 
 
 @pytest.mark.parametrize(

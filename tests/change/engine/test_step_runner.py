@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.run import Run
-from console.change.engine.sender import Sender
+from console.change.engine.sender import OperationSender
 from console.change.engine.step_runner import StepRunner
 from console.change.members.operations import StepDown
 from console.change.model.events import EventKind, Outcome
@@ -125,7 +125,7 @@ async def test_a_step_whose_precondition_fails_is_neither_sent_nor_rolled_back(e
 async def test_an_operation_without_a_command_is_refused_and_not_sent(engine: Engine) -> None:
     run, cluster = engine.start(make_step(op=UNSUPPORTED, proof=ALWAYS, undo=None)), engine.session._make_live_cluster()
     await finish(run, Outcome.FAILED, "No changes were made")
-    sender = Sender(run, cluster, ClusterLock(run, cluster))
+    sender = OperationSender(run, cluster, ClusterLock(run, cluster))
     answer = await sender.send(1, UNSUPPORTED, "change", 1)
     assert (answer.accepted, answer.refused, sender.has_sent_operation) == (False, True, False)
 
@@ -133,7 +133,7 @@ async def test_an_operation_without_a_command_is_refused_and_not_sent(engine: En
 @pytest.mark.parametrize("fault", ["refusal", "lost answer", "error"])
 async def test_a_rollback_without_a_proof_needs_an_accepted_operation(engine: Engine, fault: str) -> None:
     balancer = engine.world.balancers["lb1"]
-    balancer.refusal_reason, balancer.loses_answers = "denied" if fault == "refusal" else "", fault == "lost answer"
+    balancer.refusal_reason, balancer.drops_responses = "denied" if fault == "refusal" else "", fault == "lost answer"
     if fault == "error":
         balancer.before_command = int
     run = engine.start(make_step(undo_proof=None), rolls_back=True)
@@ -224,7 +224,7 @@ async def test_a_service_that_exits_fails_at_once_and_shows_its_log(engine: Engi
     run = engine.start(make_wait(timeout_s=20.0 if rolls_back else 1.0, **changes), rolls_back=rolls_back)
     await asyncio.sleep(2)
     assert not any("log of app2" in event.message for event in run.events)
-    engine.world.stopped.add("app2")
+    engine.world.stopped_nodes.add("app2")
     assert await finish(run, Outcome.UNKNOWN if rolls_back else Outcome.FAILED, "exited during its start") < 3
     assert "timed out" not in run.events[-1].message
     assert any("log of app2" in event.message for event in run.events)
@@ -247,7 +247,7 @@ async def test_a_rollback_waits_for_requests_before_a_stop_but_not_for_ever(
 
 
 async def test_sessions_that_are_not_counted_get_a_grace_period(engine: Engine) -> None:
-    engine.world.balancers["lb1"].maint_only = engine.world.balancers["lb2"].maint_only = True
+    engine.world.balancers["lb1"].supports_only_maint = engine.world.balancers["lb2"].supports_only_maint = True
     await engine.session.refresh()
     run = engine.start(*engine.session.make_plan("maint", "app2", {"deadline": 4}).steps)
     assert await finish(run, Outcome.DONE) > 3

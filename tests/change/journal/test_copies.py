@@ -64,7 +64,7 @@ async def test_every_record_arrives_once_and_in_its_order(journal: Journal) -> N
     copier = JournalCopier(journal, {"far": copy})
     write(journal, BATCH_SIZE + 3)
     state = await copier.sync("far")
-    assert (state.seq, state.missing_count, state.problem) == (BATCH_SIZE + 3, 0, "")
+    assert (state.last_record_number, state.missing_count, state.problem) == (BATCH_SIZE + 3, 0, "")
     assert copy.batches == [BATCH_SIZE, 3]
     write(journal, 2)
     await copier.sync("far")

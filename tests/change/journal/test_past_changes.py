@@ -4,7 +4,7 @@ from pathlib import Path
 from typing import Any
 
 from console.change.journal import Journal, Record, list_past_changes, read_recent_changes
-from console.change.journal.past_changes import list_changes_to
+from console.change.journal.past_changes import list_node_changes
 from console.change.journal.record import identify_writer
 
 AT = datetime(2026, 11, 23, 2, 40, tzinfo=UTC)
@@ -17,7 +17,7 @@ def record(seq: int, kind: str, **fields: Any) -> Record:
 
 def test_a_run_is_one_deed_with_its_reason_and_its_end_and_the_newest_stands_first() -> None:
     drain = {"run": "1a", "action": "drain", "target": "app2"}
-    found = list_changes_to(
+    found = list_node_changes(
         [
             record(1, "plan.confirmed", **drain, reason="kernel"),
             record(2, "step.intent", **drain, step=1),
@@ -38,11 +38,11 @@ def test_a_run_is_one_deed_with_its_reason_and_its_end_and_the_newest_stands_fir
 
 def test_another_node_another_cluster_and_what_was_changed_in_the_file_are_left_out() -> None:
     drain = {"kind": "plan.confirmed", "action": "drain"}
-    found = list_changes_to(
+    found = list_node_changes(
         [
             record(1, **drain, run="1", target="app1"),
             record(2, **drain, run="2", target="app2", cluster="elsewhere"),
-            record(3, **drain, run="3", target="app2", corruption="its content does not match its hash"),
+            record(3, **drain, run="3", target="app2", corruption_reason="its content does not match its hash"),
         ],
         "prod",
         "app2",
@@ -52,7 +52,7 @@ def test_another_node_another_cluster_and_what_was_changed_in_the_file_are_left_
 
 def test_what_was_abandoned_is_closed() -> None:
     own = {"run": "1", "action": "drain", "target": "app2"}
-    [one] = list_changes_to([record(1, "plan.confirmed", **own), record(2, "plan.abandoned", **own)], "prod", "app2")
+    [one] = list_node_changes([record(1, "plan.confirmed", **own), record(2, "plan.abandoned", **own)], "prod", "app2")
     assert one.outcome == "closed"
 
 
@@ -81,7 +81,7 @@ def test_a_runbook_and_records_outside_a_run_have_a_row_each() -> None:
         record(1, "runbook.began", reason="patches", detail=runbook),
         record(2, "runbook.finished", detail={**runbook, "outcome": "unwound"}),
         record(3, "host.key_accepted", target="app1"),
-        record(4, "step.result", run="1a", corruption="its content does not match its hash"),
+        record(4, "step.result", run="1a", corruption_reason="its content does not match its hash"),
     )
     assert found == [
         ("step.result", "CORRUPT", ""),

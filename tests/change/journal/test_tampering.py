@@ -13,7 +13,7 @@ import pytest
 from console.change.journal import JOURNAL_FILE, Journal, JournalError, export_records, verify_chain
 from console.change.journal.anchor import ANCHOR_FILE, HashChainAnchor
 from console.change.journal.database import iter_rows
-from console.change.journal.files import RESERVE_FILE
+from console.change.journal.files import RESERVED_SPACE_FILE
 from console.change.journal.record import hash_record
 
 RECORDS = 5
@@ -30,7 +30,7 @@ def untouched(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture
 def path(untouched: Path, tmp_path: Path) -> Path:
-    for name in (JOURNAL_FILE, ANCHOR_FILE, RESERVE_FILE):
+    for name in (JOURNAL_FILE, ANCHOR_FILE, RESERVED_SPACE_FILE):
         shutil.copy(untouched / name, tmp_path)
     assert verify_chain(tmp_path / JOURNAL_FILE).ok
     return tmp_path / JOURNAL_FILE
@@ -155,7 +155,7 @@ def test_a_table_of_other_types_breaks_no_reader(path: Path, column: str, value:
     assert verify_chain(path).exit_code == 1
     assert len(list(export_records(path))) == RECORDS
     with closing(Journal.open(path.parent, "prod")) as journal:
-        assert [record.seq for record in journal.read_records() if record.corruption] == [RECORDS]
+        assert [record.seq for record in journal.read_records() if record.corruption_reason] == [RECORDS]
         journal.list_unfinished()
         journal.append_now("session.opened")
 
@@ -166,7 +166,9 @@ def test_a_body_that_is_no_record_is_shown_as_corrupt(path: Path, body: bytes) -
         connection.execute("UPDATE record SET body = ? WHERE seq = ?", (body, RECORDS))
         connection.commit()
     with closing(Journal.open(path.parent, "prod")) as journal:
-        assert [(record.seq, record.kind) for record in journal.read_records() if record.corruption] == [(RECORDS, "?")]
+        assert [(record.seq, record.kind) for record in journal.read_records() if record.corruption_reason] == [
+            (RECORDS, "?")
+        ]
         assert journal.append_now("session.opened").seq == RECORDS + 1
     lines = [json.loads(line) for line in export_records(path)]
     assert [line["seq"] for line in lines if "corrupt" in line] == [RECORDS]

@@ -44,17 +44,21 @@ def begin(journal: Journal) -> None:
 def test_the_last_intent_is_told_with_its_number_and_whether_it_was_answered(journal: Journal) -> None:
     begin(journal)
     [left] = journal.list_unfinished()
-    assert (left.step, left.intent_kind, left.last_intent, left.command) == (
+    assert (left.step, left.last_step_record_kind, left.last_step_description, left.command) == (
         1,
         "step.intent",
         "drain app2",
         "set server",
     )
-    assert not left.was_answered
+    assert not left.has_operation_result
     journal.append_now("step.result", **ABOUT, step=1)
     journal.append_now("step.undo", **ABOUT, step=1, detail={"does": "undo: drain app2"})
     [left] = journal.list_unfinished()
-    assert (left.intent_kind, left.last_intent, left.was_answered) == ("step.undo", "undo: drain app2", False)
+    assert (left.last_step_record_kind, left.last_step_description, left.has_operation_result) == (
+        "step.undo",
+        "undo: drain app2",
+        False,
+    )
 
 
 @pytest.mark.parametrize("end", ["plan.finished", "plan.abandoned"])

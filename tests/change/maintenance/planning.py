@@ -1,6 +1,6 @@
 """What the tests of the maintenance actions share."""
 
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.model.plan import Plan, describe_refusals
 from console.session import Session
 from plugins.memory import World
@@ -8,12 +8,12 @@ from plugins.memory import World
 KILLED_ELSEWHERE = "test_kills.py and tests/live/hosts/site/test_maintenance.py kill it at each step"
 
 
-async def make_plan(session: Session, action: str, target: str, **parameters: Value) -> Plan:
+async def make_plan(session: Session, action: str, target: str, **parameters: ParameterValue) -> Plan:
     await session.refresh_for_plan(action, target, parameters)
     return session.make_plan(action, target, parameters)
 
 
-async def read_refusals(session: Session, action: str, target: str, **parameters: Value) -> str:
+async def read_refusals(session: Session, action: str, target: str, **parameters: ParameterValue) -> str:
     return describe_refusals((await make_plan(session, action, target, **parameters)).refusals)
 
 

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from console.change.engine.run import Confirmation
 from console.change.model.events import Outcome
-from console.cluster.snapshot.inspection import OldData
+from console.cluster.snapshot.inspection import OldDataState
 from tests.change.action_cases import ActionCase, Example, start_confirmed
 from tests.change.maintenance.planning import KILLED_ELSEWHERE, make_plan, read_refusals
 from tests.change.memory_session import memory_session
@@ -24,10 +24,10 @@ async def test_it_needs_old_data_a_typed_name_and_other_copies(tmp_path: Path) -
         assert await session.start(plan, Confirmation("a test")).wait() is Outcome.REFUSED
         world.kill("db3")
         assert await start_confirmed(session, plan).wait() is Outcome.REFUSED
-        assert world.files["db2"].data.old_data is OldData.MOVED
+        assert world.files["db2"].data.old_data is OldDataState.MOVED
 
 
 async def test_partly_moved_data_is_not_deleted(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.files["db2"].data = replace(world.files["db2"].data, old_data=OldData.PARTLY_MOVED)
+        world.files["db2"].data = replace(world.files["db2"].data, old_data=OldDataState.PARTLY_MOVED)
         assert "resume or roll back" in await read_refusals(session, "delete-old-data", "db2")

@@ -6,7 +6,7 @@ import pytest
 
 from console.change.engine.run import Confirmation
 from console.change.model.events import Outcome
-from plugins.memory import WORLDS, World
+from plugins.memory import WORLDS_BY_NAME, World
 from tests.change.action_cases import Example, complete, load_case
 from tests.change.engine.test_interrupted import written
 from tests.change.memory_session import memory_session
@@ -45,7 +45,7 @@ async def kill_and_resume(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, actio
     for count in range(1, len(records)):
         sent = [plan.steps[record.step - 1].op for record in records[:count] if record.kind == "step.intent"]
         for applied in (sent, sent[:-1]) if records[count - 1].kind == "step.intent" else (sent,):
-            folder, WORLDS[cluster] = tmp_path / f"{count}-{len(applied)}", World()
+            folder, WORLDS_BY_NAME[cluster] = tmp_path / f"{count}-{len(applied)}", World()
             async with memory_session(folder / "before", name=cluster) as (session, _):
                 await example.prepare(session, action)
                 for operation in applied:

@@ -12,7 +12,7 @@ from console.change.maintenance.data_proofs import MemberResynced
 from console.change.model.events import Outcome
 from console.cluster.diagnoses import diagnose
 from console.cluster.snapshot import Health, MemberState
-from console.cluster.snapshot.inspection import DataDirectory, OldData
+from console.cluster.snapshot.inspection import DataDirectory, OldDataState
 from plugins.memory import World
 from tests.change.action_cases import ActionCase, Example, complete, start_confirmed
 from tests.change.maintenance.planning import KILLED_ELSEWHERE, make_plan, read_refusals
@@ -32,14 +32,14 @@ def change_data(**fields: object) -> Callable[[World], None]:
     ("target", "arrange", "refusal"),
     [
         ("db1", lambda world: None, "run `step-down` first"),
-        ("db1", lambda world: world.stale.update(("db2", "db3")), "db1 may have the only current copy"),
+        ("db1", lambda world: world.stale_members.update(("db2", "db3")), "db1 may have the only current copy"),
         ("db2", lambda world: world.kill("db3"), "current data: db1 (expected: at least 2"),
         ("db2", lambda world: world.set_lag("db3", 60), "current data: db1 (expected: at least 2"),
         ("db2", lambda world: world.kill("db2"), "start it"),
         ("db2", lambda world: world.locked.add("db2"), "backup lock on db2"),
         ("db2", change_data(free_bytes=2**31), "free disk space of db2: 2 GiB"),
-        ("db2", change_data(source_bytes=None), "which is unknown"),
-        ("db2", change_data(old_data=OldData.MOVED), "run `delete-old-data db2` first"),
+        ("db2", change_data(primary_data_bytes=None), "which is unknown"),
+        ("db2", change_data(old_data=OldDataState.MOVED), "run `delete-old-data db2` first"),
     ],
 )
 async def test_refusals(tmp_path: Path, target: str, arrange: Callable[[World], None], refusal: str) -> None:
@@ -93,7 +93,7 @@ async def test_an_interrupted_sync_is_not_rolled_back_or_resumed_in_another_dire
 
 async def test_a_member_without_users_is_reported_as_syncing(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.syncing.add("db2")
+        world.syncing_members.add("db2")
         snapshot = with_member(await session.refresh(), "db2", health=Health.UNKNOWN, state=MemberState.UNKNOWN)
     assert [finding.code for finding in diagnose(snapshot) if finding.subject == "db2"] == ["member-syncing"]
     assert "copying all data" in MemberResynced("db2").evaluate(snapshot, 5).message

@@ -27,14 +27,14 @@ async def test_only_another_issuer_needs_a_typed_name(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         assert (await make_plan(session, "rotate-certificates", "db2")).confirm_text is None
         facts = world.files["db2"].certificate
-        world.files["db2"].certificate = replace(facts, stored=replace(facts.stored, issuer="CN=other"))
+        world.files["db2"].certificate = replace(facts, on_disk=replace(facts.on_disk, issuer="CN=other"))
         assert (await make_plan(session, "rotate-certificates", "db2")).confirm_text == "db2"
 
 
 async def test_a_damaged_file_with_the_current_certificate_is_reported(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         facts = world.files["db1"].certificate
-        world.files["db1"].certificate = replace(facts, stored=facts.served, defects=("its private key is missing",))
+        world.files["db1"].certificate = replace(facts, on_disk=facts.in_use, defects=("its private key is missing",))
         plan = await make_plan(session, "rotate-certificates", "db1")
     assert not plan.steps
     assert [check.value for check in plan.checks if not check.ok] == ["its private key is missing"]

@@ -46,7 +46,7 @@ async def test_a_forgotten_package_stops_it_and_a_new_run_does_the_rest(tmp_path
 
         def answer(task: Task) -> bool:
             if task.stage.manual:
-                assert world.stopped == {task.target}
+                assert world.stopped_nodes == {task.target}
                 world.files[task.target].version = packages.pop(0)
             questions.extend([task.target or task.stage.name] if task.stage.is_interactive else [])
             return True

@@ -10,7 +10,7 @@ from console.change.members.operations import Reconfigure
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
-from console.cluster.analysis.whatif import Grade
+from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.configuration import list_member_configs
 from console.cluster.snapshot import Health, MemberState, Snapshot
 from tests.change.action_cases import ActionCase, Example
@@ -58,7 +58,7 @@ def test_each_reconfiguration_is_rolled_back_without_touching_changes_by_others(
         assert isinstance(step.op, Reconfigure)
         assert step.undo == Reconfigure(step.op.after, step.op.before, best_effort=True)
         assert isinstance(step.undo_proof, HasConfiguration)
-        assert step.undo_proof.only_addresses == ("10.0.2.14:27017",)
+        assert step.undo_proof.compared_addresses == ("10.0.2.14:27017",)
 
 
 def test_without_a_vote_there_are_two_steps_and_no_warning() -> None:
@@ -66,12 +66,12 @@ def test_without_a_vote_there_are_two_steps_and_no_warning() -> None:
     assert len(made.steps) == 2
     assert "without a vote" in made.title
     assert "even" not in made.impact.summary
-    assert made.impact.grade is Grade.SAFE
+    assert made.impact.grade is SafetyGrade.SAFE
 
 
 def test_a_fourth_voter_is_allowed_with_a_warning() -> None:
     made = plan(with_spare(calm(), domain="rack-d"))
-    assert made.impact.grade is Grade.DEGRADED
+    assert made.impact.grade is SafetyGrade.DEGRADED
     assert made.confirm_text == "db4"
     assert made.impact.summary.endswith("4 voters is an even number: majority 3, tolerates 1")
     assert "number of voters afterwards: 4, majority 3, tolerates 1; now 3, majority 2, tolerates 1" in warned(made)

@@ -8,8 +8,8 @@ import pytest
 from console.change.members.operations import ForceReconfigure
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import ACTIONS, find_action
-from console.cluster.analysis.whatif import Grade
-from console.cluster.merging.observation_store import judge_snapshot
+from console.cluster.analysis.whatif import SafetyGrade
+from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Health, MemberState, PeerView, Snapshot
 from tests.change.action_cases import ActionCase, Example
 from tests.change.refusals import refusal, warned
@@ -54,7 +54,7 @@ def test_it_keeps_the_members_that_answer_and_has_no_rollback() -> None:
 
 def test_it_is_always_unsafe_and_warns_of_lost_writes() -> None:
     made = plan(majority_lost())
-    assert made.impact.grade is Grade.UNSAFE
+    assert made.impact.grade is SafetyGrade.UNSAFE
     assert made.confirm_text == "passwork-prod"
     assert made.impact.summary.startswith("writes that only db1 and db3 had are lost, including majority writes")
     assert any("rolled back" in note for note in made.notes)
@@ -115,7 +115,7 @@ def test_a_remaining_member_must_be_able_to_become_primary() -> None:
 
 def test_unknown_permission_is_refused() -> None:
     was = majority_lost()
-    poor = judge_snapshot(replace(was, replica_set=replace(was.replica_set, can_operate=None)))
+    poor = assess_snapshot(replace(was, replica_set=replace(was.replica_set, can_operate=None)))
     assert "permission to change the replica set: unknown" in refusal(plan(poor))
 
 

@@ -9,7 +9,7 @@ from console.change.members.configuration_proofs import MemberRemoved
 from console.change.members.operations import Reconfigure
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
-from console.cluster.analysis.whatif import Grade
+from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.configuration import list_member_configs
 from console.cluster.snapshot import Health, MemberState, Snapshot, WriteConcern
 from tests.change.action_cases import ActionCase, Example
@@ -37,7 +37,7 @@ def test_one_reconfiguration_removes_it_and_the_rollback_restores_all_its_settin
 
 def test_two_voters_are_a_warning() -> None:
     made = plan(calm())
-    assert made.impact.grade is Grade.DEGRADED
+    assert made.impact.grade is SafetyGrade.DEGRADED
     assert "2 voters is an even number: majority 2, tolerates 0" in made.impact.summary
     assert "number of voters afterwards: 2, majority 2, tolerates 0; now 3, majority 2, tolerates 1" in warned(made)
 

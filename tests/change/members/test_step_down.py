@@ -11,7 +11,7 @@ from console.change.members.operations import StepDown
 from console.change.members.step_down import PARAMETERS
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
-from console.cluster.analysis.whatif import Grade
+from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.base.freshness import MAX_AGE_S
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from tests.change.action_cases import ActionCase, Example
@@ -38,7 +38,9 @@ def test_the_primary_is_the_default_target() -> None:
     assert made.target == "db1"
     [step] = made.steps
     db1, db2, db3 = (m.address for m in calm().replica_set.members)
-    assert step.op == StepDown(address=db1, period_s=60, catch_up_s=10, term=7, sync_sources=((db2, db1), (db3, db2)))
+    assert step.op == StepDown(
+        address=db1, period_s=60, catch_up_timeout_s=10, term=7, sync_sources=((db2, db1), (db3, db2))
+    )
     assert step.undo is None
     assert step.undo_note
     assert not made.refusals
@@ -73,9 +75,9 @@ def test_sync_sources_and_lags_do_not_change_the_plan() -> None:
 
 
 def test_a_healthy_set_steps_down_safely_and_one_without_a_spare_member_is_degraded() -> None:
-    assert plan(calm()).impact.grade is Grade.SAFE
+    assert plan(calm()).impact.grade is SafetyGrade.SAFE
     two = with_member(calm(), "db3", state=MemberState.DOWN, health=Health.DOWN, lag_s=None)
-    assert plan(two).impact.grade is Grade.DEGRADED
+    assert plan(two).impact.grade is SafetyGrade.DEGRADED
     assert plan(two).confirm_text == "db1"
 
 
@@ -110,7 +112,7 @@ def test_one_bad_candidate_beside_a_good_one_is_shown_and_does_not_refuse() -> N
     assert not made.refusals
     [bad] = [check for check in made.checks if check.name == "candidate db2"]
     assert not bad.ok
-    assert bad.only_warns
+    assert bad.is_warning_only
 
 
 @pytest.mark.parametrize(
@@ -135,17 +137,17 @@ def test_a_temporary_lag_is_checked_again_before_the_command_instead_of_refusing
     idle = both(calm(), lag_s=19.0)
     made = plan(idle)
     assert not made.refusals
-    assert {check.name for check in made.checks if check.only_warns and not check.ok} >= {
+    assert {check.name for check in made.checks if check.is_warning_only and not check.ok} >= {
         "members with the newest writes",
         "secondaries that can take over",
     }
     assert made.hash == plan(calm()).hash
     expects = made.steps[0].precondition
     assert expects == CanHandOver()
-    assert expects.evaluate(calm(), MAX_AGE_S).holds
+    assert expects.evaluate(calm(), MAX_AGE_S).is_satisfied
     assert "db2: lag 19.0 s, needs at most 10 s" in expects.evaluate(idle, MAX_AGE_S).message
     beside = with_member(calm(), "db3", state=MemberState.RECOVERING)
-    assert expects.evaluate(beside, MAX_AGE_S).holds
+    assert expects.evaluate(beside, MAX_AGE_S).is_satisfied
     alone = with_members(calm(), *beside.replica_set.members, *with_three_dead())
     assert expects.evaluate(alone, MAX_AGE_S).message == "2 members have the newest writes, 3 are needed"
 
@@ -197,11 +199,13 @@ def test_an_unknown_member_is_refused_with_all_names() -> None:
 
 def test_a_member_that_was_removed_from_the_set_need_not_see_the_new_primary() -> None:
     outside = {"configured": False, "votes": 0, "state": MemberState.REMOVED, "believes_primary": None}
-    assert HasNewPrimary(old_primary="db9", term=6).evaluate(with_member(calm(), "db3", **outside), MAX_AGE_S).holds
+    assert (
+        HasNewPrimary(old_primary="db9", term=6).evaluate(with_member(calm(), "db3", **outside), MAX_AGE_S).is_satisfied
+    )
     assert (
         not HasNewPrimary(old_primary="db9", term=6)
         .evaluate(with_member(calm(), "db3", believes_primary=None), MAX_AGE_S)
-        .holds
+        .is_satisfied
     )
 
 

@@ -2,10 +2,10 @@
 
 import pytest
 
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.model.plan import Plan
 from console.change.planning.registry import find_action
-from console.cluster.analysis.whatif import Grade
+from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.snapshot import ServiceState, Snapshot
 from tests.change.refusals import refusal, warned
 from tests.cluster.pictures import calm, with_member, with_node
@@ -14,7 +14,7 @@ from tests.cluster.replica_sets import build_set, with_cut, with_default, with_l
 STOPPING = ("stop", "restart", "resize")
 
 
-def plan(snapshot: Snapshot, name: str, target: str, **parameters: Value) -> Plan:
+def plan(snapshot: Snapshot, name: str, target: str, **parameters: ParameterValue) -> Plan:
     action = find_action(name)
     return action.make_plan(snapshot, target, action.parse_parameters({"cpus": 4} if name == "resize" else parameters))
 
@@ -25,9 +25,9 @@ def test_a_member_that_the_default_needs_stays(action: str, target: str) -> None
     refused = plan(with_default(build_set(3, 1), 4), action, target)
     assert "(w: 4) needs 4 members, and 3 are available" in refusal(refused)
     assert "setDefaultRWConcern" in refusal(refused)
-    assert refused.impact.grade is Grade.UNSAFE
+    assert refused.impact.grade is SafetyGrade.UNSAFE
     allowed = plan(with_default(build_set(3, 1), 3), action, target)
-    assert (allowed.refusals, allowed.impact.grade) == ((), Grade.DEGRADED)
+    assert (allowed.refusals, allowed.impact.grade) == ((), SafetyGrade.DEGRADED)
 
 
 @pytest.mark.parametrize("action", ["restart", "remove-member"])
@@ -39,7 +39,7 @@ def test_start_is_always_safe() -> None:
     stopped = with_node(with_lost(calm(), "db3"), "db3", service=ServiceState.STOPPED)
     for snapshot in (with_default(stopped, 3), with_locks(stopped, "db1", "db2"), with_cut(stopped, "db1", "db2")):
         start = plan(snapshot, "start", "db3")
-        assert (start.refusals, start.impact.grade) == ((), Grade.SAFE)
+        assert (start.refusals, start.impact.grade) == ((), SafetyGrade.SAFE)
 
 
 @pytest.mark.parametrize("action", STOPPING)
@@ -60,7 +60,7 @@ def test_lock_and_default_are_checked_again_right_before_the_stop(target: str) -
     condition = plan(snapshot, "stop", target).steps[-1].precondition
     assert condition
     states = (snapshot, with_locks(snapshot, target), with_default(snapshot, 4))
-    assert [condition.evaluate(state, 5).holds for state in states] == [True, False, False]
+    assert [condition.evaluate(state, 5).is_satisfied for state in states] == [True, False, False]
 
 
 @pytest.mark.parametrize(

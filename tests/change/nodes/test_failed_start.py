@@ -37,7 +37,9 @@ def test_an_exit_needs_evidence_from_after_the_start(
         for at_s, word in reads.items():
             restarting = word == "restarting"
             state = ServiceState.UNKNOWN if restarting else ServiceState(word)
-            node = Node(name="db1", address="", service=state, service_restarting=restarting, service_age_s=10 - at_s)
+            node = Node(
+                name="db1", address="", service=state, service_restarting=restarting, service_state_age_s=10 - at_s
+            )
             results.append(detector.describe_exit(replace(calm(), nodes=(node,))))
     assert any(results) is exited
 

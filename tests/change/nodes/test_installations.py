@@ -12,7 +12,7 @@ from console.change.model.events import Outcome
 from console.cluster.analysis.installations import list_differences
 from console.cluster.diagnoses.requirements import check_requirements
 from console.cluster.snapshot import Admin
-from console.cluster.snapshot.installation import ComparedItem, Installation, ItemKind
+from console.cluster.snapshot.installation import ComparedItem, ComparedItemKind, Installation
 from console.ports.config.clusterfile import ClusterFileError
 from plugins._shared.host.local import LocalShell
 from plugins.memory.nodes import MemoryShells
@@ -91,13 +91,15 @@ async def test_other_differences_unread_files_and_the_only_task_server_warn(tmp_
 )
 def test_the_servers_in_service_are_the_reference(keys: str, drained: str, expected: dict[str, bool]) -> None:
     installations = tuple(
-        Installation(node=f"app{number}", items=(ComparedItem(kind=ItemKind.KEY, path="/key", value=key),))
+        Installation(node=f"app{number}", items=(ComparedItem(kind=ComparedItemKind.KEY, path="/key", value=key),))
         for number, key in enumerate(keys, 1)
     )
     snapshot = msgspec.structs.replace(calm(), installations=installations)
     for number in drained:
         snapshot = with_pools(snapshot, f"app{number}", admin=Admin.DRAIN)
-    assert {difference.node: difference.is_undecided for difference in list_differences(snapshot)} == expected
+    assert {
+        difference.node: difference.is_expected_value_unknown for difference in list_differences(snapshot)
+    } == expected
 
 
 @pytest.mark.parametrize("setting", ['key_files = ["key"]', 'key_files = ["/a/*"]', 'task_servers = ["x"]', "keys = 1"])

@@ -15,10 +15,10 @@ from console.change.nodes.proofs import HasServiceState, MemberCanStop
 from console.change.planning.plan_storage import decode_plan, encode_plan
 from console.change.planning.registry import find_action
 from console.change.pools.operations import SetAdminState
-from console.cluster.analysis.whatif import Grade
+from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.base.bytesize import ByteSize
 from console.cluster.base.freshness import MAX_AGE_S
-from console.cluster.sizing import compute_default_cache
+from console.cluster.sizing import compute_default_cache_bytes
 from console.cluster.snapshot import Admin, Balancer, Health, MemberState, ReplicaSet, ServiceState, Size, Snapshot
 from tests.change.refusals import warned
 from tests.cluster.pictures import calm, unknown, with_member, with_node, with_pools
@@ -82,7 +82,7 @@ def test_a_secondary_is_stopped_resized_started_and_its_size_is_read_inside_it()
     assert kinds(made) == [ControlService, Resize, ControlService, Wait]
     resized = made.steps[1].op
     assert isinstance(resized, Resize)
-    assert resized.size == Size(cpus=4.0, memory_bytes=8 * GIB, cache_bytes=compute_default_cache(8 * GIB))
+    assert resized.size == Size(cpus=4.0, memory_bytes=8 * GIB, cache_bytes=compute_default_cache_bytes(8 * GIB))
     assert made.steps[1].undo == Resize("db2", Size(cpus=8.0, memory_bytes=16 * GIB, cache_bytes=7 * GIB))
     assert made.steps[0].undo == ControlService("db2", "start")
     assert made.steps[3].proof.description == "size read inside db2: 4 cpus, 8 GiB of memory, 3.5 GiB of cache"
@@ -97,7 +97,7 @@ def test_the_primary_steps_down_before_it_is_stopped() -> None:
 
 def test_with_three_members_a_restart_is_degraded_and_confirmed_by_name() -> None:
     made = plan(calm(), "restart", "db2")
-    assert made.impact.grade is Grade.DEGRADED
+    assert made.impact.grade is SafetyGrade.DEGRADED
     assert made.confirm_text == "db2"
 
 
@@ -142,7 +142,7 @@ def test_an_oplog_that_is_a_finding_is_also_a_warning_in_the_plan() -> None:
     assert "oplog-window-short" in [finding.code for finding in short.findings]
     assert not made.refusals
     assert warned(made) == "oplog window of the other members: 30 min"
-    assert made.impact.grade is Grade.DEGRADED
+    assert made.impact.grade is SafetyGrade.DEGRADED
 
 
 def test_the_condition_of_a_stop_is_checked_right_before_it() -> None:
@@ -167,7 +167,7 @@ def test_a_size_is_changed_only_while_the_service_is_stopped() -> None:
 )
 def test_a_member_is_stopped_only_if_the_set_can_do_without_it(snapshot: Snapshot, says: str) -> None:
     verdict = MemberCanStop("db2").evaluate(snapshot, MAX_AGE_S)
-    assert (verdict.holds, verdict.message) == (says.startswith("db2 is not Primary"), says)
+    assert (verdict.is_satisfied, verdict.message) == (says.startswith("db2 is not Primary"), says)
 
 
 def hung(*, sees: Health = Health.DOWN) -> Snapshot:
@@ -184,15 +184,15 @@ def test_a_member_that_answers_nobody_can_be_restarted() -> None:
     made = plan(hung(), "restart", "db2")
     assert not made.refusals
     assert kinds(made) == [ControlService, ControlService]
-    assert MemberCanStop("db2").evaluate(hung(), MAX_AGE_S).holds
+    assert MemberCanStop("db2").evaluate(hung(), MAX_AGE_S).is_satisfied
 
 
 def test_a_member_that_answers_others_is_not_stopped_blindly() -> None:
     seen = hung(sees=Health.UP)
     assert "state of db2: unknown" in refusal(plan(seen, "restart", "db2"))
-    assert MemberCanStop("db2").evaluate(seen, MAX_AGE_S).no_data
+    assert MemberCanStop("db2").evaluate(seen, MAX_AGE_S).is_data_missing
     old = with_member(hung(), "db3", age_s=9.0)
-    assert MemberCanStop("db2").evaluate(old, MAX_AGE_S).no_data
+    assert MemberCanStop("db2").evaluate(old, MAX_AGE_S).is_data_missing
 
 
 def test_no_member_is_stopped_without_a_primary() -> None:
@@ -317,27 +317,27 @@ def test_a_wrong_value_is_refused_with_what_is_expected(target: str, given: dict
 
 
 def test_a_cache_is_rounded_down_to_whole_mebibytes() -> None:
-    assert compute_default_cache(3 * GIB + 3 * 2**20) == GIB + 2**20
+    assert compute_default_cache_bytes(3 * GIB + 3 * 2**20) == GIB + 2**20
     resized = plan(calm(), "resize", "db2", cache="300000000").steps[1].op
     assert isinstance(resized, Resize)
     assert resized.size == Size(cache_bytes=286 * 2**20)
 
 
 def test_the_default_cache_is_that_of_mongod() -> None:
-    assert compute_default_cache(16 * GIB) == 15 * GIB // 2
-    assert compute_default_cache(GIB) == 256 * 2**20
+    assert compute_default_cache_bytes(16 * GIB) == 15 * GIB // 2
+    assert compute_default_cache_bytes(GIB) == 256 * 2**20
 
 
 def test_an_arbiter_can_be_restarted() -> None:
     arbiter = with_member(calm(), "db3", arbiter=True, priority=0.0, state=MemberState.ARBITER, lag_s=None)
     made = plan(arbiter, "restart", "db3")
     assert not made.refusals
-    assert made.steps[-1].proof.evaluate(arbiter, 5.0).holds
+    assert made.steps[-1].proof.evaluate(arbiter, 5.0).is_satisfied
 
 
 def test_a_restarted_member_without_a_vote_must_be_secondary_again() -> None:
     silent = with_member(calm(), "db3", votes=0, priority=0.0)
     started = plan(silent, "restart", "db3").steps[-1]
-    assert started.proof.evaluate(silent, 5.0).holds
+    assert started.proof.evaluate(silent, 5.0).is_satisfied
     recovering = with_member(silent, "db3", state=MemberState.RECOVERING)
-    assert not started.proof.evaluate(recovering, 5.0).holds
+    assert not started.proof.evaluate(recovering, 5.0).is_satisfied

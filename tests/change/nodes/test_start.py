@@ -10,7 +10,7 @@ from console.change.model.plan import Plan
 from console.change.nodes.operations import ControlService
 from console.change.nodes.proofs import MemberRejoined
 from console.change.planning.registry import find_action
-from console.cluster.analysis.whatif import Grade
+from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.snapshot import Admin, Health, MemberState, ReplicaSet, ServiceState, Snapshot
 from tests.change.action_cases import ActionCase, Example
 from tests.change.refusals import refusal, warned
@@ -71,7 +71,7 @@ def test_every_kind_of_node_is_started_and_must_work_again(target: str, works: s
         (with_member(stopped("db2"), "db2", health=Health.UP), "another process answers at 10.0.2.12:27017: yes"),
         (with_member(stopped("db2"), "db2", configured=False), "db2 in the replica set: not configured / configured"),
         (
-            with_node(stopped("db2"), "db2", service=ServiceState.UNKNOWN, service_reason="no answer"),
+            with_node(stopped("db2"), "db2", service=ServiceState.UNKNOWN, service_state_reason="no answer"),
             "service of db2: unknown: no answer / running or stopped",
         ),
     ],
@@ -124,7 +124,7 @@ def test_the_first_member_of_a_set_that_is_down_needs_no_name_to_be_typed() -> N
     down = stopped("db1", stopped("db2", stopped("db3")))
     made = plan(down, "db1")
     assert not made.refusals
-    assert (made.impact.grade, made.confirm_text) == (Grade.SAFE, None)
+    assert (made.impact.grade, made.confirm_text) == (SafetyGrade.SAFE, None)
     assert made.impact.summary == "nothing is taken out of service; 1 vote will be up, 2 are needed"
     assert not plan(replace(down, replica_set=ReplicaSet(known=False)), "db1").refusals
     assert not find_action("start").needs_lease  # a set without a Primary stores none
@@ -140,11 +140,11 @@ def test_a_spare_member_only_has_to_run() -> None:
 
 def test_a_member_that_catches_up_takes_part_but_one_that_never_can_does_not() -> None:
     behind = with_member(calm(), "db2", lag_s=7200.0)
-    assert MemberRejoined("db2").evaluate(behind, 5.0).holds
+    assert MemberRejoined("db2").evaluate(behind, 5.0).is_satisfied
     stale = MemberRejoined("db2").evaluate(
         with_member(calm(), "db2", state=MemberState.RECOVERING, too_stale=True), 5.0
     )
-    assert (stale.holds, stale.final) == (False, True)
+    assert (stale.is_satisfied, stale.is_final) == (False, True)
 
 
 def test_an_interrupted_start_is_resumed_when_the_service_runs_already() -> None:

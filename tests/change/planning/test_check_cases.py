@@ -9,7 +9,7 @@ from console.change.members import configuration
 from console.change.members.stop_checks import is_needed_for_write_concern
 from console.change.planning.planner import find_reversal
 from console.change.pools.checks import check_capacity
-from console.cluster.analysis.whatif import Grade
+from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.snapshot import Admin, Health, MemberState, ServiceState, Size, Snapshot
 from tests.change.planning.test_check_limits import (
     ADD,
@@ -226,13 +226,13 @@ def test_the_essential_checks_of_a_stop_are_not_marked_as_warnings() -> None:
     marked = [
         check.name
         for check in make_plan(CALM, "stop db1").checks + make_plan(CALM, HAND_OVER).checks
-        if check.only_warns
+        if check.is_warning_only
     ]
     assert set(marked) == {"candidate db2", "candidate db3"}
 
 
 def test_an_outdated_primary_is_neither_up_nor_writable() -> None:
-    member = configuration.mark_stale_unknown(DB1(age_s=9.0)).member("db1")
+    member = configuration.mark_outdated_members_unknown(DB1(age_s=9.0)).member("db1")
     assert (member.health, member.writable) == (Health.UNKNOWN, False)
 
 
@@ -244,7 +244,7 @@ def test_every_configuration_of_a_plan_must_keep_the_implicit_default() -> None:
 def test_an_even_number_of_voters_never_improves_a_grade_and_concerns_only_voters() -> None:
     impact = make_plan(build_set(4, 1), "remove-member db5").impact
     assert "even number" not in impact.summary
-    assert configuration.warn_if_even_voters(replace(impact, grade=Grade.UNSAFE), 4).grade is Grade.UNSAFE
+    assert configuration.warn_if_even_voters(replace(impact, grade=SafetyGrade.UNSAFE), 4).grade is SafetyGrade.UNSAFE
 
 
 def test_the_proofs_of_reconfigurations() -> None:

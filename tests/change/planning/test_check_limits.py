@@ -164,7 +164,7 @@ LIMITS = [
         {ServiceState.RUNNING: "ok", ServiceState.STOPPED: "failed"},
     ),
     ("start app1", "reason why", partial(replace, CALM), "holds", {with_spares(CALM).holds: "ok"}),
-    ("resize db2 cpus=2", "size of", NODE, "size_age_s", {90.0: "ok", 90.1: "failed", None: "failed"}),
+    ("resize db2 cpus=2", "size of", NODE, "size_reading_age_s", {90.0: "ok", 90.1: "failed", None: "failed"}),
     ("resize db2 cpus=2", "size of", NODE, "size", {None: "failed"}),
     ("resize db2 cpus=2", "size of", NODE, "has_size", REQUIRED),
     ("resize db2 cpus=2", "permission to resize", NODE, "resize_denial_reason", NO_TEXT),
@@ -265,7 +265,7 @@ def test_the_targets_and_values_that_are_offered() -> None:
     assert find_action("force-reconfigure").list_targets(with_member(minority, "db2", arbiter=True)) == ("db4",)
     assert find_action("force-reconfigure").list_targets(leaderless) == ()
     assert [
-        find_action("start").is_fix_for(NODE(service=state), "db2")
+        find_action("start").repairs_target(NODE(service=state), "db2")
         for state in (ServiceState.STOPPED, ServiceState.RUNNING)
     ] == [True, False]
 
@@ -292,7 +292,7 @@ def test_a_cache_can_be_set_where_the_memory_is_unknown() -> None:
             "(not counted: app1 is saturated)",
         ),
         ("drain app2", with_server(CALM, "app1", age_s=9.0), "(not counted: app1 seen 9.0 s ago)"),
-        ("resize db2 cpus=2", NODE(size=None, size_reason="denied"), "unknown: denied"),
+        ("resize db2 cpus=2", NODE(size=None, size_read_error="denied"), "unknown: denied"),
         ("stop db2", DB3(backup_lock=True), "electable; db3 is locked for a backup (expected"),
     ],
 )

@@ -30,7 +30,7 @@ async def test_a_hash_of_the_release_confirms_its_plan_and_no_other(tmp_path: Pa
     async with memory_session(tmp_path) as (session, _):
         for action, target, parameters, digits in RELEASED_HASHES:
             await session.refresh(target)
-            assert session.make_plan(action, target, parameters).has_hash(digits), action
+            assert session.make_plan(action, target, parameters).matches_hash(digits), action
         confirmation = Confirmation("a test", plan_hash=RELEASED_HASHES[0][-1])
         assert await session.start(session.make_plan("drain", "app1"), confirmation).wait() is Outcome.REFUSED
         assert await session.start(session.make_plan("drain", "app2"), confirmation).wait() is Outcome.DONE

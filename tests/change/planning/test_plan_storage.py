@@ -15,13 +15,13 @@ import rfc8785
 from console.change.model.operation import Operation, Wait
 from console.change.model.plan import Plan, Step
 from console.change.model.proof import Proof
-from console.change.planning.plan_storage import PlanDecodeError, decode_plan, encode_plan, index_by_tag
+from console.change.planning.plan_storage import PlanDecodeError, decode_plan, encode_plan, index_classes_by_tag
 from console.change.planning.registry import ACTIONS
 from tests.change.action_cases import Example, parametrize_examples
 from tests.change.memory_session import memory_session
 from tests.cluster.pictures import calm
 
-OPS, PROOFS = index_by_tag(Operation), index_by_tag(Proof)
+OPS, PROOFS = index_classes_by_tag(Operation), index_classes_by_tag(Proof)
 
 
 def example(kind: Any, of_class: type[Any]) -> Any:
@@ -63,7 +63,7 @@ def through_the_journal(plan: Plan) -> Plan:
 
 @pytest.mark.parametrize("name", [name for name, kind in OPS.items() if hasattr(kind, "apply")])
 def test_every_op_comes_back_as_it_was(name: str) -> None:
-    plan = plan_with(op=built(OPS[name]), undo=built(OPS[name]), end_sessions_op=built(OPS[name]))
+    plan = plan_with(op=built(OPS[name]), undo=built(OPS[name]), end_sessions_operation=built(OPS[name]))
     assert through_the_journal(plan) == plan
 
 

@@ -108,7 +108,7 @@ async def test_an_interrupted_run_continues_without_it(
     tmp_path: Path, verb: str, admin: Admin, alone_drains: bool
 ) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.balancers["lb1"].maint_only = alone_drains
+        world.balancers["lb1"].supports_only_maint = alone_drains
         await session.refresh("app2")
         run = session.start(session.make_plan("stop", "app2", {"deadline": 2, "at-deadline": "wait"}), TYPED)
         world.balancers["lb2"].before_command = lambda _: run.stop("SIGHUP")

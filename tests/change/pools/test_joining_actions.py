@@ -12,7 +12,7 @@ from console.change.pools.abilities import check_capabilities
 from console.change.pools.join_proofs import PassesHealthChecks, ServerDeleted, ServerPresent, ServesWithoutErrors
 from console.change.pools.operations import AddServers, DeleteServers, SetAdminState, SetWeights
 from console.change.pools.proofs import HasWeight
-from console.cluster.analysis.whatif import Grade
+from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.snapshot import Admin, Health, Snapshot
 from tests.cluster.pictures import (
     calm,
@@ -56,10 +56,12 @@ def test_a_spare_server_is_added_in_maintenance_tested_without_traffic_and_then_
     assert not made.refusals
     join, trial, first, second, third = made.steps
     assert isinstance(join.op, AddServers)
-    assert [(e.location.balancer, e.location.backend) for e in join.op.entries] == PLACES
-    assert {(e.address, e.weight, e.options) for e in join.op.entries} == {("10.0.1.14:8080", 10, "check inter 2s")}
-    assert trial.op == SetAdminState(tuple((entry.location, Admin.DRAIN) for entry in join.op.entries))
-    assert first.op == SetAdminState(tuple((entry.location, Admin.READY) for entry in join.op.entries))
+    assert [(e.location.balancer, e.location.backend) for e in join.op.server_specs] == PLACES
+    assert {(e.address, e.weight, e.options) for e in join.op.server_specs} == {
+        ("10.0.1.14:8080", 10, "check inter 2s")
+    }
+    assert trial.op == SetAdminState(tuple((entry.location, Admin.DRAIN) for entry in join.op.server_specs))
+    assert first.op == SetAdminState(tuple((entry.location, Admin.READY) for entry in join.op.server_specs))
     assert [isinstance(step.op, SetWeights) for step in (second, third)] == [True, True]
     assert [type(step.proof) for step in made.steps] == [
         ServerPresent,
@@ -122,7 +124,7 @@ def test_notes_of_a_load_balancer_are_shown_with_their_backends() -> None:
 
 def test_one_more_server_is_safe() -> None:
     impact = added().impact
-    assert (impact.grade, impact.before.servers_up, impact.after.servers_up) == (Grade.SAFE, 3, 4)
+    assert (impact.grade, impact.before.servers_up, impact.after.servers_up) == (SafetyGrade.SAFE, 3, 4)
     assert impact.after.app_servers == 4
 
 
@@ -163,7 +165,7 @@ def test_a_server_in_every_backend_is_not_added_again() -> None:
 def test_a_server_missing_on_one_load_balancer_is_added_only_there() -> None:
     op = added(without(calm(), "app2", balancer="lb2"), "app2").steps[0].op
     assert isinstance(op, AddServers)
-    assert [(e.location.balancer, e.location.backend) for e in op.entries] == [("lb2", "app"), ("lb2", "web")]
+    assert [(e.location.balancer, e.location.backend) for e in op.server_specs] == [("lb2", "app"), ("lb2", "web")]
 
 
 def test_an_unknown_spare_server_is_refused_with_the_closest_name() -> None:
@@ -185,11 +187,11 @@ def test_a_server_is_deleted_after_drain_and_maintenance_and_the_rollback_restor
     assert [type(step.op) for step in made.steps] == [SetAdminState, Wait, SetAdminState, Wait, DeleteServers]
     deletion = made.steps[-1]
     assert isinstance(deletion.undo, AddServers)
-    assert {(e.address, e.weight, e.options, e.has_health_check) for e in deletion.undo.entries} == {
+    assert {(e.address, e.weight, e.options, e.has_health_check) for e in deletion.undo.server_specs} == {
         ("10.0.1.12:8080", 100, "check inter 2s", True)
     }
     assert deletion.undo.best_effort
-    assert deletion.undo_proof == ServerPresent(deletion.undo.entries)
+    assert deletion.undo_proof == ServerPresent(deletion.undo.server_specs)
 
 
 def test_a_server_in_maintenance_is_deleted_without_another_drain() -> None:
@@ -208,7 +210,7 @@ def test_removing_one_of_three_is_safe_and_one_of_two_is_degraded() -> None:
         == "2 of 2 application servers stay in service; one more can be lost"
     )
     two = plan(with_pools(calm(), "app3", admin=Admin.MAINT), "remove-server")
-    assert (two.impact.grade, two.confirm_text) == (Grade.DEGRADED, "app2")
+    assert (two.impact.grade, two.confirm_text) == (SafetyGrade.DEGRADED, "app2")
 
 
 def test_a_note_warns_that_a_reload_adds_a_configured_server_again() -> None:
@@ -255,7 +257,7 @@ def test_weight_zero_is_checked_like_a_drain() -> None:
     assert made.impact.after.servers_up == 2
     assert "`drain app2` also shows" in made.notes[0]
     two = with_pools(calm(), "app3", admin=Admin.MAINT)
-    assert plan(two, "set-weight", weight=0).impact.grade is Grade.DEGRADED
+    assert plan(two, "set-weight", weight=0).impact.grade is SafetyGrade.DEGRADED
     alone = with_pools(two, "app1", admin=Admin.DRAIN)
     assert "every backend of app2: 0 / at least 1" in refusal(plan(alone, "set-weight", weight=0))
     assert not plan(alone, "set-weight", weight=1).refusals
@@ -308,15 +310,15 @@ def test_an_added_server_has_its_own_port_or_that_of_the_others() -> None:
     own = with_spare_server(calm(), address="10.0.1.14:9090")
     op = added(own).steps[0].op
     assert isinstance(op, AddServers)
-    assert {entry.address for entry in op.entries} == {"10.0.1.14:9090"}
+    assert {entry.address for entry in op.server_specs} == {"10.0.1.14:9090"}
     six = with_spare_server(calm(), address="fd00::4")
     op = added(six).steps[0].op
     assert isinstance(op, AddServers)
-    assert {entry.address for entry in op.entries} == {"[fd00::4]:8080"}
+    assert {entry.address for entry in op.server_specs} == {"[fd00::4]:8080"}
     long = with_spare_server(calm(), address="FD00:0:0::4")
     op = added(long).steps[0].op
     assert isinstance(op, AddServers)
-    assert {entry.address for entry in op.entries} == {"[fd00::4]:8080"}, "the spelling of the load balancer"
+    assert {entry.address for entry in op.server_specs} == {"[fd00::4]:8080"}, "the spelling of the load balancer"
 
 
 def test_a_server_tracked_by_another_is_not_removed() -> None:
@@ -334,4 +336,4 @@ def test_servers_outside_the_cluster_file_do_not_determine_the_backends() -> Non
     foreign = replace(snapshot, app_servers=(*snapshot.app_servers, replace(stranger, name="foreign", entries=pools)))
     op = added(foreign).steps[0].op
     assert isinstance(op, AddServers)
-    assert {entry.location.backend for entry in op.entries} == {"app", "web"}
+    assert {entry.location.backend for entry in op.server_specs} == {"app", "web"}

@@ -9,7 +9,7 @@ from console.change.model.operation import Wait
 from console.change.model.plan import Check, Plan, PlanError, Step
 from console.change.planning.registry import find_action
 from console.change.pools.operations import SetAdminState
-from console.cluster.analysis.whatif import Grade
+from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.snapshot import Admin, Health, Snapshot
 from tests.cluster.pictures import calm, draining, unknown, with_backend, with_balancer, with_pools, with_server
 
@@ -40,10 +40,10 @@ def test_a_drain_covers_every_backend_in_one_step_and_then_waits() -> None:
 
 
 def test_a_drain_with_three_servers_is_safe_and_with_two_it_is_degraded() -> None:
-    assert plan(calm()).impact.grade is Grade.SAFE
+    assert plan(calm()).impact.grade is SafetyGrade.SAFE
     assert plan(calm()).confirm_text is None
     two = plan(with_pools(calm(), "app3", admin=Admin.MAINT))
-    assert two.impact.grade is Grade.DEGRADED
+    assert two.impact.grade is SafetyGrade.DEGRADED
     assert two.confirm_text == "app2"
 
 
@@ -258,7 +258,7 @@ def test_an_unknown_action_is_refused_with_the_closest_name() -> None:
 def test_until_sets_the_end_of_the_hold(action: str, admin: Admin, until: str, seconds: int | None) -> None:
     hold = plan(calm(), action, until=until).hold
     assert hold
-    assert (hold.admin, hold.duration_s) == (admin, seconds)
+    assert (hold.admin_state, hold.duration_s) == (admin, seconds)
 
 
 def test_the_plan_shows_how_the_duration_was_understood() -> None:
@@ -276,7 +276,7 @@ def test_an_invalid_duration_is_refused_with_the_expected_format(until: str) -> 
 def test_ready_ends_the_hold() -> None:
     hold = plan(draining(), "ready").hold
     assert hold
-    assert hold.admin is Admin.READY
+    assert hold.admin_state is Admin.READY
 
 
 def test_a_passed_check_shows_no_fix() -> None:

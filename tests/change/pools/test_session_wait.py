@@ -46,7 +46,7 @@ def make_wait(*results: OldWorkers, counted: bool = True) -> SessionWait:
 )
 async def test_the_result(workers: OldWorkers, since_s: float, holds: bool, text: str) -> None:
     result = await make_wait(workers).evaluate(DRAINED, since_s)
-    assert result.holds is holds
+    assert result.is_satisfied is holds
     assert text in result.message
     assert ("no session left" in result.message) is (workers == OldWorkers())
 
@@ -54,11 +54,11 @@ async def test_the_result(workers: OldWorkers, since_s: float, holds: bool, text
 async def test_a_failed_read_does_not_end_the_wait_for_a_known_worker() -> None:
     wait = make_wait(OldWorkers(process_ids=(7,), connections=1), OldWorkers(problem="timeout"), OldWorkers())
     for holds in (False, False, True):
-        assert (await wait.evaluate(DRAINED, 50)).holds is holds
+        assert (await wait.evaluate(DRAINED, 50)).is_satisfied is holds
         await asyncio.sleep(session_wait.POLL_INTERVAL_S)
 
 
 @pytest.mark.parametrize(("admin", "holds"), [(Admin.DRAIN, False), (Admin.MAINT, True)])
 async def test_uncounted_sticky_clients_can_arrive_until_the_maintenance(admin: Admin, holds: bool) -> None:
     snapshot = with_pools(DRAINED, "app2", admin=admin, sessions=None, sticky=True)
-    assert (await make_wait(OldWorkers(), counted=False).evaluate(snapshot, 1)).holds is holds
+    assert (await make_wait(OldWorkers(), counted=False).evaluate(snapshot, 1)).is_satisfied is holds

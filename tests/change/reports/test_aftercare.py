@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from console.change.engine.run import Confirmation
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.model.plan import Plan
 from console.change.planning.planner import find_reversal
 from console.change.reports.aftercare import Baseline, ChangeVerdict, PostChangeReport, compare_with_baseline
@@ -176,7 +176,7 @@ def test_a_server_that_was_in_some_pools_is_not_added_or_removed_in_the_others()
 
 def test_a_resize_goes_back_in_what_it_changed_and_the_cache_that_went_with_it() -> None:
     sized = with_node(calm(), "db1", size=Size(cpus=4.0, memory_bytes=8 * GIB, cache_bytes=3 * GIB))
-    unchanged: dict[str, Value] = {"memory": 0, "cpus": 0.0, "cache": 0, "workers": 0}
+    unchanged: dict[str, ParameterValue] = {"memory": 0, "cpus": 0.0, "cache": 0, "workers": 0}
     made = plan("resize", "db1", unchanged | {"memory": 16 * GIB})
     assert str(find_reversal(made, sized)) == f"resize db1 --memory {8 * GIB} --cache {3 * GIB}"
     assert str(find_reversal(plan("resize", "db1", unchanged | {"cpus": 8.0}), sized)) == "resize db1 --cpus 4.0"

@@ -12,7 +12,7 @@ from console.change.engine.run import Confirmation
 from console.change.journal import PastChange, identify_operator
 from console.change.model.events import Outcome
 from console.change.planning.registry import find_action
-from console.change.reports.lasting_changes import RESUME_HINT, describe_leftovers, list_lasting_changes
+from console.change.reports.lasting_changes import RESUME_HINT, describe_lasting_changes, list_lasting_changes
 from console.cluster.snapshot import Admin, Hold, ServiceState, Snapshot
 from console.cluster.snapshot.cluster import Bar
 from tests.change.memory_session import memory_session
@@ -107,7 +107,7 @@ async def test_a_run_that_is_stopped_shows_what_it_leaves(
         async for event in run.follow():
             if event.step == step:
                 break
-        assert describe_leftovers(run) == left
+        assert describe_lasting_changes(run) == left
         run.stop("quit")
         assert await run.wait() is outcome
-        assert describe_leftovers(run) == left
+        assert describe_lasting_changes(run) == left

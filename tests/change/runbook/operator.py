@@ -4,10 +4,10 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from console.change.engine.run import Confirmation
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.operator import CONTINUE, Answer, RunbookEvent, StageQuestion, Task
+from console.change.runbook.operator import CONTINUE_CHOICE, Answer, RunbookEvent, StageQuestion, Task
 from console.session import Session
 
 
@@ -34,10 +34,12 @@ class Says:
             return Answer(choice="skip", reason=said)
         words = question.plan.confirm_text if question.plan else None
         confirmation = Confirmation("a test", typed_name=words, skip_cooldown=True)
-        return Answer(choice=CONTINUE, confirmation=confirmation) if said else Answer(choice="stop")
+        return Answer(choice=CONTINUE_CHOICE, confirmation=confirmation) if said else Answer(choice="stop")
 
 
-async def begun(session: Session, operator: Says, text: str, values: Mapping[str, Value] | None = None) -> RunbookRun:
+async def begun(
+    session: Session, operator: Says, text: str, values: Mapping[str, ParameterValue] | None = None
+) -> RunbookRun:
     """A new run that has not started yet."""
     runbook = Runbook.decode("turns", text, Path("turns.toml"))
     return await RunbookRun.start(session, operator, runbook, values or {}, "a test")

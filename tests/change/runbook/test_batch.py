@@ -1,13 +1,13 @@
 """One action for several targets has the same parameters as for one."""
 
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.planning.registry import find_action
 from console.change.runbook.batch import make_batch_runbook
 from console.change.runbook.operator import Task
 from tests.cluster.pictures import calm
 
 
-def parameters_of(action: str, targets: tuple[str, ...], given: dict[str, Value]) -> dict[str, Value]:
+def parameters_of(action: str, targets: tuple[str, ...], given: dict[str, ParameterValue]) -> dict[str, ParameterValue]:
     """The parameters of the first target's plan."""
     runbook = make_batch_runbook(calm(), action, targets)
     return Task(key="1", stage=runbook.table.stages[0], values=runbook.resolve_values(given)).parameters

@@ -12,7 +12,7 @@ from console.change.model.events import Outcome
 from console.change.model.plan import PlanError
 from console.change.runbook import approval as approving
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.operator import CONTINUE, Answer, RunbookEvent, StageQuestion, Task
+from console.change.runbook.operator import CONTINUE_CHOICE, Answer, RunbookEvent, StageQuestion, Task
 from console.change.runbook.progress import get_runbook_run
 from console.cluster.snapshot import Admin
 from console.session import Session
@@ -86,9 +86,9 @@ async def test_a_run_stops_before_the_next_stage_if_a_server_died(tmp_path: Path
         run, moments = await followed(await begun(session, operator, DRAINS))
         [asks] = operator.problems
         assert asks.task.key == "4", "a manual stage does not check for changes"
-        [difference] = asks.differences
+        [difference] = asks.regressions
         assert difference.startswith("app3 was serving and is now not serving (")
-        assert asks.choices == (CONTINUE, "again", "skip", "stop", "unwind")
+        assert asks.choices == (CONTINUE_CHOICE, "again", "skip", "stop", "unwind")
         [says] = told(moments, "stopped")
         assert says == "in: the cluster has changed since the previous stage: " + (
             f"{difference}. To resume: `watchkeeper runbook resume {run.progress.id}`"
@@ -106,12 +106,12 @@ async def test_a_drain_by_another_operator_is_reported_and_the_runs_own_drains_a
 
         operator = Says(drained_elsewhere)
         await followed(await begun(session, operator, DRAINS))
-        assert operator.problems[0].differences == ("app3 was serving and is now drained",)
+        assert operator.problems[0].regressions == ("app3 was serving and is now drained",)
 
 
 async def test_a_run_continues_after_the_operator_accepts_the_difference(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        operator = Says(dies_at(world, "2", "app3"), lambda asks: Answer(choice=CONTINUE))
+        operator = Says(dies_at(world, "2", "app3"), lambda asks: Answer(choice=CONTINUE_CHOICE))
         run, _ = await followed(await begun(session, operator, DRAINS))
         assert (run.progress.outcome, len(operator.problems)) == ("done", 1)
 
@@ -148,7 +148,7 @@ async def test_a_resumed_run_reports_the_difference_too(tmp_path: Path) -> None:
     async with memory_session(tmp_path, name="resumed") as (session, _):
         operator = Says()
         await followed(await RunbookRun.resume(session, operator, first.progress.id))
-        assert operator.problems[0].differences[0].startswith("app3 was serving")
+        assert operator.problems[0].regressions[0].startswith("app3 was serving")
 
 
 YES = Confirmation("a test", skip_cooldown=True)
@@ -260,7 +260,7 @@ async def test_a_rollback_first_rolls_back_the_change_in_progress(tmp_path: Path
         world.set_sessions("app1", 3)  # the drain waits for them
 
         def unwound(run: RunbookRun, moment: RunbookEvent) -> None:
-            if moment.run_event and "session" in moment.run_event.message and not run.progress.rolling_back:
+            if moment.run_event and "session" in moment.run_event.message and not run.progress.is_rolling_back:
                 run.roll_back("ann")
 
         run, _ = await followed(await begun(session, Says(), DRAINS), unwound)
@@ -278,7 +278,7 @@ async def test_a_failed_rollback_stage_can_be_skipped(tmp_path: Path) -> None:
                 world.kill("app1")
 
         def solved(asks: StageQuestion) -> Answer:
-            return Answer(choice=CONTINUE if asks.differences else "skip", reason="app1 is scrap")
+            return Answer(choice=CONTINUE_CHOICE if asks.regressions else "skip", reason="app1 is scrap")
 
         operator = Says(solved=solved)
         run, moments = await followed(await begun(session, operator, DRAINS), broken)

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.dry_run import dry_run
 from console.change.runbook.execution import RunbookRun
@@ -21,7 +21,7 @@ def bundled(name: str) -> Runbook:
     return Runbook.decode(name, path.read_text("utf-8").replace("steady_s = 2", "steady_s = 0"), path)
 
 
-async def begun(session: Session, **given: Value) -> RunbookRun:
+async def begun(session: Session, **given: ParameterValue) -> RunbookRun:
     runbook = bundled("rolling-restart")
     return await RunbookRun.start(session, Says(), runbook, runbook.resolve_values(given), "a test")
 
@@ -52,7 +52,7 @@ def test_an_unknown_name_is_refused_with_the_nearest_one(name: str) -> None:
     runbook.check_names(
         runbook.resolve_values({"only": known, "memory": "2GiB"} if "db" in known else {"only": known}), calm()
     )
-    given: dict[str, Value] = {"only": f"{known},{wrong}", **({"memory": "2GiB"} if "db" in known else {})}
+    given: dict[str, ParameterValue] = {"only": f"{known},{wrong}", **({"memory": "2GiB"} if "db" in known else {})}
     with pytest.raises(RunbookError, match=f"--param only: no available .* '{wrong}'; did you mean '{known}'"):
         runbook.check_names(runbook.resolve_values(given), calm())
 

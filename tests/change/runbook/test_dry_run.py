@@ -5,12 +5,12 @@ from pathlib import Path
 
 import pytest
 
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.conditions import CONDITIONS
 from console.change.runbook.dry_run import DryRunStage, check_plans, combine_impacts, dry_run
 from console.change.runbook.library import BUNDLED_DIR, find_runbooks, load_runbook
-from console.cluster.analysis.whatif import Grade
+from console.cluster.analysis.whatif import SafetyGrade
 from tests.change.maintenance.planning import set_versions
 from tests.change.memory_session import memory_session
 from tests.tui.scripted import progress
@@ -82,7 +82,7 @@ type = "integer"
 
 
 async def dry(
-    tmp_path: Path, runbook: Runbook, given: Mapping[str, Value], *, checks: bool = False
+    tmp_path: Path, runbook: Runbook, given: Mapping[str, ParameterValue], *, checks: bool = False
 ) -> list[DryRunStage]:
     async with memory_session(tmp_path) as (session, world):
         if runbook.name == "upgrade-mongodb":
@@ -138,7 +138,7 @@ async def test_the_dry_run_of_an_interrupted_run_starts_where_it_stopped(tmp_pat
 
 
 async def test_the_dry_run_of_a_run_that_is_rolled_back_has_no_stages(tmp_path: Path) -> None:
-    left = progress(targets={"4": ("app1",)}, stage_outcomes={"1": "done"}, rolling_back=True)
+    left = progress(targets={"4": ("app1",)}, stage_outcomes={"1": "done"}, is_rolling_back=True)
     async with memory_session(tmp_path) as (session, _):
         assert dry_run(left.runbook, left.values, session.snapshot, session.plan_on_snapshot, left) == ()
 
@@ -154,7 +154,7 @@ async def test_parallel_changes_are_graded_by_their_combined_impact(tmp_path: Pa
     stages = await dry(tmp_path, Runbook.decode("twice", TWICE, Path("twice.toml")), {"who": "app1"})
     whole = combine_impacts(stages)
     assert whole is not None
-    assert whole.grade is Grade.DEGRADED
+    assert whole.grade is SafetyGrade.DEGRADED
     assert [one.servers_up for one in (whole.before, whole.after, whole.after_next_loss)] == [3, 1, 0]
     assert combine_impacts(stages[:2]) is None
 

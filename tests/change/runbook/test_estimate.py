@@ -104,7 +104,7 @@ def test_runs_on_other_clusters_are_not_counted() -> None:
 
 def test_modified_records_are_not_counted() -> None:
     records = [
-        replace(record, corruption="changed") if record.kind == "runbook.ended" else record
+        replace(record, corruption_reason="changed") if record.kind == "runbook.ended" else record
         for record in one_run(Told(), "a", 10).records
     ]
     assert estimate_duration(records, RUNBOOK).known_stage_count == 0

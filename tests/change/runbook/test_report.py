@@ -224,7 +224,7 @@ def test_a_runbook_that_this_version_cannot_read_is_shown_by_its_keys() -> None:
 
 def test_modified_records_are_named() -> None:
     told = one_run()
-    told.records[3] = replace(told.records[3], corruption="its content does not match its hash")
+    told.records[3] = replace(told.records[3], corruption_reason="its content does not match its hash")
     assert "- CORRUPT records: 4; `watchkeeper journal verify`" in render_markdown(found(told))
 
 
@@ -366,6 +366,6 @@ async def test_a_run_on_a_cluster_counts_failed_requests(tmp_path: Path) -> None
         one = read_report(list(session.journal.read_records()), run.progress.id)
     assert one.request_counts.requests
     assert one.request_counts.failed
-    assert not one.request_counts.omissions
+    assert not one.request_counts.missing_data_notes
     assert one.figures[0].title == "before the first stage"
     assert [change.title for passage in one.stages for change in passage.changes][:1] == ["Drain app1"]

@@ -34,7 +34,7 @@ class Patches(Says):
 
     async def answer(self, question: StageQuestion) -> Answer:
         if question.kind in ("manual", "question"):
-            self.facts[question.task.key] = question.target_facts
+            self.facts[question.task.key] = question.target_details
         return await super().answer(question)
 
 
@@ -47,7 +47,7 @@ async def begun(session: Session, operator: Says) -> RunbookRun:
 def reboot(world: World, node: str) -> None:
     """The host gets a new boot ID, and starts its service."""
     world.boot_ids[node] = "second"
-    world.stopped.discard(node)
+    world.stopped_nodes.discard(node)
     world.revive(node)
 
 
@@ -57,7 +57,7 @@ async def test_each_node_stays_out_of_service_until_its_patch_is_confirmed(tmp_p
 
         def patch(task: Task) -> bool:
             if task.stage.manual:
-                out[task.target] = task.target in world.stopped, world.get_admin_states(task.target)
+                out[task.target] = task.target in world.stopped_nodes, world.get_admin_states(task.target)
             return True
 
         run, moments = await followed(await begun(session, Patches(patch)))
@@ -65,7 +65,7 @@ async def test_each_node_stays_out_of_service_until_its_patch_is_confirmed(tmp_p
         assert run.progress.outcome == "done"
         servers, members = dict.fromkeys(("app1", "app2", "app3"), (True, {Admin.MAINT})), ("db2", "db3", "db1")
         assert out == {**servers, **dict.fromkeys(members, (True, set()))}
-        assert not world.stopped
+        assert not world.stopped_nodes
         assert {admin for name in servers for admin in world.get_admin_states(name)} == {Admin.READY}
 
 
@@ -90,7 +90,7 @@ async def test_a_reboot_is_noticed_and_a_missing_one_is_said(tmp_path: Path) -> 
 async def test_days_later_another_console_resumes_at_the_node_that_is_still_stopped(tmp_path: Path) -> None:
     async with memory_session(tmp_path, name="patched later") as (session, world):
         first, _ = await followed(await begun(session, Says(lambda task: task.key != "5/db2/2")))
-        assert world.stopped == {"db2"}
+        assert world.stopped_nodes == {"db2"}
         id = first.progress.id
     async with memory_session(tmp_path, name="patched later") as (session, world):
         assert session.journal
@@ -113,13 +113,13 @@ async def test_days_later_another_console_resumes_at_the_node_that_is_still_stop
 async def test_a_member_that_somebody_has_started_is_stopped_again_before_its_patch(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         first, _ = await followed(await begun(session, Says(lambda task: task.key != "5/db2/2")))
-        world.stopped.discard("db2")
+        world.stopped_nodes.discard("db2")
         world.revive("db2")
         operator = Says(lambda task: task.key != "5/db2/2")
         _, moments = await followed(await RunbookRun.resume(session, operator, first.progress.id))
         assert "the service of db2 is running. The stage is repeated" in told(moments, "check")[0]
         assert told(moments, "done") == ["5/db2/1"]
-        assert world.stopped == {"db2"}
+        assert world.stopped_nodes == {"db2"}
 
 
 async def predicted(session: Session, id: str) -> dict[str, DryRunStage]:
@@ -178,7 +178,7 @@ async def test_a_rollback_starts_the_node_that_is_still_stopped(tmp_path: Path) 
 
         _, moments = await followed(run, at)
         assert run.progress.outcome == "unwound", [moment.message for moment in moments][-3:]
-        assert not world.stopped
+        assert not world.stopped_nodes
         assert world.get_admin_states("app2") == {Admin.READY}
         assert [command for command in world.commands if command.startswith("app1: systemctl")] == [
             "app1: systemctl stop app1",

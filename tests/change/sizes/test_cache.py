@@ -28,7 +28,7 @@ Cluster = tuple[Session, World]
 async def cluster(tmp_path: Path) -> AsyncIterator[Cluster]:
     async with memory_session(tmp_path) as (session, world):
         world.sizes["db2"], world.resizes_live = Size(cpus=2.0, memory_bytes=17 * GIB), True
-        world.files["db2"].cache, world.in_use_bytes = LARGE_CACHE, 300 * MIB
+        world.files["db2"].cache, world.used_memory_bytes = LARGE_CACHE, 300 * MIB
         yield session, world
 
 
@@ -58,7 +58,7 @@ async def test_a_live_resize_has_no_downtime(
 
 async def test_a_warm_member_is_restarted_to_free_its_memory(cluster: Cluster) -> None:
     session, world = cluster
-    world.in_use_bytes = 9 * GIB
+    world.used_memory_bytes = 9 * GIB
     plan = await make_plan(session, "resize", "db2", memory="4GiB")
     assert list_operations(plan) == "SetCache StoreCache ControlService Resize ControlService Wait Wait"
     assert (plan.refusals, plan.confirm_text) == ((), "db2")

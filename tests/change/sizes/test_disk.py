@@ -23,7 +23,7 @@ async def test_the_same_size_completes_a_partial_change_of_a_member_that_is_down
     async with memory_session(tmp_path) as (session, world):
         world.kill("db2")
         plan = await make_plan(session, "resize", "db2", disk="200GiB")
-        assert (plan.confirm_text, plan.impact.is_final, plan.impact.after) == ("db2", True, plan.impact.before)
+        assert (plan.confirm_text, plan.impact.is_irreversible, plan.impact.after) == ("db2", True, plan.impact.before)
         await plan.steps[0].op.apply(session.plugins)
         rest = await make_plan(session, "resize", "db2", disk="200GiB")
         assert rest.steps == plan.steps[1:]

@@ -18,7 +18,7 @@ from console.change.takeover.transfer import Takeover
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
-from plugins.memory import WORLDS, World, cluster_file, world
+from plugins.memory import WORLDS_BY_NAME, World, cluster_file, world
 from tests.change.action_cases import read_all, start_confirmed
 from tests.change.runbook.operator import Says, followed
 
@@ -57,9 +57,9 @@ class Kill:
 
     def restore(self) -> World:
         """Go to that state, after the lease has expired."""
-        WORLDS[CLUSTER] = copy.deepcopy(self.state)
+        WORLDS_BY_NAME[CLUSTER] = copy.deepcopy(self.state)
         world(CLUSTER).lease_store.advance_time(61)
-        for name in self.state.syncing:  # its timer was not copied
+        for name in self.state.syncing_members:  # its timer was not copied
             world(CLUSTER)._start_sync(name)
         return world(CLUSTER)
 
@@ -73,7 +73,7 @@ def collect_kills(session: Session) -> Iterator[list[Kill]]:
     def capture(kind: str) -> None:
         now, last = world(CLUSTER), kills[-1].state if kills else World()
         is_new = (now.commands, now.lease_store.documents) != (last.commands, last.lease_store.documents)
-        if is_new and any(work.is_unfinished for work in session.team.list_work()):
+        if is_new and any(work.is_unfinished for work in session.team.list_runs()):
             kills.append(Kill(kind, stage, copy.deepcopy(replace(now, _subscribers=set()))))
 
     async def capture_and_append(kind: str, **fields: Any) -> Record:
@@ -116,7 +116,7 @@ async def stop_patch(folder: Path) -> str:
 
 async def prepare(session: Session, config_dir: Path = NO_CONFIG) -> Takeover:
     await session.team.refresh()
-    [work] = session.team.list_unfinished_work()
+    [work] = session.team.list_unfinished_runs()
     return await Takeover.prepare(session, work, config_dir)
 
 

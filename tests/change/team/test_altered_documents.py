@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from console.change.planning.planner import make_plan
 from console.change.runbook.execution import RunbookRun
 from console.change.takeover.transfer import TakeoverRefused
-from console.change.team.content import WorkContent, pack, unpack
+from console.change.team.content import SharedRunContent, compress_json, decompress_json
 from console.change.team.plan_input import PlanInput
 from console.ports.team.summaries import compute_digest, decode_summary, encode_summary
 from plugins.memory import world
@@ -81,11 +81,13 @@ async def test_an_altered_state_cannot_direct_steps_to_another_machine(
     tmp_path: Path, action: str, target: str, old: str, new: str, message: str
 ) -> None:
     def edit(packed: bytes) -> bytes:
-        content = unpack(packed, WorkContent)
+        content = decompress_json(packed, SharedRunContent)
         [(run, packed_input)] = content.plan_inputs.items()
-        given = unpack(replace_text(packed_input, old, new), PlanInput)
+        given = decompress_json(replace_text(packed_input, old, new), PlanInput)
         plan = make_plan(bob.plugins, given.snapshot, action, target, given.parameters)
-        return pack(replace(content, plan_inputs={run: pack(PlanInput.from_plan(plan, given.snapshot))}))
+        return compress_json(
+            replace(content, plan_inputs={run: compress_json(PlanInput.from_plan(plan, given.snapshot))})
+        )
 
     await kill_run(tmp_path, action, target)
     async with open_console(tmp_path, "bob") as bob:
@@ -109,18 +111,18 @@ async def test_an_unreadable_summary_is_reported_and_does_not_block_its_owner(
     document, at = documents["run/0"]
     documents["run/0"] = replace(document, summary=document.summary.replace(old, new)), at
     async with open_console(tmp_path, "ann") as ann:
-        assert ann.team.list_work() == []
+        assert ann.team.list_runs() == []
         assert message in ann.team.list_problems()[0]
         await followed(await RunbookRun.resume(ann, Says(), id))
-        assert [work.line.outcome for work in ann.team.list_work()] == ["done"]
+        assert [work.main_change.outcome for work in ann.team.list_runs()] == ["done"]
         assert bool(ann.team.list_problems()) == ("newer" in message), "only a damaged document is replaced"
 
 
 async def test_a_repeated_id_cannot_hide_the_end_of_a_change(tmp_path: Path) -> None:
     def edit(packed: bytes) -> bytes:
-        content = unpack(packed, WorkContent)
+        content = decompress_json(packed, SharedRunContent)
         records = (replace(r, id=content.records[-1].id) if r.kind == "plan.finished" else r for r in content.records)
-        return pack(replace(content, records=tuple(records)))
+        return compress_json(replace(content, records=tuple(records)))
 
     await stop_patch(tmp_path)
     alter_content(edit)

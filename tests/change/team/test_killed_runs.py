@@ -42,9 +42,11 @@ async def test_rolling_patch_has_no_step_twice_and_none_left_out(
             assert run.progress.outcome == ("unwound" if rolls_back else "done"), (place, events[-1].message)
             assert bob.list_interrupted() == ([], []), place
             assert verify_chain(bob.journal.path).ok
-        assert (state.stopped, state.get_admin_states("app1"), state.lease_store.holds) == (set(), {Admin.READY}, {}), (
-            place
-        )
+        assert (state.stopped_nodes, state.get_admin_states("app1"), state.lease_store.holds) == (
+            set(),
+            {Admin.READY},
+            {},
+        ), place
         if not rolls_back:
             assert state.commands == commands, place
             ends = Counter(r.detail["stage"] for r in bob.journal.read_records() if r.kind == "runbook.ended")
@@ -82,7 +84,7 @@ async def test_a_single_run_is_rolled_back(tmp_path: Path) -> None:
         assert any("restart app2 by ann@" in check.value for check in bob.make_plan("ready", "app2").checks)
         id = await take_over(bob)
         assert await bob.undo(id, confirm(bob, id)).wait() is Outcome.DONE
-        assert [work.line.outcome for work in bob.team.list_work()] == ["rolled back"]
+        assert [work.main_change.outcome for work in bob.team.list_runs()] == ["rolled back"]
     assert state.get_admin_states("app2") == {Admin.READY}
 
 
@@ -93,4 +95,4 @@ async def test_the_stop_of_a_primary_is_rolled_back_after_its_step_down(tmp_path
         run = bob.undo(id, confirm(bob, id))
         assert await run.wait() is Outcome.DONE
     assert run.events[-1].message.startswith("Stop db1: rolled back; the Primary was not moved back")
-    assert (state.stopped, state.primary == "db1") == (set(), False)
+    assert (state.stopped_nodes, state.primary == "db1") == (set(), False)

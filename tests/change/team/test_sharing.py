@@ -24,7 +24,7 @@ async def test_an_open_console_sees_progress_and_one_line_for_each_change(tmp_pa
     async with open_console(tmp_path, "bob") as bob:
         await stop_patch(tmp_path)
         await asyncio.sleep(11)
-        [work] = bob.team.list_unfinished_work()
+        [work] = bob.team.list_unfinished_runs()
     assert work.summary.endswith("(reason: kernel), stopped at stage 4/app1/2 (patch: app1)")
     lines = [(change.operator, change.subject, change.outcome) for change in list_shared_changes([work])]
     assert lines == [("ann", "stop app1", "done"), ("ann", "runbook rolling-patch", "partial")]
@@ -45,16 +45,16 @@ async def test_a_change_without_the_replica_set_is_shared_later(tmp_path: Path, 
     store.refusal_reason = ""
     async with open_console(tmp_path, "ann") as ann:
         await asyncio.sleep(2)
-        assert [(work.id, work.line.outcome) for work in ann.team.list_work()] == [(run.id, "done")]
+        assert [(work.id, work.main_change.outcome) for work in ann.team.list_runs()] == [(run.id, "done")]
 
 
 async def test_new_runs_replace_the_oldest_finished_ones(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(board, "WORK_KEYS", board.WORK_KEYS[:3])
+    monkeypatch.setattr(board, "RUN_DOCUMENT_KEYS", board.RUN_DOCUMENT_KEYS[:3])
     await stop_patch(tmp_path)
     async with open_console(tmp_path, "bob") as bob:
         for weight in (70, 80, 90):
             await complete(bob, bob.make_plan("set-weight", "app2", {"weight": weight}))
-        assert [work.line.title[-2:] for work in bob.team.list_work()] == ["", "80", "90"]
+        assert [work.main_change.title[-2:] for work in bob.team.list_runs()] == ["", "80", "90"]
 
 
 async def test_a_lease_store_of_the_released_interface_keeps_working(
@@ -108,7 +108,7 @@ async def test_a_runbook_notices_that_a_colleague_starts_the_node_to_patch(tmp_p
     async with open_console(tmp_path, "ann") as ann:
         run, _ = await followed(await start_patch(ann, operator))
     [problem] = operator.problems
-    assert problem.differences[-1] == "Stop app1 is no longer in effect: the service of app1 is running"
+    assert problem.regressions[-1] == "Stop app1 is no longer in effect: the service of app1 is running"
     assert (run.progress.outcome, operator.asked.count("4/app1/1")) == ("done", 2)
 
 

@@ -14,7 +14,7 @@ from console.change.runbook.markdown_report import render_markdown
 from console.change.runbook.operator import Answer, StageQuestion
 from console.change.runbook.report_reader import read_report
 from console.change.takeover.transfer import TakeoverRefused
-from console.change.team.sharing import TakenOver
+from console.change.team.sharing import RunTakenOver
 from console.cluster.snapshot import Admin
 from plugins.memory import world
 from tests.change.action_cases import start_confirmed
@@ -56,7 +56,7 @@ async def test_both_journals_record_a_takeover_and_the_run_can_be_taken_back(tmp
         await ann.sharing.sync()
         assert list(ann.journal.read_records())[-1].detail["says"].startswith("taken over by bob@")
         assert ann.list_interrupted() == ([], [])
-        with pytest.raises(TakenOver, match="bob@"):
+        with pytest.raises(RunTakenOver, match="bob@"):
             await RunbookRun.resume(ann, Says(), id)
         operator = Says()
         run, _ = await followed(await RunbookRun.resume(ann, operator, await take_over(ann)))
@@ -90,7 +90,7 @@ async def test_a_waiting_console_keeps_its_run_and_a_suspended_one_loses_it(tmp_
         _, events = await followed(await start_patch(ann, AbsentOperator()))
         assert "has taken over run" in events[-1].message
         assert list_past_changes(ann.journal.read_records())[-1].outcome == "taken over"
-    assert world(CLUSTER).stopped == {"app1"}
+    assert world(CLUSTER).stopped_nodes == {"app1"}
 
 
 async def test_the_former_owner_of_a_single_run_cannot_resume_it(tmp_path: Path) -> None:
@@ -131,7 +131,7 @@ async def test_a_run_on_unknown_load_balancers_can_only_be_closed(tmp_path: Path
             takeover.check_plans()
         await takeover.complete("a test")
         await bob.close_run(takeover.review.work.id, "a test")
-        assert [work.line.outcome for work in bob.team.list_work()] == ["closed"]
+        assert [work.main_change.outcome for work in bob.team.list_runs()] == ["closed"]
 
 
 async def test_the_runbook_must_be_installed(tmp_path: Path) -> None:

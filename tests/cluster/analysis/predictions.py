@@ -3,13 +3,13 @@
 from msgspec.structs import replace
 
 from console.cluster.analysis.candidates import list_candidates
-from console.cluster.analysis.simulation import with_server_added
+from console.cluster.analysis.simulation import simulate_server_added
 from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
 
 
 def predict_successor(snapshot: Snapshot) -> str | None:
     """The name of the member that is likely to take over after a step-down, or None."""
-    return next((c.member for c in list_candidates(snapshot) if c.eligible), None)
+    return next((c.member for c in list_candidates(snapshot) if c.is_eligible), None)
 
 
 def with_spare_in_service(snapshot: Snapshot, name: str) -> Snapshot:
@@ -25,4 +25,4 @@ def with_spare_in_service(snapshot: Snapshot, name: str) -> Snapshot:
         replace(entry, server=name, address=new.address, admin=Admin.READY, check=Health.UP, sessions=0, queue=0)
         for entry in neighbours.values()
     )
-    return with_server_added(snapshot, replace(new, health=Health.UP, entries=entries))
+    return simulate_server_added(snapshot, replace(new, health=Health.UP, entries=entries))

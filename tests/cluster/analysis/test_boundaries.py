@@ -7,10 +7,10 @@ from msgspec.structs import replace
 
 from console.cluster.analysis import oplog, simulation
 from console.cluster.analysis.candidates import get_heartbeat_age_s, is_caught_up
-from console.cluster.analysis.reachability import applies_writes, find_broken_links
+from console.cluster.analysis.reachability import find_broken_links, is_applying_writes
 from console.cluster.analysis.redundancy import measure_quorum, measure_redundancy
 from console.cluster.analysis.whatif import assess_impact
-from console.cluster.analysis.write_concern import explain_unmet_concern, find_default_change
+from console.cluster.analysis.write_concern import explain_unmet_concern, find_write_concern_change
 from console.cluster.configuration import list_member_configs
 from console.cluster.snapshot import Admin, Health, MemberState, ServiceState
 from tests.cluster.analysis.predictions import predict_successor, with_spare_in_service
@@ -35,26 +35,26 @@ def test_a_started_member_follows_the_primary_and_is_seen_by_the_running_ones(ar
     before = with_member(
         with_lost(with_lost(build_set(5), "db4"), "db5"), "db5", arbiter=arbiter, believes_primary=None
     )
-    after = simulation.with_node_started(before, "db5")
+    after = simulation.simulate_node_started(before, "db5")
     member = after.member("db5")
     assert (member.state, member.lag_s) == ((MemberState.ARBITER, None) if arbiter else (MemberState.SECONDARY, 0))
     assert member.believes_primary == before.member("db1").address
     assert [name for name, _ in member.seen_by] == ["db1", "db2", "db3"]
     assert after.replica_set.members[:4] == before.replica_set.members[:4]
-    assert simulation.with_node_started(before, "db1").replica_set == before.replica_set
+    assert simulation.simulate_node_started(before, "db1").replica_set == before.replica_set
 
 
 def test_a_start_or_stop_changes_only_its_node() -> None:
-    stopped = simulation.with_node_stopped(CALM, "app2")
+    stopped = simulation.simulate_node_stopped(CALM, "app2")
     assert [node.name for node in stopped.nodes if node.service is ServiceState.STOPPED] == ["app2"]
     assert [server.name for server in stopped.app_servers if server.health is Health.DOWN] == ["app2"]
-    started = simulation.with_node_started(with_pools(unknown(), "app2", balancer="lb2", checked=False), "app2")
+    started = simulation.simulate_node_started(with_pools(unknown(), "app2", balancer="lb2", checked=False), "app2")
     assert [node.name for node in started.nodes if node.service is ServiceState.RUNNING] == ["app2"]
     assert [node.name for node in (*started.app_servers, *started.balancers) if node.health is Health.UP] == ["app2"]
     assert {entry.balancer for entry in started.app_server("app2").entries if entry.check is Health.UP} == {"lb1"}
-    started = simulation.with_node_started(started, "lb2")
+    started = simulation.simulate_node_started(started, "lb2")
     assert [balancer.health for balancer in started.balancers] == [Health.UNKNOWN, Health.UP]
-    assert {entry.balancer for entry in started.app_server("app1").known_entries} == {"lb2"}
+    assert {entry.balancer for entry in started.app_server("app1").known_pool_entries} == {"lb2"}
 
 
 @pytest.mark.parametrize(("name", "domain", "spares"), [("app4", "rack-a", 0), ("app5", "", 1)])
@@ -65,7 +65,7 @@ def test_a_new_server_is_like_the_regular_ones(name: str, domain: str, spares: i
         spares,
         3,
     )
-    assert simulation.with_server_added(after, after.app_server(name)).app_servers == after.app_servers
+    assert simulation.simulate_server_added(after, after.app_server(name)).app_servers == after.app_servers
 
 
 @pytest.mark.parametrize(
@@ -77,14 +77,14 @@ def test_a_new_server_is_like_the_regular_ones(name: str, domain: str, spares: i
     ],
 )
 def test_a_new_member_takes_the_place_of_its_spare(name: str, votes: int, expected: tuple[object, ...]) -> None:
-    after = simulation.with_member_added(with_spare(CALM), name, votes)
+    after = simulation.simulate_member_added(with_spare(CALM), name, votes)
     member = after.replica_set.members[-1]
     assert (member.name, member.address, member.domain, member.priority, len(after.spare_members)) == expected
 
 
 def test_an_election_changes_the_term_and_the_two_members() -> None:
     before = with_member(with_view(CALM, "db3", "db2", **FAILED), "db3", lag_s=5.0)
-    after = simulation.with_primary(before.replica_set, CALM.member("db2").address)
+    after = simulation.simulate_new_primary(before.replica_set, CALM.member("db2").address)
     assert after.term == 8
     assert [(member.state, member.writable, member.lag_s) for member in after.members] == [
         (MemberState.SECONDARY, False, 0),
@@ -95,7 +95,7 @@ def test_an_election_changes_the_term_and_the_two_members() -> None:
 
 
 def test_without_a_majority_no_member_sees_a_primary() -> None:
-    after = simulation.predict_set_without_member(
+    after = simulation.simulate_member_absence(
         with_member(CALM, "db1", believes_primary=None).replica_set, {"db2", "db3"}
     )
     assert [member.state for member in after.members] == [MemberState.SECONDARY, MemberState.DOWN, MemberState.DOWN]
@@ -130,15 +130,15 @@ def test_a_small_lag_does_not_change_the_successor() -> None:
     ],
 )
 def test_each_reason_why_a_member_applies_no_writes(change: dict[str, Any]) -> None:
-    assert applies_writes(CALM.member("db2"))
-    assert not applies_writes(replace(CALM.member("db2"), **change))
+    assert is_applying_writes(CALM.member("db2"))
+    assert not is_applying_writes(replace(CALM.member("db2"), **change))
 
 
 @pytest.mark.parametrize(
     ("reverse", "age_s", "broken"),
     [
-        ({"up_s": 10}, 4.0, True),
-        ({"up_s": 9.9}, 4.0, False),
+        ({"uptime_s": 10}, 4.0, True),
+        ({"uptime_s": 9.9}, 4.0, False),
         ({}, 4.1, False),
         ({}, None, False),
         ({"health": Health.UNKNOWN}, 4.0, False),
@@ -167,7 +167,7 @@ def test_the_implicit_default_matters_from_version_5(
 ) -> None:
     members = tuple(replace(CALM.member("db2"), compatibility=compatibility, version=version) for version in versions)
     after = list_member_configs(with_member(CALM, "db3", arbiter=True).replica_set)
-    assert bool(find_default_change(replace(CALM.replica_set, members=members), after)) is refused
+    assert bool(find_write_concern_change(replace(CALM.replica_set, members=members), after)) is refused
 
 
 def test_an_unmet_default_is_reported_only_for_a_known_set_with_a_primary() -> None:
@@ -179,13 +179,13 @@ def test_an_unmet_default_is_reported_only_for_a_known_set_with_a_primary() -> N
         with_default(CALM, 3).replica_set,
     )
     assert [explain_unmet_concern(replica_set)[:11] for replica_set in sets] == ["the default", "", "", ""]
-    assert [measure_quorum(replica_set).concern_acknowledged for replica_set in sets] == [False, None, None, True]
+    assert [measure_quorum(replica_set).can_acknowledge_writes for replica_set in sets] == [False, None, None, True]
 
 
 def test_each_tag_of_a_custom_mode_is_counted_on_its_own() -> None:
     tagged = with_member(CALM, "db1", tags=(("site", "a"), ("disk", "ssd")))
     assert [
-        measure_quorum(with_default(tagged, "custom", site=sites, disk=1).replica_set).concern_margin
+        measure_quorum(with_default(tagged, "custom", site=sites, disk=1).replica_set).write_concern_margin
         for sites in (1, 2)
     ] == [0, -1]
 
@@ -194,7 +194,7 @@ def test_votes_are_unknown_only_if_unread_voters_could_decide() -> None:
     one_lost = with_lost(build_set(3, 1), "db3")
     cases = ((CALM, "db2"), (one_lost, "db2"), (with_lost(one_lost, "db2"), "db4"))
     sets = (with_member(snapshot, name, health=Health.UNKNOWN).replica_set for snapshot, name in cases)
-    assert [measure_quorum(replica_set).votes_known for replica_set in sets] == [True, False, True]
+    assert [measure_quorum(replica_set).are_votes_known for replica_set in sets] == [True, False, True]
 
 
 def test_capacity_is_that_of_the_weakest_backend_without_backups() -> None:
@@ -204,7 +204,7 @@ def test_capacity_is_that_of_the_weakest_backend_without_backups() -> None:
     assert measure_redundancy(with_server(snapshot, "app3", health=Health.DOWN)).backups == 0
     assert measure_redundancy(with_pools(CALM, "app3", backend="web", backup=True)).backups == 0
     unread = measure_redundancy(with_balancer(with_pools(unknown(), "app3", backup=True), "lb1", health=Health.DOWN))
-    assert (unread.app_servers, unread.servers_known) == (2, False)
+    assert (unread.app_servers, unread.are_servers_known) == (2, False)
 
 
 def test_one_more_loss_is_that_of_the_heaviest_server_and_only_in_the_changed_tier() -> None:
@@ -217,7 +217,7 @@ def test_the_oplog_is_weighed_only_for_the_member_with_data_that_goes_down() -> 
     before = with_member(with_lost(build_set(5), "db5"), "db4", arbiter=True)
     for name, absence_s, count in (("db2", 60, 1), ("db2", 0, 0), ("db4", 60, 0)):
         considered = assess_impact(
-            before, simulation.with_member_down(before, name), absence_s=absence_s
+            before, simulation.simulate_member_down(before, name), absence_s=absence_s
         ).considerations
         assert sum("oplog" in sentence for sentence in considered) == count
     assert [oplog.compute_required_window_s(window_s, 60) for window_s in (None, 119, 120, 3599, 3600)] == [
@@ -230,7 +230,7 @@ def test_the_oplog_is_weighed_only_for_the_member_with_data_that_goes_down() -> 
 
 
 def test_the_votes_of_an_unread_configuration_are_unknown() -> None:
-    assert not measure_quorum(replace(CALM.replica_set, known=False, members=())).votes_known
+    assert not measure_quorum(replace(CALM.replica_set, known=False, members=())).are_votes_known
 
 
 def test_one_more_loss_hits_the_backend_with_the_fewest_servers() -> None:
@@ -241,7 +241,7 @@ def test_one_more_loss_hits_the_backend_with_the_fewest_servers() -> None:
 @pytest.mark.parametrize(("absence_s", "text"), [(60, "the oplog covers"), (100_000, "the oplog is too short")])
 def test_the_impact_states_whether_the_oplog_suffices(absence_s: float, text: str) -> None:
     assert (
-        assess_impact(CALM, simulation.with_member_down(CALM, "db2"), absence_s=absence_s)
+        assess_impact(CALM, simulation.simulate_member_down(CALM, "db2"), absence_s=absence_s)
         .considerations[-1]
         .startswith(text)
     )
@@ -265,7 +265,7 @@ def test_a_backup_that_is_down_takes_no_load() -> None:
 
 def test_a_loss_in_both_tiers_is_weighed_in_both() -> None:
     further = assess_impact(
-        CALM, simulation.with_server_in_maint(simulation.with_member_down(CALM, "db2"), "app2")
+        CALM, simulation.simulate_server_in_maint(simulation.simulate_member_down(CALM, "db2"), "app2")
     ).after_next_loss
     assert (further.servers_up, further.votes_up) == (1, 1)
 

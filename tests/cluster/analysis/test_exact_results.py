@@ -7,12 +7,26 @@ from msgspec.structs import replace
 
 from console.cluster.analysis import oplog, reachability, simulation
 from console.cluster.analysis.absence import is_lost
-from console.cluster.analysis.candidates import list_candidates, list_electable, list_up_to_date, predict_primary
+from console.cluster.analysis.candidates import (
+    list_candidates,
+    list_electable_members,
+    list_up_to_date_members,
+    predict_primary,
+)
 from console.cluster.analysis.capacity import estimate_peak_load, sum_session_limits
 from console.cluster.analysis.primary import explain_unknown_primary
-from console.cluster.analysis.redundancy import count_serving, measure_quorum, measure_redundancy, measure_tolerance
-from console.cluster.analysis.whatif import Grade, assess_impact, check_oplog_window
-from console.cluster.analysis.write_concern import derive_implicit_default, explain_unmet_concern, find_default_change
+from console.cluster.analysis.redundancy import (
+    count_serving_servers,
+    measure_fault_tolerance,
+    measure_quorum,
+    measure_redundancy,
+)
+from console.cluster.analysis.whatif import SafetyGrade, assess_impact, check_oplog_window
+from console.cluster.analysis.write_concern import (
+    derive_implicit_default,
+    explain_unmet_concern,
+    find_write_concern_change,
+)
 from console.cluster.base.reason import Reason, ReasonCode
 from console.cluster.configuration import list_member_configs
 from console.cluster.snapshot import Admin, Bar, Health, Load, MemberState, ServerLoad, Snapshot
@@ -50,27 +64,27 @@ CUT = with_cut(CALM, "db2", "db3")
 @pytest.mark.parametrize(
     ("snapshot", "expected"),
     [
-        (FIVE, {"tolerated_losses": 2, "concern_margin": 2}),
+        (FIVE, {"tolerated_losses": 2, "write_concern_margin": 2}),
         (with_default(FIVE, 4), {"tolerated_losses": 1}),
         (vary(FIVE, "db3 db4 db5", priority=0), {"tolerated_losses": 1, "electable": 2}),
         (with_default(vary(FIVE, "db5", too_stale=True), 1), {"tolerated_losses": 1}),
         (
             vary(FIVE, "db1", writable=False),
-            {"tolerated_losses": 0, "has_primary": False, "concern_acknowledged": None},
+            {"tolerated_losses": 0, "has_primary": False, "can_acknowledge_writes": None},
         ),
         (with_cut(FIVE, "db4", "db5"), {"tolerated_losses": 1}),
         (vary(with_cut(FIVE, "db4", "db5"), "db1", writable=False), {"tolerated_losses": 0}),
-        (vary(FIVE, "db3 db4 db5", arbiter=True, health=DOWN), {"write_majority": 2, "majority_met": False}),
-        (vary(WITH_NON_VOTER, "db2 db3", arbiter=True), {"write_majority": 1, "majority_met": True}),
-        (vary(CALM, "db2 db3", health=DOWN), {"votes_known": True}),
-        (vary(CALM, "db2 db3", health=UNKNOWN), {"votes_known": False}),
-        (vary(CALM, "db2", health=UNKNOWN), {"votes_known": True}),
+        (vary(FIVE, "db3 db4 db5", arbiter=True, health=DOWN), {"write_majority": 2, "is_majority_met": False}),
+        (vary(WITH_NON_VOTER, "db2 db3", arbiter=True), {"write_majority": 1, "is_majority_met": True}),
+        (vary(CALM, "db2 db3", health=DOWN), {"are_votes_known": True}),
+        (vary(CALM, "db2 db3", health=UNKNOWN), {"are_votes_known": False}),
+        (vary(CALM, "db2", health=UNKNOWN), {"are_votes_known": True}),
         (
             replace(CALM, replica_set=replace(build_set(1).replica_set, known=False)),
-            {"votes_known": True, "concern_acknowledged": None},
+            {"are_votes_known": True, "can_acknowledge_writes": None},
         ),
-        (CALM, {"backend": "", "servers_known": True}),
-        (replace(unknown(), balancers=(replace(CALM.balancers[0], health=DOWN),)), {"servers_known": True}),
+        (CALM, {"backend": "", "are_servers_known": True}),
+        (replace(unknown(), balancers=(replace(CALM.balancers[0], health=DOWN),)), {"are_servers_known": True}),
         (with_server(unknown(), "app3", entries=()), {"app_servers": 3}),
     ],
 )
@@ -80,10 +94,10 @@ def test_the_numbers_of_a_snapshot(snapshot: Snapshot, expected: dict[str, objec
 
 
 def test_which_load_balancers_count() -> None:
-    assert measure_tolerance(with_balancer(CALM, "lb2", health=UNKNOWN)).balancers == 0
+    assert measure_fault_tolerance(with_balancer(CALM, "lb2", health=UNKNOWN)).balancers == 0
     drained = with_pools(CALM, "app2", balancer="lb2", admin=Admin.DRAIN)
-    assert count_serving(with_balancer(drained, "lb2", domain="")) == 2
-    assert count_serving(with_frontend(drained, "lb2", closed=True)) == 2
+    assert count_serving_servers(with_balancer(drained, "lb2", domain="")) == 2
+    assert count_serving_servers(with_frontend(drained, "lb2", closed=True)) == 2
 
 
 @pytest.mark.parametrize(
@@ -116,8 +130,8 @@ def test_a_freeze_does_not_hide_other_reasons() -> None:
 )
 def test_who_can_be_elected_across_broken_links(snapshot: Snapshot, electable: str, primary: str) -> None:
     replica_set = replace(snapshot.replica_set)
-    assert (join(list_electable(replica_set)), predict_primary(replica_set).name) == (electable, primary)
-    assert reachability.describe_split(replica_set) == ""
+    assert (join(list_electable_members(replica_set)), predict_primary(replica_set).name) == (electable, primary)
+    assert reachability.describe_network_partition(replica_set) == ""
 
 
 def test_a_link_is_broken_only_between_running_members_that_both_report() -> None:
@@ -129,7 +143,7 @@ def test_a_link_is_broken_only_between_running_members_that_both_report() -> Non
 def test_only_a_member_without_a_vote_copies_from_another_one() -> None:
     replica_set = with_cut(with_cut(build_set(3, 2), "db3", "db1", "db2"), "db5", "db1", "db2").replica_set
     assert join(reachability.list_write_receivers(replica_set, replica_set.primary)) == "db1 db2 db4 db5"
-    assert join(list_up_to_date(replica_set)) == "db1 db2"
+    assert join(list_up_to_date_members(replica_set)) == "db1 db2"
 
 
 @pytest.mark.parametrize(
@@ -173,7 +187,7 @@ def test_why_three_members_cannot_acknowledge(snapshot: Snapshot, start: str) ->
 def test_the_implicit_default_ignores_members_that_are_joining_or_removed() -> None:
     assert derive_implicit_default(vary(ARBITER, "db3", newly_added=True).replica_set.members) == 'w: "majority"'
     replica_set = vary(ARBITER, "db3", configured=False).replica_set
-    assert find_default_change(replica_set, list_member_configs(replica_set)) is None
+    assert find_write_concern_change(replica_set, list_member_configs(replica_set)) is None
 
 
 def test_the_longest_oplog_decides_even_if_it_is_not_full() -> None:
@@ -184,10 +198,10 @@ def test_the_longest_oplog_decides_even_if_it_is_not_full() -> None:
 
 def test_the_use_of_session_limits() -> None:
     limited = with_pools(with_pools(CALM, "app1", limit=10), "app2", limit=20)
-    assert estimate_peak_load(replace(limited, load=PEAK)).limit_usage == 0.5
+    assert estimate_peak_load(replace(limited, load=PEAK)).session_limit_usage == 0.5
     unmeasured = Load(peak_sessions=60, servers=(ServerLoad(server="app1", peak_requests_per_s=9),))
     load = estimate_peak_load(replace(limited, load=unmeasured))
-    assert (load.limit_usage, load.ratio_to_seen_peak) == (None, None)
+    assert (load.session_limit_usage, load.ratio_to_observed_peak) == (None, None)
     unread = (with_pools(limited, "app1", balancer=name, known=False) for name in ("lb2", ""))
     assert [sum_session_limits(snapshot.app_servers[0]) for snapshot in unread] == [20, None]
 
@@ -204,17 +218,17 @@ def test_the_peak_is_described_only_for_servers_that_remain() -> None:
 @pytest.mark.parametrize(
     ("snapshot", "tier", "grade", "text"),
     [
-        (replace(CALM, app_servers=()), "replica_set", Grade.SAFE, "one more can be lost"),
-        (vary(CALM, "db2 db3", health=DOWN), "app", Grade.SAFE, "2 more can be lost"),
-        (vary(CALM, "db2 db3", priority=0), "replica_set", Grade.DEGRADED, "no more can be lost"),
-        (vary(CALM, "db2 db3", too_stale=True), "replica_set", Grade.UNSAFE, "majority writes wait"),
-        (with_default(CALM, 4), "replica_set", Grade.UNSAFE, "3 are available: writes wait"),
-        (with_pools(CALM, "app3", backup=True), "app", Grade.SAFE, "and a backup stay"),
-        (replace(with_pools(CALM, "app3", limit=1), load=PEAK), "app", Grade.DEGRADED, "3 of 3"),
-        (replace(with_pools(CALM, "app3", limit=1), load=PEAK), "replica_set", Grade.SAFE, "3 votes"),
+        (replace(CALM, app_servers=()), "replica_set", SafetyGrade.SAFE, "one more can be lost"),
+        (vary(CALM, "db2 db3", health=DOWN), "app", SafetyGrade.SAFE, "2 more can be lost"),
+        (vary(CALM, "db2 db3", priority=0), "replica_set", SafetyGrade.DEGRADED, "no more can be lost"),
+        (vary(CALM, "db2 db3", too_stale=True), "replica_set", SafetyGrade.UNSAFE, "majority writes wait"),
+        (with_default(CALM, 4), "replica_set", SafetyGrade.UNSAFE, "3 are available: writes wait"),
+        (with_pools(CALM, "app3", backup=True), "app", SafetyGrade.SAFE, "and a backup stay"),
+        (replace(with_pools(CALM, "app3", limit=1), load=PEAK), "app", SafetyGrade.DEGRADED, "3 of 3"),
+        (replace(with_pools(CALM, "app3", limit=1), load=PEAK), "replica_set", SafetyGrade.SAFE, "3 votes"),
     ],
 )
-def test_the_grade_and_summary_of_one_tier(snapshot: Snapshot, tier: str, grade: Grade, text: str) -> None:
+def test_the_grade_and_summary_of_one_tier(snapshot: Snapshot, tier: str, grade: SafetyGrade, text: str) -> None:
     snapshot = replace(snapshot, replica_set=replace(snapshot.replica_set))
     impact = assess_impact(snapshot, snapshot, tier)
     assert impact.grade is grade
@@ -233,9 +247,9 @@ def test_a_failure_domain_without_application_servers_is_weighed() -> None:
 
 
 def test_a_simulation_changes_no_more_than_it_must() -> None:
-    assert simulation.with_node_started(CALM, "app2").app_servers == CALM.app_servers
-    assert not simulation.with_member_down(CALM, "db1").member("db1").writable
-    assert simulation.with_member_removed(primary_lost(), "db9") == primary_lost()
+    assert simulation.simulate_node_started(CALM, "app2").app_servers == CALM.app_servers
+    assert not simulation.simulate_member_down(CALM, "db1").member("db1").writable
+    assert simulation.simulate_member_removed(primary_lost(), "db9") == primary_lost()
     single = build_set(1).replica_set
     assert simulation.simulate_election(single) == single
     assert measure_quorum(single).can_write

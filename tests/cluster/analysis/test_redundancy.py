@@ -5,8 +5,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from console.cluster.analysis.redundancy import measure_redundancy, measure_tolerance
-from console.cluster.analysis.simulation import with_member_down, with_server_in_maint
+from console.cluster.analysis.redundancy import measure_fault_tolerance, measure_redundancy
+from console.cluster.analysis.simulation import simulate_member_down, simulate_server_in_maint
 from console.cluster.assessment.topology import list_domains
 from console.cluster.snapshot import Admin, FaultTolerance, Health, Member, MemberState, Snapshot
 from tests.cluster.pictures import (
@@ -97,8 +97,8 @@ def test_the_tolerated_number_of_members_can_be_lost_in_any_order(
     snapshot = with_members(calm(), primary, *rest)
     for _ in range(snapshot.tolerance.members):
         up = [m for m in snapshot.replica_set.members if m.up and m.voting]
-        worst = min(up, key=lambda m: measure_tolerance(with_member_down(snapshot, m.name)).members)
-        snapshot = with_member_down(snapshot, worst.name)
+        worst = min(up, key=lambda m: measure_fault_tolerance(simulate_member_down(snapshot, m.name)).members)
+        snapshot = simulate_member_down(snapshot, worst.name)
         assert measure_redundancy(snapshot).can_write
         assert measure_redundancy(snapshot).has_primary
 
@@ -110,7 +110,7 @@ def test_the_tolerated_number_of_servers_can_be_lost_without_an_outage(states: l
         snapshot = with_pools(with_server(snapshot, name, health=health), name, admin=admin)
     serving = [server.name for server in snapshot.app_servers if server.serving]
     for name in serving[: snapshot.tolerance.app_servers]:
-        snapshot = with_server_in_maint(snapshot, name)
+        snapshot = simulate_server_in_maint(snapshot, name)
     assert snapshot.tolerance.app_servers >= 0
     assert measure_redundancy(snapshot).servers_up >= bool(serving)
 
@@ -130,7 +130,7 @@ def test_a_member_that_cannot_acknowledge_writes_is_not_counted_for_them(changes
     now = measure_redundancy(snapshot)
     assert (now.votes_up, now.data_voters_up, now.write_majority) == (3, 2, 2)
     assert snapshot.tolerance.members == 0
-    assert not measure_redundancy(with_member_down(snapshot, "db2")).can_write
+    assert not measure_redundancy(simulate_member_down(snapshot, "db2")).can_write
     rack_b = next(domain for domain in list_domains(snapshot) if domain.members == ("db2",))
     assert (rack_b.writes_survive, rack_b.summary) == (
         False,

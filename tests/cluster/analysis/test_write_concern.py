@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.analysis.write_concern import derive_implicit_default, find_default_change
+from console.cluster.analysis.write_concern import derive_implicit_default, find_write_concern_change
 from console.cluster.configuration import list_member_configs
 from console.cluster.snapshot import MemberState, ReplicaSet, WriteConcern
 from console.cluster.views import MemberConfig
@@ -40,20 +40,20 @@ def test_with_arbiters_a_majority_must_have_data(with_data: int, arbiters: int, 
 def test_removing_the_arbiter_changes_it_unless_an_administrator_has_set_one() -> None:
     implicit = one_with_an_arbiter(WriteConcern(w=1, explicit=False))
     without = list_member_configs(implicit)[:2]
-    assert find_default_change(implicit, without) == ("w: 1", 'w: "majority"')
-    assert find_default_change(one_with_an_arbiter(None), without) == ("w: 1", 'w: "majority"')
-    assert find_default_change(one_with_an_arbiter(WriteConcern(w="majority", explicit=True)), without) is None
-    assert find_default_change(implicit, list_member_configs(implicit)) is None
+    assert find_write_concern_change(implicit, without) == ("w: 1", 'w: "majority"')
+    assert find_write_concern_change(one_with_an_arbiter(None), without) == ("w: 1", 'w: "majority"')
+    assert find_write_concern_change(one_with_an_arbiter(WriteConcern(w="majority", explicit=True)), without) is None
+    assert find_write_concern_change(implicit, list_member_configs(implicit)) is None
 
 
 def test_before_5_0_mongodb_accepts_any_configuration() -> None:
     old = one_with_an_arbiter(version="4.4")
-    assert find_default_change(old, list_member_configs(old)[:2]) is None
+    assert find_write_concern_change(old, list_member_configs(old)[:2]) is None
 
 
 def test_a_newly_added_member_counts_only_in_a_forced_configuration() -> None:
     joining = with_member(calm(), "db3", newly_added=True).replica_set
     arbiters = lines(0, 1)
     after = (*list_member_configs(joining), *arbiters, *lines(1, 0))
-    assert find_default_change(joining, after) == ('w: "majority"', "w: 1")
-    assert find_default_change(joining, after, forced=True) is None
+    assert find_write_concern_change(joining, after) == ('w: "majority"', "w: 1")
+    assert find_write_concern_change(joining, after, forced=True) is None

@@ -125,7 +125,7 @@ def test_the_operator_who_works_on_a_stopped_server_is_named() -> None:
 
 def test_a_server_that_fails_is_not_made_ready_before_its_service_has_been_read() -> None:
     out = with_pools(calm(), "app2", admin=Admin.MAINT)
-    unread: dict[str, Any] = {"service": ServiceState.UNKNOWN, "service_age_s": None}
+    unread: dict[str, Any] = {"service": ServiceState.UNKNOWN, "service_state_age_s": None}
     assert step(with_node(out, "app2", **unread), "server-drained").label == "ready app2"
     down = with_server(out, "app2", **DOWN)
     waits = NextStep(label="wait until the service of app2 has been read")
@@ -143,7 +143,9 @@ def test_every_documented_finding_has_a_next_step() -> None:
     has_action = {"server-drained", "server-not-in-pool", "agent-check-off", "pool-split", "pool-membership"}
     has_action |= {"weights-differ", "drain-lost", "hold-not-kept", "hold-expired", "node-stopped"}
     assert len(DOCUMENTED) > 50
-    assert {code for code, declared in FINDING_TYPES.items() if declared.step == DEFAULT_NEXT_STEP} == has_action
+    assert {
+        code for code, declared in FINDING_TYPES.items() if declared.next_step_text == DEFAULT_NEXT_STEP
+    } == has_action
     for code in DOCUMENTED:
         says = suggest_next_step(replace(finding, code=code), calm()).label
         assert says

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.assessment.verdict import Condition, judge_cluster
+from console.cluster.assessment.verdict import Condition, assess_cluster
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
 from tests.cluster.pictures import (
     begun,
@@ -85,6 +85,6 @@ def one_member_left(others: Health, *, primary: bool = False) -> Snapshot:
     ],
 )
 def test_the_condition_and_its_reason(snapshot: Snapshot, condition: Condition, says: str) -> None:
-    found = judge_cluster(snapshot)
+    found = assess_cluster(snapshot)
     assert found.condition is condition
     assert found.message.startswith(says)

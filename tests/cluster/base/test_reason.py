@@ -12,7 +12,7 @@ from console.change.planning.plan_storage import encode_plan
 from console.cli.common.echo import echo_json
 from console.cluster.analysis.primary import find_login_refusal
 from plugins._shared.http.settings import to_request_error
-from plugins.http import make_failure_view
+from plugins.http import make_failed_health_view
 from plugins.memory.views import HEALTH_REASONS
 from tests.change.memory_session import memory_session
 
@@ -35,7 +35,7 @@ async def test_the_code_of_a_plugin_reaches_the_snapshot(
 
 
 def test_the_code_survives_an_exception_and_the_masking_of_secrets() -> None:
-    view = make_failure_view("app1", to_request_error(ConnectionRefusedError(), "app1"), hide=["refused"])
+    view = make_failed_health_view("app1", to_request_error(ConnectionRefusedError(), "app1"), hide=["refused"])
     assert (view.reason, classify(view.reason).code) == ("connection ***", ReasonCode.CONNECTION_REFUSED)
 
 

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.merging.observation_store import judge_snapshot
+from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Snapshot
 from tests.cluster.pictures import calm
 
@@ -13,7 +13,7 @@ Found = tuple[str, str, str, str]
 
 def with_access_control(known: bool | None) -> Snapshot:
     was = calm()
-    return judge_snapshot(replace(was, replica_set=replace(was.replica_set, access_control=known)))
+    return assess_snapshot(replace(was, replica_set=replace(was.replica_set, access_control=known)))
 
 
 ACCESS: list[tuple[Snapshot, Found]] = [

@@ -8,7 +8,7 @@ import pytest
 from console.cluster.assessment.next_step import suggest_next_step
 from console.cluster.diagnoses import diagnose
 from console.cluster.diagnoses.finding import FINDING_TYPES, sort_findings
-from console.cluster.merging.observation_store import judge_snapshot
+from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import (
     Admin,
     Approval,
@@ -455,7 +455,7 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
         ("disk-nearly-full", "warning", "db1", "The disk of db1 is 93 % full: 186 GiB of 200 GiB (limit 90 %)."),
     ),
     (
-        judge_snapshot(
+        assess_snapshot(
             replace(with_pools(calm(), "app2", "lb1", admin=Admin.DRAIN), holds=(replace(HOLD, until=None),))
         ),
         (
@@ -468,7 +468,7 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
         ),
     ),
     (
-        judge_snapshot(replace(with_pools(calm(), "app2", admin=Admin.DRAIN), holds=(HOLD,))),
+        assess_snapshot(replace(with_pools(calm(), "app2", admin=Admin.DRAIN), holds=(HOLD,))),
         (
             "hold-expired",
             "warning",
@@ -480,7 +480,7 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
         ),
     ),
     (
-        judge_snapshot(replace(calm(), approvals=(ASKED, replace(ASKED, id="2b3c4d5e/1", by="bob@two", agreed=True)))),
+        assess_snapshot(replace(calm(), approvals=(ASKED, replace(ASKED, id="2b3c4d5e/1", by="bob@two", agreed=True)))),
         (
             "approval-wanted",
             "info",
@@ -560,7 +560,7 @@ def test_every_diagnosis_has_a_test() -> None:
 
 def test_every_severity_that_is_reported_has_a_rank() -> None:
     for _, (code, severity, *_) in (*EXPECTED, *DRIFT, *ACCESS):
-        assert severity in FINDING_TYPES[code].ranks, code
+        assert severity in FINDING_TYPES[code].rank_by_severity, code
 
 
 def test_the_worst_consequence_is_first_and_a_cause_before_its_symptoms() -> None:
@@ -612,7 +612,7 @@ def test_an_unknown_lag_in_a_new_set_is_no_missing_successor() -> None:
 
 def test_a_hold_that_has_not_expired_is_no_finding() -> None:
     open_end, later = replace(HOLD, until=None), replace(HOLD, until=AT + timedelta(minutes=1))
-    assert found(judge_snapshot(replace(calm(), holds=(open_end, later))), "hold-expired") == []
+    assert found(assess_snapshot(replace(calm(), holds=(open_end, later))), "hold-expired") == []
 
 
 def test_a_primary_that_only_this_console_cannot_reach_is_unknown() -> None:
@@ -651,7 +651,7 @@ def test_a_lost_majority_is_proven_only_by_a_member_that_answers_and_by_members_
 def test_a_set_that_was_never_initiated_is_one_finding_with_the_command() -> None:
     new = calm().replica_set.members[0]
     member = replace(new, state=MemberState.STARTUP, votes=0, priority=0.0, writable=False, believes_primary=None)
-    snapshot = judge_snapshot(replace(calm(), replica_set=ReplicaSet(majority=1, members=(member,))))
+    snapshot = assess_snapshot(replace(calm(), replica_set=ReplicaSet(majority=1, members=(member,))))
     says = "The Primary is unknown: no member has a replica set configuration; `rs.initiate()` creates it."
     [finding] = [f for f in snapshot.findings if f.severity is Severity.CRITICAL]
     assert finding.message == says
@@ -664,12 +664,12 @@ def test_there_are_no_findings_before_the_configuration_was_read(health: Health)
     waiting = {**UNSEEN, "configured": False, "votes": 0, "priority": 0.0, "age_s": None, "seen_by": ()}
     snapshot = with_member(with_member(calm(), "db2", **waiting), "db3", **waiting)
     first = with_member(snapshot, "db1", configured=False, votes=0, health=health, writable=False, seen_by=())
-    unread = judge_snapshot(replace(first, replica_set=replace(first.replica_set, known=False, votes=0, majority=1)))
+    unread = assess_snapshot(replace(first, replica_set=replace(first.replica_set, known=False, votes=0, majority=1)))
     expected = {Health.UP: [], Health.DOWN: ["member-down"], Health.UNKNOWN: ["member-unknown"]}
     assert [f.code for f in unread.findings] == expected[health]
 
 
 def test_unreachable_members_are_reported_without_a_configuration() -> None:
     silent = replace(unknown().replica_set, known=False)
-    codes = {f.code for f in judge_snapshot(replace(unknown(), replica_set=silent)).findings}
+    codes = {f.code for f in assess_snapshot(replace(unknown(), replica_set=silent)).findings}
     assert {"primary-unknown", "member-unknown"} <= codes

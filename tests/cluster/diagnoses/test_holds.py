@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from console.cluster.merging.observation_store import judge_snapshot
+from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Admin, Finding, Snapshot
 from tests.cluster.diagnoses.test_diagnoses import HOLD as EXPIRED
 from tests.cluster.merging.test_lease import LEASE
@@ -12,7 +12,7 @@ HOLD = replace(EXPIRED, until=None)
 
 
 def not_kept(snapshot: Snapshot) -> list[Finding]:
-    return [finding for finding in judge_snapshot(snapshot).findings if finding.code == "hold-not-kept"]
+    return [finding for finding in assess_snapshot(snapshot).findings if finding.code == "hold-not-kept"]
 
 
 def test_a_hold_that_a_balancer_does_not_follow_is_reported() -> None:

@@ -7,10 +7,10 @@ import pytest
 
 from console.cluster.advice.headroom import measure_headroom
 from console.cluster.analysis.redundancy import measure_quorum
-from console.cluster.analysis.simulation import with_member_down
-from console.cluster.analysis.whatif import Grade, assess_impact
+from console.cluster.analysis.simulation import simulate_member_down
+from console.cluster.analysis.whatif import SafetyGrade, assess_impact
 from console.cluster.assessment.topology import list_domains
-from console.cluster.snapshot import Health, MemberState, SetFacts, Severity, Snapshot
+from console.cluster.snapshot import Health, MemberState, ReplicaSetFacts, Severity, Snapshot
 from tests.cluster.analysis.predictions import predict_successor
 from tests.cluster.pictures import calm, primary_lost, with_member
 from tests.cluster.replica_sets import FAILED, build_set, with_cut, with_default, with_locks, with_lost, with_view
@@ -20,8 +20,8 @@ def messages(snapshot: Snapshot, code: str) -> list[str]:
     return [finding.message for finding in snapshot.findings if finding.code == code]
 
 
-def grade_loss(snapshot: Snapshot, name: str) -> Grade:
-    return assess_impact(snapshot, with_member_down(snapshot, name), "replica_set").grade
+def grade_loss(snapshot: Snapshot, name: str) -> SafetyGrade:
+    return assess_impact(snapshot, simulate_member_down(snapshot, name), "replica_set").grade
 
 
 def build_sites(sites: str) -> Snapshot:
@@ -38,7 +38,7 @@ def build_sites(sites: str) -> Snapshot:
 def test_tolerance_follows_the_default(voters: int, non_voters: int, w: int | str, tolerated: int) -> None:
     snapshot = with_default(build_set(voters, non_voters), w)
     assert snapshot.tolerance.members == tolerated
-    assert measure_quorum(snapshot.replica_set).concern_acknowledged is True
+    assert measure_quorum(snapshot.replica_set).can_acknowledge_writes is True
 
 
 @pytest.mark.parametrize(("sites", "tolerated"), [("aab", 0), ("abc", 1), ("ab-", 0), ("aaabb", 1), ("aabbc", 2)])
@@ -48,7 +48,7 @@ def test_a_custom_mode_counts_different_tag_values(sites: str, tolerated: int) -
 
 def test_a_custom_mode_depends_on_which_member_is_lost() -> None:
     snapshot = with_default(build_sites("aab"), "twoSites", site=2)
-    assert (grade_loss(snapshot, "db2"), grade_loss(snapshot, "db3")) == (Grade.DEGRADED, Grade.UNSAFE)
+    assert (grade_loss(snapshot, "db2"), grade_loss(snapshot, "db3")) == (SafetyGrade.DEGRADED, SafetyGrade.UNSAFE)
     assert [domain.writes_survive for domain in list_domains(snapshot)] == [True, True, False]
     assert "(w: twoSites) needs 2 values of the tag site, and 1 is available" in list_domains(snapshot)[2].summary
 
@@ -56,7 +56,7 @@ def test_a_custom_mode_depends_on_which_member_is_lost() -> None:
 def test_a_mode_without_its_definition_is_not_measured() -> None:
     snapshot = with_default(calm(), "twoSites")
     assert (snapshot.findings, snapshot.tolerance.members) == ((), 1)
-    assert measure_quorum(snapshot.replica_set).concern_acknowledged is None
+    assert measure_quorum(snapshot.replica_set).can_acknowledge_writes is None
 
 
 def test_an_unmet_default_is_the_first_finding() -> None:
@@ -64,19 +64,19 @@ def test_an_unmet_default_is_the_first_finding() -> None:
     first = snapshot.findings[0]
     assert (first.code, first.severity) == ("write-concern-unmet", Severity.CRITICAL)
     assert "db3 is down; the default write concern (w: 3) needs 3 members, and 2 are available" in first.message
-    assert measure_quorum(snapshot.replica_set).concern_acknowledged is False
+    assert measure_quorum(snapshot.replica_set).can_acknowledge_writes is False
 
 
 @pytest.mark.parametrize("health", [Health.UNKNOWN, Health.DOWN])
 def test_a_member_that_only_the_console_cannot_reach_may_acknowledge(health: Health) -> None:
     snapshot = with_default(with_member(calm(), "db3", health=health, state=MemberState.UNKNOWN), 3)
     assert messages(snapshot, "write-concern-unmet") == []
-    assert measure_quorum(snapshot.replica_set).concern_acknowledged is None
+    assert measure_quorum(snapshot.replica_set).can_acknowledge_writes is None
 
 
 def test_an_arbiter_acknowledges_nothing() -> None:
     snapshot = with_member(with_lost(calm(), "db2"), "db3", arbiter=True, priority=0, state=MemberState.ARBITER)
-    assert measure_quorum(snapshot.replica_set).concern_acknowledged is True  # the implicit default is w: 1
+    assert measure_quorum(snapshot.replica_set).can_acknowledge_writes is True  # the implicit default is w: 1
     assert messages(with_default(snapshot, "majority"), "write-concern-unmet")
 
 
@@ -85,7 +85,7 @@ def test_a_locked_member_acknowledges_nothing_and_is_no_candidate() -> None:
     assert (snapshot.tolerance.members, predict_successor(snapshot)) == (0, "db3")
     assert messages(snapshot, "write-concern-unmet") == []
     assert "db3 is locked" in messages(with_locks(snapshot, "db3"), "write-concern-unmet")[0]
-    assert measure_quorum(with_locks(calm(), "db1").replica_set).concern_acknowledged is False
+    assert measure_quorum(with_locks(calm(), "db1").replica_set).can_acknowledge_writes is False
 
 
 def test_secondaries_that_are_cut_off_cannot_elect_each_other() -> None:
@@ -93,21 +93,24 @@ def test_secondaries_that_are_cut_off_cannot_elect_each_other() -> None:
     (message,) = messages(snapshot, "members-cut-off")
     assert message.startswith("db2 and db3 cannot reach each other")
     assert (snapshot.findings[0].code, snapshot.tolerance.members) == ("members-cut-off", 0)
-    assert (grade_loss(snapshot, "db1"), grade_loss(snapshot, "db2")) == (Grade.UNSAFE, Grade.DEGRADED)
+    assert (grade_loss(snapshot, "db1"), grade_loss(snapshot, "db2")) == (SafetyGrade.UNSAFE, SafetyGrade.DEGRADED)
     assert [domain.writes_survive for domain in list_domains(snapshot)] == [False, True, True]
 
 
 def test_replication_passes_through_a_secondary_unless_chaining_is_off() -> None:
     replica_set = with_default(with_cut(calm(), "db1", "db3"), 3).replica_set
-    assert measure_quorum(replica_set).concern_acknowledged is True
-    assert measure_quorum(replace(replica_set, facts=SetFacts(chaining=False))).concern_acknowledged is False
+    assert measure_quorum(replica_set).can_acknowledge_writes is True
+    assert (
+        measure_quorum(replace(replica_set, facts=ReplicaSetFacts(is_chaining_allowed=False))).can_acknowledge_writes
+        is False
+    )
 
 
 def test_votes_do_not_pass_through_a_member() -> None:
     snapshot = with_cut(with_cut(build_set(5), "db2", "db4", "db5"), "db3", "db5")
     for name in ("db3", "db4"):  # they connect db2 with db5, but cannot be elected
         snapshot = with_member(snapshot, name, priority=0)
-    assert with_member_down(snapshot, "db1").replica_set.primary is None
+    assert simulate_member_down(snapshot, "db1").replica_set.primary is None
 
 
 def test_a_link_that_fails_in_one_direction_is_reported() -> None:
@@ -117,7 +120,7 @@ def test_a_link_that_fails_in_one_direction_is_reported() -> None:
 
 @pytest.mark.parametrize(
     ("heard_s", "reverse"),
-    [(0.5, {"up_s": 1}), (40, {"state": MemberState.UNKNOWN, "health": Health.DOWN}), (40, {})],
+    [(0.5, {"uptime_s": 1}), (40, {"state": MemberState.UNKNOWN, "health": Health.DOWN}), (40, {})],
     ids=["just started", "before its first heartbeat", "just resumed"],
 )
 def test_a_member_that_has_just_returned_is_not_cut_off(heard_s: float, reverse: dict[str, Any]) -> None:
@@ -135,7 +138,7 @@ def test_no_election_is_promised_between_members_that_are_cut_off() -> None:
 @pytest.mark.parametrize(("w", "holds"), [(2, [True]), (3, [False]), ("majority", [])])
 def test_the_headroom_includes_another_default_than_majority(w: int | str, holds: list[bool]) -> None:
     assert [
-        row.sufficient for row in measure_headroom(with_default(calm(), w)) if "write concern" in row.label
+        row.is_sufficient for row in measure_headroom(with_default(calm(), w)) if "write concern" in row.label
     ] == holds
 
 

@@ -4,8 +4,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from console.cluster.base.freshness import NOT_READ_YET
-from console.cluster.diagnoses.console_state import detect_unread_nodes
+from console.cluster.base.freshness import NOT_READ_YET_REASON
+from console.cluster.diagnoses.console_state import detect_nodes_not_read_yet
 from console.cluster.diagnoses.requirements import check_requirements
 from console.cluster.snapshot import Health, MemberState, Severity, Snapshot
 from tests.cluster.pictures import calm, empty, with_member, with_members, with_node, with_pools, with_server
@@ -152,18 +152,18 @@ def test_the_requirement_on_domains_agrees_with_the_quorum(domains: list[str]) -
 
 
 def test_what_could_not_be_read_is_critical() -> None:
-    never = {"health": Health.UNKNOWN, "reason": NOT_READ_YET, "age_s": None}
-    [finding] = detect_unread_nodes(with_server(with_member(calm(), "db1", **never), "app2", **never))
+    never = {"health": Health.UNKNOWN, "reason": NOT_READ_YET_REASON, "age_s": None}
+    [finding] = detect_nodes_not_read_yet(with_server(with_member(calm(), "db1", **never), "app2", **never))
     assert finding.code == "not-read"
     assert finding.severity is Severity.CRITICAL
     assert "The state of app2 and db1 is unknown" in finding.message
     replica_set = replace(calm().replica_set, known=False)
-    [finding] = detect_unread_nodes(replace(calm(), replica_set=replica_set))
+    [finding] = detect_nodes_not_read_yet(replace(calm(), replica_set=replica_set))
     assert "The state of rs0 is unknown" in finding.message
 
 
 def test_a_cluster_that_was_read_or_is_down_is_not_reported_as_unread() -> None:
-    assert list(detect_unread_nodes(calm())) == []
-    assert list(detect_unread_nodes(empty())) == []
+    assert list(detect_nodes_not_read_yet(calm())) == []
+    assert list(detect_nodes_not_read_yet(empty())) == []
     down = with_member(calm(), "db1", health=Health.DOWN, reason="connection refused", state=MemberState.DOWN)
-    assert list(detect_unread_nodes(down)) == []
+    assert list(detect_nodes_not_read_yet(down)) == []

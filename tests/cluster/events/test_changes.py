@@ -2,7 +2,7 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.analysis.simulation import with_member_down
+from console.cluster.analysis.simulation import simulate_member_down
 from console.cluster.events.changes import Change, diff_snapshots
 from console.cluster.snapshot import Admin, Health, MemberState, Snapshot
 from tests.cluster.pictures import (
@@ -105,7 +105,7 @@ def test_a_lost_primary_is_reported_with_the_tolerated_losses() -> None:
 
 
 def test_a_new_primary_is_reported_with_its_term() -> None:
-    after = with_member_down(calm(), "db1")
+    after = simulate_member_down(calm(), "db1")
     assert lines(calm(), after, "primary", "term") == [
         ("primary", "replica_set", "rs0", "db1", "db2", "db2 is Primary in term 8"),
         ("term", "replica_set", "rs0", "7", "8", "term of rs0 is 8, was 7"),

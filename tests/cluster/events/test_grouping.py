@@ -4,12 +4,12 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 
-from console.cluster.analysis.simulation import with_member_down
+from console.cluster.analysis.simulation import simulate_member_down
 from console.cluster.events.changes import diff_snapshots
 from console.cluster.events.grouping import EventLog, group_changes
 from console.cluster.incidents.timeline import build_timeline
 from console.cluster.incidents.tracker import IncidentTracker
-from console.cluster.merging.observation_store import judge_snapshot
+from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Admin, Health, Lease, MemberState, Snapshot
 from tests.cluster.diagnoses.test_holds import HOLD
 from tests.cluster.pictures import AT, calm, draining, primary_lost, with_member, with_node, with_pools
@@ -39,7 +39,7 @@ def test_a_drain_is_one_event_although_load_balancers_are_read_one_after_the_oth
 
 
 def test_a_hold_tells_who_drained_a_server_and_why() -> None:
-    held = judge_snapshot(replace(draining(), holds=(HOLD,)))
+    held = assess_snapshot(replace(draining(), holds=(HOLD,)))
     assert events((1, draining()), (300, held)) == [
         (1, "app2: drain set by ann@bastion1 at 02:00 UTC, no end time: kernel")
     ]
@@ -65,12 +65,12 @@ def test_a_restart_by_another_console_is_no_failure_although_the_member_starts_a
     for snapshots in ((calm(), down, removed, calm()), (calm(), removed, calm())):
         tracker = IncidentTracker()
         for number, snapshot in enumerate(snapshots):
-            tracker.advance(replace(snapshot, lease=lease, at=AT + timedelta(seconds=3 * number)))
+            tracker.update(replace(snapshot, lease=lease, at=AT + timedelta(seconds=3 * number)))
         assert [row.kind for row in build_timeline(tracker.incidents, tracker.events)] == ["event"]
 
 
 def test_an_election_is_one_event() -> None:
-    assert events((1, with_member_down(calm(), "db1")))[1:] == [(1, "db2 is Primary in term 8")]
+    assert events((1, simulate_member_down(calm(), "db1")))[1:] == [(1, "db2 is Primary in term 8")]
 
 
 def test_a_slow_election_has_an_event_for_the_loss_and_one_for_the_new_primary() -> None:
@@ -78,7 +78,7 @@ def test_a_slow_election_has_an_event_for_the_loss_and_one_for_the_new_primary()
     short = with_member(calm(), "db2", oplog_window_s=1800.0, oplog_full_s=None)
     unseen = with_member(short, "db1", health=Health.UNKNOWN, state=MemberState.UNKNOWN, reason="no answer")
     down = with_member(primary_lost(), "db2", oplog_window_s=1800.0, oplog_full_s=None)
-    found = events((1, short), (9, unseen), (14, down), (22, with_member_down(calm(), "db1")), (80, calm()))
+    found = events((1, short), (9, unseen), (14, down), (22, simulate_member_down(calm(), "db1")), (80, calm()))
     assert [(second, says.partition(":")[0]) for second, says in found] == [
         (1, "The oplog of db2 covers only 30 min"),
         (9, "db1 is unknown, was up"),

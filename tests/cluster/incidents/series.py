@@ -5,10 +5,10 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from console.cluster.analysis.simulation import with_member_down
+from console.cluster.analysis.simulation import simulate_member_down
 from console.cluster.incidents.incident import Incident
 from console.cluster.incidents.tracker import IncidentTracker
-from console.cluster.merging.observation_store import judge_snapshot
+from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Health, MemberState, Snapshot
 from tests.cluster.pictures import AT, calm, with_balancer, with_member, with_pools, with_server
 
@@ -22,7 +22,7 @@ def feed(*states: tuple[int, Snapshot], tracker: IncidentTracker | None = None, 
     tracker = tracker or IncidentTracker()
     snapshots = (snapshot for seconds, snapshot in states for _ in range(seconds))
     for second, snapshot in enumerate(snapshots, start_s):
-        tracker.advance(replace(snapshot, at=at(second)))
+        tracker.update(replace(snapshot, at=at(second)))
     return tracker
 
 
@@ -51,11 +51,11 @@ def kill(snapshot: Snapshot, *names: str, reason: str = "connection refused") ->
 
 def fail_over(*, is_repaired: bool = False) -> Snapshot:
     """db2 is Primary in term 8."""
-    snapshot = kill(with_member_down(calm(), "db1"), "db1")
+    snapshot = kill(simulate_member_down(calm(), "db1"), "db1")
     repaired = {"health": Health.UP, "state": MemberState.SECONDARY, "term": 8, "lag_s": 0.0, "reason": ""}
     return with_member(snapshot, "db1", believes_primary=None, **repaired) if is_repaired else snapshot
 
 
 def set_facts(snapshot: Snapshot, **values: Any) -> Snapshot:
     facts = replace(snapshot.replica_set.facts, **values)
-    return judge_snapshot(replace(snapshot, replica_set=replace(snapshot.replica_set, facts=facts)))
+    return assess_snapshot(replace(snapshot, replica_set=replace(snapshot.replica_set, facts=facts)))

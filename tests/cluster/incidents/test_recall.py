@@ -5,18 +5,20 @@ from msgspec.structs import replace
 
 from console.cluster.incidents.tracker import IncidentTracker
 from console.cluster.snapshot import Health, Snapshot
-from console.cluster.snapshot.past import AutomaticRestart, MemberHistory, PastElection, SetHistory
+from console.cluster.snapshot.past import AutomaticRestart, MemberHistory, PastElection, ReplicaSetHistory
 from tests.cluster.incidents.series import at, fail_over, feed, kill, list_failures, list_titles
 from tests.cluster.pictures import calm, primary_lost, with_balancer, with_node, with_pools
 
 DB1, DB2, DB3 = (member.address for member in calm().replica_set.members)
-ELECTION = PastElection(term=8, stopped_at=at(9), resumed_at=at(20), winner=DB2, voters=(DB3,), is_handover=False)
+ELECTION = PastElection(
+    term=8, writes_stopped_at=at(9), writes_resumed_at=at(20), winner=DB2, voters=(DB3,), is_handover=False
+)
 RESTARTED = MemberHistory(address=DB1, started_at=at(30))
 SUMMARY = "db1 failed, db2 took over, writes stopped for about 11 s (estimated)"
 
 
 def remember(snapshot: Snapshot, *members: MemberHistory, election: PastElection | None = ELECTION) -> Snapshot:
-    history = SetHistory(elections=(election,) if election else (), members=members)
+    history = ReplicaSetHistory(elections=(election,) if election else (), members=members)
     return replace(snapshot, replica_set=replace(snapshot.replica_set, history=history))
 
 
@@ -30,7 +32,7 @@ def test_a_first_console_shows_the_failover_and_a_second_one_does_not_repeat_it(
 
 
 def test_a_member_that_is_still_down_gets_its_past() -> None:
-    down = remember(fail_over(), MemberHistory(address=DB1, lost_at=at(8)))
+    down = remember(fail_over(), MemberHistory(address=DB1, contact_lost_at=at(8)))
     [incident] = feed((2, fail_over()), (20, down), start_s=80).incidents
     assert (incident.summary, incident.started_at, incident.is_open) == (SUMMARY, at(9), True)
 
@@ -62,7 +64,7 @@ def test_a_failover_while_the_console_was_suspended_is_added() -> None:
 @pytest.mark.parametrize(
     ("members", "voters", "title"),
     [
-        ([MemberHistory(address=DB1, returned_at=at(30))], (), "db1 stopped answering, db2 took over"),
+        ([MemberHistory(address=DB1, reconnected_at=at(30))], (), "db1 stopped answering, db2 took over"),
         ([RESTARTED, MemberHistory(address=DB3, started_at=at(50))], (), "no Primary, db2 took over"),
         ([RESTARTED, MemberHistory(address=DB3, started_at=at(18))], (DB3,), "db1 and db3 failed, majority lost"),
     ],

@@ -18,7 +18,7 @@ def test_counters_time_errors_among_the_few_that_every_service_has(start_s: floa
         errors = second + round(300 * min(max(0.0, second - start_s), length_s))
         facts = BalancerFacts(frontends=(Route(name="web", requests=1000 * second, errors=errors),))
         store.put(BalancerView(balancer="lb1", health=Health.UP, facts=facts), second)
-        tracker.advance(store.make_snapshot(second, at(second)))
+        tracker.update(store.make_snapshot(second, at(second)))
     [incident] = tracker.incidents
     [interruption] = incident.interruptions
     assert interruption.is_measured

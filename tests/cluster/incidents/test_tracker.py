@@ -6,8 +6,8 @@ from msgspec.structs import replace
 
 from console.cluster.events.changes import ChangeTracker
 from console.cluster.incidents.incident import Incident
-from console.cluster.incidents.tracker import MAX_PARTS, IncidentTracker
-from console.cluster.merging.observation_store import judge_snapshot
+from console.cluster.incidents.tracker import MAX_ITEMS_PER_INCIDENT, IncidentTracker
+from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Admin, ConsoleState, Health, Hold, Lease, MemberState, Snapshot, WriteProbe
 from console.cluster.snapshot.activity import Activity, Effect
 from tests.cluster.incidents.series import at, fail_over, feed, kill, list_failures, list_titles, set_facts
@@ -99,8 +99,8 @@ def test_the_outage_belongs_to_the_later_of_two_faults() -> None:
 
 
 def test_a_node_that_fails_again_and_again_is_one_incident_of_limited_size() -> None:
-    [incident] = feed(*[(2, calm()), (2, kill(calm(), "app1"))] * MAX_PARTS).incidents
-    assert len(incident.entries) == MAX_PARTS
+    [incident] = feed(*[(2, calm()), (2, kill(calm(), "app1"))] * MAX_ITEMS_PER_INCIDENT).incidents
+    assert len(incident.entries) == MAX_ITEMS_PER_INCIDENT
 
 
 def test_losing_sight_of_a_node_resolves_nothing() -> None:
@@ -108,8 +108,8 @@ def test_losing_sight_of_a_node_resolves_nothing() -> None:
     [incident] = feed(HEALTHY, (5, locked), (30, silence(locked, "db1"))).incidents
     assert incident.summary == "a backup locked db1, writes are failing"
     changes = ChangeTracker(locked)
-    assert "backup-lock" not in [change.before for change in changes.advance(silence(locked, "db1"))]
-    assert "backup-lock" in [change.before for change in changes.advance(calm())]
+    assert "backup-lock" not in [change.before for change in changes.detect_changes(silence(locked, "db1"))]
+    assert "backup-lock" in [change.before for change in changes.detect_changes(calm())]
 
 
 def test_a_late_answer_is_no_incident_but_a_long_silence_is() -> None:
@@ -118,15 +118,15 @@ def test_a_late_answer_is_no_incident_but_a_long_silence_is() -> None:
     assert incident.summary == "db1 did not answer this console"
 
 
-@pytest.mark.parametrize("state", [ConsoleState(starved=True), ConsoleState()], ids=["starved", "cut off"])
+@pytest.mark.parametrize("state", [ConsoleState(is_cpu_starved=True), ConsoleState()], ids=["starved", "cut off"])
 def test_a_console_without_answers_reports_a_gap(state: ConsoleState) -> None:
-    blind = judge_snapshot(replace(unknown(), console=state))
+    blind = assess_snapshot(replace(unknown(), console=state))
     [gap] = feed(HEALTHY, (2, silence(calm(), "db1")), (39, blind), HEALTHY).incidents
     assert (gap.kind, gap.summary) == ("event", "Not observed for 40 s; same Primary and term afterwards")
 
 
 def test_a_suspended_console_reports_a_gap() -> None:
-    resumed = judge_snapshot(replace(primary_lost(), console=ConsoleState(suspended_s=15.0)))
+    resumed = assess_snapshot(replace(primary_lost(), console=ConsoleState(suspended_s=15.0)))
     [gap] = feed((3, resumed), HEALTHY, tracker=feed(HEALTHY), start_s=25).incidents
     assert gap.summary == "Not observed for 15 s; same Primary and term afterwards"
 

@@ -5,7 +5,7 @@ import pytest
 
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
-from console.cluster.snapshot import Health, Member, MemberState, PeerView, ReplicaSet, ServiceState, SetFacts
+from console.cluster.snapshot import Health, Member, MemberState, PeerView, ReplicaSet, ReplicaSetFacts, ServiceState
 from console.cluster.views import HostView, MemberConfig, MemberView, ServiceView
 from tests.cluster.pictures import AT
 
@@ -178,9 +178,9 @@ def test_a_minority_does_not_prove_that_the_other_members_are_down() -> None:
 
 
 def test_each_fact_comes_from_the_primary_if_it_has_it() -> None:
-    secondary = view(2, facts=SetFacts(commit_wait_s=9.0, chaining=False))
-    found = merged(secondary, view(1, facts=SetFacts(commit_wait_s=0.0)), view(3))
-    assert found.facts == SetFacts(commit_wait_s=0.0, chaining=False)
+    secondary = view(2, facts=ReplicaSetFacts(commit_wait_s=9.0, is_chaining_allowed=False))
+    found = merged(secondary, view(1, facts=ReplicaSetFacts(commit_wait_s=0.0)), view(3))
+    assert found.facts == ReplicaSetFacts(commit_wait_s=0.0, is_chaining_allowed=False)
 
 
 @pytest.mark.parametrize(("root", "data", "disk"), [(13, 99, "data disk"), (None, 99, "data disk"), (99, 13, "disk")])

@@ -17,7 +17,7 @@ from tests.cluster.pictures import AT
 def test_a_link_counts_as_broken_only_some_time_after_a_return(before: dict[str, Any]) -> None:
     store = ObservationStore(Layout(cluster="shop", nodes=NODES))
     db1 = replace(view(1), peers=(*PEERS[:2], peer(3, MemberState.DOWN, None, Health.DOWN)))
-    db3 = replace(view(3), peers=tuple(replace(seen, up_s=600) for seen in PEERS))
+    db3 = replace(view(3), peers=tuple(replace(seen, uptime_s=600) for seen in PEERS))
     store.put(replace(db3, itself=replace(db3.itself, **before)), 100)
     links = []
     for at_s in (101, 105, 112):

@@ -3,13 +3,13 @@ from collections.abc import Iterable
 
 import pytest
 
-from console.cluster.service.meter import Meter
+from console.cluster.service.meter import TrafficMeter
 from console.cluster.snapshot import Fault, Route
 
 
 def measure(seconds: Iterable[tuple[int, int, int]], old_errors: int = 0) -> list[Route]:
     """One reading each second, after so many successes, failures and requests without an answer."""
-    meter, readings = Meter(), []
+    meter, readings = TrafficMeter(), []
     requests, errors, waiting = old_errors, old_errors, 0
     for at_s, (succeeded, failed, unanswered) in enumerate([(0, 0, 0), *seconds]):
         requests, errors, waiting = requests + succeeded + failed, errors + failed, waiting + unanswered
@@ -54,18 +54,18 @@ def test_slow_requests_that_began_together_are_no_fault() -> None:
 
 
 def test_only_a_lasting_queue_is_saturation() -> None:
-    meter = Meter()
+    meter = TrafficMeter()
     found = [meter.measure(Route(name="app", queue=queue), at_s) for at_s, queue in enumerate([4, 0, 4, 4, 4, 0])]
     assert [route.saturated for route in found] == [False, False, False, False, True, False]
 
 
 def test_the_first_reading_asks_for_another_one() -> None:
     readings = measure([(20, 0, 0)], old_errors=5)
-    assert [route.traffic and route.traffic.pending for route in readings] == [True, False]
+    assert [route.traffic and route.traffic.needs_more_readings for route in readings] == [True, False]
 
 
 def test_old_readings_are_dropped() -> None:
-    meter = Meter()
+    meter = TrafficMeter()
     for at_s in range(1000):
         meter.measure(Route(name="app", requests=0, errors=0), at_s)
     assert len(meter._readings) <= 31

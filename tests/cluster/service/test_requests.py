@@ -8,12 +8,12 @@ import pytest
 
 from console.change.pools import drain
 from console.change.runbook.conditions import CONDITIONS
-from console.cluster.analysis.whatif import Grade
+from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.assessment.next_step import suggest_next_step
 from console.cluster.assessment.topology import list_domains
-from console.cluster.assessment.verdict import judge_cluster
+from console.cluster.assessment.verdict import assess_cluster
 from console.cluster.events.changes import ChangeTracker
-from console.cluster.merging.observation_store import judge_snapshot
+from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import (
     BalancerFacts,
     ConsoleState,
@@ -21,18 +21,18 @@ from console.cluster.snapshot import (
     Health,
     Probe,
     ProbeFailure,
-    Result,
     Route,
     Severity,
     Snapshot,
+    SuccessState,
     Traffic,
 )
 from tests.cluster.pictures import AT, calm, failing, unknown, with_balancer, with_frontend, with_pools, with_server
 
 SERVERS = ("app1", "app2", "app3")
 ERRORS: dict[str, Any] = {"fault": Fault.ERRORS, "traffic": Traffic(failed=50), "errors_s": 10.0, "requests_s": 10.0}
-WORKING = Probe(name="site", result=Result.YES)
-SILENT = Probe(name="site", result=Result.NO, failure=ProbeFailure.UNREACHED, reason="no answer within 3 s")
+WORKING = Probe(name="site", result=SuccessState.YES)
+SILENT = Probe(name="site", result=SuccessState.NO, failure=ProbeFailure.UNREACHED, reason="no answer within 3 s")
 STANDBY = replace(SILENT, name="lb2", balancer="lb2")
 
 
@@ -41,18 +41,18 @@ def idle() -> Snapshot:
 
 
 def with_probes(snapshot: Snapshot, *probes: Probe) -> Snapshot:
-    return judge_snapshot(replace(snapshot, probes=probes))
+    return assess_snapshot(replace(snapshot, probes=probes))
 
 
 def with_console(snapshot: Snapshot, **state: Any) -> Snapshot:
-    return judge_snapshot(replace(snapshot, console=ConsoleState(**state)))
+    return assess_snapshot(replace(snapshot, console=ConsoleState(**state)))
 
 
 def without_balancers(health: Health) -> Snapshot:
     snapshot = calm()
     for name in SERVERS:
         snapshot = with_pools(snapshot, name, known=False)
-    return judge_snapshot(
+    return assess_snapshot(
         replace(snapshot, balancers=tuple(replace(b, health=health, facts=BalancerFacts()) for b in snapshot.balancers))
     )
 
@@ -113,13 +113,13 @@ def with_queue(**changes: Any) -> Snapshot:
             "frontend-certificate-expiring",
         ),
         (with_probes(unknown(), SILENT), "not measured", "UNKNOWN", "console-cut-off"),
-        (with_console(calm(), starved=True), "yes", "HEALTHY", None),
-        (with_console(failing("app2"), starved=True), "partly", "CRITICAL", "server-failing"),
+        (with_console(calm(), is_cpu_starved=True), "yes", "HEALTHY", None),
+        (with_console(failing("app2"), is_cpu_starved=True), "partly", "CRITICAL", "server-failing"),
     ],
 )
 def test_answer_verdict_and_first_finding(snapshot: Snapshot, result: str, condition: str, code: str | None) -> None:
     first = next(iter(snapshot.findings), None)
-    assert (snapshot.service.requests.result, judge_cluster(snapshot).condition, first and first.code) == (
+    assert (snapshot.service.requests.result, assess_cluster(snapshot).condition, first and first.code) == (
         result,
         condition,
         code,
@@ -128,13 +128,13 @@ def test_answer_verdict_and_first_finding(snapshot: Snapshot, result: str, condi
 
 
 @pytest.mark.parametrize(
-    ("state", "code"), [({"starved": True}, "console-starved"), ({"suspended_s": 40}, "console-suspended")]
+    ("state", "code"), [({"is_cpu_starved": True}, "console-starved"), ({"suspended_s": 40}, "console-suspended")]
 )
 def test_a_disturbed_console_does_not_blame_the_cluster(state: dict[str, Any], code: str) -> None:
     snapshot = with_console(with_probes(unknown(), SILENT), **state)
     assert [finding.code for finding in snapshot.findings] == [code]
-    assert (judge_cluster(snapshot).condition, snapshot.service.failing) == ("UNKNOWN", False)
-    assert [change.after for change in ChangeTracker(calm()).advance(snapshot)] == [code]
+    assert (assess_cluster(snapshot).condition, snapshot.service.is_failing) == ("UNKNOWN", False)
+    assert [change.after for change in ChangeTracker(calm()).detect_changes(snapshot)] == [code]
 
 
 @pytest.mark.parametrize(("sticky", "action"), [(False, "drain"), (True, "maint")])
@@ -147,14 +147,14 @@ def test_the_next_step_takes_the_failing_server_out(sticky: bool, action: str) -
 @pytest.mark.parametrize(
     ("snapshot", "refused", "grade"),
     [
-        (failing("app1"), False, Grade.SAFE),
-        (failing("app2"), False, Grade.DEGRADED),
-        (failing("app2", "app3"), True, Grade.UNSAFE),
-        (with_pools(failing("app2"), "app3", saturated=True), True, Grade.UNSAFE),
-        (failing(*SERVERS), False, Grade.UNSAFE),
+        (failing("app1"), False, SafetyGrade.SAFE),
+        (failing("app2"), False, SafetyGrade.DEGRADED),
+        (failing("app2", "app3"), True, SafetyGrade.UNSAFE),
+        (with_pools(failing("app2"), "app3", saturated=True), True, SafetyGrade.UNSAFE),
+        (failing(*SERVERS), False, SafetyGrade.UNSAFE),
     ],
 )
-def test_a_failing_or_saturated_server_is_no_replacement(snapshot: Snapshot, refused: bool, grade: Grade) -> None:
+def test_a_failing_or_saturated_server_is_no_replacement(snapshot: Snapshot, refused: bool, grade: SafetyGrade) -> None:
     plan = drain.ACTION.make_plan(snapshot, "app1", drain.ACTION.parse_parameters({}))
     assert (bool(plan.refusals), plan.impact.grade) == (refused, grade)
 
@@ -162,7 +162,7 @@ def test_a_failing_or_saturated_server_is_no_replacement(snapshot: Snapshot, ref
 @pytest.mark.parametrize(("sent", "pending"), [(1, True), (12, False)])
 def test_one_answer_to_a_probe_is_not_enough_without_counters(sent: int, pending: bool) -> None:
     uncounted = with_balancer(calm(), "lb1", facts=BalancerFacts())
-    assert with_probes(uncounted, replace(WORKING, sent=sent)).service.pending is pending
+    assert with_probes(uncounted, replace(WORKING, sent_requests=sent)).service.pending is pending
 
 
 def test_service_does_not_continue_on_a_closed_load_balancer() -> None:

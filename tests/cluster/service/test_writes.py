@@ -6,18 +6,18 @@ from typing import Any
 
 import pytest
 
-from console.cluster.assessment.verdict import Condition, judge_cluster
-from console.cluster.merging.observation_store import judge_snapshot
+from console.cluster.assessment.verdict import Condition, assess_cluster
+from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import (
     Connections,
     Health,
     MemberState,
     MissingPrivilege,
-    Result,
+    ReplicaSetFacts,
     Rollback,
-    SetFacts,
     Severity,
     Snapshot,
+    SuccessState,
     WriteConcern,
     WriteProbe,
 )
@@ -27,8 +27,11 @@ UNREAD: dict[str, Any] = {"health": Health.DOWN, "state": MemberState.DOWN, "wri
 
 
 def measured(snapshot: Snapshot, w: int | str = "majority", **facts: Any) -> Snapshot:
-    values = {"write_concern": WriteConcern(w=w, explicit=True), "facts": SetFacts(**{"commit_wait_s": 0.0, **facts})}
-    return judge_snapshot(replace(snapshot, replica_set=replace(snapshot.replica_set, **values)))
+    values = {
+        "write_concern": WriteConcern(w=w, explicit=True),
+        "facts": ReplicaSetFacts(**{"commit_wait_s": 0.0, **facts}),
+    }
+    return assess_snapshot(replace(snapshot, replica_set=replace(snapshot.replica_set, **values)))
 
 
 def changed(*names: str, **values: Any) -> Snapshot:
@@ -38,37 +41,47 @@ def changed(*names: str, **values: Any) -> Snapshot:
     return measured(snapshot)
 
 
-def outcome(snapshot: Snapshot) -> tuple[Result, str]:
+def outcome(snapshot: Snapshot) -> tuple[SuccessState, str]:
     return snapshot.service.writes.result, next((f"{f.severity} {f.code}" for f in snapshot.findings), "")
 
 
 def test_votes_alone_are_no_evidence_that_writes_succeed() -> None:
-    assert outcome(measured(calm(), commit_wait_s=None)) == (Result.NOT_MEASURED, "")
-    assert unknown().service.writes.result is Result.NOT_MEASURED
-    assert primary_lost().service.writes.result is Result.NO
+    assert outcome(measured(calm(), commit_wait_s=None)) == (SuccessState.NOT_MEASURED, "")
+    assert unknown().service.writes.result is SuccessState.NOT_MEASURED
+    assert primary_lost().service.writes.result is SuccessState.NO
 
 
 @pytest.mark.parametrize(
     ("w", "facts", "result", "first"),
     [
-        ("majority", {}, Result.YES, ""),
-        ("majority", {"commit_wait_s": 3.0}, Result.NOT_MEASURED, ""),
-        ("majority", {"commit_wait_s": 3.0, "is_commit_point_advancing": True}, Result.YES, ""),
-        ("majority", {"commit_wait_s": 6.0}, Result.NO, "critical writes-stalled"),
+        ("majority", {}, SuccessState.YES, ""),
+        ("majority", {"commit_wait_s": 3.0}, SuccessState.NOT_MEASURED, ""),
+        ("majority", {"commit_wait_s": 3.0, "is_commit_point_advancing": True}, SuccessState.YES, ""),
+        ("majority", {"commit_wait_s": 6.0}, SuccessState.NO, "critical writes-stalled"),
         (
             "majority",
             {"commit_wait_s": 6.0, "is_commit_point_advancing": True},
-            Result.PARTLY,
+            SuccessState.PARTLY,
             "critical writes-stalled",
         ),
-        (2, {"commit_wait_s": 6.0, "write_probe": WriteProbe(latency_ms=4)}, Result.NO, "critical writes-stalled"),
-        (1, {"commit_wait_s": 6.0}, Result.YES, "warning writes-stalled"),
-        (1, {"write_probe": WriteProbe(error="blocked")}, Result.YES, ""),
-        (1, {"write_probe": WriteProbe(error="blocked", failed_twice=True)}, Result.NO, "critical write-probe-failing"),
-        (1, {"write_probe": WriteProbe(refusal="no operator user")}, Result.YES, "info not-measured"),
+        (
+            2,
+            {"commit_wait_s": 6.0, "write_probe": WriteProbe(latency_ms=4)},
+            SuccessState.NO,
+            "critical writes-stalled",
+        ),
+        (1, {"commit_wait_s": 6.0}, SuccessState.YES, "warning writes-stalled"),
+        (1, {"write_probe": WriteProbe(error="blocked")}, SuccessState.YES, ""),
+        (
+            1,
+            {"write_probe": WriteProbe(error="blocked", failed_twice=True)},
+            SuccessState.NO,
+            "critical write-probe-failing",
+        ),
+        (1, {"write_probe": WriteProbe(refusal_reason="no operator user")}, SuccessState.YES, "info not-measured"),
     ],
 )
-def test_the_commit_point_and_the_probe(w: int | str, facts: dict[str, Any], result: Result, first: str) -> None:
+def test_the_commit_point_and_the_probe(w: int | str, facts: dict[str, Any], result: SuccessState, first: str) -> None:
     assert outcome(measured(calm(), w, **facts)) == (result, first)
 
 
@@ -85,27 +98,27 @@ def test_the_answer_has_the_latency_and_the_age_of_the_probe() -> None:
 @pytest.mark.parametrize(
     ("names", "values", "result", "first"),
     [
-        ("db1", {"backup_lock": True}, Result.NO, "critical backup-lock"),
-        ("db2", {"backup_lock": True, "lag_s": 60.0}, Result.YES, "warning backup-lock"),
-        ("db2 db3", {"backup_lock": True}, Result.NO, "critical backup-lock"),
-        ("db1", {"connections": Connections.from_usage(80, 80)}, Result.PARTLY, "critical connections-used-up"),
+        ("db1", {"backup_lock": True}, SuccessState.NO, "critical backup-lock"),
+        ("db2", {"backup_lock": True, "lag_s": 60.0}, SuccessState.YES, "warning backup-lock"),
+        ("db2 db3", {"backup_lock": True}, SuccessState.NO, "critical backup-lock"),
+        ("db1", {"connections": Connections.from_usage(80, 80)}, SuccessState.PARTLY, "critical connections-used-up"),
         (
             "db1",
             {"connections": Connections.from_usage(75, 80, rejects=True)},
-            Result.PARTLY,
+            SuccessState.PARTLY,
             "critical connections-used-up",
         ),
-        ("db1", {"connections": Connections.from_usage(20, 80, rejects=True)}, Result.YES, ""),
-        ("db2", {"connections": Connections.from_usage(80, 80)}, Result.YES, "warning connections-used-up"),
-        ("db1", {**UNREAD, "rejecting_clients_for_s": 3.0}, Result.PARTLY, "critical connections-used-up"),
-        ("db1", {"certificate_expired": True}, Result.PARTLY, "critical certificate-expired"),
-        ("db2", {"certificate_expired": True}, Result.YES, "critical certificate-expired"),
-        ("db1", {"certificate_expires_at": AT + timedelta(days=15)}, Result.YES, ""),
-        ("db1", {"end_of_life": AT.date()}, Result.YES, ""),
-        ("db1 db2", {"version": "7.0.3"}, Result.YES, "info versions-differ"),
+        ("db1", {"connections": Connections.from_usage(20, 80, rejects=True)}, SuccessState.YES, ""),
+        ("db2", {"connections": Connections.from_usage(80, 80)}, SuccessState.YES, "warning connections-used-up"),
+        ("db1", {**UNREAD, "rejecting_clients_for_s": 3.0}, SuccessState.PARTLY, "critical connections-used-up"),
+        ("db1", {"certificate_expired": True}, SuccessState.PARTLY, "critical certificate-expired"),
+        ("db2", {"certificate_expired": True}, SuccessState.YES, "critical certificate-expired"),
+        ("db1", {"certificate_expires_at": AT + timedelta(days=15)}, SuccessState.YES, ""),
+        ("db1", {"end_of_life": AT.date()}, SuccessState.YES, ""),
+        ("db1 db2", {"version": "7.0.3"}, SuccessState.YES, "info versions-differ"),
     ],
 )
-def test_the_cause_is_the_first_finding(names: str, values: dict[str, Any], result: Result, first: str) -> None:
+def test_the_cause_is_the_first_finding(names: str, values: dict[str, Any], result: SuccessState, first: str) -> None:
     assert outcome(changed(*names.split(), **values)) == (result, first)
 
 
@@ -145,7 +158,7 @@ def test_a_warning_about_the_future_leaves_the_cluster_healthy(values: dict[str,
     assert {finding.code for finding in snapshot.findings} == {code}
     assert advice in snapshot.findings[0].message
     assert snapshot.findings[0].severity is not Severity.CRITICAL
-    assert judge_cluster(snapshot).condition is Condition.HEALTHY
+    assert assess_cluster(snapshot).condition is Condition.HEALTHY
 
 
 @pytest.mark.parametrize(
@@ -156,9 +169,9 @@ def test_a_warning_about_the_future_leaves_the_cluster_healthy(values: dict[str,
         (1, Rollback(at=AT, writes=0), ""),
         (1, Rollback(at=AT - 2 * HOUR, writes=50), "info writes-rolled-back"),
         (1, Rollback(at=AT - 200 * HOUR, writes=50), ""),
-        (1, Rollback(at=AT - 200 * HOUR, time_known=False), "info writes-rolled-back"),
+        (1, Rollback(at=AT - 200 * HOUR, is_time_known=False), "info writes-rolled-back"),
         ("majority", Rollback(at=AT, writes=50), "info writes-rolled-back"),
     ],
 )
 def test_a_rollback_warns_if_its_writes_were_acknowledged(w: int | str, rollback: Rollback, first: str) -> None:
-    assert outcome(measured(changed("db2", rollback=rollback), w)) == (Result.YES, first)
+    assert outcome(measured(changed("db2", rollback=rollback), w)) == (SuccessState.YES, first)

@@ -36,8 +36,8 @@ def restart_db3(cluster: Cluster, **options: object) -> Iterator[None]:
 
 
 def assert_not_back(snapshot: Snapshot) -> None:
-    assert not MemberCaughtUp("db3").evaluate(snapshot, 60).holds
-    assert not MemberRejoined("db3").evaluate(snapshot, 60).holds
+    assert not MemberCaughtUp("db3").evaluate(snapshot, 60).is_satisfied
+    assert not MemberRejoined("db3").evaluate(snapshot, 60).is_satisfied
     assert snapshot.tolerance.members == 0
 
 

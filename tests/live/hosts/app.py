@@ -9,7 +9,7 @@ import signal
 
 from pymongo import AsyncMongoClient
 
-from console.lab.app import STOP_TIMEOUT_S, Application, Document
+from console.lab.app import STOP_TIMEOUT_S, Application, MongoDocument
 from console.lab.http import Server
 
 WORKERS = 8
@@ -18,7 +18,7 @@ WORKERS = 8
 async def serve() -> None:
     """Answer requests until SIGTERM, then finish those in progress."""
     name, environment = os.environ["APP_NAME"], os.environ
-    client: AsyncMongoClient[Document] = AsyncMongoClient(
+    client: AsyncMongoClient[MongoDocument] = AsyncMongoClient(
         environment["APP_MONGODB_URI"],
         username="app",
         password=environment["APP_MONGODB_PASSWORD"],

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import asyncssh
 
-from console.lab.files import HEALTH_PATH, HEALTHY_BODY
+from console.lab.files import HEALTH_PATH, HEALTHY_RESPONSE_BODY
 from tests.live.hosts import machine, replica_set
 from tests.live.hosts.layout import (
     APP_PORT,
@@ -212,7 +212,7 @@ backend app
     http-check send meth POST uri {HEALTH_PATH} ver HTTP/1.1 hdr Host lab hdr Content-Type application/json \
 body '{body}'
     http-check expect status 200
-    http-check expect rstring '{re.escape(HEALTHY_BODY)}'
+    http-check expect rstring '{re.escape(HEALTHY_RESPONSE_BODY)}'
     default-server check inter 500ms fall 2 rise 2 weight 100
 {servers}"""
 

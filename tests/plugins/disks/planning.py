@@ -6,7 +6,7 @@ import msgspec
 from msgspec.structs import replace
 
 from console import api
-from console.change.sizes.disk import DiskChange, plan_disk
+from console.change.sizes.disk import DiskChange, plan_disk_resize
 from console.cluster.snapshot import Node
 from tests.cluster.pictures import calm
 from tests.contract.nodes import PLUGINS
@@ -20,9 +20,11 @@ def make_disk(plugin: str, shells: Any, path: str = "/data", **table: object) ->
 
 
 async def plan_growth(disk: api.DiskPort, size_bytes: int) -> DiskChange:
-    inspection = api.Inspection(request=api.InspectionRequest(api.Topic.DISK, "node"), disk=await disk.read_layers())
+    inspection = api.Inspection(
+        request=api.InspectionRequest(api.InspectionTopic.DISK, "node"), disk=await disk.read_layers()
+    )
     node = Node(name="node", address="node", has_disk=True)
-    return plan_disk(replace(calm(), inspections=(inspection,)), node, size_bytes)
+    return plan_disk_resize(replace(calm(), inspections=(inspection,)), node, size_bytes)
 
 
 async def grow(disk: api.DiskPort, size_bytes: int) -> None:

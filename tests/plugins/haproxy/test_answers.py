@@ -7,7 +7,7 @@ from console.ports.plugins import Context
 from console.ports.protocols import Refused
 from plugins._shared.host.output import TRUNCATION_MARK
 from plugins.haproxy import HAProxy
-from plugins.haproxy.answers import ParseError, parse_info, parse_stat, parse_states, require_complete
+from plugins.haproxy.answers import ParseError, parse_info, parse_stat, parse_states, require_complete_response
 from plugins.haproxy.config import parse_config, read_config
 from plugins.haproxy.runtime import RuntimeApi
 from plugins.haproxy.servers import parse_pool_members
@@ -274,7 +274,7 @@ healthcheck sql
   type mysql-check
 """
     shop = parse_config(config)["shop"]
-    assert [shop.reads_body(name) for name in ("web1", "web2", "web3")] == [False, True, None]
+    assert [shop.server_check_reads_body(name) for name in ("web1", "web2", "web3")] == [False, True, None]
 
 
 @pytest.mark.parametrize("section", ["healthcheck deep", "acme ca1", "namespace_list", "traces", "crt-store web"])
@@ -299,7 +299,7 @@ def test_the_process_is_known_by_its_id() -> None:
 @pytest.mark.parametrize("cut", [1, 2, 40, len(STAT) // 2])
 def test_half_an_answer_is_no_answer(cut: int) -> None:
     with pytest.raises(ParseError):
-        parse_stat(require_complete(STAT[:-cut]))
+        parse_stat(require_complete_response(STAT[:-cut]))
 
 
 @pytest.mark.parametrize(

@@ -6,10 +6,10 @@ from console.cluster.snapshot import Backend
 from console.ports.plugins import Context
 from console.ports.protocols import AddsServers, Refused, SetsWeight
 from plugins.haproxy import HAProxy
-from plugins.haproxy.answers import Row, parse_stat, parse_states
+from plugins.haproxy.answers import StatsRow, parse_stat, parse_states
 from plugins.haproxy.config import parse_config
 from plugins.haproxy.dynamic_servers import make_backend, needs_experimental_mode
-from plugins.haproxy.facts import BackendFacts
+from plugins.haproxy.facts import BackendConfig
 from plugins.haproxy.options import supports_cookie
 from plugins.haproxy.servers import parse_pool_members
 
@@ -37,7 +37,7 @@ backend web
 NEW = "2.8.25-5cf5d06"
 
 
-def rows(stat: str = STAT) -> list[Row]:
+def rows(stat: str = STAT) -> list[StatsRow]:
     return parse_stat(stat)
 
 
@@ -224,7 +224,7 @@ def test_a_template_of_anything_is_bounded(numbers: str) -> None:
 
 
 def test_a_weight_that_is_no_number_is_not_told() -> None:
-    assert BackendFacts(servers={"a": ("weight", "$W")}).get_configured_weight("a") is None
+    assert BackendConfig(servers={"a": ("weight", "$W")}).get_configured_weight("a") is None
 
 
 def test_it_can_add_servers_and_set_weights_in_exact_words() -> None:

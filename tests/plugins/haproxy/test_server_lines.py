@@ -41,7 +41,7 @@ def test_only_server_lines_of_a_backend_are_read_and_as_they_are_written() -> No
         "web": ["server 'app1' 10.0.0.1:81"],
     }
     assert [one.server for one in found["web"].servers] == ["app1"], "as HAProxy calls it"
-    assert {lines.refusal for lines in found.values()} == {""}
+    assert {lines.read_only_reason for lines in found.values()} == {""}
 
 
 def test_what_a_line_would_read_in_another_state_stands_before_its_comment() -> None:
@@ -121,7 +121,7 @@ def test_what_is_not_a_line_for_that_server_is_not_written(line: str) -> None:
 )
 def test_what_cannot_be_written_line_by_line_is_refused_beforehand(section: str, why: str) -> None:
     found = read_lines(f"backend app\n{section}")["app"]
-    assert why in found.refusal
+    assert why in found.read_only_reason
     assert found.servers == ()
 
 

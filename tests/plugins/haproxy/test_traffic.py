@@ -4,7 +4,7 @@ import pytest
 
 from plugins.haproxy.answers import parse_stat
 from plugins.haproxy.config import parse_config
-from plugins.haproxy.traffic import read_balancer_facts, read_counters
+from plugins.haproxy.traffic import read_balancer_traffic, read_counters
 
 ROWS = parse_stat("""\
 # pxname,svname,type,status,scur,slim,stot,wretr,econ,hrsp_2xx,hrsp_5xx
@@ -35,11 +35,11 @@ def test_a_refused_request_counts_once_for_the_server_and_for_the_backend() -> N
     ],
 )
 def test_other_applications_are_not_counted(managed: list[str], config: str, errors: dict[str, int | None]) -> None:
-    frontends = read_balancer_facts(ROWS, managed, parse_config(config), None).frontends
+    frontends = read_balancer_traffic(ROWS, managed, parse_config(config), None).frontends
     assert {frontend.name: frontend.errors for frontend in frontends} == errors
 
 
 def test_the_global_limit_applies_and_tcp_mode_counts_no_answers() -> None:
-    facts = read_balancer_facts(ROWS, ["shop", "wiki"], {}, free_connections=2)
+    facts = read_balancer_traffic(ROWS, ["shop", "wiki"], {}, free_connections=2)
     assert [(route.limit, route.closed) for route in facts.frontends] == [(7, False), (2, True)]
     assert [route.has_response_counters for route in facts.backends] == [True, False]

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from console.cluster.snapshot import ProbeFailure, Result
+from console.cluster.snapshot import ProbeFailure, SuccessState
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.instances import PluginInstances
 from console.ports.plugins import PluginLoader, find_bundled_dir
@@ -47,7 +47,7 @@ async def test_the_query_is_sent_but_not_shown() -> None:
         await prober.measure(counted=True)
     refused = await prober.measure(counted=True)
     assert seen[0].startswith(b"GET /login?token=hunter22 ")
-    assert (refused.result, refused.reason) == (Result.NO, "connection refused")
+    assert (refused.result, refused.reason) == (SuccessState.NO, "connection refused")
     assert "hunter22" not in repr(refused)
 
 

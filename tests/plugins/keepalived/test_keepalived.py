@@ -49,7 +49,7 @@ async def test_the_routers_are_read(tmp_path: Path) -> None:
     assert front == api.VirtualRouter(
         name="front", addresses=view.addresses, router_id=51, priority=150, preempts=False, check_weights=(-20, 0, 5)
     )
-    assert (grouped.preempts, grouped.check_weights, grouped.interval_s) == (True, (0,), 0.5)
+    assert (grouped.preempts, grouped.check_weights, grouped.advertisement_interval_s) == (True, (0,), 0.5)
 
 
 @pytest.mark.parametrize("password", ["vrrp4711", "State x", "a dev b", "weight 1"])
@@ -64,7 +64,10 @@ async def test_only_a_thorough_read_sends_another_signal(tmp_path: Path) -> None
     plugin = (host := Host(tmp_path)).make_plugin()
     await plugin.look()
     host.write("source", DATA.replace("State = BACKUP", "State = FAULT"))
-    assert [(await plugin.look(thorough=flag)).can_hold("192.0.2.100") for flag in (False, True)] == [True, False]
+    assert [(await plugin.look(thorough=flag)).can_hold_address("192.0.2.100") for flag in (False, True)] == [
+        True,
+        False,
+    ]
 
 
 @pytest.mark.parametrize(

@@ -4,11 +4,11 @@ import asyncio
 
 import pytest
 
-from plugins.mongodb.client import ShieldedCalls
+from plugins.mongodb.client import CancellationShield
 
 
 async def test_a_call_ends_by_itself_when_its_caller_is_cancelled_or_stops_waiting() -> None:
-    calls, may_end, ended = ShieldedCalls(), asyncio.Event(), list[str]()
+    calls, may_end, ended = CancellationShield(), asyncio.Event(), list[str]()
 
     async def call(name: str) -> str:
         await may_end.wait()
@@ -31,4 +31,4 @@ async def test_the_error_of_a_call_is_that_of_the_caller() -> None:
         raise ValueError("refused")
 
     with pytest.raises(ValueError, match="refused"):
-        await ShieldedCalls().run(call())
+        await CancellationShield().run(call())

@@ -16,7 +16,7 @@ from pymongo.errors import (
 from console.cluster.snapshot import Health, MemberState
 from console.ports.protocols import Refused, Unclear
 from plugins.mongodb.documents import (
-    MemberFacts,
+    MemberReadings,
     compute_oplog_window_s,
     estimate_full_oplog_window_s,
     get_term,
@@ -119,12 +119,12 @@ def test_the_term_of_a_primary_is_in_its_election_id() -> None:
 )
 def test_what_was_pushed_is_newer_than_what_was_polled(hello: dict[str, Any], word: str, state: MemberState) -> None:
     own = line("a", 0, word, self=True)
-    assert make_member_view(MemberFacts(address="a", hello=hello, status=status(own))).itself.state is state
+    assert make_member_view(MemberReadings(address="a", hello_response=hello, status=status(own))).itself.state is state
 
 
 def test_the_first_answer_on_a_connection_names_a_primary_in_the_older_words() -> None:
     hello = {"ismaster": True, "secondary": False, "setName": "rs0", "me": "a:1", "primary": "a:1"}
-    itself = make_member_view(MemberFacts(address="a:1", hello=hello)).itself
+    itself = make_member_view(MemberReadings(address="a:1", hello_response=hello)).itself
     assert (itself.state, itself.writable) == (MemberState.PRIMARY, True)
 
 
@@ -135,21 +135,21 @@ def test_a_member_is_identified_by_its_own_entry_in_the_configuration() -> None:
         "members": [{"host": "a:1", "horizons": {"lan": "lan-a:1", "wan": "out:1"}}, {"host": "b:1"}],
     }
     known = status(line("b:1", 1, "PRIMARY"), line("a:1", 2, "SECONDARY", self=True))
-    view = make_member_view(MemberFacts(address="10.0.0.1:1", hello=hello, status=known, config=config))
+    view = make_member_view(MemberReadings(address="10.0.0.1:1", hello_response=hello, status=known, config=config))
     assert (view.address, view.itself.address, view.itself.process_id) == ("10.0.0.1:1", "a:1", "p1")
     assert view.names == (("a:1", "lan-a:1"), ("a:1", "out:1"))
 
 
 def test_a_member_that_only_says_hello_is_identified_by_that() -> None:
     hello = {"setName": "rs0", "arbiterOnly": True, "me": "a:1", "topologyVersion": {"processId": "p1", "counter": 6}}
-    view = make_member_view(MemberFacts(address="10.0.0.1:1", hello=hello))
+    view = make_member_view(MemberReadings(address="10.0.0.1:1", hello_response=hello))
     assert (view.address, view.itself.address, view.itself.process_id) == ("10.0.0.1:1", "a:1", "p1")
     assert view.names == ()
 
 
 def test_a_member_that_stops_answering_keeps_its_names() -> None:
     known = status(line("a:1", 2, "SECONDARY", self=True))
-    before = MemberFacts(address="10.0.0.1:1", hello={"me": "out:1"}, status=known)
+    before = MemberReadings(address="10.0.0.1:1", hello_response={"me": "out:1"}, status=known)
     view = make_failed_view("10.0.0.1:1", Health.DOWN, "connection refused", before)
     assert (view.itself.address, view.names) == ("a:1", (("a:1", "out:1"),))
     assert (view.itself.health, view.itself.reason) == (Health.DOWN, "connection refused")
@@ -157,15 +157,19 @@ def test_a_member_that_stops_answering_keeps_its_names() -> None:
 
 def test_a_member_that_is_too_old_for_every_oplog_says_so() -> None:
     stale = status(line("a", 3, "RECOVERING", self=True), tooStale=True)
-    assert make_member_view(MemberFacts(address="a", hello={"setName": "rs0"}, status=stale)).itself.too_stale
-    assert not make_member_view(MemberFacts(address="a", hello={"setName": "rs0"}, status=status())).itself.too_stale
+    assert make_member_view(
+        MemberReadings(address="a", hello_response={"setName": "rs0"}, status=stale)
+    ).itself.too_stale
+    assert not make_member_view(
+        MemberReadings(address="a", hello_response={"setName": "rs0"}, status=status())
+    ).itself.too_stale
 
 
 def test_a_view_holds_configuration_run_screen_and_election() -> None:
     view = make_member_view(
-        MemberFacts(
+        MemberReadings(
             address="a:1",
-            hello={"setName": "rs0", "secondary": True, "me": "a:1", "primary": "b:1", "setVersion": 3},
+            hello_response={"setName": "rs0", "secondary": True, "me": "a:1", "primary": "b:1", "setVersion": 3},
             status=status(
                 line("a:1", 5, "STARTUP2", self=True, syncSourceHost="b:1"),
                 initialSyncStatus={"approxTotalBytesCopied": 5, "approxTotalDataSize": 10},
@@ -282,19 +286,24 @@ def test_the_default_write_concern_is_explicit_only_when_it_was_set(
 def test_a_set_without_access_control_can_be_changed_without_an_operator(
     access_control: bool | None, operator_may: bool, operable: bool | None
 ) -> None:
-    facts = MemberFacts(address="a", hello={"setName": "rs0"}, access_control=access_control, may_change=operator_may)
+    facts = MemberReadings(
+        address="a",
+        hello_response={"setName": "rs0"},
+        access_control=access_control,
+        may_change_replica_set=operator_may,
+    )
     assert make_member_view(facts).operable is operable
 
 
 def test_a_member_that_is_in_no_set_says_so_as_its_reason() -> None:
     outside = make_member_view(
-        MemberFacts(address="a", hello={"info": "Does not have a valid replica set config"})
+        MemberReadings(address="a", hello_response={"info": "Does not have a valid replica set config"})
     ).itself
     assert (outside.state, outside.reason) == (
         MemberState.REMOVED,
         "REMOVED: not in the replica set configuration",
     )
-    new = make_member_view(MemberFacts(address="a", hello={}, awaits_config=True)).itself
+    new = make_member_view(MemberReadings(address="a", hello_response={}, awaits_config=True)).itself
     assert (new.state, new.reason[:8]) == (MemberState.STARTUP, "STARTUP:")
 
 

@@ -101,7 +101,7 @@ class Set:
     async def line_up(self) -> dict[str, str]:
         """db2 replicates from the Primary, the others from db2; returns their final sources."""
         followers = [
-            Follower(address=m.name, source="db2" if m.name != "db2" else "db1", client=cast(Client, m))
+            Follower(address=m.name, wanted_sync_source="db2" if m.name != "db2" else "db1", client=cast(Client, m))
             for m in self.others
         ]
         await prepare_sync_sources(cast(Client, self.primary), followers)

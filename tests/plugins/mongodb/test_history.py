@@ -22,8 +22,8 @@ WRITES_PER_TERM = 3000
 def test_times_of_a_member_are_converted_to_the_local_clock(skew_s: int) -> None:
     date = (AT + timedelta(seconds=skew_s)).replace(tzinfo=None)
     status = TimedStatus({"date": date}, AT, AT)
-    assert status.to_local(date - timedelta(seconds=11)) == AT - timedelta(seconds=11)
-    assert status.to_local(date.replace(year=1970)) is None
+    assert status.to_local_clock(date - timedelta(seconds=11)) == AT - timedelta(seconds=11)
+    assert status.to_local_clock(date.replace(year=1970)) is None
 
 
 @pytest.mark.live
@@ -54,12 +54,12 @@ async def test_elections_are_found_without_reading_the_whole_oplog(tmp_path: Pat
         file = ClusterFile.decode(text, tmp_path / "shop.toml", PluginLoader((find_bundled_dir("plugins"),)))
         scanned = admin.command("serverStatus")["metrics"]["queryExecutor"]["scannedObjects"]
         async with Session.open(file, tmp_path, read_only=True, once=True) as session:
-            await session.watch.read_set_history()
+            await session.watch.read_replica_set_history()
             history = session.snapshot.replica_set.history
         scanned = admin.command("serverStatus")["metrics"]["queryExecutor"]["scannedObjects"] - scanned
     assert history is not None
     assert history.problem == ""
     assert [election.term for election in history.elections] == [2, 3]
-    assert history.elections[0].stopped_at < times[0] < history.elections[1].stopped_at < times[1]
+    assert history.elections[0].writes_stopped_at < times[0] < history.elections[1].writes_stopped_at < times[1]
     assert history.elections[1].winner == members.addresses[0]
     assert 0 < scanned < WRITES_PER_TERM / 5

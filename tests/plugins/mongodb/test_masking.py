@@ -8,11 +8,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from plugins.mongodb.maintenance.current_op import is_internal, parse_operation
-from plugins.mongodb.masking import NESTING_OPERATORS, QUERY_PARTS, format_query, mask_log_line
+from plugins.mongodb.masking import NESTING_OPERATORS, QUERY_FIELDS, format_query, mask_log_line
 from tests.plugins.mongodb.test_log import FAILED, SLOW
 
 ENTRY = {"opid": 7, "connectionId": 3, "client": "10.0.1.1:5", "ns": "vault.items", "command": {"find": "items"}}
-KEYS = st.sampled_from([*sorted(NESTING_OPERATORS), *QUERY_PARTS, "$in", "$truncated", "comment", "login"])
+KEYS = st.sampled_from([*sorted(NESTING_OPERATORS), *QUERY_FIELDS, "$in", "$truncated", "comment", "login"])
 VALUES = st.recursive(
     st.sampled_from(["hunter2", "$hunter2", 424242]),
     lambda inner: st.lists(inner, max_size=2) | st.dictionaries(KEYS, inner, max_size=3),
@@ -74,7 +74,7 @@ def test_internal_operations_are_recognized(fields: dict[str, Any]) -> None:
 )
 def test_commands_are_classified(command: dict[str, Any], may_write: bool, is_protected: bool) -> None:
     operation = parse_operation(ENTRY | {"command": command}, "process")
-    assert (operation.may_write, bool(operation.protection)) == (may_write, is_protected)
+    assert (operation.may_write, bool(operation.protection_reason)) == (may_write, is_protected)
     assert "hunter2" not in repr(operation)
 
 

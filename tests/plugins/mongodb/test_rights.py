@@ -6,7 +6,7 @@ from unittest.mock import AsyncMock
 
 from pymongo.errors import OperationFailure, PyMongoError
 
-from plugins.mongodb.rights import UserGrants, check_monitor_right, check_operator_rights, read_grants
+from plugins.mongodb.rights import UserGrants, check_monitoring_rights, check_operator_rights, read_grants
 
 
 def allows(db: str, *actions: str) -> dict[str, Any]:
@@ -38,7 +38,7 @@ def test_a_lacking_role_is_told_with_the_command_that_grants_it_where_the_user_i
 
 
 def test_a_set_that_asks_for_a_login_and_gets_none_is_told_with_the_mend() -> None:
-    right = check_monitor_right("", None)
+    right = check_monitoring_rights("", None)
     assert (right.granted, right.mend) == (False, "add username and password to [replica_set]")
 
 
@@ -47,7 +47,7 @@ def test_without_an_operator_nothing_is_known_and_nothing_failed() -> None:
 
 
 def test_who_cannot_be_asked_is_not_taken_for_one_who_may() -> None:
-    right = check_monitor_right("monitor", OperationFailure("Authentication failed."))
+    right = check_monitoring_rights("monitor", OperationFailure("Authentication failed."))
     assert right.granted is False
     assert "Authentication failed." in right.says
 

@@ -26,7 +26,7 @@ from console.tui.app import Console
 from console.tui.screens.plan.screen import CONFIRM_DELAY_S
 from console.tui.themes import ThemeLibrary
 from plugins.mongodb.client import Login
-from plugins.mongodb.roles import make_set_permission
+from plugins.mongodb.roles import make_replica_set_permission
 from tests.change.maintenance.planning import make_plan, read_refusals
 from tests.cli.effects import Screens
 from tests.plugins.support.mongod_set import HOST, KEY, MongodSet, free_ports, mongod_set
@@ -69,7 +69,9 @@ class Database:
         self.members, self.state_dir, self.stack = members, home / "state", stack
         self.threads = stack.enter_context(ThreadPoolExecutor())
         self.root = stack.enter_context(members.client(members.ports[0]))
-        roles = make_set_permission(Use.ADMINISTRATOR, Login(username="monitor"), Login(username="operator"), {}, True)
+        roles = make_replica_set_permission(
+            Use.ADMINISTRATOR, Login(username="monitor"), Login(username="operator"), {}, True
+        )
         typed(roles.text, KEY, lambda name, command: self.root[name].command(command))
         self.root.admin.command("createUser", "app", pwd=KEY, roles=["readWriteAnyDatabase"])
         client = pymongo.MongoClient(members.uri(), username="app", password=KEY, retryReads=False, retryWrites=False)

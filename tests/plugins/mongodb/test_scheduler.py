@@ -12,7 +12,7 @@ from pymongo.errors import OperationFailure
 from console.cluster.snapshot import MissingPrivilege, Rollback
 from plugins.mongodb.measurements import read_commit_point, read_rollback
 from plugins.mongodb.release import get_end_of_life
-from plugins.mongodb.scheduler import Measurement, MeasurementScheduler, Results
+from plugins.mongodb.scheduler import Measurement, MeasurementResults, MeasurementScheduler
 
 
 class Counter:
@@ -25,7 +25,7 @@ class Counter:
             read=self.read, subject=subject, max_age_s=complete_s, is_urgent=None, urgent_interval_s=0
         )
 
-    async def read(self, client: Any, results: Results) -> None:
+    async def read(self, client: Any, results: MeasurementResults) -> None:
         self.runs += 1
         if self.error:
             raise self.error
@@ -74,7 +74,7 @@ async def test_the_wait_is_that_of_the_oldest_write_in_this_term(oldest: int, te
     async def find_one(*_: object) -> dict[str, datetime]:
         return {"wall": at(oldest)}
 
-    results = Results()
+    results = MeasurementResults()
     results.hello = {"isWritablePrimary": True}
     results.status = {
         "date": at(100),
@@ -102,7 +102,7 @@ SUMMARY = {
     ("transition", "log", "expected"),
     [
         ("", [], None),
-        ("rollback", [SUMMARY | {"attr": {}}], Rollback(at=at(40), time_known=False)),
+        ("rollback", [SUMMARY | {"attr": {}}], Rollback(at=at(40), is_time_known=False)),
         ("stepUp", [SUMMARY], Rollback(at=at(90), writes=52, collections=("shop.orders",))),
     ],
 )
@@ -110,7 +110,7 @@ async def test_a_higher_rollback_id_alone_is_no_proof(transition: str, log: list
     async def command(*_: object) -> dict[str, list[str]]:
         return {"log": [json.dumps(line, separators=(",", ":")) for line in log]}
 
-    results = Results()
+    results = MeasurementResults()
     results.status = {"myState": 2}
     metrics = {"repl": {"stateTransition": {"lastStateTransition": transition}}}
     results.server_status = {"repl": {"rbid": 2}, "metrics": metrics, "localTime": at(100), "uptime": 60}

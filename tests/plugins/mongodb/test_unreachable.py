@@ -6,7 +6,7 @@ import pytest
 
 from console.cluster.snapshot import Health
 from plugins.mongodb.client import Login
-from plugins.mongodb.member import MemberWatch
+from plugins.mongodb.member import MemberWatcher
 
 TLS = "connection closed before any answer: the member may require TLS: add tls=true in `uri`"
 
@@ -24,7 +24,7 @@ async def test_tls_is_suggested_only_if_the_port_closes_connections_and_no_other
 ) -> None:
     listener = await asyncio.start_server(lambda reader, writer: writer.close(), "127.0.0.1", 0)
     port = listener.sockets[0].getsockname()[1] if listens else unused_port
-    watch = MemberWatch(f"127.0.0.1:{port}", {}, Login(), 1.5, lambda view: None, lambda: others_answer)
+    watch = MemberWatcher(f"127.0.0.1:{port}", {}, Login(), 1.5, lambda view: None, lambda: others_answer)
     try:
         itself = (await watch.refresh()).itself
         assert (itself.health, itself.reason) == (health, reason)
@@ -35,7 +35,7 @@ async def test_tls_is_suggested_only_if_the_port_closes_connections_and_no_other
 
 async def test_a_stop_during_the_first_read_ends_the_watch_without_another_wait(unused_port: int) -> None:
     address = f"127.0.0.1:{unused_port}"
-    watch = MemberWatch(address, {}, Login(), 1.5, lambda view: None, lambda: False, interval_s=3600)
+    watch = MemberWatcher(address, {}, Login(), 1.5, lambda view: None, lambda: False, interval_s=3600)
     polling = asyncio.create_task(watch.poll())
     await asyncio.sleep(0)
     watch.stop()

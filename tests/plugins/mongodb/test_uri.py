@@ -69,14 +69,14 @@ def test_a_uri_that_cannot_be_used_is_refused_in_one_sentence(uri: str, says: st
 
 def test_a_user_with_a_password_does_not_log_in_by_the_certificate_of_the_uri() -> None:
     options = parse(f"mongodb://a/?{X509}").options
-    assert Login().apply_to(options)["authmechanism"] == "MONGODB-X509"
-    by_password = Login(username="ann", password=Secret("s")).apply_to(options)
+    assert Login().apply_to_options(options)["authmechanism"] == "MONGODB-X509"
+    by_password = Login(username="ann", password=Secret("s")).apply_to_options(options)
     assert by_password == {"tls": "true", "username": "ann", "password": "s"}
 
 
 def test_a_user_may_have_a_certificate_of_its_own() -> None:
     options = parse("mongodb://a/?authSource=ops").options
-    assert Login(certificate_key_file="/own.pem").apply_to(options) == {
+    assert Login(certificate_key_file="/own.pem").apply_to_options(options) == {
         "authmechanism": "MONGODB-X509",
         "tlscertificatekeyfile": "/own.pem",
     }

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from console.cluster.snapshot import Health, Result, Snapshot
+from console.cluster.snapshot import Health, Snapshot, SuccessState
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
@@ -106,11 +106,11 @@ async def until(session: Session, holds: Callable[[Snapshot], object]) -> Snapsh
 
 
 def writes_succeed(snapshot: Snapshot) -> bool:
-    return snapshot.service.writes.result is Result.YES
+    return snapshot.service.writes.result is SuccessState.YES
 
 
 def caused_by(code: str) -> Callable[[Snapshot], bool]:
-    return lambda snapshot: snapshot.service.writes.failing and snapshot.findings[0].code == code
+    return lambda snapshot: snapshot.service.writes.is_failing and snapshot.findings[0].code == code
 
 
 @pytest.mark.parametrize("numbers", [(0,), (1, 2)])
@@ -136,7 +136,7 @@ async def test_stopped_replication_is_seen_without_a_probe(
         with site.fail_point("stopReplProducer", *numbers):
             site.write()
             snapshot = await until(session, lambda s: any(f.code == "writes-stalled" for f in s.findings))
-            assert snapshot.service.writes.failing is failing
+            assert snapshot.service.writes.is_failing is failing
 
 
 async def test_the_probe_sends_no_write_while_one_hangs(site: Site) -> None:
@@ -179,7 +179,7 @@ async def test_the_connection_limit_is_seen_by_an_open_console_and_by_a_new_one(
             stack.callback(asyncio.create_task(leak(stack)).cancel)
             await until(session, caused_by("connections-used-up"))
             async with Session.open(session.file, site.home / "state", read_only=True) as new:
-                assert (await until(new, caused_by("connections-used-up"))).service.writes.result is Result.PARTLY
+                assert (await until(new, caused_by("connections-used-up"))).service.writes.result is SuccessState.PARTLY
         await until(session, writes_succeed)
 
 

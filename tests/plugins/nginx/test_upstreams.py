@@ -4,9 +4,15 @@ import pytest
 
 from console.cluster.snapshot import Admin
 from console.ports.protocols import Refused
-from plugins.nginx.edits import format_server_line, with_admin_state, with_server, with_weight, without_server
+from plugins.nginx.edits import (
+    add_server_line,
+    format_server_line,
+    remove_server_line,
+    set_admin_state,
+    set_server_weight,
+)
 from plugins.nginx.pools import make_backend
-from plugins.nginx.upstreams import ParseError, ServerLine, Upstream, parse_upstreams, split_dump
+from plugins.nginx.upstreams import ParseError, ServerLine, Upstream, parse_upstreams, split_config_dump
 
 MAIN = "/etc/nginx/nginx.conf"
 
@@ -28,8 +34,8 @@ def test_servers_are_read_with_their_parameters() -> None:
         40,
         "max_fails=2 max_conns=40",
     )
-    assert (other.address, other.weight, other.max_connections, other.backup) == ("b.example:80", 1, None, True)
-    assert not one.down
+    assert (other.address, other.weight, other.max_connections, other.is_backup) == ("b.example:80", 1, None, True)
+    assert not one.is_down
 
 
 def test_what_only_looks_like_a_server_is_none() -> None:
@@ -83,13 +89,13 @@ def test_a_file_that_includes_itself_ends() -> None:
 
 def test_a_dump_is_taken_apart_into_its_files() -> None:
     dump = f"# configuration file {MAIN}:\nevents {{}}\n\n# configuration file /etc/nginx/conf.d/a.conf:\nx;\n"
-    assert list(split_dump(dump)) == [MAIN, "/etc/nginx/conf.d/a.conf"]
-    assert split_dump(dump)["/etc/nginx/conf.d/a.conf"] == "x;\n"
+    assert list(split_config_dump(dump)) == [MAIN, "/etc/nginx/conf.d/a.conf"]
+    assert split_config_dump(dump)["/etc/nginx/conf.d/a.conf"] == "x;\n"
 
 
 def test_what_is_no_configuration_says_where() -> None:
     with pytest.raises(ParseError, match="nginx -T printed no configuration file"):
-        split_dump("nonsense")
+        split_config_dump("nonsense")
     with pytest.raises(ParseError, match="unclosed quote in line 2"):
         read("\nset $x 'a;")
 
@@ -104,13 +110,13 @@ def test_what_is_no_configuration_says_where() -> None:
     ],
 )
 def test_a_server_is_taken_down_and_put_back_and_all_else_stays(text: str, down: str) -> None:
-    assert with_admin_state(text, line(text), Admin.MAINT) == down
-    assert with_admin_state(text, line(text), Admin.READY) == text
-    back = with_admin_state(down, line(down), Admin.READY)
+    assert set_admin_state(text, line(text), Admin.MAINT) == down
+    assert set_admin_state(text, line(text), Admin.READY) == text
+    back = set_admin_state(down, line(down), Admin.READY)
     assert "".join(back.split()) == "".join(text.split())
-    drained = with_admin_state(down, line(down), Admin.DRAIN)
-    assert (line(drained).down, line(drained).drained, line(drained).options) == (False, True, "")
-    assert with_admin_state(drained, line(drained), Admin.MAINT).split() == down.split()
+    drained = set_admin_state(down, line(down), Admin.DRAIN)
+    assert (line(drained).is_down, line(drained).is_draining, line(drained).options) == (False, True, "")
+    assert set_admin_state(drained, line(drained), Admin.MAINT).split() == down.split()
 
 
 @pytest.mark.parametrize(
@@ -151,13 +157,13 @@ def test_a_new_server_gets_no_route_of_another() -> None:
 )
 def test_a_weight_is_written_where_it_stands_or_behind_the_address(before: str, after: str) -> None:
     text = f"upstream app {{ {before} server b:1 weight=100; }}"
-    assert with_weight(text, line(text), 7) == text.replace(before, after)
+    assert set_server_weight(text, line(text), 7) == text.replace(before, after)
 
 
 def test_a_deleted_server_takes_its_line_with_it_and_a_comment_stays() -> None:
     text = "upstream app {\n    server a:1;\n    server b:1; # rack b\n}\n"
-    assert without_server(text, line(text, 0)) == "upstream app {\n    server b:1; # rack b\n}\n"
-    assert without_server(text, line(text, 1)) == "upstream app {\n    server a:1;\n     # rack b\n}\n"
+    assert remove_server_line(text, line(text, 0)) == "upstream app {\n    server b:1; # rack b\n}\n"
+    assert remove_server_line(text, line(text, 1)) == "upstream app {\n    server a:1;\n     # rack b\n}\n"
 
 
 @pytest.mark.parametrize(
@@ -172,13 +178,13 @@ def test_a_deleted_server_takes_its_line_with_it_and_a_comment_stays() -> None:
     ],
 )
 def test_a_new_server_stands_behind_the_last_as_that_is_written(text: str, added: str) -> None:
-    assert with_server(text, line(text), "server c:1 down;") == added
+    assert add_server_line(text, line(text), "server c:1 down;") == added
 
 
 def test_in_an_included_file_without_a_last_newline_it_gets_a_line_of_its_own() -> None:
     included = "server a:1;"
     last = parse_upstreams({MAIN: "upstream app { include x.conf; }", "/etc/nginx/x.conf": included})["app"].servers[-1]
-    assert with_server(included, last, "server c:1 down;") == "server a:1;\nserver c:1 down;"
+    assert add_server_line(included, last, "server c:1 down;") == "server a:1;\nserver c:1 down;"
 
 
 def test_a_new_server_is_in_maintenance_with_the_parameters_of_the_others() -> None:

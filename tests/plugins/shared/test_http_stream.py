@@ -5,7 +5,7 @@ import pytest
 from console.cluster.snapshot import Health
 from console.ports.plugins import Context
 from plugins._shared.http.settings import RequestError
-from plugins.http import HTTP, CheckClient, CheckSettings
+from plugins.http import HTTP, CheckSettings, HealthCheckClient
 from tests.plugins.support.http_server import read_request, serving
 
 LARGE = b"x" * 100_000
@@ -19,7 +19,7 @@ async def said(sent: bytes, seen: list[bytes] | None = None, **settings: str) ->
         writer.write(sent)  # type: ignore[attr-defined]
 
     async with serving(send) as port:
-        answer = await CheckClient(CheckSettings(**settings)).request("GET", "127.0.0.1", port, accept="*/*")
+        answer = await HealthCheckClient(CheckSettings(**settings)).request("GET", "127.0.0.1", port, accept="*/*")
     return answer.status, answer.get_body()
 
 

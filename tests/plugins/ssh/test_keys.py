@@ -35,7 +35,7 @@ def encrypt(path: Path) -> None:
 
 async def offered(keys: KeySources) -> list[bytes]:
     async with keys.load() as offer:
-        return [pair.key_public_data for pair in offer.pairs]
+        return [pair.key_public_data for pair in offer.key_pairs]
 
 
 async def test_keys_are_offered_in_the_order_of_openssh(tmp_path: Path, agent: Agent) -> None:

@@ -5,7 +5,7 @@ import socket
 import pytest
 
 from console.ports.protocols import ShellError
-from plugins.ssh.target import Hop
+from plugins.ssh.target import JumpHost
 from tests.plugins.support.ssh_server import Network, refusal
 
 
@@ -93,18 +93,18 @@ async def test_jump_hosts_that_lead_in_a_circle_are_refused(network: Network) ->
 @pytest.mark.parametrize(
     ("text", "hop"),
     [
-        ("db1", Hop("db1")),
-        ("root@db1", Hop("db1", "root")),
-        ("root@db1:2222", Hop("db1", "root", 2222)),
-        ("[::1]:2222", Hop("::1", "", 2222)),
-        ("[::1]", Hop("::1")),
-        ("fe80::1", Hop("fe80::1")),
+        ("db1", JumpHost("db1")),
+        ("root@db1", JumpHost("db1", "root")),
+        ("root@db1:2222", JumpHost("db1", "root", 2222)),
+        ("[::1]:2222", JumpHost("::1", "", 2222)),
+        ("[::1]", JumpHost("::1")),
+        ("fe80::1", JumpHost("fe80::1")),
     ],
 )
-def test_a_jump_host_is_written_as_openssh_writes_it(text: str, hop: Hop) -> None:
-    assert Hop.parse(text) == hop
+def test_a_jump_host_is_written_as_openssh_writes_it(text: str, hop: JumpHost) -> None:
+    assert JumpHost.parse(text) == hop
 
 
 def test_a_jump_host_with_a_port_that_is_none_is_refused() -> None:
     with pytest.raises(ShellError, match=r"expected \[user@\]host\[:port\]"):
-        Hop.parse("db1:ssh")
+        JumpHost.parse("db1:ssh")

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from console.api import Context, Health, NodeLine, ReasonCode, Refused, Unclear, classify
-from console.cluster.snapshot import Result
+from console.cluster.snapshot import SuccessState
 from console.ports.prober import Prober
 from plugins._shared.http.api import ApiClient, ApiSettings
 from plugins.haproxy import HAProxy
@@ -157,11 +157,11 @@ async def test_a_probe_behind_a_silent_host_is_not_measured_and_moves_to_another
     async with serving(answer(b"{}")) as port:
         probe = URLProbe(URLProbe.Settings(url=f"http://{SHOP}:{port}/", deadline_s=2), make_context(network))
         prober = Prober("shop", "", probe)
-        assert (await prober.measure(counted=True)).result is Result.YES
+        assert (await prober.measure(counted=True)).result is SuccessState.YES
         first.connections[0]._transport.pause_reading()
         result = await prober.measure(counted=True)
-        assert (result.result, result.failure) == (Result.NOT_MEASURED, None)
-        assert (await prober.measure(counted=True)).result is Result.YES
+        assert (result.result, result.failure) == (SuccessState.NOT_MEASURED, None)
+        assert (await prober.measure(counted=True)).result is SuccessState.YES
     assert second.destinations
 
 
@@ -204,8 +204,8 @@ async def test_a_member_with_tls_is_verified_and_never_down_without_its_tunnel(
     options = ["--tlsMode=requireTLS", f"--tlsCertificateKeyFile={certificate}", f"--tlsCAFile={ca_file}"]
     with mongod_set(tmp_path, server=[*options, "--tlsAllowConnectionsWithoutCertificates"], tlsCAFile=ca_file) as real:
         uri = f"mongodb://{APP}:{real.ports[0]}/?tlsCAFile={ca_file}"
-        assert (await ReplicaSetDiscovery.read_through(uri, context.tunnel)).answered
-        other_name = await ReplicaSetDiscovery.read_through(uri.replace(APP, SHOP), context.tunnel)
+        assert (await ReplicaSetDiscovery.read_through_tunnel(uri, context.tunnel)).answered
+        other_name = await ReplicaSetDiscovery.read_through_tunnel(uri.replace(APP, SHOP), context.tunnel)
         assert "hostname mismatch" in other_name.notes[0]
         plugin = MongoDB(MongoDB.Settings(uri=uri), context)
         try:

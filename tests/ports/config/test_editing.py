@@ -11,7 +11,7 @@ import pytest
 
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.config.editing import NewNode, save_node
-from console.ports.new_node import draft_node, resolve_host
+from console.ports.new_node import draft_node_table, resolve_host
 from console.ports.plugins import PluginLoader
 from tests.plugins.shared.test_inventory import ScriptedShell
 
@@ -29,7 +29,7 @@ service = { plugin = "systemd", unit = "mongod" }
 
 
 def draft(path: Path, host: str = "db4") -> NewNode:
-    return draft_node(ClusterFile.read(path, PluginLoader(())), "member", host, "")
+    return draft_node_table(ClusterFile.read(path, PluginLoader(())), "member", host, "")
 
 
 @pytest.fixture
@@ -47,7 +47,7 @@ def path(tmp_path: Path) -> Path:
     ],
 )
 def test_no_setting_of_a_new_node_controls_another_one(path: Path, host: str, expected: dict[str, Any]) -> None:
-    assert tomllib.loads(draft(path, host).lines)["nodes"] == [{**expected, "roles": ["member"]}]
+    assert tomllib.loads(draft(path, host).toml_text)["nodes"] == [{**expected, "roles": ["member"]}]
 
 
 @pytest.mark.parametrize(

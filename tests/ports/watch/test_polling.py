@@ -10,7 +10,7 @@ from typing import cast
 
 import pytest
 
-from console.cluster.base.freshness import NOT_READ_YET
+from console.cluster.base.freshness import NOT_READ_YET_REASON
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.observed import STALE_AFTER_INTERVALS
@@ -22,7 +22,7 @@ from console.ports.watch import polling as watching
 from console.ports.watch.attention import IDLE_AFTER_S, BalancerChecks
 from console.ports.watch.pace import AdaptiveInterval, strip_measurements
 from console.ports.watch.polling import Poller
-from console.ports.watch.source import HEALTH_BACKOFF_FACTOR, Source
+from console.ports.watch.source import HEALTH_BACKOFF_FACTOR, PolledSource
 from tests.cluster.pictures import calm, with_member
 
 LAYOUT = Layout(
@@ -120,12 +120,12 @@ async def test_old_data_is_read_again_as_soon_as_a_change_is_planned(monkeypatch
         await watch.refresh()
         check.servers.clear()
         check.asked.clear()
-        watch.note_plan("app1")
+        watch.record_planning("app1")
         await asyncio.sleep(0.05)
         assert check.servers == []  # it is fresh
         now_s = watching.time.monotonic
         monkeypatch.setattr(watching.time, "monotonic", lambda: now_s() + 1500.0)
-        watch.note_plan("app1")
+        watch.record_planning("app1")
         await check.asked.wait()
 
 
@@ -158,7 +158,7 @@ def test_a_source_is_read_less_often_while_nothing_changes(monkeypatch: pytest.M
     assert pace.interval_s == 1.0
     now_s[0] = 60.0
     assert pace.interval_s == 2.0
-    pace.note_change()
+    pace.record_change()
     assert pace.interval_s == 1.0
 
 
@@ -178,7 +178,7 @@ async def test_a_shorter_interval_also_shortens_a_wait_that_has_begun() -> None:
         reads += 1
         return HealthView(server="app1", health=Health.UP)
 
-    source = Source(look, HealthView(server="app1", health=Health.UNKNOWN), AdaptiveInterval(1.0, 1.0))
+    source = PolledSource(look, HealthView(server="app1", health=Health.UNKNOWN), AdaptiveInterval(1.0, 1.0))
     async with aclosing(source.poll(lambda _: interval_s)) as views:
         await anext(views)
         second = asyncio.ensure_future(anext(views))
@@ -194,13 +194,13 @@ async def test_a_shorter_interval_also_shortens_a_wait_that_has_begun() -> None:
 async def test_the_service_of_a_member_that_fails_is_read_at_once(
     monkeypatch: pytest.MonkeyPatch, down_at_the_start: bool
 ) -> None:
-    unread = with_member(calm(), "db1", health=Health.UNKNOWN, reason=NOT_READ_YET)
+    unread = with_member(calm(), "db1", health=Health.UNKNOWN, reason=NOT_READ_YET_REASON)
     failed = with_member(calm(), "db2", health=Health.DOWN)
     snapshots = [failed] if down_at_the_start else [unread, calm(), failed]
     watch = Poller(PluginInstances(balancers={}, hosts={}), ObservationStore(LAYOUT), RARELY)
     reads: list[str] = []
     watch._sources = [  # services of two nodes
-        cast("Source", SimpleNamespace(node=name, server="", request_read=partial(reads.append, name)))
+        cast("PolledSource", SimpleNamespace(node=name, server="", request_read=partial(reads.append, name)))
         for name in ("db1", "db2")
     ]
     monkeypatch.setattr(watch, "snapshot", iter(snapshots).__next__)
@@ -215,12 +215,14 @@ def test_less_is_read_while_nothing_needs_attention(monkeypatch: pytest.MonkeyPa
     now_s = [1000.0]
     monkeypatch.setattr("console.ports.watch.attention.time.monotonic", lambda: now_s[0])
     watch = Poller(PluginInstances(balancers={}, hosts={}), ObservationStore(LAYOUT), RARELY)
-    source = cast("Source", SimpleNamespace(node="", server="", background=False, pace=AdaptiveInterval(2.0, 2.0)))
+    source = cast(
+        "PolledSource", SimpleNamespace(node="", server="", background=False, pace=AdaptiveInterval(2.0, 2.0))
+    )
     now_s[0] += IDLE_AFTER_S - 1
     assert (watch.metrics_interval_s, watch._get_interval_s(source)) == (1.0, 2.0)
     now_s[0] += 1
     assert (watch.metrics_interval_s, watch._get_interval_s(source)) == (5.0, 3.0)
-    watch.note_user_activity()
+    watch.record_user_activity()
     assert (watch.metrics_interval_s, watch._get_interval_s(source)) == (1.0, 2.0)
 
 

@@ -5,7 +5,7 @@ import asyncio
 from console.cluster.snapshot import Health
 from console.cluster.views import HostView
 from console.ports.watch.pace import AdaptiveInterval
-from console.ports.watch.source import Source
+from console.ports.watch.source import PolledSource
 
 
 async def test_a_source_that_may_begin_late_is_read_at_once_on_request() -> None:
@@ -15,7 +15,7 @@ async def test_a_source_that_may_begin_late_is_read_at_once_on_request() -> None
         reads.append("host")
         return HostView(node="db1", health=Health.UP)
 
-    source = Source(look, HostView(node="db1", health=Health.UNKNOWN), AdaptiveInterval(9, 9), background=True)
+    source = PolledSource(look, HostView(node="db1", health=Health.UNKNOWN), AdaptiveInterval(9, 9), background=True)
     first = asyncio.ensure_future(anext(source.poll(lambda _: 9.0)))
     for _ in range(5):
         await asyncio.sleep(0)

@@ -5,9 +5,9 @@ from typing import NamedTuple
 
 TIERS = ("balancer", "app", "replica_set")
 """The path of a request."""
-FRAME_HEIGHT = 2
+PANEL_BORDER_HEIGHT = 2
 MIN_GRAPH_HEIGHT = 4
-SHRINK_DELAY_S = 10.0
+PANEL_SHRINK_DELAY_S = 10.0
 """A part that needs fewer lines keeps its height for this time: each new height costs a new layout of the screen."""
 
 
@@ -21,13 +21,13 @@ class HeightStabilizer:
     def get_height(self, name: str, needed: int, now_s: float) -> int:
         """The lines for a part, at a second of the monotonic clock."""
         lines, needed_s = self._heights.get(name, (0, now_s))
-        if needed < lines and now_s - needed_s < SHRINK_DELAY_S:
+        if needed < lines and now_s - needed_s < PANEL_SHRINK_DELAY_S:
             return lines
         self._heights[name] = needed, now_s
         return needed
 
 
-class PartSize(NamedTuple):
+class PanelSize(NamedTuple):
     """One part of the screen; a part without room for `min_height` lines is hidden."""
 
     name: str
@@ -44,12 +44,20 @@ def compute_wide_layout(room: int, lines: Mapping[str, int], findings: int, grid
     """
     tiers = max(lines[tier] for tier in TIERS)
     parts = [
-        PartSize("tiers", min(tiers, 7), min(tiers, max(7, room // 2))),
-        *([PartSize("findings", min(findings, 3) + FRAME_HEIGHT, findings + FRAME_HEIGHT)] if findings else []),
-        *([PartSize("grid", min(grid, 5) + FRAME_HEIGHT, min(grid + FRAME_HEIGHT, room // 3))] if grid else []),
-        PartSize("below", 7, max(9, min(lines["node"], room // 3))),
-        PartSize("trends", 7, 9, expands=True),
-        PartSize("domains", 3 + FRAME_HEIGHT, 3 + FRAME_HEIGHT),
+        PanelSize("tiers", min(tiers, 7), min(tiers, max(7, room // 2))),
+        *(
+            [PanelSize("findings", min(findings, 3) + PANEL_BORDER_HEIGHT, findings + PANEL_BORDER_HEIGHT)]
+            if findings
+            else []
+        ),
+        *(
+            [PanelSize("grid", min(grid, 5) + PANEL_BORDER_HEIGHT, min(grid + PANEL_BORDER_HEIGHT, room // 3))]
+            if grid
+            else []
+        ),
+        PanelSize("below", 7, max(9, min(lines["node"], room // 3))),
+        PanelSize("trends", 7, 9, expands=True),
+        PanelSize("domains", 3 + PANEL_BORDER_HEIGHT, 3 + PANEL_BORDER_HEIGHT),
     ]
     heights = allocate_heights(room, parts)
     return {"findings": 0, "grid": 0} | heights | dict.fromkeys(TIERS, heights["tiers"])
@@ -60,13 +68,13 @@ def compute_narrow_layout(
 ) -> dict[str, int]:
     """The parts one below the other, without frames; the table with the focus is hidden last, as keys act on it."""
     parts = [
-        PartSize("replica_set", lines["replica_set"], lines["replica_set"]),
-        *([PartSize("findings", 2, max(2, 1 + min(findings, room // 4)))] if findings else []),
-        PartSize("balancer", lines["balancer"], lines["balancer"]),
-        PartSize("app", min(lines["app"], 5), lines["app"]),
-        *([PartSize("grid", min(grid, 5), min(grid, room // 4))] if grid else []),
-        PartSize("below", 1, 3, expands=True),
-        PartSize("trends", 1, MIN_GRAPH_HEIGHT),
+        PanelSize("replica_set", lines["replica_set"], lines["replica_set"]),
+        *([PanelSize("findings", 2, max(2, 1 + min(findings, room // 4)))] if findings else []),
+        PanelSize("balancer", lines["balancer"], lines["balancer"]),
+        PanelSize("app", min(lines["app"], 5), lines["app"]),
+        *([PanelSize("grid", min(grid, 5), min(grid, room // 4))] if grid else []),
+        PanelSize("below", 1, 3, expands=True),
+        PanelSize("trends", 1, MIN_GRAPH_HEIGHT),
     ]
     heights = allocate_heights(room, sorted(parts, key=lambda part: part.name != focused))
     if 1 < heights["trends"] < MIN_GRAPH_HEIGHT:  # one line, as there is no room for graphs
@@ -75,7 +83,7 @@ def compute_narrow_layout(
     return {"findings": 0, "grid": 0, "domains": 0} | heights | {"tiers": sum(heights[tier] for tier in TIERS)}
 
 
-def allocate_heights(room: int, parts: Sequence[PartSize]) -> dict[str, int]:
+def allocate_heights(room: int, parts: Sequence[PanelSize]) -> dict[str, int]:
     """Give each part its minimum height, in this order, then its preferred height."""
     heights = dict.fromkeys((part.name for part in parts), 0)
     for part in parts:

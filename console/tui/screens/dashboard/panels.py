@@ -11,32 +11,32 @@ from textual.content import Content
 from console.cluster.analysis.serving import group_by_state
 from console.cluster.assessment.topology import list_domains, sort_by_domain
 from console.cluster.assessment.verdict import Condition
-from console.cluster.base.times import format_clock
+from console.cluster.base.times import format_time_of_day
 from console.cluster.history.samples import RETENTION_S, SAMPLE_INTERVAL_S
 from console.cluster.history.series import Series, make_cluster_series
 from console.cluster.snapshot import Admin, AppServer, Health, Snapshot
 from console.tui.feed import Feed
 from console.tui.runbook_driver import RunbookDriver
-from console.tui.screens.dashboard.layout import FRAME_HEIGHT, MIN_GRAPH_HEIGHT
+from console.tui.screens.dashboard.layout import MIN_GRAPH_HEIGHT, PANEL_BORDER_HEIGHT
 from console.tui.screens.dashboard.running import draw_current_run
 from console.tui.screens.dashboard.tables import MIN_SERVERS_FOR_GRID
 from console.tui.screens.dashboard.text import FindingsText, draw_events_panel
 from console.tui.terminal.glyphs import CharacterSet
 from console.tui.view import View
-from console.tui.widgets.chart import EVENT_MARK, draw_sparkline, draw_trend, format_latest_value
+from console.tui.widgets.chart import EVENT_MARKER_SYMBOL, draw_sparkline, draw_trend, format_latest_value
 from console.tui.widgets.panel import Panel, PanelContent
 from console.tui.widgets.styled_text import BOLD, CHANGING, MUTED, UNKNOWN, UP, WARN, Cell, line, paragraph
-from console.tui.widgets.symbols import HEALTH_CELLS, format_domain_loss
+from console.tui.widgets.symbols import CELL_BY_HEALTH, format_domain_failure_impact
 
-GRAPH_GAP = 3
+COLUMNS_BETWEEN_GRAPHS = 3
 """Columns between two graphs."""
 MIN_SPARKLINE_WIDTH = 4
-MARKED_EVENT_KINDS = ("admin", "weight", "reload", "primary", "config", "lease")
+CHART_MARKER_EVENT_KINDS = ("admin", "weight", "reload", "primary", "config", "lease")
 """The kinds of events that are marked below the graphs: changes by operators, and new Primaries."""
 HEALTHY_REDRAW_INTERVAL_S = 20.0
 """How often the trends of a healthy cluster change: the bytes count on a slow line."""
 NO_DOMAIN_LABEL = "no domain"
-GRID_TITLE = "APP SERVERS BY FAILURE DOMAIN"
+SERVER_GRID_TITLE = "APP SERVERS BY FAILURE DOMAIN"
 MAX_LISTED_NODES = 5
 
 
@@ -47,7 +47,7 @@ def fill_panels(
     snapshot = feed.snapshot
     if snapshot is None:
         return
-    frame = FRAME_HEIGHT if screen.has_class("wide") else 0
+    frame = PANEL_BORDER_HEIGHT if screen.has_class("wide") else 0
     braille = "⣿" not in getattr(screen.app, "charset", CharacterSet()).unsupported
     findings_height, below = heights["findings"] - (frame or 1), heights["below"]
     now_panel = screen.query_one("#now", Panel)
@@ -60,18 +60,21 @@ def fill_panels(
     events_height = below - now_height - (frame or 1)
     samples = feed.chart_samples
     sample_key = frame, feed.charts.revision, samples[-1].at_s if samples else None
-    marked_at = next((at for at, change in feed.events if change.kind in MARKED_EVENT_KINDS), None)
+    marked_at = next((at for at, change in feed.events if change.kind in CHART_MARKER_EVENT_KINDS), None)
     cache_keys = {
         "trends": (*sample_key, heights["trends"], marked_at, feed.verdict and feed.verdict.condition),
         "domains": (*sample_key, snapshot.tolerance, feed.verdict),
     }
     parts: dict[str, Callable[[int], PanelContent]] = {
         "findings": lambda width: findings.with_width(width).draw_panel(max(1, findings_height)),
-        "grid": lambda width: (GRID_TITLE if frame else "", draw_grid(snapshot, width, heights["grid"] - frame)),
+        "grid": lambda width: (
+            SERVER_GRID_TITLE if frame else "",
+            draw_server_grid(snapshot, width, heights["grid"] - frame),
+        ),
         "trends": lambda width: draw_trends(feed, width, heights["trends"] - frame, braille),
         "now": lambda width: running if width == now_width else draw_activity(feed, driver, width),
         "events": lambda width: draw_events_panel(feed.events, width, max(0, events_height), is_replay=feed.is_replay),
-        "domains": lambda _: draw_domain_impact(snapshot),
+        "domains": lambda _: draw_failure_domain_impact(snapshot),
     }
     for name, draw in parts.items():
         screen.query_one(f"#{name}", Panel).set_content(draw, cache_keys.get(name))
@@ -92,13 +95,16 @@ def draw_trends(feed: Feed, width: int, height: int, braille: bool) -> PanelCont
         curves = (replace(curves[0], title=f"{feed.charts.label}: {curves[0].title}"), *curves[1:])
     if height < MIN_GRAPH_HEIGHT:
         return "", [_draw_sparklines(curves, now_s, width)]
-    graph_width = (width - GRAPH_GAP * (len(curves) - 1)) // len(curves)
-    changed = [(at, change) for at, change in feed.events if change.kind in MARKED_EVENT_KINDS]
-    marks = [samples[-1].at_s - (feed.newest_time - at).total_seconds() for at, _ in changed]
+    graph_width = (width - COLUMNS_BETWEEN_GRAPHS * (len(curves) - 1)) // len(curves)
+    changed = [(at, change) for at, change in feed.events if change.kind in CHART_MARKER_EVENT_KINDS]
+    marks = [samples[-1].at_s - (feed.newest_snapshot_time - at).total_seconds() for at, _ in changed]
     if changed and height > MIN_GRAPH_HEIGHT:
-        title += f"   {EVENT_MARK} {format_clock(changed[0][0], 'minutes', zone=False)} {changed[0][1].message}"
+        title += (
+            f"   {EVENT_MARKER_SYMBOL} "
+            f"{format_time_of_day(changed[0][0], 'minutes', zone=False)} {changed[0][1].message}"
+        )
     columns = [draw_trend(curve, now_s, graph_width, height - 2, braille, marks) for curve in curves]
-    gap = Cell(" " * GRAPH_GAP)
+    gap = Cell(" " * COLUMNS_BETWEEN_GRAPHS)
     lines = [line(*[cell for part in row for cell in (*part, gap)][:-1]) for row in zip(*columns, strict=True)]
     return title if height != MIN_GRAPH_HEIGHT else "", lines
 
@@ -124,7 +130,7 @@ def measure_grid_height(snapshot: Snapshot, width: int) -> int:
     return sum(ceil(size / per_line) for size in sizes.values())
 
 
-def draw_grid(snapshot: Snapshot, width: int, height: int) -> list[Content]:
+def draw_server_grid(snapshot: Snapshot, width: int, height: int) -> list[Content]:
     """One character for each application server, by failure domain; numbers if there is no room for that."""
     if len(snapshot.app_servers) < MIN_SERVERS_FOR_GRID:
         return []
@@ -158,7 +164,7 @@ def _measure_margin(names: Iterable[str]) -> int:
 def get_server_symbol(server: AppServer) -> Cell:
     """The state of a server in one character."""
     if server.health is not Health.UP:
-        return Cell(HEALTH_CELLS[server.health].text[0], HEALTH_CELLS[server.health].style)
+        return Cell(CELL_BY_HEALTH[server.health].text[0], CELL_BY_HEALTH[server.health].style)
     if any(pool.admin is not Admin.READY for pool in server.entries):
         return Cell("▼", CHANGING)
     return Cell("●", MUTED) if server.serving else Cell("▲", WARN)
@@ -180,12 +186,12 @@ def draw_activity(feed: Feed, driver: RunbookDriver, width: int) -> PanelContent
         admins = sorted({str(pool.admin) for pool in server.entries if pool.admin is not Admin.READY})
         message = f"in {' and '.join(admins)}"
         if hold := holds.pop(server.name, None):
-            held = hold.describe(feed.newest_time)
+            held = hold.describe(feed.newest_snapshot_time)
             message = held if admins == [hold.admin] else f"{message}; {held}"
         lines.append(paragraph(Cell(f" {server.name}  ", BOLD), message, width))
     for name, hold in holds.items():
         if hold.stop:
-            lines.append(paragraph(Cell(f" {name}  ", BOLD), hold.describe(feed.newest_time), width))
+            lines.append(paragraph(Cell(f" {name}  ", BOLD), hold.describe(feed.newest_snapshot_time), width))
     if snapshot and any(not pool.known for group in group_by_state(snapshot.app_servers) for pool in group[0].entries):
         lines.append(line(Cell(" ? ", UNKNOWN), "some load balancers do not answer: what is in service is unknown"))
     if snapshot and not snapshot.has_been_read:
@@ -204,7 +210,7 @@ def _list_out_of_service(snapshot: Snapshot) -> list[AppServer]:
     return [server for server in snapshot.app_servers if server.name in names] if names else []
 
 
-def draw_domain_impact(snapshot: Snapshot) -> PanelContent:
+def draw_failure_domain_impact(snapshot: Snapshot) -> PanelContent:
     """What would happen if a failure domain were lost."""
     title, declared = "IF A FAILURE DOMAIN WERE LOST", [domain for domain in list_domains(snapshot) if domain.name]
     if not declared:
@@ -213,7 +219,7 @@ def draw_domain_impact(snapshot: Snapshot) -> PanelContent:
     for domain in declared:
         names = (*domain.balancers, *domain.app_servers, *domain.members)
         nodes = " ".join(names) if len(names) <= MAX_LISTED_NODES else f"{len(names)} nodes"
-        rows.append((domain.name, nodes, format_domain_loss(domain)))
+        rows.append((domain.name, nodes, format_domain_failure_impact(domain)))
     name_width, nodes_width = (max(len(row[column]) for row in rows) + 2 for column in (0, 1))
     return title, [
         line(Cell(f" {name:<{name_width}}", BOLD), Cell(f"{nodes:<{nodes_width}}", MUTED), impact)

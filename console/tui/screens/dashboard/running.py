@@ -22,7 +22,7 @@ from console.tui.widgets.styled_text import (
     line,
     paragraph,
 )
-from console.tui.widgets.symbols import OUTCOME_CELLS
+from console.tui.widgets.symbols import CELL_BY_OUTCOME
 
 if TYPE_CHECKING:
     from console.change.engine.run import Run
@@ -45,7 +45,7 @@ def draw_current_run(feed: Feed, driver: RunbookDriver, width: int) -> list[Cont
     elif lease and (feed.is_replay or not lease.ours):
         lines.append(paragraph(Cell(f" ► {lease.owner}  ", CHANGING), lease.says, width))
     elif run is not None and not driver.is_active:
-        result = OUTCOME_CELLS[run.outcome or Outcome.UNKNOWN]
+        result = CELL_BY_OUTCOME[run.outcome or Outcome.UNKNOWN]
         cells = [Cell(f" {result.text}  ", result.style), Cell(run.plan.title)]
         if reversal := feed.reversal:
             cells += [Cell("   b ", KEY_STYLE), Cell(f"{reversal.action} {reversal.target}")]
@@ -66,13 +66,13 @@ def _draw_progress(feed: Feed, run: "Run", width: int) -> list[Content]:
         lines.append(paragraph("   ", run.events[-1].message, width, MUTED))
     server = feed.snapshot.app_server(run.plan.target) if feed.snapshot else None
     if server is not None and server.sessions and any(pool.admin != "ready" for pool in server.entries):
-        left_s = estimate_drain_s(feed.session.history, server.name)
+        left_s = estimate_drain_time_s(feed.session.history, server.name)
         estimate = f", about {format_duration(left_s)} left" if left_s is not None else ""
         lines.append(line(Cell(f"   {pluralize(server.sessions, 'session')} left{estimate}", BOLD)))
     return lines
 
 
-def estimate_drain_s(samples: Sequence[Sample], server: str) -> float | None:
+def estimate_drain_time_s(samples: Sequence[Sample], server: str) -> float | None:
     """Seconds until a server has no session left, at the rate of the last minute; None if they do not decrease."""
     points = [
         (sample.at_s, entry.sessions)

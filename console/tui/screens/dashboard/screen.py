@@ -20,7 +20,7 @@ from console.tui.nodes_view import NodesView
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.dashboard.layout import TIERS, HeightStabilizer, compute_narrow_layout, compute_wide_layout
 from console.tui.terminal.internals import get_time
-from console.tui.widgets.common import KeyBar, Prompt, TextBlock, redraw_blocks
+from console.tui.widgets.common import KeyBar, Prompt, TextBlock, redraw_text_blocks
 from console.tui.widgets.panel import Panel
 from console.tui.widgets.styled_text import CHANGING, KEY_STYLE, MUTED, Cell, line, paragraph
 from console.tui.widgets.table import Table
@@ -30,8 +30,8 @@ if TYPE_CHECKING:
 
 WIDE_LAYOUT_MIN_WIDTH = 120
 """From this width the tiers are side by side, in frames."""
-WAIT_TICK_INTERVAL_S = 1.0
-SHOW_WAIT_AFTER_S = 3.0
+LOADING_TIMER_INTERVAL_S = 1.0
+LOADING_TIMER_DELAY_S = 3.0
 """From this time the status line shows how long the first snapshot has taken."""
 LOADING_MESSAGE = (
     "Loading the cluster file and its plugins, then reading the state of every node. Nodes that do not answer are "
@@ -66,9 +66,9 @@ class Dashboard(NodesView):
         yield KeyBar("dashboard", "view")
 
     def on_mount(self) -> None:
-        self._wait_timer = self.set_interval(WAIT_TICK_INTERVAL_S, self._update_wait_time)
+        self._wait_timer = self.set_interval(LOADING_TIMER_INTERVAL_S, self._update_wait_time)
         self._feed.change_signal.subscribe(self, self._show)
-        self._driver.change_signal.subscribe(self, lambda _: redraw_blocks(self, "header"))
+        self._driver.change_signal.subscribe(self, lambda _: redraw_text_blocks(self, "header"))
 
     def on_resize(self) -> None:
         self._stabilizer = HeightStabilizer()
@@ -111,20 +111,20 @@ class Dashboard(NodesView):
                 await self._mount_parts()
             for tier, make_table in TABLE_BUILDERS.items():
                 self.query_one(f"#{tier}", Table).show(make_table(snapshot))
-            redraw_blocks(self, "header", "standing")
+            redraw_text_blocks(self, "header", "standing")
             self.query_one(KeyBar).redraw()
             self._arrange()
         lease_run = snapshot.lease.run if snapshot.lease else ""
         shared = (
-            [work.summary for work in self._feed.session.team.list_unfinished_work()] if self._feed.connected else []
+            [work.summary for work in self._feed.session.team.list_unfinished_runs()] if self._feed.connected else []
         )
         if [lease_run, *shared] != self._other_runs:  # a run has continued, ended, or was interrupted
             self._other_runs = [lease_run, *shared]
             self._update_interrupted()
 
     def _update_wait_time(self) -> None:
-        self._waited_s += WAIT_TICK_INTERVAL_S
-        redraw_blocks(self, "standing", "before")
+        self._waited_s += LOADING_TIMER_INTERVAL_S
+        redraw_text_blocks(self, "standing", "before")
 
     def _draw_placeholder(self, width: int) -> list[Content]:
         """Until the first snapshot: the last known state with its age, or an explanation."""
@@ -203,7 +203,7 @@ class Dashboard(NodesView):
 
     def _draw_status(self, width: int) -> list[Content]:
         if self._feed.snapshot is None:
-            waited = f" for {self._waited_s:.0f} s" if self._waited_s >= SHOW_WAIT_AFTER_S else ""
+            waited = f" for {self._waited_s:.0f} s" if self._waited_s >= LOADING_TIMER_DELAY_S else ""
             activity = "reading the recording" if self._feed.is_replay else "connecting"
             return [line(Cell(f" {activity}…{waited}", CHANGING))]
         from console.tui.screens.verdict import draw_verdict

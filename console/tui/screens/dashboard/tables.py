@@ -9,7 +9,7 @@ from console.cluster.snapshot import AppServer, Balancer, Health, Member, Node, 
 from console.presentation.states import classify_member
 from console.tui.widgets.chart import draw_bar
 from console.tui.widgets.styled_text import DOWN, MUTED, UNKNOWN, WARN, Cell, format_duration
-from console.tui.widgets.symbols import HEALTH_CELLS, SPARE_CELL, format_server_state, format_status
+from console.tui.widgets.symbols import CELL_BY_HEALTH, SPARE_NODE_CELL, format_server_state, format_status
 from console.tui.widgets.table_data import Column, LazyRows, Row, TableData
 
 STALE_AFTER_S, STALE_AFTER_INTERVALS = 6.0, 2.0
@@ -17,11 +17,11 @@ STALE_AFTER_S, STALE_AFTER_INTERVALS = 6.0, 2.0
 MAX_BALANCER_COLUMNS = 4
 MIN_SERVERS_FOR_GRID = 200
 """From this number of application servers on, only those that differ have rows; all are shown as one character."""
-NO_VALUE = Cell("-", MUTED)
+NO_VALUE_CELL = Cell("-", MUTED)
 FAILOVER_STYLES = {"holder": "bold", "stopped": WARN, "fault": WARN, "unknown": UNKNOWN}
 LOADING_TEXT = "loading…"
 BAR_WIDTH = 6
-METER_WIDTH = BAR_WIDTH + 6
+USAGE_METER_WIDTH = BAR_WIDTH + 6
 """The width of a bar with its percentage."""
 
 ObservedNode = AppServer | Balancer | Member | SpareMember
@@ -42,7 +42,7 @@ def make_server_table(snapshot: Snapshot) -> TableData:
         return Row(server.name, (*_make_server_cells(server, balancers), *weight, *_format_age(server, show_age)))
 
     # The cells of servers in the same state differ only in numbers.
-    unusual = [group for group in groups if Row("", tuple(_make_server_cells(group[0], balancers))).is_unusual]
+    unusual = [group for group in groups if Row("", tuple(_make_server_cells(group[0], balancers))).has_abnormal_state]
     unusual_keys = {*stale, *(server.name for group in (*unusual, snapshot.spare_servers) for server in group)}
     return TableData(
         "APP SERVERS",
@@ -59,7 +59,7 @@ def make_server_table(snapshot: Snapshot) -> TableData:
         LazyRows([server.name for server in with_spares], make_row),
         "no application servers configured",
         hide_normal_rows=len(servers) >= MIN_SERVERS_FOR_GRID,
-        unusual_keys=frozenset(unusual_keys | reweighted),
+        abnormal_row_keys=frozenset(unusual_keys | reweighted),
     )
 
 
@@ -91,8 +91,10 @@ def _make_balancer_cells(balancer: Balancer, show_failover: bool) -> Iterable[Ce
 
 def format_balancer_state(balancer: Balancer) -> Cell:
     """Its health, or why it takes no clients."""
-    blocked = next((frontend for frontend in balancer.facts.frontends if frontend.blocked), None)
-    return HEALTH_CELLS[balancer.health] if blocked is None else Cell("■ closed" if blocked.closed else "■ full", DOWN)
+    blocked = next((frontend for frontend in balancer.facts.frontends if frontend.is_blocking_clients), None)
+    return (
+        CELL_BY_HEALTH[balancer.health] if blocked is None else Cell("■ closed" if blocked.closed else "■ full", DOWN)
+    )
 
 
 def make_member_table(snapshot: Snapshot) -> TableData:
@@ -136,9 +138,9 @@ def make_node_table(snapshot: Snapshot) -> TableData:
         Column("name", 4, 12),
         Column("host", 9),
         Column("domain", 4, 10, priority=5),
-        Column("load per cpu", METER_WIDTH, align_right=True, priority=6),
-        Column("memory", METER_WIDTH, align_right=True, priority=7),
-        Column("disk", METER_WIDTH, align_right=True, priority=7),
+        Column("load per cpu", USAGE_METER_WIDTH, align_right=True, priority=6),
+        Column("memory", USAGE_METER_WIDTH, align_right=True, priority=7),
+        Column("disk", USAGE_METER_WIDTH, align_right=True, priority=7),
     )
     up = sum(node.health is Health.UP for node in nodes)
     summary = format_ratio(up, len(nodes), "seen", any(node.health is Health.UNKNOWN for node in nodes))
@@ -148,12 +150,12 @@ def make_node_table(snapshot: Snapshot) -> TableData:
 
 def _make_server_cells(server: AppServer, balancers: list[str]) -> Iterable[Cell]:
     yield Cell(server.name)
-    yield HEALTH_CELLS[server.health]
+    yield CELL_BY_HEALTH[server.health]
     for balancer in balancers:
-        yield format_pool_state(server, balancer) if server.entries else SPARE_CELL
+        yield format_pool_state(server, balancer) if server.entries else SPARE_NODE_CELL
     known = any(pool.known for pool in server.entries)
-    yield Cell(str(server.sessions)) if known and server.sessions is not None else NO_VALUE
-    yield NO_VALUE if server.latency_ms is None else Cell(f"{server.latency_ms:.0f}")
+    yield Cell(str(server.sessions)) if known and server.sessions is not None else NO_VALUE_CELL
+    yield NO_VALUE_CELL if server.latency_ms is None else Cell(f"{server.latency_ms:.0f}")
 
 
 def list_balancer_names(servers: Iterable[AppServer]) -> list[str]:
@@ -167,8 +169,8 @@ def format_pool_state(server: AppServer, balancer: str) -> Cell:
     if not pools:
         return Cell("absent", MUTED)
     if not all(pool.known for pool in pools):
-        return HEALTH_CELLS[Health.UNKNOWN]
-    if impaired := [pool for pool in pools if pool.serving and pool.impaired]:
+        return CELL_BY_HEALTH[Health.UNKNOWN]
+    if impaired := [pool for pool in pools if pool.serving and pool.is_impaired]:
         return Cell("■ failing", DOWN) if any(pool.fault for pool in impaired) else Cell("▲ full", WARN)
     states = {format_server_state(pool.admin, pool.check) for pool in pools}
     return states.pop() if len(states) == 1 else Cell("differs", WARN)
@@ -179,37 +181,37 @@ def _make_member_cells(member: Member) -> Iterable[Cell]:
     yield format_status(classify_member(member.state, member.health))
     yield Cell(f"{member.votes}" if member.voting else "none", "" if member.voting else MUTED)
     yield Cell(f"{member.priority:g}")
-    lag = NO_VALUE if member.lag_s is None else Cell(f"{member.lag_s:.0f} s", WARN if member.lag_s > 10 else "")
+    lag = NO_VALUE_CELL if member.lag_s is None else Cell(f"{member.lag_s:.0f} s", WARN if member.lag_s > 10 else "")
     yield Cell("locked", WARN) if member.backup_lock else lag
     window_s = get_window_s(member)
-    yield NO_VALUE if window_s is None else Cell(format_duration(window_s))
-    yield Cell(member.version) if member.version else NO_VALUE
+    yield NO_VALUE_CELL if window_s is None else Cell(format_duration(window_s))
+    yield Cell(member.version) if member.version else NO_VALUE_CELL
 
 
 def _make_spare_cells(spare: SpareMember) -> Iterable[Cell]:
     yield Cell(spare.name)
-    style = HEALTH_CELLS[spare.health].style
-    yield SPARE_CELL if spare.health is Health.UP else Cell(f"{SPARE_CELL.text} {spare.health}", style)
+    style = CELL_BY_HEALTH[spare.health].style
+    yield SPARE_NODE_CELL if spare.health is Health.UP else Cell(f"{SPARE_NODE_CELL.text} {spare.health}", style)
     for _ in ("vote", "prio", "lag", "oplog"):
-        yield NO_VALUE
-    yield Cell(spare.version) if spare.version else NO_VALUE
+        yield NO_VALUE_CELL
+    yield Cell(spare.version) if spare.version else NO_VALUE_CELL
 
 
 def _make_node_cells(node: Node) -> tuple[Cell, ...]:
     return (
         Cell(node.name),
-        HEALTH_CELLS[node.health],
+        CELL_BY_HEALTH[node.health],
         Cell(node.domain or "-", MUTED),
-        format_meter(node.load1, node.cpus),
-        format_meter(node.memory_used_bytes, node.memory_bytes),
-        format_meter(node.disk_used_bytes, node.disk_bytes),
+        format_usage_meter(node.load1, node.cpus),
+        format_usage_meter(node.memory_used_bytes, node.memory_bytes),
+        format_usage_meter(node.disk_used_bytes, node.disk_bytes),
     )
 
 
-def format_meter(used: float | None, total: int | None) -> Cell:
+def format_usage_meter(used: float | None, total: int | None) -> Cell:
     """A share as a bar with its percentage; a load may be above 100 %."""
     if used is None or not total:
-        return NO_VALUE
+        return NO_VALUE_CELL
     percent = 100 * used / total
     style = DOWN if percent > 95 else WARN if percent > 85 else MUTED
     return Cell(f"{draw_bar(percent / 100, BAR_WIDTH)} {percent:3.0f} %", style)

@@ -7,13 +7,13 @@ from functools import lru_cache
 from textual.content import Content
 
 from console.cluster.assessment.next_step import suggest_next_step
-from console.cluster.base.times import format_clock, format_time
+from console.cluster.base.times import format_time, format_time_of_day
 from console.cluster.events.changes import Change
 from console.cluster.snapshot import Finding, Health, Snapshot
 from console.presentation.states import present_finding
 from console.tui.feed import Feed
 from console.tui.runbook_driver import RunbookDriver
-from console.tui.screens.title import format_environment, format_replay_mark
+from console.tui.screens.title import format_environment, format_replay_indicator
 from console.tui.widgets.panel import PanelContent
 from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import (
@@ -34,7 +34,7 @@ PRODUCT_NAME = Cell(" Watchkeeper ", KEY_STYLE)
 MIN_WIDTH_FOR_DATE = 100
 FINDING_CACHE_SIZE = 200
 """Findings whose lines are remembered: most are the same in the next snapshot."""
-MIN_FINDINGS_WITH_STEPS = 2
+MIN_FINDINGS_SHOWN_WITH_HINTS = 2
 """If so many findings fit with their next steps, the steps are not left out for more findings."""
 
 
@@ -47,7 +47,7 @@ def draw_header(feed: Feed, width: int, read_only_reason: str, driver: RunbookDr
     if snapshot.environment:
         cells.append(format_environment(snapshot.environment, snapshot.cluster))
     if feed.is_replay:
-        return line(format_replay_mark(snapshot), *cells, *_describe_activity(feed, driver))
+        return line(format_replay_indicator(snapshot), *cells, *_describe_activity(feed, driver))
     if feed.paused:
         cells += [Cell("  "), Cell(f" PAUSED {feed.paused_for_s:.0f} s ", ALERT), Cell(" p resumes", WARN)]
     if read_only_reason:
@@ -55,7 +55,7 @@ def draw_header(feed: Feed, width: int, read_only_reason: str, driver: RunbookDr
         if width >= 100:
             cells.append(Cell(f": {read_only_reason}", WARN))
     cells += _describe_activity(feed, driver)
-    clock = f"{format_time(snapshot.at)} " if width >= MIN_WIDTH_FOR_DATE else f"{format_clock(snapshot.at)} "
+    clock = f"{format_time(snapshot.at)} " if width >= MIN_WIDTH_FOR_DATE else f"{format_time_of_day(snapshot.at)} "
     used = sum(len(cell.text) for cell in cells)
     if used + len(PRODUCT_NAME.text) + len(clock) + 2 <= width:
         cells, used = [PRODUCT_NAME, *cells], used + len(PRODUCT_NAME.text)
@@ -84,7 +84,7 @@ def _describe_runbook(driver: RunbookDriver) -> list[Cell]:
     title = driver.task.title if driver.task is not None else driver.title
     if driver.run is not None and driver.run.paused:
         return [Cell(f"  ▲ paused (r): {title}", WARN)]
-    if driver.question is not None or driver.change_needs_answer:
+    if driver.question is not None or driver.is_change_awaiting_answer:
         return [Cell("  "), Cell(" ► answer (r) ", ALERT), Cell(f" {title}", CHANGING)]
     return [Cell("  ► running (r): ", CHANGING + " bold"), Cell(title, CHANGING)]
 
@@ -117,7 +117,7 @@ class FindingsText:
             return "FINDINGS", [line("  ", Cell("● no findings", UP) if is_read else Cell("reading…", CHANGING))]
         total = len(snapshot.findings)
         layouts = [self._fit_findings(height, with_steps) for with_steps in (total, 1)]
-        enough = (layout for layout in layouts if layout[0] >= min(total, MIN_FINDINGS_WITH_STEPS))
+        enough = (layout for layout in layouts if layout[0] >= min(total, MIN_FINDINGS_SHOWN_WITH_HINTS))
         shown, lines = next(enough, max(layouts, key=lambda layout: layout[0]))
         keys = ["f shows all"] if shown < total else []
         keys += [] if _is_any_node_up(snapshot) else ["0 tests the connections"]
@@ -179,7 +179,7 @@ def draw_events_panel(
     for at, change in events:
         if height is not None and len(lines) >= height:
             return title, lines
-        prefix = Cell(f"  {format_clock(at)}  ", MUTED)
+        prefix = Cell(f"  {format_time_of_day(at)}  ", MUTED)
         if height is None:
             lines.append(paragraph((prefix, Cell(f"{change.kind:<9} ", BOLD)), change.message, width))
             continue

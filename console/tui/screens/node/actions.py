@@ -11,24 +11,24 @@ from textual.screen import ModalScreen
 from textual.widgets import OptionList
 from textual.widgets.option_list import Option
 
-from console.change.members.promote import resolve_promote
+from console.change.members.promote import resolve_promote_alias
 from console.change.model.action import Action
-from console.change.planning.data_wait import DataWait
+from console.change.planning.data_wait import FreshDataWaiter
 from console.change.planning.registry import find_action
 from console.ports.system.error import OperatorError
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
-from console.tui.screens.node.offers import find_refusal, get_label, list_offers, match_offers
-from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
+from console.tui.screens.node.offers import filter_actions, find_unavailable_reason, get_label, list_available_actions
+from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import BOLD, MUTED, WARN, Cell, line, paragraph
 
 MAX_NAMES_IN_TITLE = 4
-MAX_TYPED_LENGTH = 30
+MAX_FILTER_LENGTH = 30
 EXPLANATION_HEIGHT = 3
 FRAME_HEIGHT = 10
 """The lines around the list: border, title and footer, as in console.tcss."""
-LIST_ACTIONS = {
+LIST_ACTION_BY_KEY = {
     "down": "cursor_down",
     "up": "cursor_up",
     "pagedown": "page_down",
@@ -50,8 +50,8 @@ class ActionMenu(ModalScreen[str | None]):
         self._targets = targets
         self._refusals: dict[str, str] = {}
         """Why an action is unavailable, or empty, for the actions checked so far."""
-        self._offers = self._listed = list_offers(feed.session, targets)
-        self._data_waits = {action.name: DataWait(feed.session.plan_on_snapshot) for action in self._offers}
+        self._offers = self._listed = list_available_actions(feed.session, targets)
+        self._data_waits = {action.name: FreshDataWaiter(feed.session.plan_on_snapshot) for action in self._offers}
         self._typed = ""
         self._cluster_changed = asyncio.Event()
         if len(targets) == 1:
@@ -89,12 +89,12 @@ class ActionMenu(ModalScreen[str | None]):
         """Move the selection, or narrow the list to a typed name."""
         if event.key == "enter":
             self.action_choose()
-        elif event.key in LIST_ACTIONS:
-            await self._options.run_action(LIST_ACTIONS[event.key])
+        elif event.key in LIST_ACTION_BY_KEY:
+            await self._options.run_action(LIST_ACTION_BY_KEY[event.key])
         elif event.key == "backspace":
             self._filter(self._typed[:-1])
         elif event.is_printable and (self._typed or event.key not in self.active_bindings):
-            self._filter(f"{self._typed}{event.character}"[:MAX_TYPED_LENGTH])
+            self._filter(f"{self._typed}{event.character}"[:MAX_FILTER_LENGTH])
         else:
             return
         event.stop()
@@ -114,10 +114,10 @@ class ActionMenu(ModalScreen[str | None]):
         self.dismiss(None)
 
     def _filter(self, typed: str) -> None:
-        self._typed, self._listed = typed, match_offers(self._offers, typed)
+        self._typed, self._listed = typed, filter_actions(self._offers, typed)
         self._options.set_options(self._make_options())
         self._options.highlighted = 0 if typed else self._preselected
-        redraw_blocks(self, "asks", "script")
+        redraw_text_blocks(self, "asks", "script")
 
     def _draw_title(self, _: int) -> list[Content]:
         hint = Cell("Type a name, or select with Up and Down", MUTED)
@@ -142,9 +142,13 @@ class ActionMenu(ModalScreen[str | None]):
         rows = paragraph((), text, width - 2).split("\n")
         if len(rows) > EXPLANATION_HEIGHT:  # the plan shows all of it
             rows[EXPLANATION_HEIGHT - 1 :] = [Content.assemble(rows[EXPLANATION_HEIGHT - 1], " …")]
-        action, targets, values = resolve_promote(chosen.name, self._targets, {})
+        action, targets, values = resolve_promote_alias(chosen.name, self._targets, {})
         args = [f"--{name}={value}" for name, value in values.items()] or self._make_example_option(action)
-        return [more, *rows, shell.draw_wrapped(shell.format_plan(action, list(filter(None, targets)), args), width)]
+        return [
+            more,
+            *rows,
+            shell.draw_wrapped_command(shell.format_plan_command(action, list(filter(None, targets)), args), width),
+        ]
 
     def _make_example_option(self, action: str) -> list[str]:
         """The option for the first value that the action changes, with the current one as an example."""
@@ -175,7 +179,7 @@ class ActionMenu(ModalScreen[str | None]):
         """The action that returns the rows to service, or else the first; never one that removes or forces."""
         snapshot = self._feed.session.snapshot
         harmless = [action for action in self._offers if not action.is_destructive]
-        fixes = [action for action in harmless if all(action.is_fix_for(snapshot, name) for name in self._targets)]
+        fixes = [action for action in harmless if all(action.repairs_target(snapshot, name) for name in self._targets)]
         return self._offers.index((fixes or harmless)[0]) if harmless else None
 
     async def _read_and_check(self) -> None:
@@ -201,8 +205,8 @@ class ActionMenu(ModalScreen[str | None]):
             await self._cluster_changed.wait()
 
     def _find_refusal(self, action: Action) -> str:
-        request = resolve_promote(action.name, self._targets, {})
-        return find_refusal(self._feed.session, *request, self._data_waits[action.name])
+        request = resolve_promote_alias(action.name, self._targets, {})
+        return find_unavailable_reason(self._feed.session, *request, self._data_waits[action.name])
 
     def _show(self) -> None:
         for options in self.query(OptionList):  # none while the menu closes

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping
 
 from textual.content import Content
 
-from console.cluster.base.times import format_clock, format_date
+from console.cluster.base.times import format_date, format_time_of_day
 from console.cluster.text import clean
 from console.ports.inspection.logs import MAX_LINES, LogTail, format_record
 from console.ports.protocols import Level, LogRecord
@@ -46,7 +46,7 @@ def draw_log_record(text: str, width: int) -> list[Content]:
 
 def _format_record(record: LogRecord) -> Line:
     label, style = LEVEL_LABELS[record.level]
-    text = f"{format_clock(record.at, zone=False)} {format_record(record)}"
+    text = f"{format_time_of_day(record.at, zone=False)} {format_record(record)}"
     return Line(clean(text, MAX_LINE_LENGTH), style, label, truncate=True)
 
 

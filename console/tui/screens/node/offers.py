@@ -5,9 +5,9 @@ from types import MappingProxyType
 
 from msgspec.structs import replace
 
-from console.change.members.promote import PROMOTE, PROMOTE_DESCRIPTION
-from console.change.model.action import Action, Value
-from console.change.planning.data_wait import DataWait
+from console.change.members.promote import PROMOTE_ACTION_NAME, PROMOTE_DESCRIPTION
+from console.change.model.action import Action, ParameterValue
+from console.change.planning.data_wait import FreshDataWaiter
 from console.change.planning.registry import find_action
 from console.change.runbook.batch import make_batch_runbook
 from console.change.runbook.dry_run import dry_run
@@ -15,7 +15,7 @@ from console.ports.system.error import OperatorError
 from console.session import Session
 
 
-def list_offers(session: Session, targets: tuple[str, ...]) -> list[Action]:
+def list_available_actions(session: Session, targets: tuple[str, ...]) -> list[Action]:
     """The actions that all targets support, always in the same order; those that remove or force something last."""
     snapshot, offers = session.snapshot, []
     member = snapshot.member(targets[0]) if len(targets) == 1 else None
@@ -23,15 +23,15 @@ def list_offers(session: Session, targets: tuple[str, ...]) -> list[Action]:
         if set(targets) <= set(action.list_targets(snapshot)):
             offers.append(action)
         elif action.name == "step-down" and member and member.configured and not member.arbiter:
-            offers.append(replace(action, name=PROMOTE, description=PROMOTE_DESCRIPTION))
+            offers.append(replace(action, name=PROMOTE_ACTION_NAME, description=PROMOTE_DESCRIPTION))
     return sorted(offers, key=lambda action: action.is_destructive)
 
 
 def get_label(action: Action) -> str:
-    return "make Primary" if action.name == PROMOTE else action.name
+    return "make Primary" if action.name == PROMOTE_ACTION_NAME else action.name
 
 
-def match_offers(offers: Sequence[Action], typed: str) -> list[Action]:
+def filter_actions(offers: Sequence[Action], typed: str) -> list[Action]:
     """The actions with this text in their name: an exact match first, then those that begin with it."""
 
     def normalize(text: str) -> str:
@@ -44,12 +44,12 @@ def match_offers(offers: Sequence[Action], typed: str) -> list[Action]:
     return sorted((action for action in offers if any(rank(action))), key=rank, reverse=True)
 
 
-def find_refusal(
+def find_unavailable_reason(
     session: Session,
     action: str,
     targets: tuple[str, ...],
-    values: Mapping[str, Value] = MappingProxyType({}),
-    data_wait: DataWait | None = None,
+    values: Mapping[str, ParameterValue] = MappingProxyType({}),
+    data_wait: FreshDataWaiter | None = None,
 ) -> str:
     """The first reason why an action is unavailable for these targets; empty if it is available or waits for data."""
     if session.read_only:

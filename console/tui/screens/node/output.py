@@ -10,7 +10,7 @@ from textual.content import Content
 from textual.timer import Timer
 from textual.widgets import Input
 
-from console.cluster.base.times import format_with_age
+from console.cluster.base.times import format_time_with_age
 from console.cluster.text import clean, pluralize
 from console.ports.inspection import logs, raw
 from console.ports.inspection.logs import FOLLOW_INTERVAL_S, LogTail
@@ -23,7 +23,7 @@ from console.tui.screens.text import TextScreen
 from console.tui.screens.title import compose_header
 from console.tui.screens.verdict import LiveLine
 from console.tui.view import View
-from console.tui.widgets.common import Prompt, TextBlock, redraw_blocks
+from console.tui.widgets.common import Prompt, TextBlock, redraw_text_blocks
 from console.tui.widgets.log_pager import LogPager
 from console.tui.widgets.pager import MAX_LINE_LENGTH, Line, Pager
 from console.tui.widgets.styled_text import BOLD, CHANGING, MUTED, UNKNOWN, WARN, Cell, line, paragraph
@@ -103,7 +103,7 @@ class NodeOutputScreen(View[None]):
         self.query_one(Pager).focus()
 
     def _show_status(self) -> None:
-        redraw_blocks(self, "standing")
+        redraw_text_blocks(self, "standing")
         problem = self.query_one("#problem", TextBlock)
         problem.display = bool(self._draw_problem(80))
         problem.show(self._draw_problem)
@@ -116,13 +116,13 @@ class NodeOutputScreen(View[None]):
 
     def _draw_status(self, width: int) -> Content:
         if self._read_at is None:
-            requested = f" requested {format_with_age(self._requested_at, self._now)}, "
+            requested = f" requested {format_time_with_age(self._requested_at, self._now)}, "
             return line(Cell(requested, CHANGING), Cell(f"timeout {self.timeout_s:g} s", MUTED))
         details = self._list_details()
         if self._search_status:
             search = Cell(f"   {clean(self._search_status)}", "$warning bold")
             details = [search, *details] if width >= 80 else [search]
-        return line(Cell(f" read {format_with_age(self._read_at, self._now)}", MUTED), *details)
+        return line(Cell(f" read {format_time_with_age(self._read_at, self._now)}", MUTED), *details)
 
     @property
     def _now(self) -> datetime:
@@ -178,7 +178,7 @@ class LogScreen(NodeOutputScreen):
     """For each line on the screen, the index of its line in the log; -1 for a date."""
     _problems_only = False
     """Show only errors and warnings."""
-    _line_count = logs.DEFAULT_LINES
+    _line_count = logs.DEFAULT_LINE_COUNT
     """The number of lines to read."""
     _following = False
     _shows_connections = False
@@ -220,9 +220,9 @@ class LogScreen(NodeOutputScreen):
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Offer more lines, and those about connections, only if there may be some."""
         if action == "toggle_connections":
-            return self._output is not None and self._output.hides_connections is not None
+            return self._output is not None and self._output.hides_connection_lines is not None
         if action == "read_more":
-            return self._output is not None and len(self._output.lines) >= self._line_count == logs.DEFAULT_LINES
+            return self._output is not None and len(self._output.lines) >= self._line_count == logs.DEFAULT_LINE_COUNT
         return super().check_action(action, parameters)
 
     def action_open_record(self) -> None:
@@ -244,7 +244,7 @@ class LogScreen(NodeOutputScreen):
         self.query_one(LogPager).show([shown for _, shown in lines], end=end)
 
     async def _read(self) -> None:
-        end = self._read_at is None or self.query_one(LogPager).at_end
+        end = self._read_at is None or self.query_one(LogPager).is_at_end
         log = await self._feed.session.read_log(self._node_name, self._line_count, connections=self._shows_connections)
         if log.problem and self._output and self._output.lines:  # keep the previous lines and their age
             self._output = replace(self._output, problem=log.problem)
@@ -261,7 +261,7 @@ class LogScreen(NodeOutputScreen):
         following = [Cell("   following", CHANGING)] if self._following else []
         none = "" if self._line_indexes else ": none in these lines"
         filter_note = [Cell(f"   ! errors and warnings{none}", WARN)] if self._problems_only else []
-        hint = ": m reads more" if len(lines) == self._line_count == logs.DEFAULT_LINES else ""
+        hint = ": m reads more" if len(lines) == self._line_count == logs.DEFAULT_LINE_COUNT else ""
         return [Cell(f"   {pluralize(len(lines), 'line')}{hint}", MUTED), *filter_note, *following]
 
     def _draw_problem(self, width: int) -> list[Content]:
@@ -270,7 +270,7 @@ class LogScreen(NodeOutputScreen):
         if self._output.problem:
             return [paragraph(Cell(" ? not read  ", UNKNOWN), self._output.problem, width)]
         notes = [paragraph(Cell(" ▲ incomplete  ", WARN), self._output.note, width)] if self._output.note else []
-        if self._output.hides_connections:
+        if self._output.hides_connection_lines:
             return [*notes, line(Cell(" lines about connections are hidden: o shows them", MUTED))]
         return notes if self._output.lines else [*notes, line(Cell(" the log is empty", MUTED))]
 

@@ -11,9 +11,9 @@ from textual.content import Content
 
 from console.change.journal import JournalError, PastChange, read_recent_changes
 from console.cluster.assessment.next_step import list_row_findings
-from console.cluster.base.times import format_clock, format_with_age
+from console.cluster.base.times import format_time_of_day, format_time_with_age
 from console.cluster.history.samples import SAMPLE_INTERVAL_S
-from console.cluster.history.series import METRICS_BY_TIER, NOUN_BY_TIER, make_row_series
+from console.cluster.history.series import METRICS_BY_TIER, NODE_LABEL_BY_TIER, make_node_series
 from console.cluster.snapshot import Snapshot
 from console.presentation.nodes import present_node
 from console.presentation.rows import Row, Section
@@ -25,7 +25,7 @@ from console.tui.screens.title import compose_header
 from console.tui.terminal.glyphs import CharacterSet
 from console.tui.view import View
 from console.tui.widgets.chart import AXIS_LABEL_WIDTH, draw_chart
-from console.tui.widgets.common import RowActionRequested, TextBlock, redraw_blocks
+from console.tui.widgets.common import RowActionRequested, TextBlock, redraw_text_blocks
 from console.tui.widgets.rows import draw_sections
 from console.tui.widgets.styled_text import MUTED, UNKNOWN, Cell, heading, line, paragraph
 from console.tui.widgets.symbols import format_outcome
@@ -60,7 +60,7 @@ class DetailScreen(View[None]):
 
     def compose(self) -> ComposeResult:
         """Charts are on the right of a wide screen, and between facts and events on a narrow one."""
-        yield from compose_header(self._feed, f"{self._node_name}, {NOUN_BY_TIER[self._tier]}")
+        yield from compose_header(self._feed, f"{self._node_name}, {NODE_LABEL_BY_TIER[self._tier]}")
         with VerticalScroll(id="page"), Container(id="sides"):
             with Container(id="side"):
                 yield TextBlock(self._draw_facts, id="facts")
@@ -99,11 +99,11 @@ class DetailScreen(View[None]):
         return next((at for at, _ in self._feed.events.list_for_node(self._node_name)), None)
 
     def _show(self, _: Snapshot) -> None:
-        redraw_blocks(self, "facts", "changed", "done")
+        redraw_text_blocks(self, "facts", "changed", "done")
         samples = self._feed.chart_samples
         if samples and (state := (samples[-1].at_s, self._feed.charts.revision)) != self._chart_state:
             self._chart_state = state  # there are several snapshots between two samples
-            redraw_blocks(self, "charts" if self.has_class("wide") else "charts-between")
+            redraw_text_blocks(self, "charts" if self.has_class("wide") else "charts-between")
         run = self._feed.run
         if run is not None and run.outcome is not None and run.id != self._last_run_id:
             self._last_run_id = run.id
@@ -118,7 +118,7 @@ class DetailScreen(View[None]):
             self._problem = ""
         except JournalError as error:
             self._problem = str(error)
-        redraw_blocks(self, "done")
+        redraw_text_blocks(self, "done")
 
     def _draw_facts(self, width: int) -> list[Content]:
         """The findings, which may contain the command that fixes them, and the facts."""
@@ -140,7 +140,7 @@ class DetailScreen(View[None]):
         if not samples:
             message = f"collecting data: first sample after {SAMPLE_INTERVAL_S:g} s"
             return [title, paragraph("  ", message, width, MUTED), Content("")]
-        curves = make_row_series(samples, self._tier, self._node_name, self._feed.charts.span_s)
+        curves = make_node_series(samples, self._tier, self._node_name, self._feed.charts.span_s)
         if not any(curve.known_values for curve in curves):
             return [title, line(Cell("  no data in this period", MUTED)), Content("")]
         now_s = samples[-1].at_s
@@ -175,28 +175,28 @@ class DetailScreen(View[None]):
         return lines
 
     def _draw_recorded_changes(self, width: int) -> list[Content]:
-        now, key = self._feed.newest_time, ("action", self._node_name)
+        now, key = self._feed.newest_snapshot_time, ("action", self._node_name)
         own = (entry for entry in self._feed.recorded_actions if (entry.kind, entry.subject) == key and entry.at <= now)
         return [
-            paragraph(Cell(f"  {format_with_age(entry.at, now)}  ", MUTED), entry.message, width, indent=4)
+            paragraph(Cell(f"  {format_time_with_age(entry.at, now)}  ", MUTED), entry.message, width, indent=4)
             for entry in reversed(list(own)[-MAX_RECENT_ITEMS:])
         ] or [line(Cell("  none is known before this time", MUTED))]
 
     def _draw_change(self, change: PastChange, width: int) -> list[Content]:
         now = self._feed.snapshot.at if self._feed.snapshot else change.at
-        when = f"  {format_with_age(change.at, now)}  "
+        when = f"  {format_time_with_age(change.at, now)}  "
         head = line(Cell(when, MUTED), format_outcome(change.outcome), Cell(f"  {change.action} by {change.operator}"))
         return [head, paragraph("    ", change.explanation, width, MUTED)] if change.explanation else [head]
 
 
 def _draw_axis(feed: Feed, period_s: float, chart_width: int, width: int) -> list[Content]:
     start_label = f"{'':{AXIS_LABEL_WIDTH + 1}}-{feed.charts.label}"
-    end_label = format_clock(feed.newest_time) if feed.is_replay else "now"
+    end_label = format_time_of_day(feed.newest_snapshot_time) if feed.is_replay else "now"
     axis = line(Cell(f"{start_label}{end_label:>{max(3, chart_width - len(start_label))}}", MUTED))
     if period_s >= 0.95 * feed.charts.span_s:
         return [axis]
-    since = feed.newest_time - timedelta(seconds=period_s)
-    message = f"data since {format_with_age(since, feed.newest_time)}"
+    since = feed.newest_snapshot_time - timedelta(seconds=period_s)
+    message = f"data since {format_time_with_age(since, feed.newest_snapshot_time)}"
     return [axis, paragraph("  ", message, width, MUTED)]
 
 

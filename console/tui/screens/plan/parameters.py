@@ -7,7 +7,7 @@ from textual.app import ComposeResult
 from textual.containers import Horizontal, Vertical
 from textual.widgets import Input
 
-from console.change.model.action import Action, Value
+from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import Plan, PlanError
 from console.session import Session
 from console.tui.screens.plan.setting_field import SettingField, compose_column_titles
@@ -19,12 +19,12 @@ from console.tui.widgets.text_field import TextField
 class ParameterFields(Vertical):
     """First what the action changes, from its current values; then the other parameters."""
 
-    def __init__(self, session: Session, action: str, target: str, values: Mapping[str, Value]) -> None:
+    def __init__(self, session: Session, action: str, target: str, values: Mapping[str, ParameterValue]) -> None:
         super().__init__(id="parameters")
         self._session = session
         self._action: Action = next(a for a in session.actions if a.name == action)
         self._target = target
-        self._values: dict[str, Value] = dict(values)
+        self._values: dict[str, ParameterValue] = dict(values)
         self._settings = self._action.read_settings(session.snapshot, target, {})
 
     def compose(self) -> ComposeResult:

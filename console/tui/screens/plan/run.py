@@ -11,15 +11,15 @@ from textual.screen import Screen
 from console.change.engine.run import Run
 from console.change.model.events import Event, Outcome
 from console.change.model.plan import Plan
-from console.cluster.base.times import format_clock
+from console.cluster.base.times import format_time_of_day
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.keymap import get_keymap
 from console.tui.screens.text import QuestionDialog
 from console.tui.screens.title import compose_header
-from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
+from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import ALERT, BOLD, CHANGING, KEY_STYLE, MUTED, Cell, heading, line, paragraph
-from console.tui.widgets.symbols import EVENT_CELLS, OUTCOME_CELLS
+from console.tui.widgets.symbols import CELL_BY_EVENT_KIND, CELL_BY_OUTCOME
 
 WAITING_CELL = Cell("· waiting", MUTED)
 RECOVERY_HINT = " ► to roll it back or resume it: Esc, then u"
@@ -93,7 +93,7 @@ class RunScreen(Screen[None]):
         self._show()
 
     def _show(self) -> None:
-        redraw_blocks(self, "text", "question")
+        redraw_text_blocks(self, "text", "question")
         self.query_one(KeyBar).redraw()
 
     def _draw_page(self, width: int) -> list[Content]:
@@ -103,7 +103,7 @@ class RunScreen(Screen[None]):
 
     def _draw_status(self, width: int) -> list[Content]:
         if self._run.outcome is not None:
-            status = OUTCOME_CELLS[self._run.outcome]
+            status = CELL_BY_OUTCOME[self._run.outcome]
             message = self._run.events[-1].message if self._run.events else ""
             return [
                 heading("RESULT", width),
@@ -130,7 +130,7 @@ def draw_steps(plan: Plan, events: Sequence[Event], width: int) -> list[Content]
     lines = [heading("STEPS", width)]
     for number, step in enumerate(plan.steps, 1):
         step_events = [event for event in events if event.step == number]
-        status = EVENT_CELLS[step_events[-1].kind] if step_events else WAITING_CELL
+        status = CELL_BY_EVENT_KIND[step_events[-1].kind] if step_events else WAITING_CELL
         lines.append(paragraph(Cell(f"  {number}  {status.text:<10} ", status.style), step.description, width, BOLD))
         if step_events and not step_events[-1].message.endswith(step.description):
             lines.append(paragraph(Cell(f"{'':16}"), step_events[-1].message, width))
@@ -139,7 +139,7 @@ def draw_steps(plan: Plan, events: Sequence[Event], width: int) -> list[Content]
 
 def draw_event(event: Event, width: int) -> Content:
     """One event with its time and step."""
-    status = EVENT_CELLS[event.kind]
+    status = CELL_BY_EVENT_KIND[event.kind]
     step = f"step {event.step}  " if event.step else ""
-    clock = Cell(f"  {format_clock(event.at)}  ", MUTED)
+    clock = Cell(f"  {format_time_of_day(event.at)}  ", MUTED)
     return paragraph((clock, Cell(f"{status.text:<10} ", status.style), Cell(step, MUTED)), event.message, width)

@@ -13,23 +13,23 @@ from textual.reactive import reactive
 from textual.widgets import Button, Input
 
 from console.change.engine.run import Confirmation, Run
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.model.plan import Plan, PlanError
-from console.change.planning.data_wait import DataWait
+from console.change.planning.data_wait import FreshDataWaiter
 from console.change.planning.registry import find_action
-from console.cluster.analysis.whatif import Grade
+from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.snapshot import Snapshot
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.form import CONFIRM_FIELD, Form, draw_confirm_prompt, draw_reason_hint
-from console.tui.screens.plan.override import find_lease_problem, find_override
+from console.tui.screens.plan.override import find_lease_problem, find_required_override
 from console.tui.screens.plan.parameters import ParameterFields, compose_field
 from console.tui.screens.plan.text import draw_confirm_hint, draw_plan_page
 from console.tui.screens.text import is_large_enough
 from console.tui.screens.title import draw_title
 from console.tui.screens.verdict import VerdictLine
-from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
+from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import ALERT, BOLD, CHANGING, DOWN, WARN, Cell, paragraph
 from console.tui.widgets.text_field import TextField
 
@@ -38,7 +38,7 @@ PLAN_EXPIRY_S = 120.0
 CONFIRM_DELAY_S = 0.3
 """Enter is ignored for this time after the button or the confirmation field gets the focus."""
 WAITING_TEXT = "Waiting for fresh data; the plan is shown when it has arrived"
-PRESS_AGAIN_PREFIX = "Press Enter again: "
+PRESS_AGAIN_LABEL_PREFIX = "Press Enter again: "
 
 
 def find_stale_reason(reviewed: Plan, latest: Plan, *, expired: bool) -> str:
@@ -111,7 +111,7 @@ class ConfirmButton(Button):
     def render(self) -> Content:
         """The label, after the request to press Enter again."""
         label = Content.from_text(self.label, markup=False)
-        return Content.assemble(PRESS_AGAIN_PREFIX, label) if self.enter_ignored else label
+        return Content.assemble(PRESS_AGAIN_LABEL_PREFIX, label) if self.enter_ignored else label
 
 
 class PlanScreen(Form[Run | None]):
@@ -121,7 +121,7 @@ class PlanScreen(Form[Run | None]):
     AUTO_FOCUS = "#cancel"  # of a plan that cannot be started; else the first field to fill in
     key_scope: ClassVar[str] = "plan"
 
-    def __init__(self, feed: Feed, action: str, target: str, values: Mapping[str, Value]) -> None:
+    def __init__(self, feed: Feed, action: str, target: str, values: Mapping[str, ParameterValue]) -> None:
         super().__init__()
         self._feed = feed
         self._parameters = ParameterFields(feed.session, action, target, values)
@@ -133,10 +133,10 @@ class PlanScreen(Form[Run | None]):
         """Whether the plan could be started at any time since this screen was opened."""
         self._started = False
         self._reviewed = self._latest = self._parameters.make_plan()
-        self._data_wait = DataWait(feed.session.plan_on_snapshot)
+        self._data_wait = FreshDataWaiter(feed.session.plan_on_snapshot)
         self._is_waiting = self._data_wait.is_waiting(self._latest, feed.session.snapshot)
         """There is no result to show yet."""
-        self._override = find_override(feed.session, self._reviewed)
+        self._override = find_required_override(feed.session, self._reviewed)
 
     def compose(self) -> ComposeResult:
         """The plan, its parameters, the reason, the confirmation."""
@@ -160,7 +160,7 @@ class PlanScreen(Form[Run | None]):
         self.app.clear_notifications()
         self._feed.change_signal.subscribe(self, self._recheck_plan)
         self._expiry_timer = self.set_timer(PLAN_EXPIRY_S, self._expire)
-        self._feed.session.forget_lost_drain(self._reviewed)
+        self._feed.session.forget_drain_lost_on_reload(self._reviewed)
         self._show()
         if self._is_waiting:
             self.run_worker(self._read_and_recheck())
@@ -191,7 +191,9 @@ class PlanScreen(Form[Run | None]):
     @property
     def clipboard_text(self) -> str:
         """The command that runs this plan."""
-        return shell.format_run(self._latest, self._reason, self._override.confirm_text, self._override.cli_options)
+        return shell.format_run_command(
+            self._latest, self._reason, self._override.confirm_text, self._override.cli_options
+        )
 
     @property
     def _reason(self) -> str:
@@ -243,7 +245,7 @@ class PlanScreen(Form[Run | None]):
                 if self._is_waiting:
                     self._reviewed, self._is_waiting = plan, False
                 self._latest = plan
-                safer = self._latest.hash == self._reviewed.hash and self._latest.impact.grade is Grade.SAFE
+                safer = self._latest.hash == self._reviewed.hash and self._latest.impact.grade is SafetyGrade.SAFE
                 if self._reviewed.refusals or safer:  # what was read was refused, or a warning that is no longer true
                     self._reviewed = self._latest
             except PlanError as error:
@@ -269,7 +271,7 @@ class PlanScreen(Form[Run | None]):
         if not self._reason.strip():
             self.ask_for_reason()
             return
-        field, override = self.query_one(ConfirmInput), find_override(self._feed.session, self._reviewed)
+        field, override = self.query_one(ConfirmInput), find_required_override(self._feed.session, self._reviewed)
         if override.confirm_text is not None and field.value != override.confirm_text:
             field.focus()
             return
@@ -285,7 +287,7 @@ class PlanScreen(Form[Run | None]):
         self.dismiss(self._feed.session.start(self._reviewed, confirmation))
 
     def _show(self) -> None:
-        self._override = find_override(self._feed.session, self._reviewed)
+        self._override = find_required_override(self._feed.session, self._reviewed)
         confirm_text = self._override.confirm_text
         can_start = not self._blocker and not self._stale_reason
         # A field must not appear or vanish while someone types: text would go to another one.
@@ -297,7 +299,7 @@ class PlanScreen(Form[Run | None]):
         self._parameters.show(self._latest)
         self.query_one("#same").display = not self._blocker
         self.query_one("#says-confirm", TextBlock).show(lambda _: draw_confirm_prompt(confirm_text))
-        redraw_blocks(self, "title", "text", "state", "same")
+        redraw_text_blocks(self, "title", "text", "state", "same")
         if can_start and not self._can_start and (self.focused is None or self.focused.id == "cancel"):
             self.set_focus(next(iter(self.incomplete_fields), self.query_one("#go")))
         self._can_start = can_start

@@ -6,7 +6,7 @@ from textual.content import Content
 from textual.widgets import Input
 
 from console.change.model.action import CurrentSetting, Parameter
-from console.tui.widgets.common import TextBlock, redraw_blocks
+from console.tui.widgets.common import TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import MUTED, Cell, line
 from console.tui.widgets.text_field import TextField
 
@@ -42,7 +42,7 @@ class SettingField(Horizontal):
         """Show the current state; without a typed value, the field shows what the value will be."""
         if setting != self._setting:
             self._setting = setting
-            redraw_blocks(self, f"now-{self.parameter.name}", f"says-{self.parameter.name}")
+            redraw_text_blocks(self, f"now-{self.parameter.name}", f"says-{self.parameter.name}")
         if not self._input.has_focus:
             self.on_input_blurred()
 

@@ -6,11 +6,11 @@ from textual.content import Content
 
 from console.change.model.plan import Plan
 from console.cluster.analysis.redundancy import Redundancy
-from console.cluster.analysis.whatif import Grade, Impact
+from console.cluster.analysis.whatif import Impact, SafetyGrade
 from console.presentation.plans import present_notes, present_plan, present_result
 from console.presentation.rows import Row
 from console.tui import shell_command as shell
-from console.tui.screens.plan.override import Override
+from console.tui.screens.plan.override import SafetyOverride
 from console.tui.widgets.rows import draw_rows, draw_sections
 from console.tui.widgets.styled_text import DOWN, MUTED, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
 from console.tui.widgets.symbols import format_status
@@ -25,11 +25,11 @@ def draw_plan_page(plan: Plan, width: int, command: str, *, incomplete: bool = F
     """The page to read before confirming the plan; `incomplete`: without steps, it needs a new value."""
     if incomplete and not plan.steps and not plan.refusals:
         return draw_sections(present_plan(plan)[:1], width)  # only the checks: the form below says what to enter
-    full_command = [heading("EQUIVALENT COMMAND", width), shell.draw_wrapped(command, width)]
+    full_command = [heading("EQUIVALENT COMMAND", width), shell.draw_wrapped_command(command, width)]
     return [*draw_plan(plan, width), *(full_command if shell.is_too_long(command, width) else ())]
 
 
-def draw_confirm_hint(plan: Plan, override: Override, width: int) -> Content:
+def draw_confirm_hint(plan: Plan, override: SafetyOverride, width: int) -> Content:
     """The risk of this plan, and how to confirm it."""
     if override.confirm_text is None:
         hint = f"Not started. To run it: enter a reason, then select [{plan.title}]."
@@ -42,18 +42,18 @@ def draw_confirm_hint(plan: Plan, override: Override, width: int) -> Content:
 def describe_impact(plan: Plan) -> str:
     """The state of the cluster during or after the change, or whose stop it ends; empty if it is safe."""
     grade = plan.impact.grade
-    if grade is Grade.SAFE:
-        return f"This {plan.confirmation_reason}." if plan.held_by else ""
-    if plan.impact.is_final:
+    if grade is SafetyGrade.SAFE:
+        return f"This {plan.confirmation_reason}." if plan.hold_owner else ""
+    if plan.impact.is_irreversible:
         return "This change cannot be reversed."
-    if plan.effect.is_temporary or plan.impact.is_brief:
+    if plan.effect.is_temporary or plan.impact.is_temporary:
         return f"While this runs, the cluster is {grade}."
     return f"This change leaves the cluster {grade}."
 
 
 def draw_plan(plan: Plan, width: int) -> list[Content]:
     """Impact, notes, checks and steps."""
-    phase = "during" if plan.effect.is_temporary or plan.impact.is_brief else "after"
+    phase = "during" if plan.effect.is_temporary or plan.impact.is_temporary else "after"
     result, *numbers = draw_impact(plan.impact, present_result(plan), width, phase)
     return [result, *draw_rows(present_notes(plan), width), *numbers, *draw_sections(present_plan(plan), width)]
 
@@ -75,9 +75,9 @@ def draw_impact(impact: Impact, result: Row, width: int, phase: str) -> list[Con
 
 def _list_figures(state: Redundancy) -> Iterator[Cell]:
     for text, enough, known in (
-        (f"{state.servers_up} of {state.app_servers}", state.servers_up > 0, state.servers_known),
-        (f"{state.capacity:.0%}", state.capacity > 0, state.servers_known),
-        (f"{state.votes_up}, needs {state.majority}", state.votes_up >= state.majority, state.votes_known),
-        ("yes" if state.can_write else "NO", state.can_write, state.can_write or state.votes_known),
+        (f"{state.servers_up} of {state.app_servers}", state.servers_up > 0, state.are_servers_known),
+        (f"{state.capacity:.0%}", state.capacity > 0, state.are_servers_known),
+        (f"{state.votes_up}, needs {state.majority}", state.votes_up >= state.majority, state.are_votes_known),
+        ("yes" if state.can_write else "NO", state.can_write, state.can_write or state.are_votes_known),
     ):
         yield Cell(text, UP if enough else DOWN) if known else Cell("unknown", UNKNOWN)

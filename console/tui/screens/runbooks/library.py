@@ -27,7 +27,7 @@ from console.tui.screens.runbooks import lists
 from console.tui.screens.text import QuestionDialog
 from console.tui.screens.title import compose_header
 from console.tui.view import View
-from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
+from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.rows import draw_sections
 from console.tui.widgets.styled_text import DOWN, MUTED, WARN, Cell, paragraph
 from console.tui.widgets.table import HEADER_HEIGHT, Table
@@ -95,7 +95,7 @@ class RunbooksScreen(View[None]):
                 if yes:
                     self.run_worker(self._answer(request, approve))
 
-            command = shell.format_approval(request.id, approve)
+            command = shell.format_approve_command(request.id, approve)
             self.app.push_screen(
                 QuestionDialog(f"{label}? {clean(text, limit=400)}", label, "Cancel", command), on_answer
             )
@@ -110,12 +110,12 @@ class RunbooksScreen(View[None]):
 
     def on_descendant_focus(self) -> None:
         """Describe the selected row of the table that has the focus."""
-        redraw_blocks(self, "whole")
+        redraw_text_blocks(self, "whole")
         self.query_one(KeyBar).redraw()
 
     def on_table_moved(self) -> None:
         """Describe the selected row."""
-        redraw_blocks(self, "whole")
+        redraw_text_blocks(self, "whole")
 
     def on_table_opened(self) -> None:
         """Open the row on a second click."""
@@ -186,7 +186,7 @@ class RunbooksScreen(View[None]):
         self._show_if_any("approvals", TableData("WAITING FOR APPROVAL", summary, lists.APPROVAL_COLUMNS, approvals))
         room = self.size.height - 3 - sum(len(rows) + HEADER_HEIGHT + 1 for rows in (runs, approvals) if rows)
         table.styles.height = max(HEADER_HEIGHT + 2, min(table.full_height, room - MIN_DESCRIPTION_HEIGHT))
-        redraw_blocks(self, "whole")
+        redraw_text_blocks(self, "whole")
         self.query_one(KeyBar).redraw()
 
     def _show_if_any(self, id: str, data: TableData) -> None:

@@ -3,7 +3,7 @@
 import time
 
 from console.change.model.plan import Plan, PlanError
-from console.change.planning.data_wait import DataWait
+from console.change.planning.data_wait import FreshDataWaiter
 from console.change.runbook.operator import StageQuestion
 from console.session import Session
 from console.tui.screens.plan.screen import PLAN_EXPIRY_S, find_stale_reason
@@ -18,7 +18,7 @@ class PendingPlan:
         self._can_replan = can_replan and self._latest is not None and self._latest.hash == plan.hash
         """Whether the plan can be made again; the stored plan of an interrupted run cannot."""
         self._since_s = time.monotonic()
-        self._data_wait = DataWait(session.plan_on_snapshot)
+        self._data_wait = FreshDataWaiter(session.plan_on_snapshot)
 
     @classmethod
     def from_question(cls, session: Session, question: StageQuestion | None) -> "PendingPlan | None":

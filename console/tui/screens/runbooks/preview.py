@@ -10,7 +10,7 @@ from textual.content import Content
 from textual.message import Message
 from textual.widgets import Button, Input
 
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.dry_run import DryRunStage, dry_run
 from console.change.runbook.parameters import ParameterError, ParameterTable
@@ -30,7 +30,7 @@ from console.tui.screens.runbooks.preview_text import (
 )
 from console.tui.screens.text import is_large_enough
 from console.tui.screens.title import compose_header
-from console.tui.widgets.common import DrawFunction, KeyBar, TextBlock, redraw_blocks
+from console.tui.widgets.common import DrawFunction, KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import DOWN, MUTED, WARN, Cell, heading, line, paragraph
 from console.tui.widgets.text_field import TextField
 
@@ -50,7 +50,7 @@ class RunbookPreviewScreen(Form[None]):
         """The operator started or resumed the runbook."""
 
         runbook: Runbook
-        values: dict[str, Value]
+        values: dict[str, ParameterValue]
         reason: str
         resumed_run: Progress | None
 
@@ -60,13 +60,13 @@ class RunbookPreviewScreen(Form[None]):
         self._runbook = runbook
         self._resumed = resumed_run
         """The run to resume; None for a new run."""
-        self._values: dict[str, Value] = dict(resumed_run.values) if resumed_run else _get_defaults(runbook)
+        self._values: dict[str, ParameterValue] = dict(resumed_run.values) if resumed_run else _get_defaults(runbook)
         self._errors: dict[str, str] = {}
         self._dry_stages: tuple[DryRunStage, ...] | None = None
         self._dry_run_error = ""
         self._estimate = ""
         """The duration, estimated from the journal."""
-        self._estimated_for: dict[str, Value] | None = None
+        self._estimated_for: dict[str, ParameterValue] | None = None
         """The values for which it was estimated."""
         self.start_requested = False
         """The run was requested: a second Enter may already be queued."""
@@ -134,7 +134,7 @@ class RunbookPreviewScreen(Form[None]):
 
     @property
     def _is_rollback(self) -> bool:
-        return self._resumed is not None and self._resumed.rolling_back
+        return self._resumed is not None and self._resumed.is_rolling_back
 
     @property
     def _verb(self) -> str:
@@ -223,7 +223,7 @@ class RunbookPreviewScreen(Form[None]):
     def _show(self) -> None:
         if not self.is_attached:
             return
-        redraw_blocks(self, "text", "state", "same")
+        redraw_text_blocks(self, "text", "state", "same")
         button, stop = self.query_one("#go", Button), self._early_stop
         button.display = not self._feed.session.read_only and not (stop and stop.cannot_start)
         label = stop.format_button_label(self._verb) if stop else self._verb
@@ -241,7 +241,7 @@ class RunbookPreviewScreen(Form[None]):
         if not self._is_rollback:
             stages = None if self.dry_run_pending else self._dry_stages or ()
             lines += draw_dry_run(self._runbook, self._values, stages, width)
-        return [*lines, heading("EQUIVALENT COMMAND", width), shell.draw_wrapped(self.clipboard_text, width)]
+        return [*lines, heading("EQUIVALENT COMMAND", width), shell.draw_wrapped_command(self.clipboard_text, width)]
 
     def _draw_status(self, width: int) -> list[Content]:
         session = self._feed.session
@@ -265,5 +265,5 @@ class RunbookPreviewScreen(Form[None]):
         return lambda _: [draw_parameter_hint(parameter, names, self._errors.get(parameter.name, ""), self._values)]
 
 
-def _get_defaults(runbook: Runbook) -> dict[str, Value]:
+def _get_defaults(runbook: Runbook) -> dict[str, ParameterValue]:
     return {p.name: p.default for p in runbook.table.parameters if p.default is not None}

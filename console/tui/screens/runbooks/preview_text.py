@@ -5,14 +5,14 @@ from collections.abc import Mapping, Sequence
 from textual.content import Content
 
 from console.change.journal import JournalError
-from console.change.model.action import Value
+from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
 from console.change.runbook.dry_run import DryRunStage, combine_impacts
 from console.change.runbook.estimate import estimate_duration
 from console.change.runbook.parameters import ParameterTable
 from console.change.runbook.progress import Progress
 from console.presentation.plans import present_impact
-from console.presentation.rows import Section, list_facts
+from console.presentation.rows import Section, make_labelled_rows
 from console.presentation.runbooks import group_dry_run_results, present_purpose, present_stages
 from console.session import Session
 from console.tui.screens.plan.text import draw_impact
@@ -23,13 +23,15 @@ from console.tui.widgets.styled_text import CHANGING, DOWN, MUTED, Cell, heading
 
 def draw_overview(runbook: Runbook, duration: str, progress: Progress | None, width: int) -> list[Content]:
     """The purpose, the expected duration, and the progress of a run to resume."""
-    lines = draw_sections([Section("Purpose", [*present_purpose(runbook), *list_facts({"duration": duration})])], width)
+    lines = draw_sections(
+        [Section("Purpose", [*present_purpose(runbook), *make_labelled_rows({"duration": duration})])], width
+    )
     if progress is not None:
         lines += [heading("PROGRESS", width), *draw_progress(progress, None, width)[0]]
     return lines
 
 
-def describe_duration(session: Session, runbook: Runbook, values: Mapping[str, Value]) -> str:
+def describe_duration(session: Session, runbook: Runbook, values: Mapping[str, ParameterValue]) -> str:
     """The duration, estimated from the journal."""
     try:
         records = session.journal.read_records() if session.journal is not None else ()
@@ -39,7 +41,7 @@ def describe_duration(session: Session, runbook: Runbook, values: Mapping[str, V
 
 
 def draw_dry_run(
-    runbook: Runbook, values: Mapping[str, Value], stages: Sequence[DryRunStage] | None, width: int
+    runbook: Runbook, values: Mapping[str, ParameterValue], stages: Sequence[DryRunStage] | None, width: int
 ) -> list[Content]:
     """The largest impact, and each stage with its result; `stages` is None while the dry run is in progress."""
     lines: list[Content] = []
@@ -54,7 +56,7 @@ def draw_dry_run(
 
 
 def draw_parameter_hint(
-    parameter: ParameterTable, choices: Sequence[str], error: str, values: Mapping[str, Value]
+    parameter: ParameterTable, choices: Sequence[str], error: str, values: Mapping[str, ParameterValue]
 ) -> Content:
     """The description of a parameter with its possible values, or what is wrong with its value."""
     names = f" ({', '.join(choices)})" if choices and (not error or parameter.name not in values) else ""

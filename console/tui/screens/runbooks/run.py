@@ -9,7 +9,7 @@ from textual.screen import Screen
 from textual.widgets import Button, Input
 
 from console.change.engine.run import Confirmation
-from console.change.runbook.operator import CONTINUE, Answer, Choice, StageQuestion
+from console.change.runbook.operator import CONTINUE_CHOICE, Answer, OperatorChoice, StageQuestion
 from console.cluster.text import clean
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
@@ -28,7 +28,7 @@ from console.tui.screens.runbooks.text import draw_runbook_events, draw_stage, d
 from console.tui.screens.text import QuestionDialog, is_large_enough
 from console.tui.screens.title import draw_title
 from console.tui.screens.verdict import VerdictLine
-from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
+from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import heading
 from console.tui.widgets.table import Table
 
@@ -36,7 +36,7 @@ MAX_PANEL_LINES = 8
 """The maximum number of lines of findings, and of events."""
 MAX_STAGE_LINES = 14
 CONTINUE_LABELS = {"question": "Yes, continue", "manual": "Done, continue"}
-CONFIRM_QUESTIONS: dict[Choice, tuple[str, str]] = {
+CONFIRM_QUESTIONS: dict[OperatorChoice, tuple[str, str]] = {
     "stop": ("Stop the runbook? Completed changes remain, and the run can be resumed later.", "Stop the runbook"),
     "unwind": (
         "Stop the runbook and roll back its changes, newest first? Each rollback is a plan that you confirm.",
@@ -106,14 +106,14 @@ class RunbookRunScreen(Screen[None]):
         if action == "answer":
             choice = str(parameters[0])
             if question is not None and choice in question.choices:
-                return question.kind == "problem" or choice != CONTINUE
-            can_end = choice == "stop" or (choice == "unwind" and run is not None and not run.progress.rolling_back)
+                return question.kind == "problem" or choice != CONTINUE_CHOICE
+            can_end = choice == "stop" or (choice == "unwind" and run is not None and not run.progress.is_rolling_back)
             return active and not self._driver.requested_end and can_end
         if action in ("pause", "unpause"):
             return active and run is not None and run.paused is (action == "unpause")
         return action != "progress" or (self._feed.session.run is not None and self._feed.session.run.outcome is None)
 
-    def action_answer(self, choice: Choice) -> None:
+    def action_answer(self, choice: OperatorChoice) -> None:
         """Answer a problem; stopping and rolling back need a confirmation."""
         question, task = self._driver.question, self._driver.task
         title = task.title if task else "this stage"
@@ -166,7 +166,7 @@ class RunbookRunScreen(Screen[None]):
         if question is None or run is None or self._stale_reason or not is_large_enough(self.app.size):
             return
         if question.plan is None:
-            self._driver.reply(question, Answer(choice=CONTINUE))
+            self._driver.reply(question, Answer(choice=CONTINUE_CHOICE))
             return
         field, expected = self.query_one(ConfirmInput), question.plan.confirm_text
         if expected is not None and field.value != expected:
@@ -176,7 +176,7 @@ class RunbookRunScreen(Screen[None]):
         confirmation = Confirmation(
             run.progress.reason, typed_name=expected, plan_hash=question.plan.hash, skip_cooldown=True, interactive=True
         )
-        self._driver.reply(question, Answer(choice=CONTINUE, confirmation=confirmation))
+        self._driver.reply(question, Answer(choice=CONTINUE_CHOICE, confirmation=confirmation))
 
     def _show(self) -> None:
         if not self.is_attached:
@@ -189,7 +189,7 @@ class RunbookRunScreen(Screen[None]):
             self.query_one("#buttons").display = not self._stale_reason
             needs_typing = self._pending.plan.confirm_text is not None
             self.query_one("#field-confirm").display = needs_typing and not self._stale_reason
-        redraw_blocks(self, "title", "stages", "text", "found", "state")
+        redraw_text_blocks(self, "title", "stages", "text", "found", "state")
         if self._feed.snapshot is not None:
             for tier in TIERS:
                 table = self.query_one(f"#{tier}", Table)

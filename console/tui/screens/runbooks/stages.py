@@ -30,7 +30,7 @@ class ActiveStage(Immutable):
 
     key: str
     status: Cell
-    format_duration: Callable[[str], str]
+    duration_formatter: Callable[[str], str]
     is_waiting: bool
     """Whether the run waits for the operator: the duration is not shown then."""
 
@@ -82,12 +82,12 @@ def _list_target_rows(
 
 def _get_status(key: str, progress: Progress, active: ActiveStage | None) -> Cell:
     if active is not None and active.key == key:
-        return active.status if active.is_waiting else _with_duration(active.status, active.format_duration(key))
+        return active.status if active.is_waiting else _with_duration(active.status, active.duration_formatter(key))
     outcome = progress.stage_outcomes.get(key, "")
     if not outcome:
         return WAITING_CELL
     status = STAGE_OUTCOME_CELLS.get(outcome, Cell(f"■ {outcome}", DOWN))
-    return _with_duration(status, active.format_duration(key) if active else "")
+    return _with_duration(status, active.duration_formatter(key) if active else "")
 
 
 def _summarize_target(keys: Iterable[str], progress: Progress, active: ActiveStage | None) -> Cell:

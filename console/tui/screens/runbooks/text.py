@@ -12,7 +12,7 @@ from textual.screen import Screen
 from console.change.model.events import EventKind
 from console.change.runbook.operator import RunbookEvent, StageQuestion
 from console.change.runbook.target import check_condition, describe_target
-from console.cluster.base.times import format_clock
+from console.cluster.base.times import format_time_of_day
 from console.cluster.snapshot import Snapshot
 from console.presentation.plans import present_check
 from console.presentation.runbooks import describe_stage
@@ -92,8 +92,11 @@ def draw_stage(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> 
         lines.append(paragraph("  ", text, width))
     if driver.question is not None:
         run = driver.run.progress.id if driver.run is not None else ""
-        command = [heading("COMMAND TO RESUME", width), shell.draw_wrapped(shell.format_runbook_resume(run), width)]
-        notes: Iterable[str] = driver.question.target_facts
+        command = [
+            heading("COMMAND TO RESUME", width),
+            shell.draw_wrapped_command(shell.format_runbook_resume(run), width),
+        ]
+        notes: Iterable[str] = driver.question.target_details
         if snapshot and driver.run:
             notes = describe_target(snapshot, task, driver.run.progress)
         changes = takewhile(lambda event: event.kind == "changed", (event for _, event in driver.events))
@@ -110,7 +113,7 @@ def draw_runbook_events(driver: RunbookDriver, width: int) -> list[Content]:
     """The events of the run, newest first."""
     lines = [heading("EVENTS, NEWEST FIRST", width)]
     for at, entry in islice(_drop_superseded(driver.events), MAX_EVENTS):
-        prefix = Cell(f"  {format_clock(at)}  ", MUTED)
+        prefix = Cell(f"  {format_time_of_day(at)}  ", MUTED)
         if content := _draw_event(entry, driver, prefix, width):
             lines.append(content)
     return lines
@@ -121,7 +124,7 @@ def _draw_question(question: StageQuestion, notes: Iterable[str], width: int) ->
         return [Content(""), *draw_plan(question.plan, width)]
     if question.kind == "problem":
         lines = [Content(""), paragraph(Cell("  ■ ", DOWN), question.problem, width, BOLD)]
-        return [*lines, *(paragraph(Cell("    · ", WARN), text, width) for text in question.differences)]
+        return [*lines, *(paragraph(Cell("    · ", WARN), text, width) for text in question.regressions)]
     prefix = Cell("  QUESTION" if question.kind == "question" else "  MANUAL STEP", WARN)
     facts = (paragraph(Cell("  · ", MUTED), text, width) for text in notes)
     steps = (paragraph("  ", text, width, BOLD) for text in question.message.splitlines())
@@ -155,7 +158,9 @@ def _drop_superseded(entries: Iterable[tuple[datetime, RunbookEvent]]) -> Iterat
 def _draw_event(entry: RunbookEvent, driver: RunbookDriver, prefix: Cell, width: int) -> Content | None:
     if entry.run_event is not None:
         return draw_event(entry.run_event, width)
-    if entry.kind == "plan" or (entry.kind == "stage" and entry.task is not None and driver.is_stage_over(entry.task)):
+    if entry.kind == "plan" or (
+        entry.kind == "stage" and entry.task is not None and driver.is_stage_finished(entry.task)
+    ):
         return None  # the plan is shown with its question, and the end of the stage has its own event
     status = RUNBOOK_EVENT_CELLS[entry.kind]
     text = entry.message
@@ -210,12 +215,12 @@ def _draw_confirm_hint(question: StageQuestion, stale_reason: str, width: int) -
 
 def _draw_running(driver: RunbookDriver, width: int) -> Content:
     entry = driver.events[0][1] if driver.events else None
-    if driver.change_needs_answer and entry is not None and entry.run_event is not None:
+    if driver.is_change_awaiting_answer and entry is not None and entry.run_event is not None:
         question = entry.run_event.question
         return paragraph((Cell(" INPUT NEEDED ", ALERT), Cell(" ")), f"{question}: press R to choose", width, BOLD)
     if entry is not None and entry.kind == "approval":
         return paragraph(Cell(" ► ", CHANGING), entry.message, width)
-    if driver.requested_end and not (driver.run and driver.run.progress.rolling_back):
+    if driver.requested_end and not (driver.run and driver.run.progress.is_rolling_back):
         status = "stopping" if driver.requested_end == "stop" else "stopping, then rolling back"
         return paragraph(Cell(f" ▲ {status}: ", WARN), "the current step is completed first", width)
     if driver.run is not None and driver.run.paused:

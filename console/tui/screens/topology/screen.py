@@ -7,15 +7,15 @@ from textual.content import Content
 from console.cluster.assessment.topology import list_domains
 from console.cluster.snapshot import Snapshot
 from console.presentation.states import present_finding
-from console.presentation.topology import present_domain, present_reports
+from console.presentation.topology import present_failure_domain, present_health_reports
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.nodes_view import NodesView
-from console.tui.screens.dashboard.layout import TIERS, PartSize, allocate_heights
+from console.tui.screens.dashboard.layout import TIERS, PanelSize, allocate_heights
 from console.tui.screens.text import TextScreen
 from console.tui.screens.title import compose_header
-from console.tui.screens.topology.tables import FILLER_KEY_MARK, NO_DOMAIN, TABLE_BUILDERS, align_by_domain
-from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
+from console.tui.screens.topology.tables import BLANK_ROW_KEY_MARKER, NO_DOMAIN_CELL, TABLE_BUILDERS, align_by_domain
+from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import MUTED, heading, paragraph
 from console.tui.widgets.table import Table
@@ -72,8 +72,8 @@ class TopologyScreen(NodesView):
     def selected_node(self) -> tuple[str, str] | None:
         """(tier, name) of the selected node; `domain` and its name for a failure domain, or an empty row of one."""
         row = super().selected_node
-        if row is not None and row[1].startswith(FILLER_KEY_MARK):
-            return "domain", row[1].strip(FILLER_KEY_MARK).rpartition(FILLER_KEY_MARK)[0]
+        if row is not None and row[1].startswith(BLANK_ROW_KEY_MARKER):
+            return "domain", row[1].strip(BLANK_ROW_KEY_MARKER).rpartition(BLANK_ROW_KEY_MARKER)[0]
         return row
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
@@ -107,7 +107,7 @@ class TopologyScreen(NodesView):
             self.query_one(f"#{tier}", Table).show(data)
 
     def _update_details(self) -> None:
-        redraw_blocks(self, "about-node")
+        redraw_text_blocks(self, "about-node")
         self.query_one(KeyBar).redraw()
 
     def _arrange(self) -> None:
@@ -124,7 +124,7 @@ class TopologyScreen(NodesView):
             path = min(max(needed[tier] for tier in TIERS), room - domain_height)
             heights = {**dict.fromkeys(TIERS, path), "domain": domain_height}
         else:
-            parts = [PartSize(id, min(needed[id], minimum), needed[id]) for id, minimum in MIN_TABLE_HEIGHTS.items()]
+            parts = [PanelSize(id, min(needed[id], minimum), needed[id]) for id, minimum in MIN_TABLE_HEIGHTS.items()]
             room = max(room, sum(part.min_height for part in parts))  # no table is hidden
             heights = allocate_heights(min(room, sum(needed.values())), parts)
             path = sum(heights[tier] for tier in TIERS)
@@ -141,9 +141,9 @@ class TopologyScreen(NodesView):
         tier, name = self.selected_node
         finders = {"app": snapshot.app_server, "balancer": snapshot.balancer, "replica_set": snapshot.member}
         if tier == "domain":
-            domain = next((d for d in list_domains(snapshot) if (d.name or NO_DOMAIN.text) == name), None)
-            section = present_domain(domain) if domain else None
+            domain = next((d for d in list_domains(snapshot) if (d.name or NO_DOMAIN_CELL.text) == name), None)
+            section = present_failure_domain(domain) if domain else None
         else:
-            section = present_reports(snapshot, node) if (node := finders[tier](name)) else None
+            section = present_health_reports(snapshot, node) if (node := finders[tier](name)) else None
         findings = [present_finding(finding) for finding in snapshot.findings if finding.subject == name]
         return [heading(section.title, width), *draw_rows([*section.rows, *findings], width)] if section else []

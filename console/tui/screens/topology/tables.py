@@ -17,22 +17,22 @@ from console.cluster.assessment.topology import (
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Snapshot
 from console.presentation.states import classify_member
 from console.tui.screens.dashboard import tables as dashboard
-from console.tui.screens.dashboard.tables import NO_VALUE, format_balancer_state, format_pool_state, format_ratio
+from console.tui.screens.dashboard.tables import NO_VALUE_CELL, format_balancer_state, format_pool_state, format_ratio
 from console.tui.widgets.styled_text import BOLD, DOWN, MUTED, UNKNOWN, UP, WARN, Cell
-from console.tui.widgets.symbols import HEALTH_CELLS, format_domain_loss, format_status
+from console.tui.widgets.symbols import CELL_BY_HEALTH, format_domain_failure_impact, format_status
 from console.tui.widgets.table_data import Column, Row, TableData
 
-REPORTS_AGREE = Cell("● agree", UP)
-REPORTS_DIFFER = Cell("▲ differ", WARN + " bold")
-NO_REPORT = Cell("? unknown", UNKNOWN)
-NO_DOMAIN = Cell("(none)", MUTED)
-WRITABLE_CELL = Cell("writes", UP)
+REPORTS_AGREE_CELL = Cell("● agree", UP)
+REPORTS_DIFFER_CELL = Cell("▲ differ", WARN + " bold")
+NO_REPORT_CELL = Cell("? unknown", UNKNOWN)
+NO_DOMAIN_CELL = Cell("(none)", MUTED)
+ACCEPTS_WRITES_CELL = Cell("writes", UP)
 DOMAIN_COLUMN = Column("domain", 4, 10, priority=7)
 MAX_ALIGNED_ROWS = 16
 """The maximum number of rows of a tier that are aligned by failure domain."""
-FILLER_KEY_MARK = " "
+BLANK_ROW_KEY_MARKER = " "
 """Marks the key of an empty row, and separates the domain from the number in it."""
-REPORTS_COLUMN = Column("reports", 8, 9, priority=8)
+HEALTH_REPORTS_COLUMN = Column("reports", 8, 9, priority=8)
 MAX_LISTED_NODES = 6
 """The maximum number of names in the row of a failure domain."""
 
@@ -54,7 +54,7 @@ def make_server_table(snapshot: Snapshot) -> TableData:
         Column("health", 4),
         *(Column(name, 4, 12) for name in names),
         Column("database", 4, 9, priority=6),
-        REPORTS_COLUMN,
+        HEALTH_REPORTS_COLUMN,
     )
     rows = [Row(node.name, tuple(_make_server_cells(snapshot, node, names))) for node in sort_by_domain(servers)]
     some_unknown = any(server.health is Health.UNKNOWN for server in servers)
@@ -72,7 +72,7 @@ def make_member_table(snapshot: Snapshot) -> TableData:
         Column("state", 9),
         Column("vote", align_right=True, priority=4),
         Column("from", 4, 10, priority=6),
-        REPORTS_COLUMN,
+        HEALTH_REPORTS_COLUMN,
     )
     data = dashboard.make_member_table(snapshot)
     votes = f"{replica_set.voters_up} of {replica_set.votes} votes"  # there is less room than on the dashboard
@@ -105,7 +105,7 @@ def align_by_domain(snapshot: Snapshot) -> dict[str, TableData]:
         return tables
     aligned: dict[str, list[Row]] = {tier: [] for tier in tables}
     # An empty table keeps its own message, so it gets no empty rows.
-    for domain in (domain.name or NO_DOMAIN.text for domain in list_domains(snapshot)):
+    for domain in (domain.name or NO_DOMAIN_CELL.text for domain in list_domains(snapshot)):
         rows = {tier: [row for row in data.rows if row.cells[0].text == domain] for tier, data in tables.items()}
         height = max(map(len, rows.values()))
         for tier, data in tables.items():
@@ -113,7 +113,7 @@ def align_by_domain(snapshot: Snapshot) -> dict[str, TableData]:
                 continue
             empty = [Cell("")] * (len(data.columns) - 1)
             fillers = [
-                Row(f"{FILLER_KEY_MARK}{domain}{FILLER_KEY_MARK}{n}", (Cell(""), *empty))
+                Row(f"{BLANK_ROW_KEY_MARKER}{domain}{BLANK_ROW_KEY_MARKER}{n}", (Cell(""), *empty))
                 for n in range(len(rows[tier]), height)
             ]
             if fillers and not rows[tier]:
@@ -135,16 +135,16 @@ def _make_balancer_cells(snapshot: Snapshot, balancer: Balancer) -> Iterator[Cel
     yield format_balancer_state(balancer)
     good, total = count_balancer_servers(snapshot, balancer)
     known = balancer.health is Health.UP
-    yield Cell(f"{good} of {total}", "" if good == total else WARN if good else DOWN) if known else NO_VALUE
+    yield Cell(f"{good} of {total}", "" if good == total else WARN if good else DOWN) if known else NO_VALUE_CELL
 
 
 def _make_server_cells(snapshot: Snapshot, server: AppServer, names: list[str]) -> Iterator[Cell]:
     yield _format_domain(server.domain)
     yield Cell(server.name)
-    yield HEALTH_CELLS[server.health]
+    yield CELL_BY_HEALTH[server.health]
     for name in names:
         yield format_pool_state(server, name)
-    yield NO_VALUE if server.database_health is None else HEALTH_CELLS[server.database_health]
+    yield NO_VALUE_CELL if server.database_health is None else CELL_BY_HEALTH[server.database_health]
     reported = server.health is not Health.UNKNOWN or any(pool.known for pool in server.entries)
     yield _format_agreement(describe_server_conflicts(snapshot, server), reported)
 
@@ -155,7 +155,7 @@ def _make_member_cells(snapshot: Snapshot, member: Member) -> Iterator[Cell]:
     yield format_status(classify_member(member.state, member.health))
     yield Cell(f"{member.votes}" if member.voting else "none", "" if member.voting else MUTED)
     source = get_sync_source_name(snapshot, member)
-    yield WRITABLE_CELL if member.writable and member.up else Cell(source) if source else NO_VALUE
+    yield ACCEPTS_WRITES_CELL if member.writable and member.up else Cell(source) if source else NO_VALUE_CELL
     reported = member.health is not Health.UNKNOWN or any(find_disagreeing_peers(snapshot, member))
     yield _format_agreement(describe_member_conflicts(snapshot, member), reported)
 
@@ -163,16 +163,16 @@ def _make_member_cells(snapshot: Snapshot, member: Member) -> Iterator[Cell]:
 def _make_domain_row(domain: FailureDomain) -> Row:
     names = (*domain.balancers, *domain.app_servers, *domain.members)
     nodes = " ".join(names) if len(names) <= MAX_LISTED_NODES else f"{names[0]} and {len(names) - 1} more"
-    title = Cell(domain.name) if domain.name else NO_DOMAIN
-    return Row(title.text, (title, Cell(nodes), format_domain_loss(domain)))
+    title = Cell(domain.name) if domain.name else NO_DOMAIN_CELL
+    return Row(title.text, (title, Cell(nodes), format_domain_failure_impact(domain)))
 
 
 def _format_agreement(contradiction: str, reported: bool) -> Cell:
-    return REPORTS_DIFFER if contradiction else REPORTS_AGREE if reported else NO_REPORT
+    return REPORTS_DIFFER_CELL if contradiction else REPORTS_AGREE_CELL if reported else NO_REPORT_CELL
 
 
 def _format_domain(domain: str) -> Cell:
-    return Cell(domain, BOLD) if domain else NO_DOMAIN
+    return Cell(domain, BOLD) if domain else NO_DOMAIN_CELL
 
 
 TABLE_BUILDERS: dict[str, Callable[[Snapshot], TableData]] = {

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from console.api import DataDirectory, OldData, Refused
-from plugins.mongodb.maintenance.data_directory import OLD_DATA_NAME, change_directory, read_directory
+from console.api import DataDirectory, OldDataState, Refused
+from plugins.mongodb.maintenance.data_directory import OLD_DATA_DIR_NAME, read_directory, run_directory_operation
 from plugins.mongodb.maintenance.host import MemberHost
 from plugins.mongodb.maintenance.process import MongodProcess
 
@@ -53,28 +53,30 @@ def read_files(folder: Path) -> dict[str, str]:
 @pytest.mark.parametrize("tasks", [("move_aside", "move_aside", "move_back", "move_back"), ("move_back",)])
 async def test_an_interrupted_move_is_completed_or_reversed(host: MemberHost, folder: Path, tasks: tuple[str]) -> None:
     before, directory = read_files(folder), await identify(host, folder)
-    (folder / f"{OLD_DATA_NAME}.moving").mkdir()
-    (folder / "WiredTiger.wt").rename(folder / f"{OLD_DATA_NAME}.moving/WiredTiger.wt")
-    assert (await read_directory(host, directory.path)).old_data is OldData.PARTLY_MOVED
+    (folder / f"{OLD_DATA_DIR_NAME}.moving").mkdir()
+    (folder / "WiredTiger.wt").rename(folder / f"{OLD_DATA_DIR_NAME}.moving/WiredTiger.wt")
+    assert (await read_directory(host, directory.path)).old_data is OldDataState.PARTLY_MOVED
     for task in tasks:
-        await change_directory(host, directory, task)
-        assert read_files(folder / OLD_DATA_NAME).keys() == ({*DATA_FILES, ".lock"} if task == "move_aside" else set())
+        await run_directory_operation(host, directory, task)
+        assert read_files(folder / OLD_DATA_DIR_NAME).keys() == (
+            {*DATA_FILES, ".lock"} if task == "move_aside" else set()
+        )
     assert read_files(folder) == before
 
 
 async def test_new_data_is_never_moved_overwritten_or_deleted(host: MemberHost, folder: Path) -> None:
     directory = await identify(host, folder)
-    await change_directory(host, directory, "move_aside")
+    await run_directory_operation(host, directory, "move_aside")
     moved_at_s = (await read_directory(host, directory.path)).moved_at_s
     with pytest.raises(Refused, match="no new data yet"):
-        await change_directory(host, directory, "delete", moved_at_s)
+        await run_directory_operation(host, directory, "delete", moved_at_s)
     (folder / "WiredTiger.wt").write_text("new")
-    await change_directory(host, directory, "move_aside")
+    await run_directory_operation(host, directory, "move_aside")
     with pytest.raises(Refused, match="already has new data"):
-        await change_directory(host, directory, "move_back")
+        await run_directory_operation(host, directory, "move_back")
     with pytest.raises(Refused, match="has changed since"):
-        await change_directory(host, directory, "delete", moved_at_s - 1)
-    await change_directory(host, directory, "delete", moved_at_s)
+        await run_directory_operation(host, directory, "delete", moved_at_s - 1)
+    await run_directory_operation(host, directory, "delete", moved_at_s)
     assert read_files(folder).keys() == {*OTHER_FILES, "WiredTiger.wt"}
     assert (folder / "WiredTiger.wt").read_text() == "new"
 
@@ -93,14 +95,14 @@ async def test_only_the_directory_of_the_running_process_is_identified(host: Mem
 async def test_a_directory_in_use_or_a_replaced_one_is_not_moved(host: MemberHost, folder: Path) -> None:
     before, directory = read_files(folder), await identify(host, folder)
     with hold_lock(folder), pytest.raises(Refused, match="a running mongod"):
-        await change_directory(host, directory, "move_aside")
+        await run_directory_operation(host, directory, "move_aside")
     shutil.copytree(folder.rename(folder.with_name("first")), folder)  # noqa: ASYNC240
     with pytest.raises(Refused, match="another host or file system"):
-        await change_directory(host, directory, "move_aside")
+        await run_directory_operation(host, directory, "move_aside")
     assert read_files(folder) == before
 
 
-@pytest.mark.parametrize("name", ["diagnostic.data", "shop", "journal/more", OLD_DATA_NAME])
+@pytest.mark.parametrize("name", ["diagnostic.data", "shop", "journal/more", OLD_DATA_DIR_NAME])
 async def test_a_symbolic_link_among_the_data_is_refused(host: MemberHost, folder: Path, name: str) -> None:
     (folder / name).symlink_to(shutil.copytree(folder / "-my shop", folder.with_name("elsewhere")))
     with pytest.raises(Refused, match="symbolic link"):
@@ -116,8 +118,8 @@ async def test_a_copy_inside_the_directory_is_refused(host: MemberHost, folder: 
 async def test_the_temporary_database_of_newer_versions_is_moved_too(host: MemberHost, folder: Path) -> None:
     (folder / "_tmp/spilldb").mkdir(parents=True)
     shutil.copy(folder / "WiredTiger.wt", folder / "_tmp/spilldb")
-    await change_directory(host, await identify(host, folder), "move_aside")
-    assert "_tmp/spilldb/WiredTiger.wt" in read_files(folder / OLD_DATA_NAME)
+    await run_directory_operation(host, await identify(host, folder), "move_aside")
+    assert "_tmp/spilldb/WiredTiger.wt" in read_files(folder / OLD_DATA_DIR_NAME)
 
 
 async def test_a_conflict_does_not_quote_the_configuration_file(host: MemberHost, folder: Path) -> None:
@@ -141,8 +143,8 @@ async def test_it_may_be_a_mount_point_but_not_contain_one(host: MemberHost, fol
     with bind_mount(folder / "journal"), pytest.raises(Refused, match="mount point"):
         await identify(host, folder)
     with bind_mount(folder):
-        await change_directory(host, await identify(host, folder), "move_aside")
-    assert (folder / OLD_DATA_NAME / "WiredTiger.wt").exists()
+        await run_directory_operation(host, await identify(host, folder), "move_aside")
+    assert (folder / OLD_DATA_DIR_NAME / "WiredTiger.wt").exists()
 
 
 async def test_the_paths_of_a_process_that_is_not_on_the_host_are_not_used(host: MemberHost, folder: Path) -> None:

@@ -22,7 +22,7 @@ def config(tmp_path: Path) -> Path:
 
 async def list_rules(host: MemberHost, owner: str, config: Path) -> list[Permission]:
     """As if another user owned the process and the file, which a test without root cannot arrange."""
-    host.find_other_owner = AsyncMock(return_value=owner)
+    host.find_owner_for_sudo = AsyncMock(return_value=owner)
     host.open_file = AsyncMock(return_value=TextFile("db1", host.shell, str(config), sudo=True))
     return await permissions.list_process_permissions(host, "/proc/self", str(config))
 
@@ -40,7 +40,7 @@ async def test_the_shell_is_an_optional_part_that_is_explained(host: MemberHost,
 async def test_a_user_that_can_become_root_gets_no_rules(
     host: MemberHost, config: Path, owner: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(permissions, "ROOT_GROUPS", frozenset({"daemon"}))
+    monkeypatch.setattr(permissions, "ROOT_EQUIVALENT_GROUPS", frozenset({"daemon"}))
     rules = await list_rules(host, owner, config)
     assert [(rule.text, rule.problem, f"runs as {owner}" in rule.note) for rule in rules] == [("", "", True)] * 2
 
