@@ -29,7 +29,7 @@ def present_operation(operation: RunningOperation) -> Row:
     )
 
 
-def present_missing_data(running: MemberOperations) -> Iterator[Row]:
+def present_listing_problems(running: MemberOperations) -> Iterator[Row]:
     """What the list of a member lacks."""
     if running.problem:
         yield Row("", running.problem, Status("unknown", Level.UNKNOWN))

@@ -14,7 +14,7 @@ from .configuration import Document
 from .lease import DATABASE
 
 SLOW_FIRST_COMMIT = timedelta(seconds=1)
-MAX_DELAY = timedelta(seconds=5)
+MAX_WAIT_FOR_FIRST_WRITE = timedelta(seconds=5)
 """If no client writes within this time, none was waiting."""
 OWN_NAMESPACES = re.compile(rf"^({DATABASE}|config|admin\.system)\.")
 
@@ -27,7 +27,7 @@ def get_slow_commit_time(metrics: Document) -> datetime | None:
 
 async def read_first_write(client: Client, metrics: Document, committed_at: datetime) -> Document | None:
     """Its `ts` and `wall`; only entries of these few seconds are read."""
-    start, end = Timestamp(metrics["newTermStartDate"], 0), Timestamp(committed_at + MAX_DELAY, 0)
+    start, end = Timestamp(metrics["newTermStartDate"], 0), Timestamp(committed_at + MAX_WAIT_FOR_FIRST_WRITE, 0)
     query = {"ts": {"$gte": start, "$lte": end}, "op": {"$ne": "n"}, "ns": {"$not": OWN_NAMESPACES}}
     return await client["local"]["oplog.rs"].find_one(query, {"ts": 1, "wall": 1})
 
@@ -36,7 +36,7 @@ async def measure_client_delay(client: Client, status: Document, previous: Docum
     """How long after the first commit it was acknowledged, if that happened between these two answers."""
     metrics, now = status["electionCandidateMetrics"], status["date"]
     committed_at = get_slow_commit_time(metrics)
-    if committed_at is None or now - committed_at > MAX_DELAY:
+    if committed_at is None or now - committed_at > MAX_WAIT_FOR_FIRST_WRITE:
         return None
     write = await read_first_write(client, metrics, committed_at)
     if write is None or write["ts"] > status["optimes"]["lastCommittedOpTime"]["ts"]:

@@ -28,7 +28,7 @@ from console.ports.protocols import SetsCompatibilityVersion
 STEP_TIMEOUT_S = 300.0
 
 
-class MembersRunRelease(Immutable, Proof, tag="MembersRunSeries"):
+class AllMembersHaveRelease(Immutable, Proof, tag="MembersRunSeries"):
     """Every member runs this series; MongoDB would accept the command anyway, and cut off the others."""
 
     release_series: str = field(name="series")
@@ -80,7 +80,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     problem = snapshot.get_inspection(InspectionRequest(InspectionTopic.COMPATIBILITY, "")).problem
     step = Step(
         description=f"set the feature compatibility version to {series}",
-        precondition=MembersRunRelease(series),
+        precondition=AllMembersHaveRelease(series),
         op=SetCompatibilityVersion(series),
         proof=HasCompatibilityVersion(series),
         undo_note="none; to return to the previous series, restore a backup",

@@ -14,7 +14,7 @@ from console.presentation.rows import Section, make_note_row
 from console.presentation.running import (
     operations_to_json,
     present_backup_lock,
-    present_missing_data,
+    present_listing_problems,
     present_operation,
 )
 
@@ -46,5 +46,5 @@ async def _read(file: ClusterFile, member: str) -> list[MemberOperations]:
 
 def _make_section(running: MemberOperations) -> Section:
     rows = [present_backup_lock(running.member)] if running.backup_lock else []
-    rows += [*map(present_operation, running.operations), *present_missing_data(running)]
+    rows += [*map(present_operation, running.operations), *present_listing_problems(running)]
     return Section(running.member, rows or [make_note_row("no running operations")])

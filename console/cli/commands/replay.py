@@ -25,7 +25,7 @@ from console.replay.typed_time import parse_time
 
 MAX_PRINTED_EVENTS = 10
 COUNT_OPTION_TYPE = click.IntRange(-1000, 1000)
-MAX_REPLAY_TIME = datetime(9000, 1, 1, tzinfo=UTC)
+LATEST_ALLOWED_TIME = datetime(9000, 1, 1, tzinfo=UTC)
 
 
 @click.command()
@@ -62,7 +62,7 @@ def replay(
         raise UsageError("--export cannot be combined with --json, --event or --step")
     archive, file = open_archive(path)
     player = Player(archive)
-    wanted = parse_replay_time(at, archive) if at else player.seek(MAX_REPLAY_TIME).at
+    wanted = parse_replay_time(at, archive) if at else player.seek(LATEST_ALLOWED_TIME).at
     if target:
         last = parse_replay_time(end, archive) if end else wanted + EXPORT_TIME_MARGIN
         first = parse_replay_time(start, archive) if start else min(wanted, last) - EXPORT_TIME_MARGIN
@@ -95,7 +95,7 @@ def parse_replay_time(text: str, archive: Archive) -> datetime:
     """A typed time; in an exported file it is relative to the end of the file. Raises OperatorError."""
     if archive.state_dir is None:
         player = Player(archive)
-        end = player.seek(MAX_REPLAY_TIME).at
+        end = player.seek(LATEST_ALLOWED_TIME).at
         past = parse_time(text, end, in_past=True)
         return parse_time(text, end) if player.seek(past).note else past
     return parse_time(text, datetime.now(UTC), in_past=True)

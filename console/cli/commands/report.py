@@ -6,7 +6,7 @@ from pathlib import Path
 
 import click
 
-from console.cli.commands.replay import MAX_REPLAY_TIME, open_archive, parse_replay_time
+from console.cli.commands.replay import LATEST_ALLOWED_TIME, open_archive, parse_replay_time
 from console.cli.commands.timeline import read_rows
 from console.cli.common.echo import echo
 from console.cli.common.settings import PATH_OPTION_TYPE, UsageError, get_settings, with_common_options
@@ -39,7 +39,7 @@ def report(path: Path | None, at: str | None, incident_id: str | None, as_html: 
         rows, now = read_rows(file, get_settings().state_dir), datetime.now(UTC)
     else:
         rows = build_timeline(archive.recording.read_incidents(), archive.read_actions()[0])
-        last_frame = archive.recording.read_frame(MAX_REPLAY_TIME)
+        last_frame = archive.recording.read_frame(LATEST_ALLOWED_TIME)
         now = last_frame.snapshot.at if last_frame else datetime.now(UTC)
     incidents = [row for row in rows if row.is_failure]
     if not incidents:

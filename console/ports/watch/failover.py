@@ -9,7 +9,7 @@ from console.ports.watch.attention import ActivityTracker
 from console.ports.watch.pace import AdaptiveInterval
 from console.ports.watch.source import PolledSource
 
-POLL_INTERVAL_FACTORS = 2.0, 5.0
+ACTIVE_AND_IDLE_INTERVAL_FACTORS = 2.0, 5.0
 """Times the interval of the load balancers, after a change and without one: each read is a command on the host."""
 
 
@@ -20,7 +20,7 @@ class FailoverSources:
         self._ports = ports
         self._activity = activity
         self._requested: set[str] = set()
-        intervals_s = [interval_s * factor for factor in POLL_INTERVAL_FACTORS]
+        intervals_s = [interval_s * factor for factor in ACTIVE_AND_IDLE_INTERVAL_FACTORS]
         self.sources = [
             PolledSource(
                 partial(self._read, node), Failover(node=node), AdaptiveInterval(*intervals_s), background=True

@@ -13,7 +13,7 @@ from console.ports.system.error import OperatorError
 from console.presentation.running import (
     format_running_time,
     present_backup_lock,
-    present_missing_data,
+    present_listing_problems,
     present_operation,
 )
 from console.tui.commands import make_bindings
@@ -129,7 +129,9 @@ class OperationsScreen(ListView[OperationRow]):
         summary = Cell(f"{len(operations)} on {join_names(answered)}; values are shown as ?" if answered else "", MUTED)
         empty_text = "no running operations of clients" if answered else "no member can be read"
         self.query_one(Table).show(TableData(TITLE, summary, COLUMNS, rows, empty_text))
-        missing = [row._replace(label=running.member) for running in members for row in present_missing_data(running)]
+        missing = [
+            row._replace(label=running.member) for running in members for row in present_listing_problems(running)
+        ]
         self.query_one("#evidence", TextBlock).show(lambda width: draw_rows(missing, width) or [Content("")])
         self.on_table_moved()
 
