@@ -72,12 +72,10 @@ async def inspect_certificates(
     )
 
 
-async def fetch_certificate(address: str, options: ClientOptions, context: api.Context) -> bytes:
-    """The certificate that a new connection gets. It is only read, so it is not verified here. Raises OSError."""
-    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
-    if own_file := options.get("tlscertificatekeyfile"):
-        tls.load_cert_chain(own_file, password=options.get("tlscertificatekeyfilepassword", ""))
+async def fetch_certificate(address: str, tls: object, context: api.Context) -> bytes:
+    """The certificate that a new connection with the driver's TLS context gets. Raises OSError or Refused."""
+    if not isinstance(tls, ssl.SSLContext):
+        raise api.Refused("this console connects without TLS: add tls=true and tlsCAFile to `uri` in the cluster file")
     host, port = api.split(address)
     _, writer = await api.open_connection(host, port or 27017, tunnel=context.tunnel, ssl=tls, server_hostname=host)
     try:
@@ -144,8 +142,7 @@ def _is_trusted(chain: Certificates, authorities: Certificates) -> bool:
 
 
 def _verifies_members(options: ClientOptions) -> bool:
-    uses_tls = any(value for name, value in options.items() if name.startswith(("tls", "ssl")))
-    return uses_tls and not options.get("tlsinsecure") and not options.get("tlsallowinvalidcertificates")
+    return not options.get("tlsinsecure") and not options.get("tlsallowinvalidcertificates")
 
 
 def _load_own_authorities(options: ClientOptions) -> Certificates:

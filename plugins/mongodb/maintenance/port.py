@@ -156,7 +156,8 @@ class MaintenanceMixin(RunningOperationsMixin):
             process = await read_process(client)
             if not process.get_option("net.tls.certificateKeyFile"):
                 raise api.Refused("it does not use TLS: net.tls.certificateKeyFile is not set")
-            served = await fetch_certificate(view.address, access.options, access.context)
+            tls = client.options.pool_options._ssl_context  # PyMongo has no public name for it
+            served = await fetch_certificate(view.address, tls, access.context)
         await access.require_privilege(member, "rotateCertificates")
         addresses = {view.itself.address, *(alias for own, alias in view.names if own == view.itself.address)}
         if not access.options.get("tlsallowinvalidhostnames"):
