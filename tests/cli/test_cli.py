@@ -104,7 +104,9 @@ def test_status_has_the_documented_keys(tmp_path: Path, memory: str) -> None:
     )
     pool = "balancer backend admin status check serving backup agent_check weight sessions queue fault saturated"
     assert set(document["app_servers"][0]["pools"][0]) == set(pool.split())
-    assert set(document["balancers"][0]) == set(["name", "plugin", "health", "reason", "version", "uptime_s", "age_s"])
+    assert set(document["balancers"][0]) == set(
+        ["name", "plugin", "health", "reason", "version", "uptime_s", "age_s", "failover"]
+    )
     assert set(document["replica_set"]) == set(
         ["name", "term", "config_version", "primary", "votes", "majority", "members"]
     )

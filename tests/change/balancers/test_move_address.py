@@ -8,6 +8,7 @@ import pytest
 
 from console.change.model.plan import PlanError, describe_refusals
 from console.cluster.assessment.next_step import suggest_next_step
+from console.cluster.incidents.tracker import IncidentTracker
 from console.cluster.snapshot import Admin, SuccessState
 from plugins.memory import World
 from tests.change.action_cases import ActionCase, Example
@@ -113,3 +114,14 @@ async def test_reads_from_before_and_after_a_move_raise_no_alarm(tmp_path: Path)
             for _ in range(10):
                 await asyncio.sleep(0.5)
                 assert not session.snapshot.findings
+
+
+async def test_an_incident_is_named_after_the_lost_address(tmp_path: Path) -> None:
+    async with open_pair(tmp_path) as (session, world):
+        tracker = IncidentTracker()
+        tracker.update(session.snapshot)
+        world.address.stopped_hosts.update(world.balancers)
+        for _ in range(15):
+            await asyncio.sleep(1)
+            tracker.update(session.snapshot)
+        assert [incident.cause.code for incident in tracker.incidents] == ["address-without-holder"]

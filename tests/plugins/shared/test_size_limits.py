@@ -163,7 +163,7 @@ async def test_a_log_has_up_to_1000_lines_over_ssh(shells: Shells, lines: int) -
     settings = CommandService.Settings(state=["true"], logs=["seq", "2000"])
     service = CommandService(settings, Context(name="lb1", shells=shells, hosts={"lb1": "lb1"}))
     plugins = SimpleNamespace(
-        get_service=lambda _: service, replica_set=None, balancers={}, get_health_check=lambda _: None
+        services={"lb1": service}, replica_set=None, balancers={}, get_health_check=lambda _: None
     )
     log = await logs.read_log(plugins, "lb1", lines)
     assert log.lines == tuple(map(str, range(1001, 2001)))
