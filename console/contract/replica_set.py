@@ -50,7 +50,10 @@ class ReplicaSetFixture(Immutable, kw_only=True):
         """Nothing to restore: each test restores its changes, except for the choice of the Primary."""
 
     async def find_primary(self) -> MemberView:
-        primaries = [view for view in await self.port.look() if view.itself.writable]
+        """A slow first read can lack the configuration, and a change based on that would remove all members."""
+        message = "expected the configuration of the Primary"
+        views = await poll_until(self.port.look, lambda read: all(v.config for v in read if v.itself.writable), message)
+        primaries = [view for view in views if view.itself.writable]
         expect(len(primaries) == 1, f"expected one Primary, got {[view.address for view in primaries]}")
         return primaries[0]
 
