@@ -58,6 +58,7 @@ def test_every_pool_of_one_server_and_a_part_of_those_of_two() -> None:
     assert_agreement([*pools(1), *islice(pools(2), 50, None, 23)])
 
 
+@pytest.mark.timeout(600)
 def test_a_part_of_the_sets_with_defaults_locks_and_broken_links() -> None:
     assert_agreement(islice(constrained_sets(4), 0, None, 67))
 

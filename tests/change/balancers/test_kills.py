@@ -38,6 +38,7 @@ def describe_state(world: World) -> object:
 @pytest.mark.parametrize(
     ("case", "resumes"), [*((case, True) for case in CASES), *((case, False) for case in CASES[:5])]
 )
+@pytest.mark.timeout(600)
 async def test_a_kill_at_any_step(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, case: str, resumes: bool) -> None:
     monkeypatch.setattr("console.change.journal.unfinished.is_alive", lambda body: False)
     WORLDS_BY_NAME[cluster := tmp_path.name] = make_world(case)

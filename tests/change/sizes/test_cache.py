@@ -39,9 +39,9 @@ def list_operations(plan: Plan) -> str:
 @pytest.mark.parametrize(
     ("parameters", "operations", "cache_bytes"),
     [
-        ({"memory": "1GiB"}, "SetCache StoreCache Resize", 256 * MIB),
-        ({"memory": "33GiB"}, "Resize SetCache StoreCache", 16 * GIB),
-        ({"cache": "2GiB"}, "SetCache StoreCache", 2 * GIB),
+        ({"memory": "1GiB"}, "SetCacheSize SaveCacheSize Resize", 256 * MIB),
+        ({"memory": "33GiB"}, "Resize SetCacheSize SaveCacheSize", 16 * GIB),
+        ({"cache": "2GiB"}, "SetCacheSize SaveCacheSize", 2 * GIB),
         ({"cpus": 4}, "Resize", 8 * GIB),
     ],
 )
@@ -60,7 +60,7 @@ async def test_a_warm_member_is_restarted_to_free_its_memory(cluster: Cluster) -
     session, world = cluster
     world.used_memory_bytes = 9 * GIB
     plan = await make_plan(session, "resize", "db2", memory="4GiB")
-    assert list_operations(plan) == "SetCache StoreCache ControlService Resize ControlService Wait Wait"
+    assert list_operations(plan) == "SetCacheSize SaveCacheSize ControlService Resize ControlService Wait Wait"
     assert (plan.refusals, plan.confirm_text) == ((), "db2")
     world.files["db2"].cache = replace(LARGE_CACHE, used_bytes=GIB)
     assert "memory in use on db2: 9 GiB" in await read_refusals(session, "resize", "db2", memory="4GiB")
