@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 import pytest
 
-from tests.live.hosts.layout import Layout
+from tests.live.hosts.layout import HOSTS, Layout
 from tests.live.hosts.site.clusterfile import make_cluster_file
 from tests.live.hosts.site.files import CHECKOUT, UNITS
 from tests.live.hosts.site.operators import CLUSTER, CLUSTER_FILE, Operator
@@ -173,7 +173,9 @@ def release(tmp_path: Path) -> Path:
 async def test_the_released_console_and_its_roles_keep_working(site: Site, release: Path) -> None:
     site.set_firewall(enabled=False)  # that version has no tunnel
     old_alice, old_bob = (Operator(site.lab, name, release) for name in ("alice", "bob"))
+    keys = "".join(f"{h.name},{site.layout.service(h)} {site.layout.secret(f'{h.name}.pub')}" for h in HOSTS)
     for operator in (old_alice, old_bob):
+        operator.write(".ssh/known_hosts", keys)  # that version finds a key only by the node's address
         operator.write(CLUSTER_FILE, make_released_file(site.layout) + SAFETY)
         await site.grant(operator, "--use", "administrator")
     killed = await run_runbook(site.alice, *PATCH, "only=app2", kill_at=("4/app2/2", ""))
