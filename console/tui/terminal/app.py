@@ -13,6 +13,7 @@ from textual.drivers.linux_driver import LinuxDriver
 from textual.filter import LineFilter, Monochrome, NoColor
 from textual.geometry import Size
 from textual.screen import Screen
+from textual.timer import Timer
 
 from console.tui.terminal.framebuffer import FrameBuffer
 from console.tui.terminal.glyphs import CharacterSet
@@ -104,6 +105,12 @@ class TerminalApp(App[int]):
                 filters.append(NoColourFilter(colours[name] for name in HIGHLIGHT_THEME_VARIABLES))
             self._cached_filters[key] = [*filters, CharacterFilter(self.charset)]
         return self._cached_filters[key]
+
+    def set_timer(self, *arguments: Any, **options: Any) -> Timer:
+        """Textual drops a timer that is overdue at its start; if it was for a resize, it ignores all later resizes."""
+        timer = super().set_timer(*arguments, **options)
+        timer._skip = False
+        return timer
 
     def action_redraw(self) -> None:
         """Redraw the whole screen."""
