@@ -39,10 +39,8 @@ def _is_related(problem: Problem, incident: Incident, snapshot: Snapshot) -> boo
         return True
     if problem.level is CauseLevel.NODE:
         return False
-    now, tiers = (
-        snapshot.at,
-        {cause.tier for cause in incident.problems if cause.level <= max(level, CauseLevel.REPLICA_SET)},
-    )
+    now = snapshot.at
+    tiers = {cause.tier for cause in incident.problems if cause.level <= max(level, CauseLevel.REPLICA_SET)}
     is_recent = any(now - (other.ended_at or other.started_at) <= MAX_CONSEQUENCE_DELAY for other in incident.problems)
     if problem.level is CauseLevel.REPLICA_SET:
         return "replica_set" in tiers and (is_recent or _is_interrupted(incident, "writes", now))
@@ -83,9 +81,8 @@ def _is_interrupted(incident: Incident, service: ServiceName, now: datetime) -> 
 
 
 def _lacks_writes(snapshot: Snapshot) -> bool:
-    writes = snapshot.service.writes
-    return (
-        writes.pending
-        or writes.result in (SuccessState.NO, SuccessState.PARTLY)
-        or snapshot.replica_set.primary is None
-    )
+    """The other members can miss the Primary while this console's last reading of it is still good."""
+    writes, primary = snapshot.service.writes, snapshot.replica_set.primary
+    if primary is None or writes.pending or writes.result in (SuccessState.NO, SuccessState.PARTLY):
+        return True
+    return any(f.subject == primary.name and f.code in UNCERTAIN_PROBLEM_CODES for f in snapshot.findings)

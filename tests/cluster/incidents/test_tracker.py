@@ -8,7 +8,18 @@ from console.cluster.events.changes import ChangeTracker
 from console.cluster.incidents.incident import Incident
 from console.cluster.incidents.tracker import MAX_ITEMS_PER_INCIDENT, IncidentTracker
 from console.cluster.merging.observation_store import assess_snapshot
-from console.cluster.snapshot import Admin, ConsoleState, Health, Hold, Lease, MemberState, Snapshot, WriteProbe
+from console.cluster.snapshot import (
+    Admin,
+    ConsoleState,
+    Finding,
+    Health,
+    Hold,
+    Lease,
+    MemberState,
+    Severity,
+    Snapshot,
+    WriteProbe,
+)
 from console.cluster.snapshot.activity import Activity, Effect
 from tests.cluster.incidents.series import at, fail_over, feed, kill, list_failures, list_titles, set_facts
 from tests.cluster.pictures import calm, failing, primary_lost, unknown, with_member
@@ -37,6 +48,16 @@ def test_a_hung_primary_names_the_incident_although_servers_fail_first() -> None
     assert (incident.id, incident.title) == (first.id, "db1 stopped answering, db2 took over")
     assert "app1 and app2 failed the health check" in [part.text for part in incident.consequences]
     assert incident.ended_at == at(24)
+
+
+@pytest.mark.parametrize(("code", "subject"), [("requests-failing", "lb1/app"), ("server-down", "app1")])
+def test_errors_follow_from_a_primary_that_only_the_members_miss_so_far(code: str, subject: str) -> None:
+    silent = Finding(code="member-silent", severity=Severity.WARNING, subject="db1", message="")
+    errors = Finding(code=code, severity=Severity.CRITICAL, subject=subject, message="")
+    first_signs = (1, replace(calm(), findings=(silent,))), (3, replace(calm(), findings=(silent, errors)))
+    hung = kill(calm(), "db1", reason=NO_ANSWER)
+    tracker = feed(HEALTHY, *first_signs, (8, hung), (10, fail_over(is_repaired=True)))
+    assert list_titles(tracker) == ["db1 stopped answering, db2 took over"]
 
 
 @pytest.mark.parametrize(("written_s", "count"), [(9, 1), (18, 2)])
