@@ -12,6 +12,7 @@ from console.change.runbook.operator import Answer, NoticeDisplay, RunbookEvent,
 from console.change.runbook.progress import CHANGE_NOTICED, QUESTION_ANSWERED, read_changes
 from console.change.runbook.rollback import find_reverted_change, list_newest_changes
 from console.change.team.sharing import RunTakenOver
+from console.cluster.snapshot import Admin
 from console.cluster.text import clean
 
 CHECK_INTERVAL_S = 2.0
@@ -51,7 +52,16 @@ class OutsideChangeWatcher:
         await self._context.session.refresh(*(plan.target for plan in self._holding_plans))
         await self._report()
         nodes = {plan.target for plan in self._holding_plans}
-        return *(text for target, text in self._list_other_runs() if target in nodes), *self._list_lost_effects()
+        runs = [text for target, text in self._list_other_runs() if target in nodes]
+        return *runs, *self._list_lost_effects(() if runs else set(filter(self._may_be_started, nodes)))
+
+    def _may_be_started(self, name: str) -> bool:
+        """A package that the operator installs may start the service; a server must still be out of its pools."""
+        snapshot = self._context.session.snapshot
+        if not self._task.stage.manual or name not in self._own_nodes or snapshot.balancer(name):
+            return False
+        server = snapshot.app_server(name)
+        return server is None or all(entry.admin is Admin.MAINT for entry in server.entries)
 
     async def _keep_reporting(self) -> None:
         with suppress(JournalError, RunTakenOver):  # the record of the answer raises it again
@@ -87,8 +97,8 @@ class OutsideChangeWatcher:
         for line in (line for work in others for line in work.all_changes if line.run not in self._known_runs):
             yield line.target, clean(f"{line.operator} ran `{line.subject}` (reason: {line.reason})", 400)
 
-    def _list_lost_effects(self) -> Iterator[str]:
+    def _list_lost_effects(self, ignored_nodes: Collection[str] = ()) -> Iterator[str]:
         snapshot = self._context.session.snapshot
-        for plan in self._holding_plans:
+        for plan in (plan for plan in self._holding_plans if plan.target not in ignored_nodes):
             if reason := find_reverted_change(plan, self._context.progress, snapshot, math.inf, needs_data=True):
                 yield f"{plan.title} is no longer in effect: {reason}"

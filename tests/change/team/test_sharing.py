@@ -10,6 +10,7 @@ from console.change.model.events import Outcome
 from console.change.runbook.operator import Answer, RunbookEvent, StageQuestion
 from console.change.team.sharing import list_team_problems
 from console.change.team.work import list_shared_changes
+from console.cluster.snapshot import Admin
 from console.ports.team import board
 from plugins.memory import world
 from plugins.memory.lease import MemoryLease
@@ -110,6 +111,22 @@ async def test_a_runbook_notices_that_a_colleague_starts_the_node_to_patch(tmp_p
     [problem] = operator.problems
     assert problem.regressions[-1] == "Stop app1 is no longer in effect: the service of app1 is running"
     assert (run.progress.outcome, operator.asked.count("4/app1/1")) == ("done", 2)
+
+
+@pytest.mark.parametrize(("gets_clients", "outcome"), [(False, "done"), (True, "stopped")])
+async def test_a_package_may_start_the_node_to_patch(tmp_path: Path, gets_clients: bool, outcome: str) -> None:
+    class InstallingOperator(Says):
+        async def answer(self, question: StageQuestion) -> Answer:
+            if question.kind == "manual":
+                await ann.plugins.services["app1"].turn("start")
+                if gets_clients:
+                    await ann.plugins.balancers["lb1"].set_admin("app", "app1", Admin.READY)
+            return await super().answer(question)
+
+    operator = InstallingOperator()
+    async with open_console(tmp_path, "ann") as ann:
+        run, _ = await followed(await start_patch(ann, operator))
+    assert (run.progress.outcome, len(operator.problems)) == (outcome, int(gets_clients))
 
 
 async def test_a_plan_does_not_start_if_a_node_failed_while_it_was_shown(tmp_path: Path) -> None:
