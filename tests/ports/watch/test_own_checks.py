@@ -12,6 +12,7 @@ from console.ports.inspection.raw import read_raw_output as read_raw
 from console.ports.instances import PluginInstances
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.ports.watch.source import make_sources
+from tests.plugins.support.http_server import serving
 
 CLUSTER = """
 name = "shop"
@@ -41,10 +42,9 @@ async def port() -> AsyncIterator[int]:
         status = b"200 OK" if head.startswith(b"GET /ping ") else b"404 Not Found"
         writer.write(b"HTTP/1.1 " + status + b"\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
         await writer.drain()
-        writer.close()
 
-    async with await asyncio.start_server(answer, "127.0.0.1", 0) as server:
-        yield server.sockets[0].getsockname()[1]
+    async with serving(answer) as server_port:
+        yield server_port
 
 
 def clusterfile(own: str, port: int) -> ClusterFile:
