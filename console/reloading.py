@@ -12,6 +12,7 @@ from console.cluster.snapshot.activity import Activity
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.instances import PluginInstances
 from console.ports.secrets import describe_error, hide_secrets
+from console.ports.system.tasks import cancel_and_wait
 from console.ports.watch.polling import Poller
 
 if TYPE_CHECKING:
@@ -68,8 +69,7 @@ class FileReloader:
         try:
             yield
         finally:
-            task.cancel()
-            await asyncio.wait([task])
+            await cancel_and_wait([task])
             await asyncio.gather(*(plugins.close() for _, plugins in self._former_plugins))
 
     @contextmanager

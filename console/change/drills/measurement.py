@@ -17,6 +17,7 @@ from console.change.runbook.cluster_state import capture_state
 from console.change.runbook.measurements import count_requests, find_primary_change, read_state
 from console.cluster.snapshot import Snapshot
 from console.ports.protocols import ProbePort, ProbesWritesOnDemand
+from console.ports.system.tasks import cancel_and_wait
 
 WRITE_INTERVAL_S, REQUEST_INTERVAL_S = 0.05, 0.1
 EXTRA_MEASURING_TIME_S = 3.0
@@ -70,9 +71,7 @@ class _Measurement:
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        for task in self._tasks:
-            task.cancel()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await cancel_and_wait(self._tasks)
 
     async def wait_for_recovery(self, run: Run, minimum_s: float) -> None:
         """Wait at least this long, and then until every probe has succeeded again."""

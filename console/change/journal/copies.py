@@ -28,6 +28,7 @@ from console.cluster.snapshot import Finding
 from console.cluster.text import parse_digits, pluralize
 from console.ports.protocols import CopiedRecord, Forked, JournalCopy, NotKept
 from console.ports.secrets import describe_error
+from console.ports.system.tasks import cancel_and_wait
 
 BATCH_TIMEOUT_S = 5.0
 BATCH_SIZE = 50
@@ -77,9 +78,7 @@ class JournalCopier(msgspec.Struct):
 
     async def close(self) -> None:
         """Send once more to each copy, then stop."""
-        for task in self._tasks:
-            task.cancel()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await cancel_and_wait(self._tasks)
         await self.sync_all()
 
     async def sync_all(self) -> tuple[CopyState, ...]:

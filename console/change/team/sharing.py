@@ -22,6 +22,7 @@ from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.protocols import Refused
 from console.ports.system.error import OperatorError
+from console.ports.system.tasks import cancel_and_wait
 from console.ports.team.board import WAIT_TIMEOUT_S, TeamBoard
 from console.ports.team.summaries import ClusterFileSummary, SharedRun
 
@@ -109,9 +110,7 @@ class WorkSharing:
     async def close(self) -> None:
         if self.outbox.changed_ids or self._touched_ids or (self._shared_file is None and not self.board.problem):
             await self.sync(FINAL_SYNC_TIMEOUT_S)
-        for task in self._tasks:
-            task.cancel()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await cancel_and_wait(self._tasks)
         if self._timer:
             self._timer.cancel()
 

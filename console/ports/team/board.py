@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import Refused, SharedDocument, SharedDocumentStore
+from console.ports.system.tasks import cancel_and_wait
 from console.ports.team.summaries import (
     ClusterFileSummary,
     DocumentSummary,
@@ -177,9 +178,7 @@ class TeamBoard:
             yield
         finally:
             tasks = [task for task in (polling, self._refresh_task) if task]
-            for task in tasks:
-                task.cancel()
-            await asyncio.wait(tasks)
+            await cancel_and_wait(tasks)
 
     async def _try_read(self) -> None:
         with suppress(Exception):  # it is kept in `problem`

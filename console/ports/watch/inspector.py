@@ -9,6 +9,7 @@ from console.cluster.snapshot.inspection import Inspection, InspectionRequest, I
 from console.ports.protocols import DiskPort, InspectsMembers, Refused
 from console.ports.protocols.declaration import UNSUPPORTED_REASON
 from console.ports.secrets import describe_error, hide_secrets
+from console.ports.system.tasks import cancel_and_wait
 from console.ports.watch.source import READ_TIMEOUT_S
 
 PLAN_INTERVAL_S, PROOF_INTERVAL_S = 5.0, 0.5
@@ -36,9 +37,7 @@ class Inspector:
             await asyncio.Event().wait()
         finally:
             self._loop = None
-            for task in self._tasks.values():
-                task.cancel()
-            await asyncio.gather(*self._tasks.values(), return_exceptions=True)
+            await cancel_and_wait(self._tasks.values())
 
     def request(self, request: InspectionRequest, interval_s: float = PLAN_INTERVAL_S) -> None:
         """Start a read, unless one is running or has ended within the interval. Any thread may call this."""

@@ -18,6 +18,7 @@ from console.ports.balancer_reload import BalancerReload
 from console.ports.config.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
 from console.ports.protocols import ReplicaSetPort
+from console.ports.system.tasks import cancel_and_wait
 from console.ports.watch.attention import ActivityTracker, BalancerChecks
 from console.ports.watch.dns import list_hosts_to_resolve, resolve_hosts
 from console.ports.watch.failover import FailoverSources
@@ -85,9 +86,7 @@ class Poller:
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        for task in self._tasks:
-            task.cancel()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await cancel_and_wait(self._tasks)
 
     def switch_plugins(self, plugins: PluginInstances, first_read: ObservationStore, intervals: WatchTable) -> None:
         """Continue with the plugins of another version of the cluster file, and with what they have read."""

@@ -1,6 +1,7 @@
 """What the consoles of other operators see, and when."""
 
 import asyncio
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -47,6 +48,25 @@ async def test_a_change_without_the_replica_set_is_shared_later(tmp_path: Path, 
     async with open_console(tmp_path, "ann") as ann:
         await asyncio.sleep(2)
         assert [(work.id, work.main_change.outcome) for work in ann.team.list_runs()] == [(run.id, "done")]
+
+
+async def test_a_console_ends_although_a_read_loses_its_cancellation(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    reading, read_lease = asyncio.Event(), MemoryLease.look
+
+    async def lose_cancellation(store: MemoryLease) -> object:
+        if not reading.is_set():
+            reading.set()
+            with suppress(asyncio.CancelledError):
+                await asyncio.sleep(1)
+        return await read_lease(store)
+
+    async with asyncio.timeout(120) as limit, open_console(tmp_path, "ann"):
+        await asyncio.sleep(5)
+        monkeypatch.setattr(MemoryLease, "look", lose_cancellation)
+        await reading.wait()
+    assert not limit.expired()
 
 
 async def test_new_runs_replace_the_oldest_finished_ones(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
