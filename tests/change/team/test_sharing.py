@@ -62,9 +62,11 @@ async def test_a_console_ends_although_a_read_loses_its_cancellation(
                 await asyncio.sleep(1)
         return await read_lease(store)
 
+    monkeypatch.setattr(MemoryLease, "look", lose_cancellation)
+    reading.set()
     async with asyncio.timeout(120) as limit, open_console(tmp_path, "ann"):
         await asyncio.sleep(5)
-        monkeypatch.setattr(MemoryLease, "look", lose_cancellation)
+        reading.clear()
         await reading.wait()
     assert not limit.expired()
 
