@@ -92,3 +92,10 @@ def test_counters_and_uptimes_show_servers_and_restarts_once() -> None:
         ("event", "lb2 was started or reloaded", 0),
     ]
     assert feed((1, snapshot), tracker=IncidentTracker((), at(-1))).incidents == ()
+
+
+@pytest.mark.parametrize(("downtime_s", "titles"), [(3, []), (15, ["app3 failed the health check"])])
+def test_a_failure_right_after_the_start_of_a_balancer_counts_if_it_lasted(downtime_s: int, titles: list[str]) -> None:
+    snapshot = with_balancer(calm(), "lb1", uptime_s=60)
+    snapshot = with_pools(snapshot, "app3", "lb1", failures=1, downtime_s=downtime_s, changed_s=59 - downtime_s)
+    assert [row.title for row in list_failures(feed((1, remember(snapshot, election=None))))] == titles
