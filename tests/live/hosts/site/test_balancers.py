@@ -20,6 +20,7 @@ from tests.live.hosts.site.clusterfile import make_cluster_file
 from tests.live.hosts.site.database import wait_until
 from tests.live.hosts.site.operators import CLUSTER_FILE
 from tests.live.hosts.site.site import Site
+from tests.live.hosts.site.test_maintenance import kill_at_each_step
 
 pytestmark = [pytest.mark.hosts, pytest.mark.timeout(900)]
 
@@ -140,6 +141,21 @@ async def test_reload_and_resize_keep_a_drain(site: Site) -> None:
         await site.bob.run_action("resize", "lb1", "--memory", "512MiB")
     print(f"longest gap {arrivals.longest_gap_s:.2f} s, {len(arrivals.answers)} of {arrivals.attempts} answered")
     assert (clients.failures, arrivals.count("app2"), site.lab.run("lb1", "cat", HAPROXY_CONFIG)) == ([], 0, text)
+    assert arrivals.longest_gap_s <= 1
+
+
+@pytest.mark.parametrize(("action", "holder"), [("move-address", "lb2"), ("reload", "lb1"), ("restart", "lb1")])
+async def test_an_action_is_killed_at_each_step_and_resumed(site: Site, action: str, holder: str) -> None:
+    arrivals = Arrivals(site)
+    await site.prepare(
+        make_file(site).replace('plugin = "haproxy"', 'plugin = "haproxy"\nsudo = true\ndeadline_s = 10')
+    )
+    await site.alice.run_action("maint", "app2")
+    plan = await site.alice.read_json("plan", action, "lb1")
+    with arrivals:
+        await kill_at_each_step(site, len(plan["steps"]), action, "lb1")
+    print(f"longest gap {arrivals.longest_gap_s:.2f} s, {len(arrivals.answers)} of {arrivals.attempts} answered")
+    assert (list_holders(site), arrivals.count("app2")) == ([holder], 0)
     assert arrivals.longest_gap_s <= 1
 
 
