@@ -29,7 +29,7 @@ class ReloadableSession(Protocol):
 
     file: ClusterFile
     plugins: PluginInstances
-    watch: Poller
+    poller: Poller
 
     @property
     def activity(self) -> Activity | None: ...
@@ -157,7 +157,7 @@ class FileReloader:
         nodes = {name: node for name, node in self.new_nodes.items() if name not in listed}
         file = stored
         for node in nodes.values():
-            file = ClusterFile.decode(append_node(file.text, node.spare_lines), file.path, file.plugins)
+            file = ClusterFile.decode(append_node(file.text, node.spare_toml_text), file.path, file.plugins)
         if file.table != self._session.file.table and (self._is_busy or not await self._switch(file)):
             return False
         for name in listed & self.new_nodes.keys():
@@ -175,7 +175,7 @@ class FileReloader:
             if self._is_busy:
                 return False
             unused = session.plugins
-            session.watch.switch_plugins(plugins, store, file.table.watch)
+            session.poller.switch_plugins(plugins, store, file.table.watch)
             await session.use_cluster_file(file, plugins)
             return True
         finally:

@@ -40,9 +40,9 @@ if TYPE_CHECKING:
     from console.change.model.action import Action, ParameterValue
     from console.change.model.plan import Plan
     from console.change.reports.aftercare import Baseline, PostChangeReport
-    from console.change.runbook.progress import Progress
-    from console.change.team.sharing import WorkSharing
-    from console.ports.connections import ConnectionRow
+    from console.change.runbook.progress import RunbookProgress
+    from console.change.team.sharing import RunSharing
+    from console.ports.connections import ConnectionTestResult
     from console.recording.recorder import Recorder
 
 SECONDS_PER_DAY = 86400.0
@@ -66,14 +66,14 @@ class Session:
         self,
         file: ClusterFile,
         plugins: PluginInstances,
-        watch: Poller,
+        poller: Poller,
         journal: "Journal | None",
         problem: str,
         state_dir: Path | None = None,
     ) -> None:
         self.file = file
         self.plugins = plugins
-        self.watch = watch
+        self.poller = poller
         self.journal = journal
         self.journal_problem = problem
         """Why changes are not possible; empty if they are."""
@@ -81,7 +81,7 @@ class Session:
         self.recorder: Recorder | None = None
         self.team = TeamBoard(lambda: None, state_dir)
         """The runs of all operators; empty for a session that reads the cluster only once."""
-        self.sharing: WorkSharing | None = None
+        self.sharing: RunSharing | None = None
         self._state_dir = state_dir
         self.reloader = FileReloader(self)
         self._probes_writes = False
@@ -106,8 +106,8 @@ class Session:
             if journal:  # before the cluster is read: the first time may take long enough to make its data stale
                 await asyncio.to_thread(journal.update_checkpoint)
             intervals = ONE_SHOT_POLL_INTERVALS if once else file.table.watch
-            async with Poller(plugins, ObservationStore(file.layout), intervals, read_only=once) as watch:
-                session = Session(file, plugins, watch, journal, problem, state_dir)
+            async with Poller(plugins, ObservationStore(file.layout), intervals, read_only=once) as poller:
+                session = Session(file, plugins, poller, journal, problem, state_dir)
                 if not session.read_only:
                     session.start_write_probe()
                 async with (
@@ -146,7 +146,7 @@ class Session:
     @property
     def snapshot(self) -> Snapshot:
         """The latest state, with the age of each value; does not wait."""
-        return self._add_local_state(self.watch.snapshot())
+        return self._add_local_state(self.poller.snapshot())
 
     @property
     def activity(self) -> Activity | None:
@@ -155,9 +155,9 @@ class Session:
         return Activity(plan.action, plan.target, plan.effect) if plan else None
 
     @property
-    def history(self) -> tuple[Sample, ...]:
+    def samples(self) -> tuple[Sample, ...]:
         """Samples for the charts since this session was opened, oldest first."""
-        return self.watch.history
+        return self.poller.samples
 
     @property
     def journal_copies(self) -> "tuple[CopyState, ...]":
@@ -203,7 +203,7 @@ class Session:
 
     async def refresh(self, *nodes: str) -> Snapshot:
         """Read every source again, within the deadlines; also services and sizes of these nodes."""
-        await asyncio.gather(self.watch.measure(nodes), self.team.refresh())
+        await asyncio.gather(self.poller.refresh_with_rates(nodes), self.team.refresh())
         snapshot = self.snapshot
         if self.recorder:
             await self.recorder.start()
@@ -215,12 +215,12 @@ class Session:
         """Read everything that a plan of this action needs. Raises PlanError for an unknown action."""
         from console.change.planning.registry import find_action
 
-        await self.watch.inspect(find_action(action).make_request(target, parameters))
+        await self.poller.inspect(find_action(action).make_inspection_request(target, parameters))
         return await self.refresh(target)
 
     async def follow(self) -> AsyncGenerator[Snapshot]:
         """The current snapshot, then each one that differs."""
-        async with aclosing(self.watch.follow()) as snapshots:
+        async with aclosing(self.poller.follow()) as snapshots:
             async for observed in snapshots:
                 snapshot = self._add_local_state(observed)
                 if self.recorder:
@@ -235,7 +235,7 @@ class Session:
         """The last lines of a service's log, or the problem with reading them."""
         return await logs.read_log(self.plugins, node, lines, secrets=self._secrets, connections=connections)
 
-    def test_connections(self, state_dir: Path) -> "AsyncGenerator[ConnectionRow]":
+    def test_connections(self, state_dir: Path) -> "AsyncGenerator[ConnectionTestResult]":
         """Test the connections of the current cluster file, with new connections; close the generator after use."""
         from console.change.journal.self_test import check_journal
         from console.ports.connections import run_connection_test
@@ -244,20 +244,20 @@ class Session:
 
     def make_plan(self, action: str, target: str, parameters: "Mapping[str, ParameterValue] | None" = None) -> "Plan":
         """What an action would do in the current state; fast, without network access. Raises PlanError."""
-        self.watch.record_planning(target)
+        self.poller.record_planning(target)
         return self.plan_on_snapshot(self.snapshot, action, target, parameters or {})
 
     def forget_drain_lost_on_reload(self, plan: "Plan") -> None:
         """A read-only session cannot run `ready`, so its plan is enough to forget a drain that a reload has reset."""
         if self.read_only and plan.effect is Effect.READY and not any(step.command for step in plan.steps):
-            self.watch.forget_state_lost_on_reload(plan.target)
+            self.poller.forget_state_lost_on_reload(plan.target)
 
     def start(self, plan: "Plan", confirmation: "Confirmation") -> "Run":
         """Run a plan. A refusal is an event of the run, not an exception."""
         from console.change.engine.execution import RunMode
         from console.change.reports.aftercare import Baseline
 
-        before = Baseline(snapshot=self.snapshot, samples=self.history)
+        before = Baseline(snapshot=self.snapshot, samples=self.samples)
         started = self._execute(RunMode.START, plan, confirmation)
         self._baseline = (started, before) if started is self.run else self._baseline
         return started
@@ -271,17 +271,17 @@ class Session:
         from console.change.reports.aftercare import compare_with_baseline
 
         changed = run.outcome is Outcome.DONE and bool(run.plan.steps)
-        return compare_with_baseline(run.plan, before, self.history, run.ended_s) if changed else None
+        return compare_with_baseline(run.plan, before, self.samples, run.ended_s) if changed else None
 
     def list_unfinished_runs(self) -> "list[RecordedRun]":
         """Interrupted runs on this cluster, and runs with unknown result. Raises JournalError."""
-        return self._filter_unfinished(self.journal.list_unfinished() if self.journal else [])
+        return self._filter_unfinished(self.journal.list_unfinished_runs() if self.journal else [])
 
-    def list_stopped_runbooks(self) -> "list[Progress]":
+    def list_stopped_runbooks(self) -> "list[RunbookProgress]":
         """Runbook runs on this cluster that can be resumed. Raises JournalError."""
         return self._find_stopped_runbooks(self.journal.read_open_records() if self.journal else ())
 
-    def list_interrupted(self) -> "tuple[list[RecordedRun], list[Progress]]":
+    def list_interrupted_runs_and_runbooks(self) -> "tuple[list[RecordedRun], list[RunbookProgress]]":
         """Unfinished runs and stopped runbooks, from one read of the journal. Raises JournalError."""
         from console.change.journal.unfinished import list_unfinished_runs
 
@@ -291,11 +291,11 @@ class Session:
     def load_interrupted_plan(self, run: str) -> "Plan":
         """The stored plan of an interrupted run. Raises PlanError or JournalError."""
         from console.change.engine import interrupted
-        from console.change.pools.down_balancers import adapt_stored_plan
+        from console.change.pools.down_balancers import drop_down_balancers_from_plan
 
         journal = self._make_live_cluster().journal
         plan = interrupted.load_stored_plan(journal, interrupted.find_interrupted_run(journal, run))
-        return adapt_stored_plan(plan, self.snapshot, self.plugins)
+        return drop_down_balancers_from_plan(plan, self.snapshot, self.plugins)
 
     async def reconcile(self, run: str) -> "tuple[StepObservation, ...]":
         """Check which steps of an interrupted run are in effect, and record it. Raises PlanError or JournalError."""
@@ -324,7 +324,7 @@ class Session:
     def _filter_unfinished(self, runs: "Iterable[RecordedRun]") -> "list[RecordedRun]":
         return [run for run in runs if run.cluster == self.cluster and not run.running]
 
-    def _find_stopped_runbooks(self, records: "Iterable[Record]") -> "list[Progress]":
+    def _find_stopped_runbooks(self, records: "Iterable[Record]") -> "list[RunbookProgress]":
         from console.change.runbook.progress import list_runbook_runs
 
         return [run for run in list_runbook_runs(records) if run.cluster == self.cluster and run.is_resumable]
@@ -361,12 +361,12 @@ class Session:
     async def _join_team(self) -> AsyncIterator[None]:
         """Follow the runs of other operators, and share those of this journal."""
         self.team = TeamBoard(lambda: self.lease_store, self._state_dir)
-        self.team.on_server_ready = self.watch.forget_state_lost_on_reload
-        async with self.team.poll_forever(lambda: 2 * self.watch.metrics_interval_s), AsyncExitStack() as stack:
+        self.team.on_server_ready = self.poller.forget_state_lost_on_reload
+        async with self.team.poll_forever(lambda: 2 * self.poller.metrics_interval_s), AsyncExitStack() as stack:
             if self.journal:
-                from console.change.team.sharing import WorkSharing
+                from console.change.team.sharing import RunSharing
 
-                self.sharing = await WorkSharing.start(self.team, self.journal, self.reloader.get_saved_file)
+                self.sharing = await RunSharing.start(self.team, self.journal, self.reloader.get_saved_file)
             if self.sharing:
                 stack.push_async_callback(self.sharing.close)
             yield
@@ -433,8 +433,8 @@ class Session:
         from console.change.planning.registry import find_action
         from console.change.team.checks import add_team_checks
 
-        if request := find_action(name).make_request(target, parameters):
-            self.watch.inspector.request(request)  # a screen plans again when its result arrives
+        if request := find_action(name).make_inspection_request(target, parameters):
+            self.poller.inspector.request(request)  # a screen plans again when its result arrives
         plan = make_plan(self.plugins, snapshot, name, target, parameters)
         if plan.effect is Effect.ADD:
             plan = replace(plan, new_node=self.reloader.applied_nodes.get(plan.target))
@@ -460,10 +460,10 @@ class Session:
             raise JournalError(f"changes are not possible: {self.journal_problem}")
         return LiveCluster(
             plugins=self.plugins,
-            watch=self.watch,
+            poller=self.poller,
             journal=self.journal,
             lease_store=self.lease_store,
-            safety=self.file.table.safety,
+            safety_settings=self.file.table.safety,
             sharing=self.sharing,
             secrets=tuple(self._secrets),
         )

@@ -49,7 +49,7 @@ class CommandService:
         try:
             status = (await _read_output(self._commands, self._settings.state)).split()[0].lower()
             argvs = [argv for argv in (self._settings.stop, self._settings.start) if argv]
-            forbidden = await self._commands.check_sudo(argvs)
+            forbidden = await self._commands.find_sudo_problem(argvs)
         except ReadError as problem:
             return api.ServiceView(node=self._node, state=api.ServiceState.UNKNOWN, reason=str(problem))
         state = SERVICE_STATES.get(status, api.ServiceState.UNKNOWN)
@@ -94,7 +94,7 @@ class CommandService:
         return argv
 
 
-class CommandSize:
+class CommandResizer:
     """The size of a node, read and changed by commands."""
 
     class Settings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
@@ -127,7 +127,7 @@ class CommandSize:
         try:
             values = _parse_values(await _read_output(self._commands, self._settings.read))
             size = _make_size(values)
-            forbidden = await self._commands.check_sudo([self._make_argv(size)] if self._settings.set else [])
+            forbidden = await self._commands.find_sudo_problem([self._make_argv(size)] if self._settings.set else [])
         except (ReadError, ValueError) as problem:
             return api.SizeView(node=self._node, size=None, reason=str(problem), live=self._settings.live)
         return api.SizeView(
@@ -262,4 +262,4 @@ def _to_int(value: float | None) -> int | None:
     return None if value is None else int(value)
 
 
-PROVIDES = {"service": CommandService, "size": CommandSize, "disk": CommandDisk}
+PROVIDES = {"service": CommandService, "size": CommandResizer, "disk": CommandDisk}

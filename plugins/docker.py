@@ -1,7 +1,7 @@
 """Docker: a container as the service and size of a node."""
 
 from plugins._shared.containers.service import ContainerService
-from plugins._shared.containers.sizes import ContainerSize, get_cpu_period_us
+from plugins._shared.containers.sizes import ContainerResizer, get_cpu_period_us
 
 
 class DockerService(ContainerService):
@@ -10,7 +10,7 @@ class DockerService(ContainerService):
     program = "docker"
 
 
-class DockerSize(ContainerSize):
+class DockerResizer(ContainerResizer):
     """Reads and changes the size of a Docker container."""
 
     program = "docker"
@@ -22,4 +22,4 @@ class DockerSize(ContainerSize):
         return super()._make_cpu_options(cpus)
 
 
-PROVIDES = {"service": DockerService, "size": DockerSize}
+PROVIDES = {"service": DockerService, "size": DockerResizer}

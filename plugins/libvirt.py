@@ -57,7 +57,7 @@ class _Virsh:
 
     async def read(self, verb: str, *arguments: str) -> str:
         """The output of virsh. Raises ReadError."""
-        return (await self.commands.read(self.commands.full_argv(self.make_argv(verb, *arguments)))).strip()
+        return (await self.commands.read(self.commands.make_full_argv(self.make_argv(verb, *arguments)))).strip()
 
 
 class LibvirtService:
@@ -73,7 +73,9 @@ class LibvirtService:
     async def look(self) -> api.ServiceView:
         try:
             output = await self._virsh.read("domstate", "--reason")
-            forbidden = await self._virsh.commands.check_sudo([self._make_argv("stop"), self._make_argv("start")])
+            forbidden = await self._virsh.commands.find_sudo_problem(
+                [self._make_argv("stop"), self._make_argv("start")]
+            )
         except ReadError as problem:
             return api.ServiceView(node=self._node, state=api.ServiceState.UNKNOWN, reason=str(problem))
         status = re.sub(r" \(.*\)$", "", output)
@@ -108,7 +110,7 @@ class LibvirtService:
         return self._virsh.make_argv("start" if verb == "start" else "shutdown")
 
 
-class LibvirtSize:
+class LibvirtResizer:
     """Memory and CPUs of one virtual machine, changed live up to its maximum and in its configuration."""
 
     class Settings(_DomainSettings, kw_only=True, forbid_unknown_fields=True):
@@ -135,7 +137,7 @@ class LibvirtSize:
             in_use_bytes = await self._read_used_bytes() if running else 0
             used_s = info.get("CPU time", "").removesuffix("s")
             cpus_used = self._cpu.measure(info["Id"], time.monotonic(), float(used_s) if running and used_s else None)
-            forbidden = await self._virsh.commands.check_sudo(self._make_argvs(size))
+            forbidden = await self._virsh.commands.find_sudo_problem(self._make_argvs(size))
         except api.MALFORMED as problem:
             reason = f"unexpected output of virsh: {problem}"
             return api.SizeView(node=self._node, size=None, reason=reason, live=self._live)
@@ -188,7 +190,7 @@ class LibvirtSize:
     async def _read_used_bytes(self) -> int | None:
         """Memory in use by the guest, as its balloon driver reports it; None without one."""
         commands = self._virsh.commands
-        result = await commands.run_unchecked(commands.full_argv(self._virsh.make_argv("dommemstat")))
+        result = await commands.run_unchecked(commands.make_full_argv(self._virsh.make_argv("dommemstat")))
         memory = dict(line.split() for line in result.stdout.splitlines() if len(line.split()) == 2)
         if "available" not in memory or not (unused := memory.get("usable", memory.get("unused"))):
             return None
@@ -255,4 +257,4 @@ def _parse_bytes(text: str) -> int:
     return int(number) * KIB
 
 
-PROVIDES = {"service": LibvirtService, "size": LibvirtSize, "disk": LibvirtDisk}
+PROVIDES = {"service": LibvirtService, "size": LibvirtResizer, "disk": LibvirtDisk}

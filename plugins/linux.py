@@ -54,15 +54,19 @@ class CpuTime(Immutable):
 class CpuUsage(Immutable):
     """The CPU time at one reading, and the average number of busy CPUs since the previous one."""
 
-    time: CpuTime
-    cpus: float | None = None
+    last_reading: CpuTime
+    used_cpus: float | None = None
 
     def with_new_reading(self, time: CpuTime) -> "CpuUsage":
         """The usage at a later reading; unchanged if the interval is too short."""
-        if time.boot_id != self.time.boot_id or time.cgroup != self.time.cgroup or time.used_s < self.time.used_s:
+        if (
+            time.boot_id != self.last_reading.boot_id
+            or time.cgroup != self.last_reading.cgroup
+            or time.used_s < self.last_reading.used_s
+        ):
             return CpuUsage(time)
-        elapsed_s = time.uptime_s - self.time.uptime_s
-        used_s = time.used_s - self.time.used_s
+        elapsed_s = time.uptime_s - self.last_reading.uptime_s
+        used_s = time.used_s - self.last_reading.used_s
         return CpuUsage(time, used_s / elapsed_s) if elapsed_s >= MIN_SAMPLE_INTERVAL_S else self
 
 
@@ -105,8 +109,8 @@ class Linux:
             return None
         before = self._usages.get(node)
         self._usages[node] = usage = before.with_new_reading(time) if before else CpuUsage(time)
-        others = (other.time for name, other in self._usages.items() if name != node)
-        return None if any(time.includes_time_of(other) for other in others) else usage.cpus
+        others = (other.last_reading for name, other in self._usages.items() if name != node)
+        return None if any(time.includes_time_of(other) for other in others) else usage.used_cpus
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
         title = f"{shlex.join(HOST_METRICS_COMMAND)}  on {node}"

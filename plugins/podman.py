@@ -4,7 +4,7 @@ import re
 
 from console.api import Size
 from plugins._shared.containers.service import ContainerService
-from plugins._shared.containers.sizes import ContainerSize, get_cpu_period_us
+from plugins._shared.containers.sizes import ContainerResizer, get_cpu_period_us
 from plugins._shared.host.node_commands import ReadError
 
 MIN_VERSION_WITH_RESIZE = (5, 1)
@@ -28,11 +28,11 @@ class PodmanService(ContainerService):
     program = "podman"
 
 
-class PodmanSize(ContainerSize):
+class PodmanResizer(ContainerResizer):
     """Reads and changes the size of a Podman container."""
 
     program = "podman"
-    update_options = (*ContainerSize.update_options, *LIMIT_OPTIONS.values())
+    update_options = (*ContainerResizer.update_options, *LIMIT_OPTIONS.values())
     _version: tuple[int, int] = (0, 0)
 
     async def _check_engine(self) -> str:
@@ -63,4 +63,4 @@ class PodmanSize(ContainerSize):
         return args
 
 
-PROVIDES = {"service": PodmanService, "size": PodmanSize}
+PROVIDES = {"service": PodmanService, "size": PodmanResizer}

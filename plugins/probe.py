@@ -4,7 +4,7 @@ import ssl
 from urllib.parse import urlsplit
 
 from console.api import Context, ProbeFailure, ProbeReply
-from plugins._shared.http.settings import Endpoint, RequestError
+from plugins._shared.http.settings import EndpointSettings, RequestError
 from plugins.http import CheckSettings, HealthCheckClient
 
 MIN_SERVER_ERROR_STATUS = 500
@@ -15,7 +15,7 @@ CERTIFICATE_EXPIRED_CODE = 10
 class URLProbe:
     """Every answer but a server error is a success; redirects are not followed."""
 
-    class Settings(Endpoint, kw_only=True, forbid_unknown_fields=True):
+    class Settings(EndpointSettings, kw_only=True, forbid_unknown_fields=True):
         """One `[[probes]]` table."""
 
         host: str = ""

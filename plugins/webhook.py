@@ -8,7 +8,7 @@ import msgspec
 
 from console.api import Context, CopiedRecord, Forked, NotKept, Secret, clean
 from plugins._shared.http.client import Client
-from plugins._shared.http.settings import Endpoint, RequestError
+from plugins._shared.http.settings import EndpointSettings, RequestError
 from plugins._shared.text import format_rfc3339
 
 CONTENT_TYPE = "application/cloudevents+json"
@@ -21,7 +21,7 @@ PATH_SAFE_CHARACTERS = "/!$&'()*+,;=:@"
 class Webhook:
     """Sends records to any receiver of CloudEvents; an event that is sent twice has the same ID."""
 
-    class Settings(Endpoint, kw_only=True, forbid_unknown_fields=True):
+    class Settings(EndpointSettings, kw_only=True, forbid_unknown_fields=True):
         """One `[[journal]]` table."""
 
         token: Secret | None = None

@@ -38,7 +38,7 @@ async def test_it_is_reported_and_not_applied_to_a_running_change(tmp_path: Path
         world("edited").set_sessions("app2", 0)
         assert await asyncio.wait_for(run.wait(), 30) is Outcome.DONE
         assert world("edited").get_admin_states("app2") == {Admin.DRAIN}
-        assert world("other").commands == []
+        assert world("other").command_log == []
         path.write_text(cluster_file("edited"))
         await until_reported(session, reported=False)
 
@@ -76,7 +76,7 @@ async def test_a_broken_file_leaves_the_former_one_in_use(tmp_path: Path, old: s
         [finding] = [finding for finding in (await session.refresh()).findings if finding.code.startswith("cluster-")]
         assert finding.code == "cluster-file-invalid"
         assert problem in finding.message
-        assert not session.make_plan("drain", "app2").refusals
+        assert not session.make_plan("drain", "app2").blocking_checks
         session.file.path.write_text(TEXT)
         await asyncio.sleep(10)
         assert finding not in session.snapshot.findings

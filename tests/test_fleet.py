@@ -25,7 +25,9 @@ NOWHERE = Path("/nowhere.toml")
 
 def look(name: str, severity: Severity | None = None, members: int = 1) -> ClusterStatus:
     findings = (Finding(code="x", severity=severity, subject=name, message="a finding"),) if severity else ()
-    snapshot: Snapshot = replace(calm(), findings=findings, tolerance=FaultTolerance(app_servers=2, members=members))
+    snapshot: Snapshot = replace(
+        calm(), findings=findings, fault_tolerance=FaultTolerance(app_servers=2, members=members)
+    )
     return ClusterStatus(name=name, path=NOWHERE, snapshot=snapshot)
 
 

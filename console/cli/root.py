@@ -12,7 +12,7 @@ import click
 import console
 from console.cli.command_list import COMMAND_MODULES
 from console.cli.common.settings import Settings, UsageError, can_show_tui, get_settings, with_common_options
-from console.cluster.text import suggest_name
+from console.cluster.text import format_name_suggestion
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ class LazyGroup(click.Group):
             raise UsageError(
                 f"No such command '{name}'. To run this action: `{shlex.join(['watchkeeper', 'run', *args])}`"
             )
-        hint = suggest_name(name, [*COMMAND_MODULES, *actions])
+        hint = format_name_suggestion(name, [*COMMAND_MODULES, *actions])
         raise UsageError(f"No such command '{name}'; {hint}`watchkeeper --help` lists all commands")
 
 

@@ -11,7 +11,7 @@ from console.cluster.identity import NodeIndex
 from console.cluster.identity import split as split  # released plugins import it from here
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.snapshot import Health, Probe
-from console.cluster.snapshot.failover import Failover
+from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
 from console.cluster.views import (
@@ -44,12 +44,12 @@ _SOURCE_NAME_FIELDS: dict[type[View], str] = {
     Inspection: "request_key",
     Probe: "name",
     Installation: "node",
-    Failover: "node",
+    FailoverStatus: "node",
 }
 """The field with the name of the source; there is only one source of the other views."""
 
 
-class Observed(Immutable, Generic[ViewT_co]):
+class Observation(Immutable, Generic[ViewT_co]):
     """A view, and the second of the monotonic clock at which it was seen."""
 
     view: ViewT_co
@@ -57,21 +57,21 @@ class Observed(Immutable, Generic[ViewT_co]):
     interval_s: float = 0.0
     """The longest interval at which its source is read."""
 
-    def age_s(self, now_s: float) -> float:
+    def get_age_s(self, now_s: float) -> float:
         return max(0.0, now_s - self.at_s)
 
     def is_stale(self, now_s: float, after_s: float) -> bool:
         """Whether it is too old to count: older than `after_s` and than the intervals of its source allow."""
-        return self.age_s(now_s) > max(after_s, STALE_AFTER_INTERVALS * self.interval_s)
+        return self.get_age_s(now_s) > max(after_s, STALE_AFTER_INTERVALS * self.interval_s)
 
 
 class LatestObservations:
     """The latest observation of each source, by the kind of its view."""
 
     def __init__(self) -> None:
-        self._by_kind: defaultdict[type, dict[str, Observed[Any]]] = defaultdict(dict)
+        self._by_kind: defaultdict[type, dict[str, Observation[Any]]] = defaultdict(dict)
 
-    def put(self, key: tuple[type[View], str], observed: Observed[View]) -> None:
+    def put(self, key: tuple[type[View], str], observed: Observation[View]) -> None:
         kind, name = key
         self._by_kind[kind][name] = observed
 
@@ -85,7 +85,7 @@ class LatestObservations:
                 kept.clear()
             self._by_kind[kind] = new | {name: own[name] for name in kept}
 
-    def get_all(self, kind: type[ViewT]) -> Mapping[str, Observed[ViewT]]:
+    def get_all(self, kind: type[ViewT]) -> Mapping[str, Observation[ViewT]]:
         """The observations of one kind, by the name of their source."""
         return self._by_kind[kind]
 
@@ -118,12 +118,12 @@ def is_unanswered(view: View) -> bool:
 
 
 def assess_health(
-    observed: Observed[View] | None, health: Health, reason: str, now_s: float, stale_after_s: float
+    observed: Observation[View] | None, health: Health, reason: str, now_s: float, stale_after_s: float
 ) -> HealthWithAge:
     """The health that was seen while it is fresh; UNKNOWN with the reason when it is old or was never seen."""
     if observed is None:
         return HealthWithAge(health=Health.UNKNOWN, reason=NOT_READ_YET_REASON, age_s=None)
-    age_s = observed.age_s(now_s)
+    age_s = observed.get_age_s(now_s)
     if observed.is_stale(now_s, stale_after_s):
         health, reason = Health.UNKNOWN, Reason(f"last seen {age_s:.0f} s ago", ReasonCode.OUTDATED)
     return HealthWithAge(health=health, reason=reason, age_s=age_s)

@@ -43,7 +43,7 @@ MONGOD_OVERHEAD_BYTES = GIB
 """Memory that mongod needs in addition to its cache."""
 
 
-def compute_max_cache(memory_bytes: int) -> int:
+def compute_max_cache_bytes(memory_bytes: int) -> int:
     return max(MIN_CACHE_BYTES, memory_bytes - MONGOD_OVERHEAD_BYTES)
 
 

@@ -48,7 +48,7 @@ def parse_digits(text: str) -> int | None:
     return int(text) if len(text) <= MAX_DIGITS and text.isascii() and text.isdecimal() else None
 
 
-def suggest_name(typed: str, names: Iterable[str]) -> str:
+def format_name_suggestion(typed: str, names: Iterable[str]) -> str:
     """`did you mean 'drain'? ` with the nearest name; empty if none is near."""
     nearest = get_close_matches(typed, list(names), n=1)
     return f"did you mean '{nearest[0]}'? " if nearest else ""
@@ -59,7 +59,7 @@ def pluralize(number: int, singular: str, plural: str = "") -> str:
     return f"{number} {inflect(number, singular, plural or f'{singular}s')}"
 
 
-def choose_is_or_are(number: int) -> str:
+def format_count_with_verb(number: int) -> str:
     """`1 is`, `2 are`."""
     return pluralize(number, "is", "are")
 

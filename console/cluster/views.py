@@ -27,7 +27,7 @@ from console.cluster.snapshot import (
     SpareMember,
     WriteConcern,
 )
-from console.cluster.snapshot.failover import Failover
+from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
 from console.cluster.snapshot.past import AutomaticRestart
@@ -224,5 +224,5 @@ View = (
     | ResolvedHostsView
     | Probe
     | Installation
-    | Failover
+    | FailoverStatus
 )

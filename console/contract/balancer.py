@@ -18,7 +18,7 @@ SESSION_END_TIMEOUT_S = 2.0
 BALANCER_SUITE: Suite[BalancerFixture] = Suite("balancer")
 
 
-@BALANCER_SUITE.behaviour()
+@BALANCER_SUITE.register_behaviour()
 async def every_server_of_every_backend_is_reported(subject: BalancerFixture) -> None:
     view = await subject.read_view()
     expect(view.writable is True, f"expected the load balancer to be writable, got {view.writable}: {view.reason}")
@@ -29,28 +29,28 @@ async def every_server_of_every_backend_is_reported(subject: BalancerFixture) ->
     expect(balancers == {subject.name}, f"expected {subject.name} as the load balancer of every server")
 
 
-@BALANCER_SUITE.behaviour()
+@BALANCER_SUITE.register_behaviour()
 async def sessions_that_are_not_counted_are_unknown_and_not_0(subject: BalancerFixture) -> None:
     for key, server in (await subject.read_servers()).items():
         known, expected = server.sessions is not None, subject.counts_sessions
         expect(known is expected, f"{key}: expected a number of sessions: {expected}, got {server.sessions}")
 
 
-@BALANCER_SUITE.behaviour()
+@BALANCER_SUITE.register_behaviour()
 async def stickiness_is_reported_for_every_backend(subject: BalancerFixture) -> None:
     for key, server in (await subject.read_servers()).items():
         expected = key[0] in subject.sticky_backends
         expect(server.sticky is expected, f"{key}: expected sticky to be {expected}, got {server.sticky}")
 
 
-@BALANCER_SUITE.behaviour(needs=(TellsRaw,))
+@BALANCER_SUITE.register_behaviour(needs=(TellsRaw,))
 async def reading_raw_output_changes_nothing(subject: BalancerFixture) -> None:
     before = await subject.read_servers()
     await expect_raw_output(subject.port, subject.name)
     await _expect_unchanged(subject, before)
 
 
-@BALANCER_SUITE.behaviour(needs=(SetsAdmin,), changes=True)
+@BALANCER_SUITE.register_behaviour(needs=(SetsAdmin,), changes=True)
 async def an_administrative_state_can_be_set_repeatedly_and_is_reported(subject: BalancerFixture) -> None:
     can_drain = not (await subject.read_backend()).refuses_drain
     for admin in (*([Admin.DRAIN] if can_drain else []), Admin.MAINT, Admin.READY):
@@ -63,7 +63,7 @@ async def an_administrative_state_can_be_set_repeatedly_and_is_reported(subject:
             expect(other.admin is Admin.READY, f"expected ready in {subject.other_backend}, got {other.admin}")
 
 
-@BALANCER_SUITE.behaviour(needs=(SetsAdmin,), changes=True)
+@BALANCER_SUITE.register_behaviour(needs=(SetsAdmin,), changes=True)
 async def a_drained_server_gets_no_new_traffic_and_is_health_checked(subject: BalancerFixture) -> None:
     pool, before = await subject.read_backend(), await subject.read_servers()
     request = subject.plugin.set_admin(subject.backend, subject.server, Admin.DRAIN)
@@ -77,7 +77,7 @@ async def a_drained_server_gets_no_new_traffic_and_is_health_checked(subject: Ba
     expect(not pool.checks or entry.check is Health.UP, f"expected a passing health check, got {entry.check_says}")
 
 
-@BALANCER_SUITE.behaviour(needs=(SetsAdmin,), changes=True)
+@BALANCER_SUITE.register_behaviour(needs=(SetsAdmin,), changes=True)
 async def an_unknown_server_or_backend_is_refused_and_nothing_changes(subject: BalancerFixture) -> None:
     before = await subject.read_servers()
     for backend, server in ((subject.backend, "none"), ("nothing", subject.server)):
@@ -86,7 +86,7 @@ async def an_unknown_server_or_backend_is_refused_and_nothing_changes(subject: B
     await _expect_unchanged(subject, before)
 
 
-@BALANCER_SUITE.behaviour(needs=(SetsAdmin,), changes=True)
+@BALANCER_SUITE.register_behaviour(needs=(SetsAdmin,), changes=True)
 async def a_name_that_contains_another_command_is_refused(subject: BalancerFixture) -> None:
     before = await subject.read_servers()
     for name in (template.format(subject.server) for template in COMMAND_INJECTION_NAMES):
@@ -94,7 +94,7 @@ async def a_name_that_contains_another_command_is_refused(subject: BalancerFixtu
     await _expect_unchanged(subject, before)
 
 
-@BALANCER_SUITE.behaviour(needs=(EndsSessions,), changes=True)
+@BALANCER_SUITE.register_behaviour(needs=(EndsSessions,), changes=True)
 async def sessions_can_be_ended(subject: BalancerFixture) -> None:
     async with subject.open_session(subject):
         before = await subject.read_server()
@@ -104,7 +104,7 @@ async def sessions_can_be_ended(subject: BalancerFixture) -> None:
         await poll_until(subject.read_server, lambda server: server.sessions == 0, "0 sessions", SESSION_END_TIMEOUT_S)
 
 
-@BALANCER_SUITE.behaviour(needs=(AddsServers, SetsWeight), when=BalancerFixture.can_add_servers)
+@BALANCER_SUITE.register_behaviour(needs=(AddsServers, SetsWeight), when=BalancerFixture.can_add_servers)
 async def every_backend_reports_how_to_add_servers(subject: BalancerFixture) -> None:
     view = await subject.read_view()
     expect({pool.name for pool in view.pools} == set(view.backends), f"expected details of each of {view.backends}")
@@ -116,7 +116,7 @@ async def every_backend_reports_how_to_add_servers(subject: BalancerFixture) -> 
         expect(is_kept, f"expected the line that keeps the server after a reload, got {line!r}")
 
 
-@BALANCER_SUITE.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerFixture.can_add_servers)
+@BALANCER_SUITE.register_behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerFixture.can_add_servers)
 async def an_added_server_is_in_maintenance(subject: BalancerFixture) -> None:
     pool, added = await subject.read_backend(), await _add_and_read(subject)
     expect(added.admin is Admin.MAINT, f"expected maintenance, got {added.admin}")
@@ -129,7 +129,7 @@ async def an_added_server_is_in_maintenance(subject: BalancerFixture) -> None:
     expect(configured.dynamic is False, "expected a configured server not to be reported as temporary")
 
 
-@BALANCER_SUITE.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerFixture.can_add_servers)
+@BALANCER_SUITE.register_behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerFixture.can_add_servers)
 async def an_added_server_gets_traffic_when_it_is_ready_and_healthy(subject: BalancerFixture) -> None:
     pool, _ = await subject.read_backend(), await _add_and_read(subject)
     if pool.checks:
@@ -146,7 +146,7 @@ async def an_added_server_gets_traffic_when_it_is_ready_and_healthy(subject: Bal
     expect(not pool.checks or serving.check is Health.UP, f"expected a passing health check, got {serving.check_says}")
 
 
-@BALANCER_SUITE.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerFixture.can_add_servers)
+@BALANCER_SUITE.register_behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerFixture.can_add_servers)
 async def an_existing_server_is_not_added_again(subject: BalancerFixture) -> None:
     await _add_and_read(subject)
     before = await subject.read_servers()
@@ -154,7 +154,7 @@ async def an_existing_server_is_not_added_again(subject: BalancerFixture) -> Non
     await _expect_unchanged(subject, before)
 
 
-@BALANCER_SUITE.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerFixture.can_add_servers)
+@BALANCER_SUITE.register_behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerFixture.can_add_servers)
 async def only_a_server_in_maintenance_can_be_deleted(subject: BalancerFixture) -> None:
     pool, _ = await subject.read_backend(), await _add_and_read(subject)
     backend, server = subject.backend, subject.new_server
@@ -166,7 +166,7 @@ async def only_a_server_in_maintenance_can_be_deleted(subject: BalancerFixture) 
     expect((backend, server) not in await subject.read_servers(), "expected the server to be deleted")
 
 
-@BALANCER_SUITE.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerFixture.can_add_servers)
+@BALANCER_SUITE.register_behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerFixture.can_add_servers)
 async def a_deleted_server_can_be_added_again_unchanged(subject: BalancerFixture) -> None:
     backend = subject.other_backend or subject.backend
     before = await subject.read_server(backend)
@@ -190,7 +190,7 @@ async def a_deleted_server_can_be_added_again_unchanged(subject: BalancerFixture
     expect(after.sticky is sticky, f"expected sticky to be {sticky}, got {after.sticky}")
 
 
-@BALANCER_SUITE.behaviour(needs=(SetsWeight,), changes=True)
+@BALANCER_SUITE.register_behaviour(needs=(SetsWeight,), changes=True)
 async def a_weight_can_be_set_repeatedly_and_is_reported(subject: BalancerFixture) -> None:
     for weight in (TEST_WEIGHT, TEST_WEIGHT, 256, subject.min_weight):
         await subject.plugin.set_weight(subject.backend, subject.server, weight)
@@ -203,7 +203,7 @@ async def a_weight_can_be_set_repeatedly_and_is_reported(subject: BalancerFixtur
         expect(other.serving, f"expected no change in {subject.other_backend}")
 
 
-@BALANCER_SUITE.behaviour(needs=(SetsWeight,), changes=True)
+@BALANCER_SUITE.register_behaviour(needs=(SetsWeight,), changes=True)
 async def a_weight_out_of_range_is_refused(subject: BalancerFixture) -> None:
     before = await subject.read_servers()
     for weight in (subject.min_weight - 1, 257):
@@ -211,13 +211,13 @@ async def a_weight_out_of_range_is_refused(subject: BalancerFixture) -> None:
     await _expect_unchanged(subject, before)
 
 
-@BALANCER_SUITE.behaviour(needs=(SetsWeight,), changes=True)
+@BALANCER_SUITE.register_behaviour(needs=(SetsWeight,), changes=True)
 async def a_weight_for_an_unknown_server_or_backend_is_refused(subject: BalancerFixture) -> None:
     for backend, server in ((subject.backend, "none"), ("nothing", subject.server)):
         await expect_refusal(subject.plugin.set_weight(backend, server, 5), f"a weight for {backend}/{server}")
 
 
-@BALANCER_SUITE.behaviour(needs=(AddsServers,), changes=True, when=BalancerFixture.can_add_servers)
+@BALANCER_SUITE.register_behaviour(needs=(AddsServers,), changes=True, when=BalancerFixture.can_add_servers)
 async def a_server_with_a_name_that_contains_another_command_is_not_added(subject: BalancerFixture) -> None:
     before = await subject.read_servers()
     for name in (template.format(subject.new_server) for template in COMMAND_INJECTION_NAMES):
@@ -225,7 +225,7 @@ async def a_server_with_a_name_that_contains_another_command_is_not_added(subjec
     await _expect_unchanged(subject, before)
 
 
-@BALANCER_SUITE.behaviour(needs=(Persists,), changes=True)
+@BALANCER_SUITE.register_behaviour(needs=(Persists,), changes=True)
 async def a_configuration_line_can_be_added_and_deleted(subject: BalancerFixture) -> None:
     before = await subject.read_backend()
     expect(not before.refuses_lines, f"expected the configuration to be writable, got {before.refuses_lines}")
@@ -243,7 +243,7 @@ async def a_configuration_line_can_be_added_and_deleted(subject: BalancerFixture
     expect((await subject.read_backend()).written == before.written, "expected the original lines")
 
 
-@BALANCER_SUITE.behaviour(needs=(Persists,), changes=True)
+@BALANCER_SUITE.register_behaviour(needs=(Persists,), changes=True)
 async def a_configuration_line_changed_by_others_is_not_overwritten(subject: BalancerFixture) -> None:
     before = (await subject.read_backend()).written
     change = LineChange(subject.backend, subject.server, "a different line", None)

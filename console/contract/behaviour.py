@@ -65,7 +65,7 @@ class Behaviour(Immutable, Generic[FixtureT]):
     """Whether the subject reports that it supports this; if not, the result is `not offered`."""
 
 
-class Outcome(Immutable):
+class BehaviourOutcome(Immutable):
     """The result for one behaviour."""
 
     name: str
@@ -79,7 +79,7 @@ class Suite(Immutable, Generic[FixtureT]):
     port: str
     behaviours: list[Behaviour[FixtureT]] = field(default_factory=list)
 
-    def behaviour(
+    def register_behaviour(
         self, *, needs: tuple[type, ...] = (), changes: bool = False, when: Precondition[FixtureT] | None = None
     ) -> Callable[[BehaviourTest[FixtureT]], BehaviourTest[FixtureT]]:
         """Register the decorated test as a behaviour; its name, with spaces, is the sentence."""
@@ -92,31 +92,33 @@ class Suite(Immutable, Generic[FixtureT]):
         return add
 
 
-async def run_behaviour(behaviour: Behaviour[FixtureT], subject: FixtureT, *, may_change: bool) -> Outcome:
+async def run_behaviour(behaviour: Behaviour[FixtureT], subject: FixtureT, *, may_change: bool) -> BehaviourOutcome:
     """Test one behaviour, then restore what it changed; raises nothing except when cancelled."""
     if not all(isinstance(subject.port, capability) for capability in behaviour.capabilities):
-        return Outcome(behaviour.name, BehaviourResult.UNSUPPORTED)
+        return BehaviourOutcome(behaviour.name, BehaviourResult.UNSUPPORTED)
     if behaviour.makes_changes and not may_change:
-        return Outcome(behaviour.name, BehaviourResult.SKIPPED, "the test makes changes")
+        return BehaviourOutcome(behaviour.name, BehaviourResult.SKIPPED, "the test makes changes")
     outcome = await _run_check(behaviour, subject)
     if behaviour.makes_changes:
         try:
             await subject.restore()
         except Exception as error:  # noqa: BLE001 - a plugin may raise anything
-            return Outcome(behaviour.name, BehaviourResult.FAILED, f"could not be restored: {_describe_failure(error)}")
+            return BehaviourOutcome(
+                behaviour.name, BehaviourResult.FAILED, f"could not be restored: {_describe_failure(error)}"
+            )
     return outcome
 
 
-async def _run_check(behaviour: Behaviour[FixtureT], subject: FixtureT) -> Outcome:
+async def _run_check(behaviour: Behaviour[FixtureT], subject: FixtureT) -> BehaviourOutcome:
     try:
         if behaviour.precondition and not await behaviour.precondition(subject):
-            return Outcome(behaviour.name, BehaviourResult.UNSUPPORTED)
+            return BehaviourOutcome(behaviour.name, BehaviourResult.UNSUPPORTED)
         await behaviour.check(subject)
     except InconclusiveTest as reason:
-        return Outcome(behaviour.name, BehaviourResult.SKIPPED, str(reason))
+        return BehaviourOutcome(behaviour.name, BehaviourResult.SKIPPED, str(reason))
     except Exception as error:  # noqa: BLE001 - as above
-        return Outcome(behaviour.name, BehaviourResult.FAILED, _describe_failure(error))
-    return Outcome(behaviour.name, BehaviourResult.PASSED)
+        return BehaviourOutcome(behaviour.name, BehaviourResult.FAILED, _describe_failure(error))
+    return BehaviourOutcome(behaviour.name, BehaviourResult.PASSED)
 
 
 def _describe_failure(error: Exception) -> str:
@@ -153,7 +155,7 @@ async def poll_until(
     return value
 
 
-async def run_suite(suite: Suite[FixtureT], subject: FixtureT, *, may_change: bool) -> AsyncIterator[Outcome]:
+async def run_suite(suite: Suite[FixtureT], subject: FixtureT, *, may_change: bool) -> AsyncIterator[BehaviourOutcome]:
     for behaviour in suite.behaviours:
         yield await run_behaviour(behaviour, subject, may_change=may_change)
 

@@ -20,14 +20,14 @@ class FailoverFixture(Immutable, kw_only=True):
 FAILOVER_SUITE: Suite[FailoverFixture] = Suite("failover")
 
 
-@FAILOVER_SUITE.behaviour()
+@FAILOVER_SUITE.register_behaviour()
 async def a_running_program_has_a_router_for_each_address(subject: FailoverFixture) -> None:
     view = await subject.port.look(thorough=True)
     expect(view.addresses and all(map(view.find_router, view.addresses)), f"expected routers, got {view.describe()}")
     expect(not view.forbidden, f"expected the right to start and stop it: {view.forbidden}")
 
 
-@FAILOVER_SUITE.behaviour(changes=True)
+@FAILOVER_SUITE.register_behaviour(changes=True)
 async def a_stopped_program_has_no_address_and_does_not_start_at_boot(subject: FailoverFixture) -> None:
     look = partial(subject.port.look, thorough=True)
     await subject.port.turn("stop")

@@ -26,7 +26,7 @@ class ShellFixture(Immutable, kw_only=True):
 SHELL_SUITE: Suite[ShellFixture] = Suite("shell")
 
 
-@SHELL_SUITE.behaviour()
+@SHELL_SUITE.register_behaviour()
 async def arguments_are_passed_unchanged_without_shell_expansion(subject: ShellFixture) -> None:
     args = ["a b", "$HOME", "`id`", ";", "'", '"', "*", "\\", "ä", ""]
     result = await subject.shell.run(["printf", "%s\\n", *args])
@@ -34,14 +34,14 @@ async def arguments_are_passed_unchanged_without_shell_expansion(subject: ShellF
     expect(result.stdout.split("\n")[:-1] == args, f"expected {args}, got {result.stdout!r}")
 
 
-@SHELL_SUITE.behaviour()
+@SHELL_SUITE.register_behaviour()
 async def a_failed_command_returns_its_exit_status_stdout_and_stderr(subject: ShellFixture) -> None:
     result = await subject.shell.run(["sh", "-c", "echo out; echo err >&2; exit 7"])
     actual = (result.status, result.stdout.strip(), result.stderr.strip())
     expect(actual == (7, "out", "err"), f"expected (7, 'out', 'err'), got {actual}")
 
 
-@SHELL_SUITE.behaviour()
+@SHELL_SUITE.register_behaviour()
 async def a_command_that_exceeds_its_timeout_is_killed_and_reported(subject: ShellFixture) -> None:
     try:
         result = await subject.shell.run(["sleep", "60"], timeout_s=0.5)
@@ -51,19 +51,19 @@ async def a_command_that_exceeds_its_timeout_is_killed_and_reported(subject: She
         expect(False, f"expected an error, got status {result.status}")
 
 
-@SHELL_SUITE.behaviour()
+@SHELL_SUITE.register_behaviour()
 async def an_unknown_command_returns_exit_status_127(subject: ShellFixture) -> None:
     result = await subject.shell.run(["no-such-command-here"])
     expect(result.status == 127, f"expected status 127, got {result.status}")
 
 
-@SHELL_SUITE.behaviour()
+@SHELL_SUITE.register_behaviour()
 async def a_very_long_output_is_truncated(subject: ShellFixture) -> None:
     result = await subject.shell.run(["head", "-c", "4000000", "/dev/zero"], timeout_s=20)
     expect(0 < len(result.stdout) < 4_000_000, f"expected a truncated output, got {len(result.stdout)} characters")
 
 
-@SHELL_SUITE.behaviour()
+@SHELL_SUITE.register_behaviour()
 async def a_missing_socket_is_reported(subject: ShellFixture) -> None:
     try:
         await subject.shell.open_unix("/no/such/socket")
@@ -87,7 +87,7 @@ class HostFactsFixture(Immutable, kw_only=True):
 HOST_FACTS_SUITE: Suite[HostFactsFixture] = Suite("facts")
 
 
-@HOST_FACTS_SUITE.behaviour()
+@HOST_FACTS_SUITE.register_behaviour()
 async def a_host_reports_its_size_and_load(subject: HostFactsFixture) -> None:
     view = await subject.port.look(subject.node, subject.shell)
     expect(view.health is Health.UP, f"expected up, got {view.health}: {view.reason}")
@@ -108,13 +108,13 @@ class _UnreachableShell:
         raise ShellError("host unreachable")
 
 
-@HOST_FACTS_SUITE.behaviour()
+@HOST_FACTS_SUITE.register_behaviour()
 async def an_unreachable_host_is_unknown_with_the_reason(subject: HostFactsFixture) -> None:
     view = await subject.port.look(subject.node, _UnreachableShell())
     expect(view.health is Health.UNKNOWN, f"expected unknown, got {view.health}")
     expect("unreachable" in view.reason, f"expected the reason, got {view.reason!r}")
 
 
-@HOST_FACTS_SUITE.behaviour(needs=(TellsRaw,))
+@HOST_FACTS_SUITE.register_behaviour(needs=(TellsRaw,))
 async def a_host_returns_its_raw_output(subject: HostFactsFixture) -> None:
     await expect_raw_output(subject.port, subject.node)

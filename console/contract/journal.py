@@ -62,14 +62,14 @@ class JournalFixture(Immutable, kw_only=True):
 JOURNAL_SUITE: Suite[JournalFixture] = Suite("journal")
 
 
-@JOURNAL_SUITE.behaviour(changes=True)
+@JOURNAL_SUITE.register_behaviour(changes=True)
 async def records_are_stored_in_order(subject: JournalFixture) -> None:
     records = [make_record(subject.journal_id, seq) for seq in (1, 2, 3)]
     await subject.port.keep(records)
     await subject.expect_stored(records)
 
 
-@JOURNAL_SUITE.behaviour(changes=True)
+@JOURNAL_SUITE.register_behaviour(changes=True)
 async def an_existing_record_can_be_sent_again(subject: JournalFixture) -> None:
     fresh = replace(subject, journal_id=f"{subject.journal_id}-again")
     records = [make_record(fresh.journal_id, seq) for seq in (1, 2)]
@@ -78,7 +78,7 @@ async def an_existing_record_can_be_sent_again(subject: JournalFixture) -> None:
     await fresh.expect_stored(records)
 
 
-@JOURNAL_SUITE.behaviour(changes=True)
+@JOURNAL_SUITE.register_behaviour(changes=True)
 async def a_long_record_with_non_ascii_text_and_the_next_one_are_stored(subject: JournalFixture) -> None:
     fresh = replace(subject, journal_id=f"{subject.journal_id}-long")
     long = make_record(fresh.journal_id, 1, cluster="Prüfstand [A] 50 %", detail="äöü\n" * LONG_RECORD_LINE_COUNT)
@@ -87,7 +87,7 @@ async def a_long_record_with_non_ascii_text_and_the_next_one_are_stored(subject:
     await fresh.expect_stored(records)
 
 
-@JOURNAL_SUITE.behaviour(needs=(ReadsBack,), changes=True)
+@JOURNAL_SUITE.register_behaviour(needs=(ReadsBack,), changes=True)
 async def the_newest_record_can_be_read_back(subject: JournalFixture) -> None:
     fresh = replace(subject, journal_id=f"{subject.journal_id}-head")
     reader = cast(ReadsBack, fresh.port)
@@ -102,7 +102,7 @@ async def _detects_forks(subject: JournalFixture) -> bool:
     return subject.detects_forks
 
 
-@JOURNAL_SUITE.behaviour(changes=True, when=_detects_forks)
+@JOURNAL_SUITE.register_behaviour(changes=True, when=_detects_forks)
 async def a_different_record_with_the_same_number_is_a_fork(subject: JournalFixture) -> None:
     fresh = replace(subject, journal_id=f"{subject.journal_id}-fork")
     await fresh.port.keep([make_record(fresh.journal_id, 1)])

@@ -62,7 +62,7 @@ def _expect_holder(state: LeaseState, rid: str) -> LeaseState:
     return state
 
 
-@LEASE_SUITE.behaviour(changes=True)
+@LEASE_SUITE.register_behaviour(changes=True)
 async def other_consoles_see_the_holder_of_the_lease_and_the_reason(subject: LeaseFixture) -> None:
     granted = _expect_holder(await subject.port.acquire(make_claim("r1")), "r1")
     denied = _expect_holder(await subject.other_store.acquire(make_claim("r2", "bbbb", says="Drain app1")), "r1")
@@ -78,7 +78,7 @@ async def other_consoles_see_the_holder_of_the_lease_and_the_reason(subject: Lea
         expect(actual == expected, f"expected {expected}, got {actual}")
 
 
-@LEASE_SUITE.behaviour(changes=True)
+@LEASE_SUITE.register_behaviour(changes=True)
 async def the_fence_increases_only_when_the_lease_is_granted(subject: LeaseFixture) -> None:
     ann, bob = subject.port, subject.other_store
     first = (await ann.acquire(make_claim("r1"))).fence
@@ -92,7 +92,7 @@ async def the_fence_increases_only_when_the_lease_is_granted(subject: LeaseFixtu
     expect(last == ("aaaa", "Drain app2: on"), f"expected the run that released the lease, got {last}")
 
 
-@LEASE_SUITE.behaviour(changes=True)
+@LEASE_SUITE.register_behaviour(changes=True)
 async def a_released_lease_is_free(subject: LeaseFixture) -> None:
     await subject.port.acquire(make_claim("r1"))
     await subject.port.release("r1")
@@ -101,7 +101,7 @@ async def a_released_lease_is_free(subject: LeaseFixture) -> None:
     expect(view.lease is None, f"expected a free lease, got {view.lease}")
 
 
-@LEASE_SUITE.behaviour(changes=True)
+@LEASE_SUITE.register_behaviour(changes=True)
 async def the_lease_expires_by_the_clock_of_the_replica_set(subject: LeaseFixture) -> None:
     ann, bob = subject.port, subject.other_store
     fence = (await ann.acquire(make_claim("r1", ttl_s=0.4))).fence
@@ -115,7 +115,7 @@ async def the_lease_expires_by_the_clock_of_the_replica_set(subject: LeaseFixtur
     expect(lost.holder and lost.holder.run == "bbbb", f"expected the current holder, got {lost.holder}")
 
 
-@LEASE_SUITE.behaviour(changes=True)
+@LEASE_SUITE.register_behaviour(changes=True)
 async def an_expired_lease_can_be_renewed_if_it_is_still_free(subject: LeaseFixture) -> None:
     fence = (await subject.port.acquire(make_claim("r1", ttl_s=0.2))).fence
     await asyncio.sleep(0.4)
@@ -124,21 +124,21 @@ async def an_expired_lease_can_be_renewed_if_it_is_still_free(subject: LeaseFixt
     expect(renewed.left_s > 20, f"expected a new duration of 30 s, got {renewed.left_s:g} s")
 
 
-@LEASE_SUITE.behaviour(changes=True)
+@LEASE_SUITE.register_behaviour(changes=True)
 async def the_lease_of_a_dead_run_can_be_taken_over(subject: LeaseFixture) -> None:
     await subject.port.acquire(make_claim("r1"))
     _expect_holder(await subject.other_store.acquire(make_claim("r2", "bbbb", takes_over=("dead",))), "r1")
     _expect_holder(await subject.other_store.acquire(make_claim("r2", "bbbb", takes_over=("dead", "aaaa"))), "r2")
 
 
-@LEASE_SUITE.behaviour(changes=True)
+@LEASE_SUITE.register_behaviour(changes=True)
 async def only_the_holder_can_release_the_lease(subject: LeaseFixture) -> None:
     await subject.port.acquire(make_claim("r1"))
     await subject.other_store.release("r2")
     expect((await subject.other_store.look()).lease is not None, "expected the lease to be still held")
 
 
-@LEASE_SUITE.behaviour(changes=True)
+@LEASE_SUITE.register_behaviour(changes=True)
 async def texts_are_stored_literally(subject: LeaseFixture) -> None:
     for text in QUERY_INJECTION_TEXTS:
         await subject.port.acquire(make_claim("r1", says=text, reason=text))
@@ -149,7 +149,7 @@ async def texts_are_stored_literally(subject: LeaseFixture) -> None:
         await subject.port.release("r1")
 
 
-@LEASE_SUITE.behaviour(changes=True)
+@LEASE_SUITE.register_behaviour(changes=True)
 async def a_change_is_open_until_its_run_releases_the_lease(subject: LeaseFixture) -> None:
     ann, bob = subject.port, subject.other_store
     await ann.acquire(make_claim("r1"))
@@ -165,7 +165,7 @@ async def a_change_is_open_until_its_run_releases_the_lease(subject: LeaseFixtur
     expect((await ann.look()).set_change is not None, "expected the finished change to be kept")
 
 
-@LEASE_SUITE.behaviour(changes=True)
+@LEASE_SUITE.register_behaviour(changes=True)
 async def a_run_does_not_finish_the_open_change_of_another_run(subject: LeaseFixture) -> None:
     await subject.port.acquire(make_claim("r1", ttl_s=0.2))
     await subject.port.renew("r1", ttl_s=0.2, says="on", changes_set="step-down db1")
@@ -176,7 +176,7 @@ async def a_run_does_not_finish_the_open_change_of_another_run(subject: LeaseFix
     expect(change and not change.finished, f"expected an open change, got {change}")
 
 
-@LEASE_SUITE.behaviour(changes=True)
+@LEASE_SUITE.register_behaviour(changes=True)
 async def holds_are_stored_completely_until_they_are_deleted(subject: LeaseFixture) -> None:
     ann, bob = subject.port, subject.other_store
     newer = replace(TEST_MAINTENANCE_HOLD, admin=Admin.MAINT, owner="bob@two", reason="$x", until=None, stopped=True)
@@ -189,7 +189,7 @@ async def holds_are_stored_completely_until_they_are_deleted(subject: LeaseFixtu
     expect(not await subject.read_holds(bob), "expected the hold to be deleted")
 
 
-@LEASE_SUITE.behaviour(changes=True)
+@LEASE_SUITE.register_behaviour(changes=True)
 async def a_freeze_is_visible_to_every_console_until_it_is_deleted(subject: LeaseFixture) -> None:
     ann, bob = subject.port, subject.other_store
     until = datetime.now(UTC).replace(microsecond=0) + timedelta(minutes=1)
@@ -204,7 +204,7 @@ async def a_freeze_is_visible_to_every_console_until_it_is_deleted(subject: Leas
     )
 
 
-@LEASE_SUITE.behaviour(changes=True)
+@LEASE_SUITE.register_behaviour(changes=True)
 async def a_request_for_approval_can_be_answered_and_deleted(subject: LeaseFixture) -> None:
     ann, bob = subject.port, subject.other_store
     since = datetime.now(UTC).replace(microsecond=0)
@@ -220,7 +220,7 @@ async def a_request_for_approval_can_be_answered_and_deleted(subject: LeaseFixtu
     expect(not remaining, f"expected the request to stay deleted, got {remaining}")
 
 
-@LEASE_SUITE.behaviour(changes=True)
+@LEASE_SUITE.register_behaviour(changes=True)
 async def exactly_one_of_several_simultaneous_requests_gets_the_lease(subject: LeaseFixture) -> None:
     stores = (subject.port, subject.other_store)
     claims = [make_claim(f"r{number}", f"run{number}") for number in range(CONCURRENT_CLAIM_COUNT)]
@@ -229,7 +229,7 @@ async def exactly_one_of_several_simultaneous_requests_gets_the_lease(subject: L
     expect(len(answers) == 1, f"expected the same holder for all requests, got {answers}")
 
 
-@LEASE_SUITE.behaviour(needs=(SharedDocumentStore,), changes=True)
+@LEASE_SUITE.register_behaviour(needs=(SharedDocumentStore,), changes=True)
 async def exactly_one_of_several_simultaneous_writes_of_a_document_is_stored(subject: LeaseFixture) -> None:
     stores = cast(SharedDocumentStore, subject.port), cast(SharedDocumentStore, subject.other_store)
     old = await stores[0].read_document("trial")

@@ -24,7 +24,7 @@ class ServiceFixture(Immutable, kw_only=True):
 SERVICE_SUITE: Suite[ServiceFixture] = Suite("service")
 
 
-@SERVICE_SUITE.behaviour()
+@SERVICE_SUITE.register_behaviour()
 async def a_running_service_is_reported_as_running(subject: ServiceFixture) -> None:
     view = await subject.port.look()
     expect(view.node == subject.node, f"expected the name {subject.node!r}, got {view.node!r}")
@@ -32,14 +32,14 @@ async def a_running_service_is_reported_as_running(subject: ServiceFixture) -> N
     expect(not view.forbidden, f"expected the right to start and stop it: {view.forbidden}")
 
 
-@SERVICE_SUITE.behaviour()
+@SERVICE_SUITE.register_behaviour()
 async def the_commands_are_shown_before_they_are_run(subject: ServiceFixture) -> None:
     verbs: tuple[Verb, ...] = ("start", "stop")
     for verb in verbs:
         expect(subject.port.command(verb).strip(), f"expected the command of {verb}")
 
 
-@SERVICE_SUITE.behaviour(changes=True)
+@SERVICE_SUITE.register_behaviour(changes=True)
 async def a_stopped_service_is_reported_as_stopped_and_can_be_started_again(subject: ServiceFixture) -> None:
     await subject.port.turn("stop")
     await subject.wait_for_state(ServiceState.STOPPED)
@@ -47,7 +47,7 @@ async def a_stopped_service_is_reported_as_stopped_and_can_be_started_again(subj
     await subject.wait_for_state(ServiceState.RUNNING)
 
 
-@SERVICE_SUITE.behaviour(changes=True)
+@SERVICE_SUITE.register_behaviour(changes=True)
 async def stopping_or_starting_a_service_twice_succeeds(subject: ServiceFixture) -> None:
     steps: tuple[tuple[Verb, ServiceState], ...] = (("stop", ServiceState.STOPPED), ("start", ServiceState.RUNNING))
     for verb, state in steps:
@@ -89,7 +89,7 @@ class ResizeFixture(Immutable, kw_only=True):
 RESIZE_SUITE: Suite[ResizeFixture] = Suite("size")
 
 
-@RESIZE_SUITE.behaviour()
+@RESIZE_SUITE.register_behaviour()
 async def the_size_and_the_usage_are_reported(subject: ResizeFixture) -> None:
     view = await subject.port.look()
     expect(view.node == subject.node, f"expected the name {subject.node!r}, got {view.node!r}")
@@ -101,7 +101,7 @@ async def the_size_and_the_usage_are_reported(subject: ResizeFixture) -> None:
     expect(view.cpus_used is None or view.cpus_used >= 0, f"expected the CPUs in use, got {view.cpus_used}")
 
 
-@RESIZE_SUITE.behaviour()
+@RESIZE_SUITE.register_behaviour()
 async def no_value_exceeds_its_maximum(subject: ResizeFixture) -> None:
     view = await subject.port.look()
     for name in Size.__struct_fields__:
@@ -109,13 +109,13 @@ async def no_value_exceeds_its_maximum(subject: ResizeFixture) -> None:
         expect(value is None or limit is None or value <= limit, f"expected {name} of at most {limit}, got {value}")
 
 
-@RESIZE_SUITE.behaviour()
+@RESIZE_SUITE.register_behaviour()
 async def the_command_is_shown_before_it_is_run(subject: ResizeFixture) -> None:
     await subject.port.look()
     expect(subject.port.resize_command(subject.test_size).strip(), "expected the command")
 
 
-@RESIZE_SUITE.behaviour(changes=True)
+@RESIZE_SUITE.register_behaviour(changes=True)
 async def the_size_can_be_changed_and_changed_back(subject: ResizeFixture) -> None:
     await subject.resize(subject.test_size)
     await subject.wait_for_size(subject.test_size)
@@ -124,7 +124,7 @@ async def the_size_can_be_changed_and_changed_back(subject: ResizeFixture) -> No
     await subject.wait_for_size(before)
 
 
-@RESIZE_SUITE.behaviour(changes=True)
+@RESIZE_SUITE.register_behaviour(changes=True)
 async def other_values_are_not_changed(subject: ResizeFixture) -> None:
     for name, value in subject.test_size.known.items():
         await subject.resize(Size(**{name: value}))

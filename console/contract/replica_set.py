@@ -81,7 +81,7 @@ class ReplicaSetFixture(Immutable, kw_only=True):
 REPLICA_SET_SUITE: Suite[ReplicaSetFixture] = Suite("replica_set")
 
 
-@REPLICA_SET_SUITE.behaviour()
+@REPLICA_SET_SUITE.register_behaviour()
 async def every_member_reports_its_own_state_and_all_agree(subject: ReplicaSetFixture) -> None:
     views = await subject.port.look()
     primary = await subject.find_primary()
@@ -97,7 +97,7 @@ async def every_member_reports_its_own_state_and_all_agree(subject: ReplicaSetFi
     expect(primary.itself.term is not None, "expected the Primary's term")
 
 
-@REPLICA_SET_SUITE.behaviour()
+@REPLICA_SET_SUITE.register_behaviour()
 async def following_the_replica_set_returns_every_member_immediately(subject: ReplicaSetFixture) -> None:
     expected, seen = {view.address for view in await subject.port.look()}, set()
     try:
@@ -110,7 +110,7 @@ async def following_the_replica_set_returns_every_member_immediately(subject: Re
         expect(False, f"expected {sorted(expected)} within {MEMBER_UPDATE_TIMEOUT_S:g} s, got {sorted(seen)}")
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(StepsDown,))
+@REPLICA_SET_SUITE.register_behaviour(needs=(StepsDown,))
 async def the_step_down_command_is_shown_with_its_times_and_without_force(subject: ReplicaSetFixture) -> None:
     follow = [("db3:27017", "db2:27017")]
     command = subject.plugin.step_down_command("db1:27017", period_s=61, catch_up_s=9, follow=follow)
@@ -119,7 +119,7 @@ async def the_step_down_command_is_shown_with_its_times_and_without_force(subjec
     expect("force" not in command, f"expected no `force` in {command!r}")
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(StepsDown,), changes=True)
+@REPLICA_SET_SUITE.register_behaviour(needs=(StepsDown,), changes=True)
 async def a_step_down_in_another_term_is_refused_and_changes_nothing(subject: ReplicaSetFixture) -> None:
     before = await subject.find_primary()
     term = (before.itself.term or 0) + 1
@@ -130,14 +130,14 @@ async def a_step_down_in_another_term_is_refused_and_changes_nothing(subject: Re
     expect(same, f"expected {before.address} to remain Primary, got {after.address} in term {after.itself.term}")
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(StepsDown,), changes=True)
+@REPLICA_SET_SUITE.register_behaviour(needs=(StepsDown,), changes=True)
 async def a_secondary_cannot_be_stepped_down(subject: ReplicaSetFixture) -> None:
     primary, address = await subject.find_primary(), (await subject.find_secondary()).address
     request = subject.plugin.step_down(address, period_s=60, catch_up_s=10, term=primary.itself.term or 0)
     await expect_refusal(request, "stepping down a secondary")
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(StepsDown,), changes=True)
+@REPLICA_SET_SUITE.register_behaviour(needs=(StepsDown,), changes=True)
 async def a_step_down_elects_the_first_secondary_as_new_sync_source(subject: ReplicaSetFixture) -> None:
     before = await subject.find_primary()
     successor, *others = [member.address for member in before.config if member.address != before.address]
@@ -156,7 +156,7 @@ async def a_step_down_elects_the_first_secondary_as_new_sync_source(subject: Rep
     expect((new_term or 0) > term, f"expected a term above {term}, got {new_term}")
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
+@REPLICA_SET_SUITE.register_behaviour(needs=(Reconfigures,), changes=True)
 async def a_reconfiguration_reaches_every_member_and_can_be_reversed(subject: ReplicaSetFixture) -> None:
     before, after = await subject.read_config(), await subject.make_config_with_priority(0.5)
     await subject.plugin.reconfigure(before, after)
@@ -168,7 +168,7 @@ async def a_reconfiguration_reaches_every_member_and_can_be_reversed(subject: Re
     await subject.expect_unchanged(before)
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
+@REPLICA_SET_SUITE.register_behaviour(needs=(Reconfigures,), changes=True)
 async def a_reconfiguration_from_an_unexpected_state_is_refused(subject: ReplicaSetFixture) -> None:
     primary = await subject.find_primary()
     expected = await subject.make_config_with_priority(3.0)
@@ -180,7 +180,7 @@ async def a_reconfiguration_from_an_unexpected_state_is_refused(subject: Replica
     await subject.expect_unchanged(primary.config)
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
+@REPLICA_SET_SUITE.register_behaviour(needs=(Reconfigures,), changes=True)
 async def a_reconfiguration_without_a_difference_is_not_sent(subject: ReplicaSetFixture) -> None:
     primary = await subject.find_primary()
     await subject.plugin.reconfigure(await subject.make_config_with_priority(7.0), primary.config)
@@ -188,14 +188,14 @@ async def a_reconfiguration_without_a_difference_is_not_sent(subject: ReplicaSet
     expect(version == primary.config_version, f"expected version {primary.config_version}, got {version}")
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
+@REPLICA_SET_SUITE.register_behaviour(needs=(Reconfigures,), changes=True)
 async def a_rollback_keeps_changes_by_others(subject: ReplicaSetFixture) -> None:
     before = await subject.read_config()
     await subject.plugin.reconfigure(await subject.make_config_with_priority(3.0), before, thorough=True)
     await subject.expect_unchanged(before)
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
+@REPLICA_SET_SUITE.register_behaviour(needs=(Reconfigures,), changes=True)
 async def a_reconfiguration_in_another_term_is_refused(subject: ReplicaSetFixture) -> None:
     term = (await subject.find_primary()).itself.term or 0
     before, after = await subject.read_config(), await subject.make_config_with_priority(2.0)
@@ -205,7 +205,7 @@ async def a_reconfiguration_in_another_term_is_refused(subject: ReplicaSetFixtur
     await subject.expect_unchanged(before)
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
+@REPLICA_SET_SUITE.register_behaviour(needs=(Reconfigures,), changes=True)
 async def the_primary_cannot_be_removed_or_made_unelectable(subject: ReplicaSetFixture) -> None:
     primary, before = (await subject.find_primary()).address, await subject.read_config()
     others = [member for member in before if member.address != primary]
@@ -215,7 +215,7 @@ async def the_primary_cannot_be_removed_or_made_unelectable(subject: ReplicaSetF
     await subject.expect_unchanged(before)
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
+@REPLICA_SET_SUITE.register_behaviour(needs=(Reconfigures,), changes=True)
 async def a_forced_reconfiguration_is_refused_while_there_is_a_primary(subject: ReplicaSetFixture) -> None:
     before, address = await subject.read_config(), (await subject.find_secondary()).address
     request = subject.plugin.force_reconfigure(address, before, before[:2])
@@ -224,7 +224,7 @@ async def a_forced_reconfiguration_is_refused_while_there_is_a_primary(subject: 
     await subject.expect_unchanged(before)
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,))
+@REPLICA_SET_SUITE.register_behaviour(needs=(Reconfigures,))
 async def only_the_forced_command_contains_force(subject: ReplicaSetFixture) -> None:
     before = (MemberConfig(address="a:1"), MemberConfig(address="b:1"))
     plain = subject.plugin.reconfigure_command(before, before[:1])
@@ -234,7 +234,7 @@ async def only_the_forced_command_contains_force(subject: ReplicaSetFixture) -> 
     expect("b:1" in plain, f"expected the change in {plain!r}")
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(Freezes,), changes=True)
+@REPLICA_SET_SUITE.register_behaviour(needs=(Freezes,), changes=True)
 async def a_secondary_can_be_frozen_and_unfrozen_and_the_primary_cannot(subject: ReplicaSetFixture) -> None:
     address = (await subject.find_secondary()).address
     await subject.plugin.freeze(address, 60)
@@ -248,7 +248,7 @@ async def a_secondary_can_be_frozen_and_unfrozen_and_the_primary_cannot(subject:
 # Maintenance cannot be reversed, and a faulty plugin may not refuse it: these behaviours never request a change.
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(MovesData,))
+@REPLICA_SET_SUITE.register_behaviour(needs=(MovesData,))
 async def commands_for_data_name_the_member_and_its_directory(subject: ReplicaSetFixture) -> None:
     assert isinstance(subject.port, MovesData)
     directory = DataDirectory("/nonexistent/data", "no host")
@@ -259,27 +259,29 @@ async def commands_for_data_name_the_member_and_its_directory(subject: ReplicaSe
         _expect_parts(command, UNKNOWN_MEMBER_NAME, directory.path)
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(ResizesOplog,))
+@REPLICA_SET_SUITE.register_behaviour(needs=(ResizesOplog,))
 async def commands_for_the_oplog_name_the_member_and_its_file(subject: ReplicaSetFixture) -> None:
     assert isinstance(subject.port, ResizesOplog)
     path = "/nonexistent/member.conf"
     _expect_parts(subject.port.resize_oplog_command(UNKNOWN_MEMBER_NAME, 2**31, 37), UNKNOWN_MEMBER_NAME)
-    _expect_parts(subject.port.store_retention_command(UNKNOWN_MEMBER_NAME, path, 37), UNKNOWN_MEMBER_NAME, path, "37")
+    _expect_parts(
+        subject.port.save_oplog_retention_command(UNKNOWN_MEMBER_NAME, path, 37), UNKNOWN_MEMBER_NAME, path, "37"
+    )
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(SetsCompatibilityVersion,))
+@REPLICA_SET_SUITE.register_behaviour(needs=(SetsCompatibilityVersion,))
 async def the_command_for_the_compatibility_version_names_it(subject: ReplicaSetFixture) -> None:
     assert isinstance(subject.port, SetsCompatibilityVersion)
-    _expect_parts(subject.port.set_compatibility_command("99.0"), "99.0")
+    _expect_parts(subject.port.set_compatibility_version_command("99.0"), "99.0")
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(RotatesCertificates,))
+@REPLICA_SET_SUITE.register_behaviour(needs=(RotatesCertificates,))
 async def the_command_for_certificates_names_the_member(subject: ReplicaSetFixture) -> None:
     assert isinstance(subject.port, RotatesCertificates)
     _expect_parts(subject.port.rotate_certificates_command(UNKNOWN_MEMBER_NAME), UNKNOWN_MEMBER_NAME)
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(InspectsMembers,))
+@REPLICA_SET_SUITE.register_behaviour(needs=(InspectsMembers,))
 async def inspecting_an_unknown_member_is_refused(subject: ReplicaSetFixture) -> None:
     await subject.port.look()
     assert isinstance(subject.port, InspectsMembers)
@@ -288,13 +290,13 @@ async def inspecting_an_unknown_member_is_refused(subject: ReplicaSetFixture) ->
         await expect_refusal(request, f"reading the {topic} of an unknown member")
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(EndsOperations,))
+@REPLICA_SET_SUITE.register_behaviour(needs=(EndsOperations,))
 async def the_command_to_end_an_operation_names_it_and_its_member(subject: ReplicaSetFixture) -> None:
     assert isinstance(subject.port, EndsOperations)
     _expect_parts(subject.port.end_operation_command(UNKNOWN_MEMBER_NAME, "4711-1a2b3c4d"), UNKNOWN_MEMBER_NAME, "4711")
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(ReleasesBackupLocks,))
+@REPLICA_SET_SUITE.register_behaviour(needs=(ReleasesBackupLocks,))
 async def the_command_for_a_backup_lock_names_the_member(subject: ReplicaSetFixture) -> None:
     assert isinstance(subject.port, ReleasesBackupLocks)
     _expect_parts(subject.port.release_backup_lock_command(UNKNOWN_MEMBER_NAME), UNKNOWN_MEMBER_NAME)
@@ -305,7 +307,7 @@ def _expect_parts(command: str, *parts: str) -> None:
         expect(part in command, f"expected {part} in {command!r}")
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(ExplainsLog,))
+@REPLICA_SET_SUITE.register_behaviour(needs=(ExplainsLog,))
 async def only_lines_of_its_own_log_are_explained(subject: ReplicaSetFixture) -> None:
     assert isinstance(subject.port, ExplainsLog)
     for line in ("", "a plain line", "{", '{"level":"error","msg":"of another program"}', "[" * 10_000):
@@ -313,7 +315,7 @@ async def only_lines_of_its_own_log_are_explained(subject: ReplicaSetFixture) ->
         expect(record is None, f"expected no record for {line[:60]!r}, got {record}")
 
 
-@REPLICA_SET_SUITE.behaviour(needs=(TellsRaw,))
+@REPLICA_SET_SUITE.register_behaviour(needs=(TellsRaw,))
 async def reading_raw_output_changes_nothing(subject: ReplicaSetFixture) -> None:
     before = await subject.read_config()
     await expect_raw_output(subject.port, (await subject.find_primary()).address)

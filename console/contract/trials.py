@@ -119,9 +119,9 @@ def _list_host_runs(file: ClusterFile, plugins: PluginInstances, plugin: str) ->
             closed_endpoint=CLOSED_PORT_ADDRESS,
         )
         yield SuiteRun(HEALTH_SUITE, "health", health, False)
-    if plugins.shells is None or not plugins.hosts:
+    if plugins.shells is None or not plugins.shell_name_by_node:
         return
-    node, host = next(iter(plugins.hosts.items()))
+    node, host = next(iter(plugins.shell_name_by_node.items()))
     if table.shell and table.shell.get("plugin") == plugin:
         yield SuiteRun(SHELL_SUITE, "shell", ShellFixture(port=plugins.shells, host=host), False)
     if plugins.host_facts and (table.facts or {"plugin": "linux"}).get("plugin") == plugin:
@@ -137,9 +137,12 @@ def _list_node_runs(file: ClusterFile, plugins: PluginInstances, plugin: str, ta
             yield SuiteRun(SERVICE_SUITE, node.name, subject, node.name == target)
         if (node.failover or {}).get("plugin") == plugin:
             yield SuiteRun(
-                FAILOVER_SUITE, node.name, FailoverFixture(port=plugins.failovers[node.name]), node.name == target
+                FAILOVER_SUITE,
+                node.name,
+                FailoverFixture(port=plugins.failover_plugins[node.name]),
+                node.name == target,
             )
-        size = plugins.sizes.get(node.name)
+        size = plugins.size_plugins.get(node.name)
         if size and (node.size or {}).get("plugin") == plugin:
             sized = ResizeFixture(port=size, node=node.name, initial_size=Size(), test_size=Size(), service=service)
             yield SuiteRun(RESIZE_SUITE, node.name, sized, node.name == target)

@@ -129,7 +129,7 @@ def _summarize_error(error: Exception) -> str:
 async def _serve(layout: Layout, name: str, workers: int) -> None:
     node = next(node for node in NODES if node.name == name)
     client: AsyncMongoClient[MongoDocument] = AsyncMongoClient(
-        layout.get_uri(),
+        layout.get_mongodb_uri(),
         username="app",
         password=layout.read_secret("app.password"),
         authSource="admin",

@@ -52,7 +52,7 @@ backends = ["app", "web"]
 """
         for node in list_initial_nodes("balancer")
     )
-    frontends = dict(zip((layout.ports.front_app, layout.ports.front_web), FRONTEND_NAMES, strict=True))
+    frontends = dict(zip((layout.ports.app_frontend, layout.ports.web_frontend), FRONTEND_NAMES, strict=True))
     probes = "".join(
         f"""
 [[probes]]
@@ -79,7 +79,7 @@ environment = "lab"
 
 [replica_set]
 plugin = "mongodb"
-uri = {quote(layout.get_uri())}
+uri = {quote(layout.get_mongodb_uri())}
 username = "monitor"
 password = {format_secret("monitor.password")}
 write_probe = true
@@ -116,7 +116,7 @@ def _render_service(layout: Layout, node: Node) -> str:
     service = f"""
 [nodes.service]
 plugin = "command"
-state = {format_array(processes.make_read_argv(layout.get_path(), node.name, "state"))}
+state = {format_array(processes.make_service_status_argv(layout.get_path(), node.name, "state"))}
 start = {format_command("start")}
 stop = {format_command("stop")}
 logs = {format_array(["tail", "-n", "{lines}", str(layout.get_path(f"{node.name}.log"))])}
@@ -128,7 +128,7 @@ deadline_s = 40
     return f"""{service}
 [nodes.size]
 plugin = "command"
-read = {format_array(processes.make_read_argv(layout.get_path(), node.name, "size"))}
+read = {format_array(processes.make_service_status_argv(layout.get_path(), node.name, "size"))}
 set = {format_command("resize", *resize)}
 live = false
 deadline_s = 40
@@ -185,11 +185,11 @@ defaults
     retry-on conn-failure empty-response
 
 frontend app-front
-    bind {real}:{ports.front_app}
+    bind {real}:{ports.app_frontend}
     default_backend app
 
 frontend web-front
-    bind {real}:{ports.front_web}
+    bind {real}:{ports.web_frontend}
     default_backend web
 
 backend app

@@ -18,7 +18,7 @@ def wait_until_healthy(name: str, state_dir: Path, timeout_s: float = 60.0) -> N
     Raises LabError if there is no such lab, or it is not healthy in time; the message contains the reason.
     """
     layout = load_record(name, state_dir).layout
-    for _ in processes.poll(timeout_s, 0.1):
+    for _ in processes.tick_until_timeout(timeout_s, 0.1):
         if not (problem := _find_problem(name, state_dir, layout)):
             return
     raise LabError(f"Lab {name!r} is not healthy after {timeout_s:.0f} s: {problem}")

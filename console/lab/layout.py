@@ -26,7 +26,7 @@ class Node(msgspec.Struct, frozen=True):
     name: str
     role: Role
     domain: str
-    last_byte: int
+    last_octet: int
     spare: bool = False  # runs from the start, in no pool and in no replica set
 
 
@@ -52,8 +52,8 @@ class Ports(msgspec.Struct, frozen=True):
 
     mongodb: int = 27017
     app: int = 8080
-    front_app: int = 8000
-    front_web: int = 8001
+    app_frontend: int = msgspec.field(default=8000, name="front_app")
+    web_frontend: int = msgspec.field(default=8001, name="front_web")
     stats: int = 9999
     ssh: int = 2222
 
@@ -67,7 +67,7 @@ class Ports(msgspec.Struct, frozen=True):
             case "app":
                 return self.app, self.ssh
             case "balancer":
-                return self.front_app, self.front_web, self.stats, self.ssh
+                return self.app_frontend, self.web_frontend, self.stats, self.ssh
             case "member":
                 return self.mongodb, self.ssh
 
@@ -77,8 +77,8 @@ class Layout(msgspec.Struct, frozen=True):
 
     name: str
     dir: str
-    sockets: str  # the directory of unix sockets: `dir`, or a shorter one
-    network: str  # the first three bytes, "127.12.34"
+    socket_dir: str = msgspec.field(name="sockets")  # the directory of unix sockets: `dir`, or a shorter one
+    network_prefix: str = msgspec.field(name="network")  # the first three bytes, "127.12.34"
     ports: Ports
 
     def get_path(self, *parts: str) -> Path:
@@ -87,7 +87,7 @@ class Layout(msgspec.Struct, frozen=True):
 
     def get_socket_path(self, name: str) -> Path:
         """Return the path of a unix socket, short enough to bind."""
-        return Path(self.sockets, f"{name}.sock")
+        return Path(self.socket_dir, f"{name}.sock")
 
     def get_fault_file(self, node: Node) -> Path:
         """Return the path of the file that exists after `fail`, `lock` or `close`, until a repair or a restart."""
@@ -98,23 +98,23 @@ class Layout(msgspec.Struct, frozen=True):
 
     def get_address(self, node: Node) -> str:
         """Return the address for clients, where the relay listens."""
-        return f"{self.network}.{node.last_byte}"
+        return f"{self.network_prefix}.{node.last_octet}"
 
     def get_listen_address(self, node: Node) -> str:
         """Return the address on which the node's own process listens, behind the relay."""
-        return f"{self.network}.{node.last_byte + LISTEN_ADDRESS_OFFSET}"
+        return f"{self.network_prefix}.{node.last_octet + LISTEN_ADDRESS_OFFSET}"
 
-    def list_members(self) -> list[str]:
+    def list_member_addresses(self) -> list[str]:
         """Return host:port of every initial member, as in the configuration of the replica set."""
         return [f"{self.get_address(node)}:{self.ports.mongodb}" for node in list_initial_nodes("member")]
 
-    def get_uri(self) -> str:
+    def get_mongodb_uri(self) -> str:
         """Return the connection string of the replica set, without credentials."""
-        return f"mongodb://{','.join(self.list_members())}/?replicaSet=rs0"
+        return f"mongodb://{','.join(self.list_member_addresses())}/?replicaSet=rs0"
 
     def list_frontends(self) -> Iterator[tuple[str, str, int]]:
         """Yield (balancer, address, port) of every front end: `app` of each balancer, then `web` of each."""
-        for port in (self.ports.front_app, self.ports.front_web):
+        for port in (self.ports.app_frontend, self.ports.web_frontend):
             for node in list_initial_nodes("balancer"):
                 yield node.name, self.get_address(node), port
 
@@ -145,7 +145,7 @@ def choose_layout(name: str, home: Path) -> Layout:
             "Linux, and free ports near 2222, 8000, 8080, 9999 and 27017; see `ss -ltn`"
         )
     if len(os.fsencode(layout.get_socket_path("hosts"))) > MAX_SOCKET_PATH_BYTES:
-        layout = msgspec.structs.replace(layout, sockets=tempfile.mkdtemp(prefix="lab-", dir="/tmp"))
+        layout = msgspec.structs.replace(layout, socket_dir=tempfile.mkdtemp(prefix="lab-", dir="/tmp"))
     return layout
 
 

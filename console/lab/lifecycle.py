@@ -64,8 +64,8 @@ def _remove(home: Path, keep: bool = False) -> None:
     with suppress(LabError):
         record = load_record(home.name, home.parent.parent)
     processes.stop_all(record.processes.values() if record else (), home)
-    if record and record.layout.sockets != str(home):
-        shutil.rmtree(record.layout.sockets, ignore_errors=True)
+    if record and record.layout.socket_dir != str(home):
+        shutil.rmtree(record.layout.socket_dir, ignore_errors=True)
     # The record last, so that an interrupted removal can be repeated.
     for entry in sorted(home.iterdir(), key=lambda entry: entry.name == RECORD_FILE):
         if entry.is_dir():

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from console.cluster.text import suggest_name
+from console.cluster.text import format_name_suggestion
 from console.lab import processes
 from console.lab.error import LabError
 from console.lab.layout import NODES, Node
@@ -32,7 +32,9 @@ def find_node(name: str) -> Node:
     """Return the node of this name. Raises LabError if there is none; the message lists the known names."""
     names = {node.name: node for node in NODES}
     if name not in names:
-        raise LabError(f"No node '{name}' in the lab; {suggest_name(name, names)}available: {', '.join(names)}")
+        raise LabError(
+            f"No node '{name}' in the lab; {format_name_suggestion(name, names)}available: {', '.join(names)}"
+        )
     return names[name]
 
 
@@ -54,7 +56,7 @@ def start_service(record: LabRecord, node: Node, *options: str) -> None:
 def wait_until_listening(record: LabRecord, node: Node) -> None:
     """Wait until the node's own process accepts connections. Raises LabError if it ended, or did not listen in time."""
     log = record.layout.get_path(f"{node.name}.log")
-    for _ in processes.poll(LISTEN_TIMEOUT_S):
+    for _ in processes.tick_until_timeout(LISTEN_TIMEOUT_S):
         if is_listening(record, node):
             return
         if processes.read_state(record.processes[node.name]) == "dead":
@@ -78,7 +80,7 @@ def _make_command(record: LabRecord, node: Node) -> list[str]:
         case "app":
             return processes.make_python_argv("app", layout.dir, node.name, str(record.sizes[node.name].workers))
         case "balancer":
-            return [record.haproxy, "-db", "-f", str(layout.get_path(f"{node.name}.cfg"))]
+            return [record.haproxy_path, "-db", "-f", str(layout.get_path(f"{node.name}.cfg"))]
         case "member":
             options = {
                 "dbpath": layout.get_path(node.name),
@@ -94,7 +96,7 @@ def _make_command(record: LabRecord, node: Node) -> list[str]:
                 "shutdownTimeoutMillisForSignaledShutdown": SHUTDOWN_QUIESCE_TIME_MS,
             }
             return [
-                record.mongod,
+                record.mongod_path,
                 "--nounixsocket",
                 "--quiet",
                 *(arg for key, value in options.items() for arg in (f"--{key}", str(value))),

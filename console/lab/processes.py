@@ -39,7 +39,7 @@ def make_python_argv(module: str, *arguments: str) -> list[str]:
     return [sys.executable, "-P", "-m", f"console.lab.{module}", *arguments]
 
 
-def make_read_argv(home: Path, node: str, verb: Literal["state", "size"]) -> list[str]:
+def make_service_status_argv(home: Path, node: str, verb: Literal["state", "size"]) -> list[str]:
     """Return the command line that prints the state or size of a node's service."""
     return [sys.executable, "-I", "-S", service_status.__file__, str(home), node, verb]
 
@@ -129,7 +129,7 @@ def stop_all(started: Iterable[LabProcess], home: Path) -> None:
     wait_for_state(targets.values(), "dead", KILL_TIMEOUT_S)
 
 
-def poll(timeout_s: float, interval_s: float = 0.02) -> Iterator[None]:
+def tick_until_timeout(timeout_s: float, interval_s: float = 0.02) -> Iterator[None]:
     """Yield at once, and then after each interval until the timeout has passed."""
     deadline_s = time.monotonic() + timeout_s
     yield
@@ -140,7 +140,7 @@ def poll(timeout_s: float, interval_s: float = 0.02) -> Iterator[None]:
 
 def wait_for_state(targets: Collection[LabProcess], state: ProcessState, timeout_s: float) -> bool:
     """Return whether all these processes have reached the state in time."""
-    return any(all(read_state(process) == state for process in targets) for _ in poll(timeout_s, 0.005))
+    return any(all(read_state(process) == state for process in targets) for _ in tick_until_timeout(timeout_s, 0.005))
 
 
 def _find_marked(home: Path) -> Iterator[LabProcess]:

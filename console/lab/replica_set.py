@@ -33,7 +33,7 @@ WaitFunction = Callable[[str, Callable[[], object]], None]
 
 def initiate(layout: Layout, wait_until: WaitFunction) -> None:
     """Initiate the set with all members at once, and create its users once it has a Primary. Raises LabError."""
-    members = [{"_id": number, "host": host} for number, host in enumerate(layout.list_members())]
+    members = [{"_id": number, "host": host} for number, host in enumerate(layout.list_member_addresses())]
     for node in MEMBERS:
         wait_until(f"mongod of {node.name} answers", partial(_send_hello, layout, node))
     with _wrap_errors("initiate"), _connect_member(layout, MEMBERS[0]) as first:
@@ -157,7 +157,7 @@ def _connect(layout: Layout, user: str, timeout_ms: int = 8000) -> "Client":
     import pymongo
 
     return pymongo.MongoClient(
-        layout.get_uri(),
+        layout.get_mongodb_uri(),
         username=user,
         password=layout.read_secret(f"{user}.password"),
         heartbeatFrequencyMS=500,

@@ -23,7 +23,7 @@ def start_lab(record: LabRecord, *, report: ProgressCallback, traffic: bool) -> 
     layout = record.layout
     record.sizes = {node.name: size for node in NODES if (size := get_initial_size(node))}
     record.save()
-    files.write_lab_files(layout, record.haproxy)
+    files.write_lab_files(layout, record.haproxy_path)
     if record.owner_pid:
         startup.spawn(
             "guard", processes.make_python_argv("guard", layout.dir, *map(str, processes.identify_current_process()))
@@ -83,7 +83,7 @@ class _Startup:
 
     def wait_until(self, goal: str, is_met: Callable[[], object]) -> None:
         """Wait for a condition. Raises LabError after STEP_TIMEOUT_S."""
-        for _ in processes.poll(STEP_TIMEOUT_S, 0.03):
+        for _ in processes.tick_until_timeout(STEP_TIMEOUT_S, 0.03):
             if is_met():
                 return
             self._check_alive()

@@ -6,7 +6,7 @@ from console.ports.protocols import ChecksConfiguration, Refused, ReloadsService
 from console.ports.protocols.declaration import UNSUPPORTED_REASON
 
 
-class BalancerReload:
+class BalancerReloader:
     """Each method raises Refused if the load balancer cannot be reloaded."""
 
     def __init__(self, plugins: PluginInstances) -> None:

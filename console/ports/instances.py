@@ -8,7 +8,7 @@ from typing import Any
 from msgspec import field
 
 from console.cluster.base.immutable import Immutable
-from console.cluster.text import suggest_name
+from console.cluster.text import format_name_suggestion
 from console.ports.config.clusterfile import ClusterFile, get_journal_copy_name, get_probe_name
 from console.ports.prober import Prober
 from console.ports.protocols import (
@@ -44,14 +44,14 @@ class PluginInstances(Immutable, kw_only=True):
     """Of application servers whose health check differs, by node."""
     shells: Shells | None = None
     host_facts: HostFacts | None = None
-    hosts: Mapping[str, str]
+    shell_name_by_node: Mapping[str, str]
     """The shell name of each node that has a shell."""
     services: Mapping[str, ServicePort] = field(default_factory=dict)
     """By node; nodes whose service is not declared are missing."""
-    sizes: Mapping[str, SizePort] = field(default_factory=dict)
-    disks: Mapping[str, DiskPort] = field(default_factory=dict)
-    failovers: Mapping[str, FailoverPort] = field(default_factory=dict)
-    installations: Mapping[str, InstallationReader] = field(default_factory=dict)
+    size_plugins: Mapping[str, SizePort] = field(default_factory=dict)
+    disk_plugins: Mapping[str, DiskPort] = field(default_factory=dict)
+    failover_plugins: Mapping[str, FailoverPort] = field(default_factory=dict)
+    installation_readers: Mapping[str, InstallationReader] = field(default_factory=dict)
     """Of the application servers whose files are compared, by node."""
     journal_copies: Mapping[str, JournalCopy] = field(default_factory=dict)
     """By name."""
@@ -79,7 +79,7 @@ class PluginInstances(Immutable, kw_only=True):
             },
             replica_set=make_optional("replica_set", table.replica_set, table.name),
             health=health,
-            installations=_make_installation_readers(file, health, shells),
+            installation_readers=_make_installation_readers(file, health, shells),
             health_overrides={
                 n.name: make("health", _merge_health_settings(table.health, n.health), i, n.name)
                 for i, n in enumerate(table.nodes)
@@ -88,12 +88,12 @@ class PluginInstances(Immutable, kw_only=True):
             shells=shells,
             host_facts=make_optional("facts", facts, "facts"),
             services={n.name: make("service", n.service, i, n.name) for i, n in enumerate(table.nodes) if n.service},
-            sizes={n.name: make("size", n.size, i, n.name) for i, n in enumerate(table.nodes) if n.size},
-            disks={n.name: make("disk", n.disk, i, n.name) for i, n in enumerate(table.nodes) if n.disk},
-            failovers={
+            size_plugins={n.name: make("size", n.size, i, n.name) for i, n in enumerate(table.nodes) if n.size},
+            disk_plugins={n.name: make("disk", n.disk, i, n.name) for i, n in enumerate(table.nodes) if n.disk},
+            failover_plugins={
                 n.name: make("failover", n.failover, i, n.name) for i, n in enumerate(table.nodes) if n.failover
             },
-            hosts=file.shell_hosts_by_node,
+            shell_name_by_node=file.shell_hosts_by_node,
             probers=tuple(_make_prober(file, index, shells) for index in range(len(table.probes))),
             journal_copies={
                 get_journal_copy_name(copy): file.make_plugin(
@@ -108,7 +108,9 @@ class PluginInstances(Immutable, kw_only=True):
         if name in self.balancers:
             return self.balancers[name]
         known = ", ".join(self.balancers) or "none"
-        raise Refused(f"there is no load balancer '{name}'; {suggest_name(name, self.balancers)}there are: {known}")
+        raise Refused(
+            f"there is no load balancer '{name}'; {format_name_suggestion(name, self.balancers)}there are: {known}"
+        )
 
     def require_capability(self, protocol: type[ProtocolT], balancer: str = "") -> ProtocolT:
         """The plugin of a load balancer, or else of the replica set. Raises Refused if it lacks this capability."""
@@ -130,21 +132,21 @@ class PluginInstances(Immutable, kw_only=True):
 
     def get_size_plugin(self, node: str) -> SizePort:
         """The plugin that resizes that node. Raises Refused with the setting to add."""
-        if node not in self.sizes:
+        if node not in self.size_plugins:
             raise Refused(f"{node} has no `size` in the cluster file: add it to its [[nodes]] table")
-        return self.sizes[node]
+        return self.size_plugins[node]
 
-    def get_disk(self, node: str) -> DiskPort:
+    def get_disk_plugin(self, node: str) -> DiskPort:
         """The plugin that enlarges that node's disk. Raises Refused with the setting to add."""
-        if node not in self.disks:
+        if node not in self.disk_plugins:
             raise Refused(f"{node} has no `disk` in the cluster file: add it to its [[nodes]] table")
-        return self.disks[node]
+        return self.disk_plugins[node]
 
     def get_failover_plugin(self, node: str) -> FailoverPort:
         """The plugin for that node's virtual addresses. Raises Refused with the setting to add."""
-        if node not in self.failovers:
+        if node not in self.failover_plugins:
             raise Refused(f"{node} has no `failover` in the cluster file: add it to its [[nodes]] table")
-        return self.failovers[node]
+        return self.failover_plugins[node]
 
     async def close(self) -> None:
         """Close every connection; a plugin that hangs or fails does not stop the others, or the end of the program."""
@@ -152,9 +154,9 @@ class PluginInstances(Immutable, kw_only=True):
             self.balancers,
             self.health_overrides,
             self.services,
-            self.sizes,
-            self.disks,
-            self.failovers,
+            self.size_plugins,
+            self.disk_plugins,
+            self.failover_plugins,
             self.journal_copies,
         )
         ports = [port for group in groups for port in group.values()]

@@ -11,7 +11,7 @@ from console.cluster.identity.address import join_address
 from console.cluster.text import clean
 from console.ports.config.addresses import MAX_PORT
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
-from console.ports.config.editing import NewNode, check_writable, format_node_table
+from console.ports.config.editing import NewNode, find_write_problem, format_node_table
 from console.ports.config.tables import NodeSettings, NodeTable
 from console.ports.protocols import ShellError, Shells, TrustsHosts
 from console.ports.watch.dns import resolve_hosts
@@ -94,8 +94,8 @@ def draft_node_table(file: ClusterFile, role: str, text: str, domain: str) -> Ne
         address=join_address(host, port),
         domain=domain,
         toml_text=format_node_table(table),
-        path=str(file.path),
-        write_problem=check_writable(file.path),
+        cluster_file_path=str(file.path),
+        write_problem=find_write_problem(file.path),
     )
 
 

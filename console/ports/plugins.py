@@ -21,9 +21,9 @@ from typing import TYPE_CHECKING, Any
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.layout import NodeLine
-from console.cluster.text import inflect, suggest_name
+from console.cluster.text import format_name_suggestion, inflect
 from console.ports.secrets import describe_error
-from console.ports.system.files import check_world_writable
+from console.ports.system.files import describe_world_writable
 
 if TYPE_CHECKING:  # not imported before the first frame, to start faster
     from importlib.metadata import EntryPoint, EntryPoints
@@ -126,7 +126,7 @@ class PluginLoader(Immutable):
             return provides[port]
         ports = f"ports are: {', '.join(PORT_NAMES)}"
         if unknown := next((key for key in provides if key not in (*PORT_NAMES, *INIT_PORT_NAMES)), None):
-            suggestion = suggest_name(unknown, PORT_NAMES)
+            suggestion = format_name_suggestion(unknown, PORT_NAMES)
             raise PluginError(f"plugin '{name}': PROVIDES has an unknown port '{unknown}'; {suggestion}{ports}")
         if not provides:
             raise PluginError(f"plugin '{name}' provides nothing: add PROVIDES = {{\"PORT\": CLASS}}; {ports}")
@@ -142,7 +142,7 @@ class PluginLoader(Immutable):
             if entry := next(iter(_list_entry_points().select(name=name)), None):
                 return _import_installed(entry)
             raise
-        if not path.is_relative_to(find_bundled_dir("plugins")) and (insecure := check_world_writable(path)):
+        if not path.is_relative_to(find_bundled_dir("plugins")) and (insecure := describe_world_writable(path)):
             raise PluginError(f"plugin '{name}' at {path} runs with your rights, but {insecure}")
         self._join_namespace()
         spec = importlib.util.spec_from_file_location(qualified, path)
@@ -170,7 +170,7 @@ class PluginLoader(Immutable):
                 if path.is_file():
                     return path
         names = self.list_names()
-        raise PluginError(f"no plugin '{name}'; {suggest_name(name, names)}there are: {', '.join(names)}")
+        raise PluginError(f"no plugin '{name}'; {format_name_suggestion(name, names)}there are: {', '.join(names)}")
 
 
 def _check_provider(name: str, port: str, provider: type[Any]) -> None:

@@ -27,7 +27,7 @@ class Prober:
         self._rounds: deque[list[ProbeReply]] = deque(maxlen=PROBE_ROUNDS_TO_KEEP)
         self._sent = 0
 
-    async def measure(self, *, counted: bool) -> Probe:
+    async def run_round(self, *, counted: bool) -> Probe:
         """Make one round, and judge it; `counted`: the load balancers count failed answers themselves."""
         replies = await self._make_round(1 if counted else PROBES_PER_ROUND)
         if lost := [reply.reason for reply in replies if classify(reply.reason).code is ReasonCode.TUNNEL_LOST]:

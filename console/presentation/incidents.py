@@ -28,7 +28,7 @@ def present_incident(incident: Incident) -> list[Row]:
     rows += (Row("consequences", add_time(part.at, part.text)) for part in incident.consequences)
     if incident.kind != "change":
         rows += (Row("operators", add_time(action.at, action.describe())) for action in incident.actions)
-    for gap in incident.unobserved:
+    for gap in incident.unobserved_periods:
         rows.append(
             Row(
                 "not observed",
@@ -48,7 +48,9 @@ def present_incident(incident: Incident) -> list[Row]:
 def describe_duration(incident: Incident) -> str:
     """The time from the fault to the recovery of a closed incident, as exact as it is known."""
     end = incident.ended_at
-    ended_unseen = any(end and timedelta() <= end - gap.ended_at < timedelta(seconds=5) for gap in incident.unobserved)
+    ended_unseen = any(
+        end and timedelta() <= end - gap.ended_at < timedelta(seconds=5) for gap in incident.unobserved_periods
+    )
     if ended_unseen and not incident.is_start_known:
         return "an unknown time"
     bound = "at most" if ended_unseen else "about" if incident.is_start_known else "at least"
@@ -118,7 +120,7 @@ def incident_to_json(incident: Incident) -> dict[str, object]:
                 "at": action.at.isoformat(),
                 "who": action.operator,
                 "title": action.title,
-                "run": action.run or None,
+                "run": action.run_id or None,
                 "reason": action.reason,
                 "outcome": action.outcome or None,
             }
@@ -126,7 +128,7 @@ def incident_to_json(incident: Incident) -> dict[str, object]:
         ],
         "unobserved": [
             {"begin": gap.started_at.isoformat(), "end": gap.ended_at.isoformat(), "reason": gap.reason}
-            for gap in incident.unobserved
+            for gap in incident.unobserved_periods
         ],
         "entries": [
             {
@@ -138,7 +140,7 @@ def incident_to_json(incident: Incident) -> dict[str, object]:
                 "before": entry.before,
                 "after": entry.after,
                 "who": entry.operator or None,
-                "run": entry.run or None,
+                "run": entry.run_id or None,
                 "says": entry.message,
             }
             for entry in incident.entries

@@ -4,13 +4,13 @@ from collections.abc import Sequence
 
 from console.change.nodes.proofs import format_size
 from console.cluster.analysis.installations import list_differences
-from console.cluster.analysis.oplog import get_window_s
+from console.cluster.analysis.oplog import get_full_oplog_window_s
 from console.cluster.base.bytesize import format_bytes
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.base.times import format_date, format_time
 from console.cluster.diagnoses.progress import describe_sync_progress
 from console.cluster.snapshot import AppServer, Balancer, Member, Node, PoolMember, Route, Snapshot, SpareMember
-from console.cluster.snapshot.failover import Failover
+from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.installation import ComparedItemKind, Installation
 from console.cluster.text import pluralize
 from console.presentation.rows import Row, Section, format_number, format_value, make_labelled_rows, make_note_row
@@ -126,7 +126,7 @@ def _present_balancer(balancer: Balancer, snapshot: Snapshot) -> Section:
     facts: dict[str, object] = {
         "plugin": f"{balancer.plugin} {balancer.version}",
         **(_describe_failover(balancer.failover) if balancer.failover else {}),
-        "up for": "unknown" if balancer.uptime_s is None else format_time_span(balancer.uptime_s),
+        "up for": "unknown" if balancer.uptime_s is None else format_rounded_duration(balancer.uptime_s),
         "process ID": format_value(balancer.process_id),
         "reloads seen": balancer.reloads,
         "allows changes": refusal if balancer.writable is False else format_value(balancer.writable),
@@ -137,7 +137,7 @@ def _present_balancer(balancer: Balancer, snapshot: Snapshot) -> Section:
     return _collect_facts(balancer, "health", facts)
 
 
-def _describe_failover(host: Failover) -> dict[str, object]:
+def _describe_failover(host: FailoverStatus) -> dict[str, object]:
     routers = (f"{r.name}: priority {r.priority}, {'preempts' if r.preempts else 'nopreempt'}" for r in host.routers)
     return {
         "virtual address": ", ".join(host.addresses),
@@ -151,9 +151,11 @@ def _present_member(member: Member) -> Section:
         "vote": f"{member.votes}, priority {member.priority:g}{', hidden' if member.hidden else ''}",
         "tags": ", ".join(map("=".join, member.tags)),
         "replication": format_number(member.lag_s, "{:.0f} s behind the Primary"),
-        "delayed by": format_time_span(member.delay_s) if member.delay_s else None,
+        "delayed by": format_rounded_duration(member.delay_s) if member.delay_s else None,
         "initial sync": describe_sync_progress(member.progress),
-        "oplog window": "unknown" if (window_s := get_window_s(member)) is None else format_time_span(window_s),
+        "oplog window": "unknown"
+        if (window_s := get_full_oplog_window_s(member)) is None
+        else format_rounded_duration(window_s),
         "syncs from": member.sync_source or "none",
         "sees as Primary": member.believes_primary or "none",
         "accepts writes": "no: locked for a backup" if member.backup_lock else member.writable,
@@ -190,7 +192,7 @@ def _present_host(node: Node) -> Section:
         "load": format_number(node.load1, "{:.2f}"),
         "memory": _describe_usage(node.memory_used_bytes, node.memory_bytes),
         "disk": _describe_usage(node.disk_used_bytes, node.disk_bytes),
-        "service": node.service_status,
+        "service": node.service_state_text,
         "limits": format_size(node.size) if node.size else node.size_read_error,
         "largest size": format_size(node.max_size),
     }

@@ -33,13 +33,14 @@ def plan_to_json(plan: Plan) -> dict[str, Any]:
                 "result": check.result,
                 "ok": check.ok or check.is_warning_only,
                 "warning": check.is_warning_only and not check.ok,
-                "value": check.value,
+                "value": check.actual_value,
                 "limit": check.requirement,
             }
             for check in plan.checks
         ],
         "notes": list(plan.notes),
-        "new_node": node and {"file": node.path, "lines": node.toml_text, "writable": not node.write_problem},
+        "new_node": node
+        and {"file": node.cluster_file_path, "lines": node.toml_text, "writable": not node.write_problem},
         "steps": [
             {
                 "does": step.description,
@@ -58,7 +59,7 @@ def event_to_json(event: Event) -> dict[str, Any]:
     """One line of `run --json`."""
     return {
         "at": event.at.isoformat(),
-        "run": event.run,
+        "run": event.run_id,
         "kind": str(event.kind),
         "step": event.step,
         "says": event.message,
@@ -93,7 +94,7 @@ def report_to_json(report: PostChangeReport, run: str, at: datetime) -> dict[str
 def _redundancy_to_json(redundancy: Redundancy) -> dict[str, Any]:
     return {
         "app_servers_serving": redundancy.servers_up,
-        "capacity": round(redundancy.capacity, 3),
+        "capacity": round(redundancy.capacity_ratio, 3),
         "busiest_server": redundancy.peak_load.server or None,
         "busiest_share": round(redundancy.peak_load.traffic_share, 3),
         "busiest_requests_s": round_number(redundancy.peak_load.requests_per_s),
@@ -101,7 +102,7 @@ def _redundancy_to_json(redundancy: Redundancy) -> dict[str, Any]:
         "busiest_of_most_seen": round_number(redundancy.peak_load.ratio_to_observed_peak),
         "votes_up": redundancy.votes_up,
         "majority": redundancy.majority,
-        "electable": redundancy.electable,
+        "electable": redundancy.electable_count,
         "app_servers_tolerated": max(0, redundancy.servers_up - 1),
         "members_tolerated": redundancy.tolerated_losses,
     }

@@ -2,37 +2,37 @@
 
 from console.change.model.plan import Check, Plan, Step
 from console.cluster.analysis.whatif import Impact, SafetyGrade
-from console.presentation.rows import Level, Row, Section, Status, make_note_row
+from console.presentation.rows import Row, Section, Status, StatusLevel, make_note_row
 
-SEVERITY_BY_CHECK_RESULT = {"failed": Level.FAILED, "warning": Level.WARNING, "ok": Level.OK}
+SEVERITY_BY_CHECK_RESULT = {"failed": StatusLevel.FAILED, "warning": StatusLevel.WARNING, "ok": StatusLevel.OK}
 """By `Check.result`, in the order in which checks are shown."""
 SEVERITY_BY_SAFETY_GRADE = {
-    SafetyGrade.SAFE: Level.OK,
-    SafetyGrade.DEGRADED: Level.WARNING,
-    SafetyGrade.UNSAFE: Level.FAILED,
+    SafetyGrade.SAFE: StatusLevel.OK,
+    SafetyGrade.DEGRADED: StatusLevel.WARNING,
+    SafetyGrade.UNSAFE: StatusLevel.FAILED,
 }
 
 
 def present_impact(impact: Impact, *, has_warnings: bool) -> Row:
     """The grade and its reason; with a failed check it is never called safe."""
     if has_warnings and impact.grade is SafetyGrade.SAFE:
-        return Row("impact", impact.summary, Status("warning", Level.WARNING))
+        return Row("impact", impact.summary, Status("warning", StatusLevel.WARNING))
     return Row("impact", impact.summary, Status(str(impact.grade), SEVERITY_BY_SAFETY_GRADE[impact.grade]))
 
 
 def present_result(plan: Plan) -> Row:
     """Refused, no change needed, or the impact."""
-    if plan.refusals:
-        return Row("result", plan.refusals[0].describe(), Status("refused", Level.FAILED))
+    if plan.blocking_checks:
+        return Row("result", plan.blocking_checks[0].describe(), Status("refused", StatusLevel.FAILED))
     if not plan.steps:
         reason = f"{plan.target or 'the cluster'} is already in the requested state"
-        return Row("result", reason, Status("no change needed", Level.OK))
+        return Row("result", reason, Status("no change needed", StatusLevel.OK))
     return present_impact(plan.impact, has_warnings=plan.has_warnings)
 
 
 def present_notes(plan: Plan) -> list[Row]:
     """What to know before confirming."""
-    return [Row("", note, Status("note", Level.WARNING)) for note in plan.notes]
+    return [Row("", note, Status("note", StatusLevel.WARNING)) for note in plan.notes]
 
 
 def present_check(check: Check) -> Row:
@@ -53,9 +53,9 @@ def present_new_node(plan: Plan) -> list[Section]:
     """The lines for a target that is not in the cluster file."""
     if (node := plan.new_node) is None:
         return []
-    text = f"Will be added to {node.path} before step 1, as a spare until the run is done:"
+    text = f"Will be added to {node.cluster_file_path} before step 1, as a spare until the run is done:"
     if node.write_problem:
-        text = f"{node.path} is not changed, because {node.write_problem}. Have its owner add:"
+        text = f"{node.cluster_file_path} is not changed, because {node.write_problem}. Have its owner add:"
     return [Section("Cluster file", [Row("", text, details=[Row("", line) for line in node.toml_text.splitlines()])])]
 
 

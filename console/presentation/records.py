@@ -33,7 +33,9 @@ def summarize_change(change: PastChange) -> str:
     """When, who, what, the outcome and why, in one line."""
     problem = f": {change.message}" if change.outcome in ("refused", "CORRUPT") else ""
     outcome = f"{change.outcome or 'running'}{problem}"
-    return "  ".join(filter(None, (format_time(change.at), change.operator, change.subject, outcome, change.reason)))
+    return "  ".join(
+        filter(None, (format_time(change.at), change.operator, change.action_and_target, outcome, change.reason))
+    )
 
 
 def summarize_record(record: Record) -> str:
@@ -63,11 +65,11 @@ def present_record(record: Record) -> list[Section]:
         "kind": record.kind,
         "time": format_time(record.at),
         "operator": record.operator,
-        "host": record.writer.get("host.name"),
-        "copied in a takeover by": None if record.writer is record.body else record.body.get("user.name"),
-        "over SSH from": record.writer.get("source.ip"),
+        "host": record.writer_fields.get("host.name"),
+        "copied in a takeover by": None if record.writer_fields is record.body else record.body.get("user.name"),
+        "over SSH from": record.writer_fields.get("source.ip"),
         "cluster": record.body.get("cluster"),
-        "run": record.run,
+        "run": record.run_id,
         "action": record.action,
         "target": record.target,
         "step": record.step,

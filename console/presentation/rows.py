@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from enum import Enum
 from typing import NamedTuple
 
-Level = Enum("Level", "PLAIN QUIET INFO OK CHANGING OFF WARNING FAILED UNKNOWN")
+StatusLevel = Enum("StatusLevel", "PLAIN QUIET INFO OK CHANGING OFF WARNING FAILED UNKNOWN")
 """The severity of a status; each front end has its own symbols and colours for it."""
 
 
@@ -12,7 +12,7 @@ class Status(NamedTuple):
     """A short label for a state; without a label, the severity is that of the row's value."""
 
     label: str = ""
-    severity: Level = Level.PLAIN
+    severity: StatusLevel = StatusLevel.PLAIN
 
 
 class Row(NamedTuple):
@@ -52,4 +52,4 @@ def format_number(number: float | None, template: str, unknown: str = "unknown")
 
 def make_note_row(text: str) -> Row:
     """A row of little importance, such as the reason why a section is empty."""
-    return Row("", text, Status(severity=Level.QUIET))
+    return Row("", text, Status(severity=StatusLevel.QUIET))

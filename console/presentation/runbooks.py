@@ -6,17 +6,17 @@ from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
 from console.change.runbook.dry_run import DryRunStage
 from console.change.runbook.format import PLACEHOLDER_PATTERN, TARGET_PARAMETER, StageTable, fill_placeholders
-from console.change.runbook.selectors import ALL_NODES, NO_NODES
+from console.change.runbook.selectors import ALL_NODES_KEYWORD, NO_NODES_KEYWORD
 from console.presentation.plans import present_result
-from console.presentation.rows import Level, Row, Status, make_note_row
+from console.presentation.rows import Row, Status, StatusLevel, make_note_row
 
 DRY_RUN_STATUS = {
-    "ok": Status("ok", Level.OK),
-    "asked": Status("needs input", Level.CHANGING),
-    "so already": Status("no change", Level.OK),
-    "left out": Status("omitted", Level.OFF),
-    "refused": Status("refused", Level.FAILED),
-    "not reached": Status("not reached", Level.QUIET),
+    "ok": Status("ok", StatusLevel.OK),
+    "asked": Status("needs input", StatusLevel.CHANGING),
+    "so already": Status("no change", StatusLevel.OK),
+    "left out": Status("omitted", StatusLevel.OFF),
+    "refused": Status("refused", StatusLevel.FAILED),
+    "not reached": Status("not reached", StatusLevel.QUIET),
 }
 """By the predicted result of a stage."""
 
@@ -52,9 +52,13 @@ def present_stages(
         number = f"{prefix}{position}"
         name = "" if stage.name in (stage.check, stage.wait, describe_stage(stage)) else f"{stage.name}: "
         chosen = fill_placeholders(stage.only, values)
-        if chosen == NO_NODES:
+        if chosen == NO_NODES_KEYWORD:
             continue
-        only = f", only {chosen}" if chosen not in ("", ALL_NODES) and not PLACEHOLDER_PATTERN.search(chosen) else ""
+        only = (
+            f", only {chosen}"
+            if chosen not in ("", ALL_NODES_KEYWORD) and not PLACEHOLDER_PATTERN.search(chosen)
+            else ""
+        )
         details = [make_note_row(fill_placeholders(stage.says, values))] if stage.says else []
         details += results.get(number, ())
         if not any(row.status == DRY_RUN_STATUS["left out"] for row in details):

@@ -2,14 +2,14 @@
 
 from collections.abc import Iterator
 
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.snapshot.running import MemberOperations, RunningOperation
-from console.presentation.rows import Level, Row, Status, make_labelled_rows
+from console.presentation.rows import Row, Status, StatusLevel, make_labelled_rows
 
 
 def format_running_time(operation: RunningOperation) -> str:
     seconds = operation.duration_s
-    return f"{seconds * 1000:.0f} ms" if seconds < 1 else format_time_span(seconds)
+    return f"{seconds * 1000:.0f} ms" if seconds < 1 else format_rounded_duration(seconds)
 
 
 def present_operation(operation: RunningOperation) -> Row:
@@ -32,21 +32,23 @@ def present_operation(operation: RunningOperation) -> Row:
 def present_listing_problems(running: MemberOperations) -> Iterator[Row]:
     """What the list of a member lacks."""
     if running.problem:
-        yield Row("", running.problem, Status("unknown", Level.UNKNOWN))
+        yield Row("", running.problem, Status("unknown", StatusLevel.UNKNOWN))
     if running.is_truncated:
-        yield Row("", f"only the {len(running.operations)} longest are listed", Status("incomplete", Level.WARNING))
+        yield Row(
+            "", f"only the {len(running.operations)} longest are listed", Status("incomplete", StatusLevel.WARNING)
+        )
 
 
 def present_backup_lock(member: str) -> Row:
     text = f"{member} writes nothing. If the backup has ended, run `release-backup-lock {member}`."
-    return Row("", text, Status("backup lock", Level.WARNING))
+    return Row("", text, Status("backup lock", StatusLevel.WARNING))
 
 
 def operations_to_json(running: MemberOperations) -> dict[str, object]:
     return {
         "member": running.member,
         "problem": running.problem,
-        "backup_lock": None if running.problem else bool(running.backup_lock),
+        "backup_lock": None if running.problem else bool(running.backup_lock_id),
         "truncated": running.is_truncated,
         "operations": [
             {

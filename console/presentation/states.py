@@ -1,6 +1,6 @@
 """The states of servers, members and the service, and the findings."""
 
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.snapshot import (
     Admin,
     Finding,
@@ -11,55 +11,65 @@ from console.cluster.snapshot import (
     ServiceAvailability,
     Severity,
 )
-from console.presentation.rows import Level, Row, Status, format_number
+from console.presentation.rows import Row, Status, StatusLevel, format_number
 
 STATUS_BY_HEALTH = {
-    Health.UP: Status("up", Level.OK),
-    Health.DOWN: Status("down", Level.FAILED),
-    Health.UNKNOWN: Status("unknown", Level.UNKNOWN),
+    Health.UP: Status("up", StatusLevel.OK),
+    Health.DOWN: Status("down", StatusLevel.FAILED),
+    Health.UNKNOWN: Status("unknown", StatusLevel.UNKNOWN),
 }
-SPARE_NODE_STATUS = Status("spare", Level.OFF)
+SPARE_NODE_STATUS = Status("spare", StatusLevel.OFF)
 SEVERITY_BY_MEMBER_STATE = {
-    **dict.fromkeys((MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER), Level.OK),
-    **dict.fromkeys((MemberState.DOWN, MemberState.REMOVED), Level.FAILED),
-    MemberState.UNKNOWN: Level.UNKNOWN,
+    **dict.fromkeys((MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER), StatusLevel.OK),
+    **dict.fromkeys((MemberState.DOWN, MemberState.REMOVED), StatusLevel.FAILED),
+    MemberState.UNKNOWN: StatusLevel.UNKNOWN,
 }
-FINDING_SEVERITY_LEVELS = {Severity.CRITICAL: Level.FAILED, Severity.WARNING: Level.WARNING, Severity.INFO: Level.INFO}
-SEVERITY_BY_BOOLEAN = {True: Level.OK, False: Level.FAILED, None: Level.UNKNOWN}
+FINDING_SEVERITY_LEVELS = {
+    Severity.CRITICAL: StatusLevel.FAILED,
+    Severity.WARNING: StatusLevel.WARNING,
+    Severity.INFO: StatusLevel.INFO,
+}
+STATUS_LEVEL_BY_SUCCESS = {True: StatusLevel.OK, False: StatusLevel.FAILED, None: StatusLevel.UNKNOWN}
 
 
 def classify_member(state: MemberState, health: Health) -> Status:
     """The state of a member; a transitional state such as RECOVERING is neither up nor down."""
     if health is Health.DOWN and state is not MemberState.REMOVED:
         state = MemberState.DOWN
-    return Status(str(state), SEVERITY_BY_MEMBER_STATE.get(state, Level.CHANGING))
+    return Status(str(state), SEVERITY_BY_MEMBER_STATE.get(state, StatusLevel.CHANGING))
 
 
-def classify_pool_member(admin: Admin, check: Health) -> Level:
+def classify_pool_member(admin: Admin, check: Health) -> StatusLevel:
     """The severity of a server's state on a load balancer; a failed check is expected in maintenance."""
     if admin is Admin.MAINT:
-        return Level.OFF
-    return Level.CHANGING if admin is Admin.DRAIN and check is not Health.DOWN else STATUS_BY_HEALTH[check].severity
+        return StatusLevel.OFF
+    return (
+        StatusLevel.CHANGING if admin is Admin.DRAIN and check is not Health.DOWN else STATUS_BY_HEALTH[check].severity
+    )
 
 
 def present_pool_member(entry: PoolMember, prefix: str = "") -> Row:
     """The state of a server in one backend, and the result of its health check there."""
     level = (
-        Level.FAILED
+        StatusLevel.FAILED
         if entry.fault
-        else Level.WARNING
+        else StatusLevel.WARNING
         if entry.saturated
         else classify_pool_member(entry.admin, entry.check)
     )
     check = f"{prefix}{entry.check_says or 'no result'}{'' if entry.known else ' (last reported value)'}"
-    return Row(f"{entry.balancer}/{entry.backend}", check, Status(entry.state, level if entry.known else Level.UNKNOWN))
+    return Row(
+        f"{entry.balancer}/{entry.backend}", check, Status(entry.state, level if entry.known else StatusLevel.UNKNOWN)
+    )
 
 
 def present_peers(member: Member) -> list[Row]:
     """What each other member reports about this one."""
     rows = []
     for peer, view in member.seen_by:
-        heartbeat = "" if view.heartbeat_age_s is None else f"heartbeat {format_time_span(view.heartbeat_age_s)} ago"
+        heartbeat = (
+            "" if view.heartbeat_age_s is None else f"heartbeat {format_rounded_duration(view.heartbeat_age_s)} ago"
+        )
         report = ": ".join(filter(None, (heartbeat, view.says)))
         rows.append(Row(f"seen by {peer}", report, classify_member(view.state, view.health)))
     return rows
@@ -69,10 +79,14 @@ def present_finding(finding: Finding) -> Row:
     return Row("", finding.message, Status(str(finding.severity), FINDING_SEVERITY_LEVELS[finding.severity]))
 
 
-def present_service(service: ServiceAvailability) -> list[Row]:
+def present_availability(service: ServiceAvailability) -> list[Row]:
     """Whether requests and writes succeed, with the evidence and its age."""
     return [
-        Row(f"{name} succeed", answer.describe(), Status(severity=Level.FAILED if answer.is_failing else Level.PLAIN))
+        Row(
+            f"{name} succeed",
+            answer.describe(),
+            Status(severity=StatusLevel.FAILED if answer.is_failing else StatusLevel.PLAIN),
+        )
         for name, answer in service.by_name.items()
     ]
 

@@ -18,7 +18,7 @@ from console.cluster.snapshot import (
     Probe,
     Snapshot,
 )
-from console.cluster.snapshot.failover import Failover
+from console.cluster.snapshot.failover import FailoverStatus
 
 
 def status_to_json(snapshot: Snapshot) -> dict[str, Any]:
@@ -29,8 +29,8 @@ def status_to_json(snapshot: Snapshot) -> dict[str, Any]:
         "cluster": snapshot.cluster,
         "at": snapshot.at.isoformat(),
         "environment": snapshot.environment,
-        "tolerates": fault_tolerance_to_json(snapshot.tolerance),
-        **service_to_json(snapshot),
+        "tolerates": fault_tolerance_to_json(snapshot.fault_tolerance),
+        **availability_to_json(snapshot),
         "probes": [_probe_to_json(probe) for probe in snapshot.probes],
         "app_servers": [_server_to_json(server) for server in snapshot.app_servers],
         "balancers": [_balancer_to_json(balancer) for balancer in snapshot.balancers],
@@ -51,7 +51,7 @@ def status_to_json(snapshot: Snapshot) -> dict[str, Any]:
     }
 
 
-def service_to_json(snapshot: Snapshot) -> dict[str, Any]:
+def availability_to_json(snapshot: Snapshot) -> dict[str, Any]:
     """The verdict and both answers, as `status`, `check` and `fleet` print them."""
     answers = {
         name: {"result": str(answer.result), "evidence": answer.evidence, "age_s": round_number(answer.age_s)}
@@ -72,7 +72,7 @@ def finding_to_json(finding: Finding, snapshot: Snapshot) -> dict[str, Any]:
         "severity": str(finding.severity),
         "subject": finding.subject,
         "says": finding.message,
-        "mend": finding.fix,
+        "mend": finding.fix_action,
         "next": {"says": step.label, "action": step.action, "target": step.target, "runbook": step.runbook},
     }
 
@@ -133,7 +133,7 @@ def _balancer_to_json(balancer: Balancer) -> dict[str, Any]:
     }
 
 
-def _failover_to_json(host: Failover) -> dict[str, Any]:
+def _failover_to_json(host: FailoverStatus) -> dict[str, Any]:
     return {"role": host.role, "reason": host.reason, "addresses": [*host.addresses], "held": [*host.held_addresses]}
 
 

@@ -3,7 +3,7 @@
 from console.change.takeover.review import ReplannedRun, TakeoverReview
 from console.cluster.base.times import format_time
 from console.presentation.plans import present_impact, present_plan
-from console.presentation.rows import Level, Row, Section, Status, make_labelled_rows
+from console.presentation.rows import Row, Section, Status, StatusLevel, make_labelled_rows
 
 
 def present_takeover(review: TakeoverReview) -> list[Section]:
@@ -15,28 +15,34 @@ def present_takeover(review: TakeoverReview) -> list[Section]:
         "reason": work.main_change.reason,
     }
     if progress:
-        completed = (run.state for run in review.runs.values() if run.state.outcome == "done")
+        completed = (run.recorded_run for run in review.runs.values() if run.recorded_run.outcome == "done")
         facts["title"] = progress.runbook.table.title
         facts["completed"] = ", ".join(f"{run.action} {run.target}" for run in completed) or "no change"
-        facts["parameters"] = ", ".join(f"{name}={value}" for name, value in progress.values.items() if value != "")
+        facts["parameters"] = ", ".join(
+            f"{name}={value}" for name, value in progress.parameter_values.items() if value != ""
+        )
         facts["next"] = "each remaining change is planned from your cluster file"
     warnings = [
-        Row("", f"{run.state.action} {run.state.target}: {run.problem}", Status("no rollback", Level.WARNING))
+        Row(
+            "",
+            f"{run.recorded_run.action} {run.recorded_run.target}: {run.problem}",
+            Status("no rollback", StatusLevel.WARNING),
+        )
         for run in review.runs.values()
-        if run.problem and run.state.outcome == "done"
+        if run.problem and run.recorded_run.outcome == "done"
     ]
     return [Section("Progress", [*make_labelled_rows(facts), *warnings]), *map(_present_run, review.unfinished_runs)]
 
 
 def _present_run(run: ReplannedRun) -> Section:
-    state = run.state
+    state = run.recorded_run
     if run.plan is None:
-        advice = f"Check {state.target}, and close run {state.run}"
-        problem = Row("", f"{run.problem}. {advice}", Status("no plan", Level.FAILED))
+        advice = f"Check {state.target}, and close run {state.run_id}"
+        problem = Row("", f"{run.problem}. {advice}", Status("no plan", StatusLevel.FAILED))
         return Section(f"Unfinished: {state.action} {state.target}", [problem])
-    statuses = Status("started", Level.CHANGING), Status("to do", Level.QUIET)
+    statuses = Status("started", StatusLevel.CHANGING), Status("to do", StatusLevel.QUIET)
     _, steps = present_plan(run.plan)
-    rows = [row._replace(status=statuses[index >= state.started_steps]) for index, row in enumerate(steps.rows)]
+    rows = [row._replace(status=statuses[index >= state.highest_started_step]) for index, row in enumerate(steps.rows)]
     return Section(
         f"{run.plan.title}, planned from your file",
         [present_impact(run.plan.impact, has_warnings=False)._replace(label=""), *rows],

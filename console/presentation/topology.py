@@ -2,17 +2,25 @@
 
 from console.cluster.assessment.topology import (
     FailureDomain,
-    count_balancer_servers,
+    count_serving_and_total_servers,
     describe_member_conflicts,
     describe_server_conflicts,
     get_sync_source_name,
 )
 from console.cluster.snapshot import AppServer, Balancer, Member, Snapshot
 from console.cluster.text import pluralize
-from console.presentation.rows import Level, Row, Section, Status, format_number, make_labelled_rows, make_note_row
+from console.presentation.rows import (
+    Row,
+    Section,
+    Status,
+    StatusLevel,
+    format_number,
+    make_labelled_rows,
+    make_note_row,
+)
 from console.presentation.states import (
-    SEVERITY_BY_BOOLEAN,
     STATUS_BY_HEALTH,
+    STATUS_LEVEL_BY_SUCCESS,
     classify_member,
     present_peers,
     present_pool_member,
@@ -24,7 +32,7 @@ def present_health_reports(snapshot: Snapshot, part: AppServer | Balancer | Memb
     health = STATUS_BY_HEALTH[part.health]
     if isinstance(part, Balancer):
         kind, conflict = "balancer", ""
-        serving, total = count_balancer_servers(snapshot, part)
+        serving, total = count_serving_and_total_servers(snapshot, part)
         idle = dict.fromkeys(
             f"{server.name} {entry.state}"
             for server in snapshot.app_servers
@@ -47,12 +55,12 @@ def present_health_reports(snapshot: Snapshot, part: AppServer | Balancer | Memb
         role = "accepts writes" if snapshot.replica_set.primary is part else source
         state = Row("state", part.reason, classify_member(part.state, part.health))
         rows = [state, *present_peers(part), Row("role", f"{pluralize(part.votes, 'vote')}, {role}")]
-    conflicts = [Row("", conflict, Status("CONFLICT", Level.WARNING))] if conflict else []
+    conflicts = [Row("", conflict, Status("CONFLICT", StatusLevel.WARNING))] if conflict else []
     return Section(f"{kind} {part.name} in {part.domain or 'no failure domain'}", [*conflicts, *rows])
 
 
 def present_failure_domain(domain: FailureDomain) -> Section:
     """The nodes of a failure domain, and the impact of losing them."""
-    impact = Row("if lost", domain.summary, Status(severity=SEVERITY_BY_BOOLEAN[domain.is_loss_tolerated]))
+    impact = Row("if lost", domain.summary, Status(severity=STATUS_LEVEL_BY_SUCCESS[domain.is_loss_tolerated]))
     nodes = Row("contains", ", ".join((*domain.balancers, *domain.app_servers, *domain.members)))
     return Section(f"failure domain {domain.name}" if domain.name else "no failure domain", [impact, nodes])

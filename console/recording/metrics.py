@@ -68,7 +68,7 @@ def serve_metrics(recorder: Recorder, host: str, port: int) -> Iterator[str]:
 
 
 def _list_states(snapshot: Snapshot) -> Iterator[Gauge]:
-    verdict, answers, tolerance = assess_cluster(snapshot), snapshot.service.by_name, snapshot.tolerance
+    verdict, answers, tolerance = assess_cluster(snapshot), snapshot.service.by_name, snapshot.fault_tolerance
     members, primary = snapshot.replica_set.members, snapshot.replica_set.primary
     tiers: dict[str, tuple[Sequence[AppServer | Balancer | Member], int]] = {
         "app": (snapshot.app_servers, tolerance.app_servers),
@@ -110,7 +110,7 @@ def _list_states(snapshot: Snapshot) -> Iterator[Gauge]:
         ("code", "severity", "subject"),
         ((finding.code, finding.severity, finding.subject, 1) for finding in snapshot.findings),
     )
-    serving = ((server.name, server.serving) for server in snapshot.app_servers)
+    serving = ((server.name, server.is_serving) for server in snapshot.app_servers)
     yield Gauge("server_serving", "1 if an application server is known to serve clients.", ("node",), serving)
     primaries = ((member.name, member is primary) for member in members)
     yield Gauge("member_primary", "1 if a member is known to be the Primary.", ("node",), primaries)

@@ -14,7 +14,7 @@ from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.protocols import NotKept
 from console.recording.codec import encode
 
-FIRST_RETRY_S, MAX_RETRY_S = 1.0, 60.0
+FIRST_RETRY_DELAY_S, MAX_RETRY_DELAY_S = 1.0, 60.0
 MAX_EVENT_AGE_S = 3600.0
 """An event that the receiver never accepts must not block the later ones for ever."""
 CLOSE_TIMEOUT_S = 5.0
@@ -71,7 +71,7 @@ class IncidentNotifier:
             await self._receiver.close()
 
     async def _send_all(self, receiver: EventReceiver) -> None:
-        delay_s = FIRST_RETRY_S
+        delay_s = FIRST_RETRY_DELAY_S
         while self._waiting:
             deadline_s, event = self._waiting[0]
             try:
@@ -80,11 +80,11 @@ class IncidentNotifier:
                 if time.monotonic() < deadline_s:
                     self._log(f"webhook: {error}; trying again in {delay_s:g} s")
                     await asyncio.sleep(delay_s)
-                    delay_s = min(MAX_RETRY_S, 2 * delay_s)
+                    delay_s = min(MAX_RETRY_DELAY_S, 2 * delay_s)
                     continue
                 self._log(f"webhook: {error}; one event is not delivered. Check `webhook` in [recording]")
             self._waiting.popleft()
-            delay_s = FIRST_RETRY_S
+            delay_s = FIRST_RETRY_DELAY_S
 
 
 def _list_new_phases(former: Incident | None, incident: Incident) -> tuple[str, ...]:

@@ -86,9 +86,9 @@ class WriteQueue:
 
     def _write(self, snapshot: Snapshot, events: list[TimedChange], incidents: list[Incident]) -> None:
         self.writer.lock()
-        if snapshot.console.suspended_s not in (0.0, self._suspended_s):
+        if snapshot.console_state.suspended_s not in (0.0, self._suspended_s):
             self.writer.mark_gap()
-        self._suspended_s = snapshot.console.suspended_s
+        self._suspended_s = snapshot.console_state.suspended_s
         self.writer.append(snapshot, events, incidents)
         self.stored_at_s = snapshot.at.timestamp()
 

@@ -25,7 +25,7 @@ from console.recording.retention import RESERVED_BYTES, WRITE_AHEAD_LOG_BYTES, a
 from console.recording.segments import MAX_FRAMES_PER_SEGMENT, STREAM_COMPRESSED_TABLES, Segment, list_segments
 from console.recording.summaries import SUMMARY_RESOLUTIONS_S, add_to_summaries, merge_maxima
 
-SEGMENT_S, SEGMENT_JSON_BYTES, SEGMENT_STORED_BYTES = 300.0, 4 * 2**20, 2**19
+MAX_SEGMENT_DURATION_S, MAX_SEGMENT_JSON_BYTES, MAX_SEGMENT_STORED_BYTES = 300.0, 4 * 2**20, 2**19
 """A segment ends at any of these limits; showing a moment unpacks one segment."""
 MAX_JSON_BYTES_PER_S = 500_000
 """Larger clusters are recorded less often, to limit the CPU time."""
@@ -142,8 +142,13 @@ class RecordingWriter:
         segment, self._segment = self._segment, None  # a stream cannot continue after a block that was not stored
         if segment and not 0 <= at_s - segment.end_s <= self.min_interval_s + MAX_SNAPSHOT_DELAY_S:
             segment = None
-        has_room = self._json_bytes < SEGMENT_JSON_BYTES and self._stored_bytes < SEGMENT_STORED_BYTES
-        if segment and has_room and segment.frame_count < MAX_FRAMES_PER_SEGMENT and at_s - segment.start_s < SEGMENT_S:
+        has_room = self._json_bytes < MAX_SEGMENT_JSON_BYTES and self._stored_bytes < MAX_SEGMENT_STORED_BYTES
+        if (
+            segment
+            and has_room
+            and segment.frame_count < MAX_FRAMES_PER_SEGMENT
+            and at_s - segment.start_s < MAX_SEGMENT_DURATION_S
+        ):
             return segment._replace(end_s=at_s, frame_count=segment.frame_count + 1)
         number = database.find_next_id(Table.SEGMENTS)
         apply_limits(database, self._settings, self._limit_clock_step(at_s))

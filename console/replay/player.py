@@ -71,7 +71,7 @@ class Player:
     def skip(self, start: ReplayPosition, seconds: float) -> ReplayPosition:
         return self.seek(start.at + timedelta(seconds=seconds), later=seconds > 0)
 
-    def find_event(self, start: ReplayPosition, direction: int) -> ReplayPosition:
+    def seek_event(self, start: ReplayPosition, direction: int) -> ReplayPosition:
         """The snapshot that shows the next event, or with a negative direction the previous one."""
         for at in self._list_event_times(start.at, direction):
             moment = self.seek(at, later=True)
@@ -102,5 +102,5 @@ class ReplayStart(Immutable):
     """Where a replay begins, and the cluster that "back to live" opens; an exported file has none."""
 
     player: Player
-    moment: ReplayPosition
+    position: ReplayPosition
     file: ClusterFile | None

@@ -17,7 +17,7 @@ from console.presentation.rows import Row, Section
 from console.recording.database import RecordingError
 from console.replay.archive import Archive, limit_damage_notes
 
-MAX_SEQUENCE_ROWS, MAX_ACTION_ROWS = 12, 5
+MAX_EVENT_ROWS, MAX_ACTION_ROWS = 12, 5
 MAX_TEXT_LENGTH = 300
 MIN_CHART_MARGIN_S = 60.0
 """Charts begin at least this long before the incident, and end as long after it."""
@@ -64,7 +64,7 @@ def read_report(archive: Archive, incident: Incident, now: datetime) -> Incident
     rows_by_title = {
         "Impact": list(_describe_impact(incident, last, samples)),
         "Cause": [Row("cause", incident.cause.text), Row("evidence", incident.cause.evidence)],
-        "Sequence": _make_rows(_list_sequence(incident), incident, MAX_SEQUENCE_ROWS),
+        "Sequence": _make_rows(_list_sequence(incident), incident, MAX_EVENT_ROWS),
         "Actions of operators": _make_rows(actions, incident, MAX_ACTION_ROWS) or [Row("", "none is known")],
     }
     return IncidentReport(
@@ -102,7 +102,7 @@ def _describe_impact(incident: Incident, last: datetime, samples: Iterable[Sampl
     )
     until = format_time(last, now=incident.started_at)
     yield Row("duration", f"{length}, {'not over at' if incident.is_open else 'until'} {until}")
-    if unobserved_s := sum(period.duration_s for period in incident.unobserved):
+    if unobserved_s := sum(period.duration_s for period in incident.unobserved_periods):
         yield Row("not observed", f"{format_incident_duration(unobserved_s)}; what clients got meanwhile is unknown")
 
 
@@ -113,7 +113,7 @@ def _list_sequence(incident: Incident) -> Iterator[tuple[datetime, str]]:
         yield part.started_at, f"{'some ' * part.is_partial}{part.service} began to fail"
         if part.ended_at:
             yield part.ended_at, f"{part.service} succeeded again"
-    for period in incident.unobserved:
+    for period in incident.unobserved_periods:
         yield period.started_at, f"not observed for {format_incident_duration(period.duration_s)}: {period.reason}"
     recovered: dict[datetime, list[tuple[datetime, str]]] = {}
     for problem in incident.problems:

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from console.cluster.text import make_printable
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import find_bundled_dir
-from console.tui.cluster_options import select_cluster
+from console.tui.cluster_options import set_cluster_cli_options
 
 if TYPE_CHECKING:
     from console.fleet import Fleet
@@ -73,7 +73,7 @@ def run_console(
             open_session = partial(_open_session, next_file, state_dir, read_only or first_view == "fleet")
             name = next_file.table.name
             create_app = partial(Console, name, open_session, tour=tour)
-            select_cluster(next_file.path, config_dir)
+            set_cluster_cli_options(next_file.path, config_dir)
         else:
             from console.tui.replay_console import ReplayConsole
 

@@ -113,7 +113,7 @@ class Console(ReplayApp):
         self.run_worker(self._follow_session(), name="follow")
         self.set_keymap(self.keymap.keys)
         if self.first_view != "dashboard":
-            self.action_view(self.first_view)
+            self.action_open_view(self.first_view)
         for failure in (*self.theme_library.errors, *self.keymap.errors):
             self.show_notice(failure, "warning")
 
@@ -157,7 +157,7 @@ class Console(ReplayApp):
             command = parse_command(message.text, self.fault_commands)
             if isinstance(command, Command):
                 if command.scope == "dashboard":
-                    self.action_view("dashboard")
+                    self.action_open_view("dashboard")
                 await self.screen.run_action(command.action)
                 return
             verb, target = command
@@ -194,7 +194,7 @@ class Console(ReplayApp):
         except ClusterFileError as error:
             self.show_notice(str(error), "error")
 
-    def action_leave(self) -> None:
+    def action_request_quit(self) -> None:
         """Quit; ask first if a change or a runbook is running, or if this operator has left something changed."""
         self._request_quit(None)
 
@@ -202,11 +202,11 @@ class Console(ReplayApp):
         self.run_worker(self._confirm_quit(next_cluster), group="leave", exclusive=True)
 
     async def _confirm_quit(self, next_cluster: ClusterFile | None) -> None:
-        from console.tui.unfinished_work import describe_quit_effect, describe_remaining_changes
+        from console.tui.unfinished_work import describe_changes_in_effect, describe_quit_effect
 
         # The cluster of the tour ends with the console.
         leftovers = (
-            () if self.tour is not None else await describe_remaining_changes(self.live_feed, self.journal_folder)
+            () if self.tour is not None else await describe_changes_in_effect(self.live_feed, self.journal_folder)
         )
         run = self.active_run
         if run is None and not self.runbook_driver.is_active and not leftovers:
@@ -267,7 +267,7 @@ class Console(ReplayApp):
         try:
             async with self._open_session() as session:
                 self.live_feed.is_recording = False
-                first_read = asyncio.ensure_future(session.watch.refresh(background=False))
+                first_read = asyncio.ensure_future(session.poller.refresh(background=False))
                 await asyncio.wait((first_read,), timeout=FIRST_READ_WAIT_S)
                 self.live_feed.attach_session(session)
                 self.run_worker(self._finish_first_read(session, first_read))
@@ -315,7 +315,7 @@ class Console(ReplayApp):
     def _advance_tour(self) -> None:
         run = self.live_feed.run
         if self.tour is not None and self.tour.advance(getattr(self.screen, "key_scope", ""), run):
-            self.redraw_keys()
+            self.redraw_key_bar()
 
     def _tick(self) -> None:
         self.live_feed.refresh_if_due()

@@ -4,12 +4,12 @@ from pathlib import Path
 
 from console.ports.config.locations import find_clusters
 
-CLUSTER_OPTIONS: list[str] = []
+CLUSTER_CLI_OPTIONS: list[str] = []
 LAB_CLUSTER_FILE = "labs/lab/cluster.toml"
 
 
-def select_cluster(path: Path, config_dir: Path) -> None:
+def set_cluster_cli_options(path: Path, config_dir: Path) -> None:
     """Set the options for a cluster file; the only known one needs none."""
     clusters = list(find_clusters(config_dir).values())
     name = path.stem if path in clusters else "lab" if path.match(LAB_CLUSTER_FILE) else str(path.absolute())
-    CLUSTER_OPTIONS[:] = [] if clusters == [path] else ["--cluster", name]
+    CLUSTER_CLI_OPTIONS[:] = [] if clusters == [path] else ["--cluster", name]

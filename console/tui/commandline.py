@@ -9,7 +9,7 @@ from console.change.members.step_down_to import list_successors
 from console.change.model.action import ParameterValue
 from console.change.planning.registry import ACTIONS, find_action
 from console.cluster.snapshot import Snapshot
-from console.cluster.text import suggest_name
+from console.cluster.text import format_name_suggestion
 from console.ports.system.error import OperatorError
 from console.tui.commands import Command, list_commands
 
@@ -62,7 +62,7 @@ def parse_command(text: str, faults: Sequence[str] = ()) -> Command | tuple[str,
         return verb, rest.strip()
     if (command := _find_command(text)) is not None:
         return command
-    hint = suggest_name(text, [*verbs, *get_commands_by_title()]) or suggest_name(verb, verbs)
+    hint = format_name_suggestion(text, [*verbs, *get_commands_by_title()]) or format_name_suggestion(verb, verbs)
     raise InvalidCommandError(f"'{text}' is not a command; {hint}press ? for all keys, ctrl+p for all commands")
 
 

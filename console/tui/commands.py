@@ -25,7 +25,7 @@ KEY_NAMES = {
     "pageup": "PgUp",
 }
 
-PRIORITY_ACTIONS = ("app.replay_seek", "app.replay_export", "screen.filter", "screen.command", "screen.actions")
+PRIORITY_ACTIONS = ("app.replay_seek", "app.replay_export", "screen.filter", "screen.open_prompt", "screen.open_menu")
 """Actions that run before the next key is handled: the text typed after them belongs to what they open."""
 SORT_HELP = "Sort by the column that starts with this letter; press again to reverse, a third time to reset"
 RAW_OUTPUT_HELP = "Show raw output from HAProxy, nginx or MongoDB"
@@ -64,26 +64,30 @@ class Command(Immutable):
 FORM_SCREENS = ("plan", "reading")
 """Screens with a page above a form: the paging keys work wherever the focus is, and text typed after Tab belongs to the
 next field, however busy this machine is."""
-NEXT_FIELD, PREVIOUS_FIELD = "app.focus_next", "app.focus_previous"
+NEXT_FIELD_ACTION, PREVIOUS_FIELD_ACTION = "app.focus_next", "app.focus_previous"
 
 
 def _make_view_command(name: str, keys: str, help: str, *, title: str = "", shown: bool = False) -> Command:
-    return Command(f"view.{name}", keys, title or name, help, f"app.view('{name}')", shown)
+    return Command(f"view.{name}", keys, title or name, help, f"app.open_view('{name}')", shown)
 
 
 COMMANDS = (
-    Command("dashboard.actions", "a", "actions", "Choose an action for the selected or marked rows", "screen.actions"),
+    Command(
+        "dashboard.actions", "a", "actions", "Choose an action for the selected or marked rows", "screen.open_menu"
+    ),
     Command("dashboard.detail", "enter,d", "details", "Show everything about the selected row", "screen.detail"),
     Command("dashboard.raw", "y", "raw", RAW_OUTPUT_HELP, "screen.open_page('raw')", False),
     Command("dashboard.logs", "l", "logs", LOGS_HELP, "screen.open_page('logs')"),
     Command("dashboard.next", "tab", "next", "Go to the next table", "app.focus_next", False),
     Command("dashboard.previous", "shift+tab", "previous", "Go to the previous table", "app.focus_previous", False),
-    Command("dashboard.wayback", "b", "reverse", "Plan the action that reverses the last change", "app.reverse"),
-    Command("dashboard.run", "R", "run", "Show the running change", "app.progress"),
+    Command(
+        "dashboard.wayback", "b", "reverse", "Plan the action that reverses the last change", "app.reverse_last_change"
+    ),
+    Command("dashboard.run", "R", "run", "Show the running change", "app.show_progress"),
     Command("dashboard.pause", "p", "pause", "Pause or resume live updates", "app.pause", False),
-    Command("dashboard.period", "z", "chart period", CHART_PERIOD_HELP, "app.chart_period", False),
+    Command("dashboard.period", "z", "chart period", CHART_PERIOD_HELP, "app.next_chart_period", False),
     Command("dashboard.replay", "v", "last event", LAST_EVENT_HELP, "screen.replay", False),
-    Command("dashboard.clear", "escape", "clear", "Clear filters and marks", "screen.clear", False),
+    Command("dashboard.clear", "escape", "clear", "Clear filters and marks", "screen.clear_filters_and_marks", False),
     Command(
         "view.filter",
         "slash",
@@ -91,9 +95,11 @@ COMMANDS = (
         "Filter rows: db, !db (without db), -f abc (letters in order)",
         "screen.filter",
     ),
-    Command("view.command", "colon", "command", "Type a command: drain app2, topology, theme NAME", "screen.command"),
+    Command(
+        "view.command", "colon", "command", "Type a command: drain app2, topology, theme NAME", "screen.open_prompt"
+    ),
     _make_view_command("dashboard", "1", "Show the whole cluster on one screen"),
-    Command("topology.actions", "a", "actions", "Choose an action for the selected or marked rows", "screen.actions"),
+    Command("topology.actions", "a", "actions", "Choose an action for the selected or marked rows", "screen.open_menu"),
     Command("topology.detail", "enter,d", "details", "Show everything about the selected row", "screen.detail"),
     Command("topology.next", "tab", "next", "Go to the next table in the request path", "app.focus_next"),
     Command("topology.previous", "shift+tab", "previous", "Go to the previous table", "app.focus_previous", False),
@@ -127,24 +133,33 @@ COMMANDS = (
         "enter",
         "end operation",
         "Plan to end the operation or the backup lock; nothing is changed yet",
-        "screen.end",
+        "screen.end_operation",
     ),
     Command("operations.back", "escape", "back", GO_BACK_HELP, "screen.back"),
-    Command("view.themes", "T", "themes", "Preview and choose a colour theme", "app.view('themes')", False),
+    Command("view.themes", "T", "themes", "Preview and choose a colour theme", "app.open_view('themes')", False),
     Command("themes.keep", "enter", "use", "Use this theme until the console closes", "screen.use_theme(False)"),
     Command("themes.remember", "k", "save", "Save this theme for this cluster", "screen.use_theme(True)"),
     Command("themes.back", "escape", "cancel", "Restore the previous theme", "screen.back"),
-    Command("view.earlier", "left_square_bracket,minus", "go back", "Go to the previous view", "app.visit(-1)", False),
-    Command("view.later", "right_square_bracket", "go forward", "Go to the next view", "app.visit(1)", False),
+    Command(
+        "view.earlier",
+        "left_square_bracket,minus",
+        "go back",
+        "Go to the previous view",
+        "app.step_view_history(-1)",
+        False,
+    ),
+    Command(
+        "view.later", "right_square_bracket", "go forward", "Go to the next view", "app.step_view_history(1)", False
+    ),
     Command("view.look", "ctrl+r", "refresh", "Read every source again now", "app.read_sources", False),
     Command(
         "view.faults", "exclamation_mark", "faults", "Show only rows with problems", "screen.toggle_problems", False
     ),
     Command("view.copy", "c", "copy", "Copy to your terminal's clipboard (OSC 52)", "app.copy", False),
-    Command("detail.actions", "a", "actions", "Choose an action", "screen.actions"),
+    Command("detail.actions", "a", "actions", "Choose an action", "screen.open_menu"),
     Command("detail.raw", "y", "raw", RAW_OUTPUT_HELP, "screen.open_page('raw')"),
     Command("detail.logs", "l", "logs", LOGS_HELP, "screen.open_page('logs')"),
-    Command("detail.period", "z", "period", CHART_PERIOD_HELP, "app.chart_period"),
+    Command("detail.period", "z", "period", CHART_PERIOD_HELP, "app.next_chart_period"),
     Command("detail.replay", "p,v", "last event", LAST_EVENT_HELP, "screen.replay", False),
     Command("detail.back", "escape", "back", GO_BACK_HELP, "screen.back"),
     Command("raw.search", "slash", "search", "Search for text", "screen.search"),
@@ -179,8 +194,8 @@ COMMANDS = (
         "screen.choose",
     ),
     Command("menu.back", "escape", "back", CANCEL_HELP, "screen.back"),
-    Command("plan.next", "tab", "next field", NEXT_FIELD_HELP, NEXT_FIELD),
-    Command("plan.previous", "shift+tab", "previous field", PREVIOUS_FIELD_HELP, PREVIOUS_FIELD, False),
+    Command("plan.next", "tab", "next field", NEXT_FIELD_HELP, NEXT_FIELD_ACTION),
+    Command("plan.previous", "shift+tab", "previous field", PREVIOUS_FIELD_HELP, PREVIOUS_FIELD_ACTION, False),
     Command("plan.again", "ctrl+r", "refresh", "Plan again from the current state of the cluster", "screen.reload"),
     Command("plan.copy", "c", "copy", "Copy the shell command that does the same", "app.copy", False),
     Command("plan.page-down", "pagedown", "page down", "Show the next page", "screen.scroll_pages(1)"),
@@ -220,7 +235,7 @@ COMMANDS = (
     Command(
         "unfinished.undo", "u", "roll back", "Roll back every step that was started, the newest first", "screen.undo"
     ),
-    Command("unfinished.close", "c", "close", "Close the run without changing the cluster", "screen.close"),
+    Command("unfinished.close", "c", "close", "Close the run without changing the cluster", "screen.close_run"),
     Command("unfinished.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
     Command("runbooks.open", "enter", "read", "Show the stages and a dry run; nothing is changed yet", "screen.open"),
     Command("runbooks.agree", "y", "approve", "Approve another operator's runbook", "screen.approve(True)"),
@@ -235,8 +250,8 @@ COMMANDS = (
     Command("runbooks.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
     Command("reading.page-down", "pagedown", "page down", "Show the next page", "screen.scroll_pages(1)"),
     Command("reading.page-up", "pageup", "page up", "Show the previous page", "screen.scroll_pages(-1)", False),
-    Command("reading.next", "tab", "next field", NEXT_FIELD_HELP, NEXT_FIELD),
-    Command("reading.previous", "shift+tab", "previous field", PREVIOUS_FIELD_HELP, PREVIOUS_FIELD, False),
+    Command("reading.next", "tab", "next field", NEXT_FIELD_HELP, NEXT_FIELD_ACTION),
+    Command("reading.previous", "shift+tab", "previous field", PREVIOUS_FIELD_HELP, PREVIOUS_FIELD_ACTION, False),
     Command(
         "reading.again", "ctrl+r", "refresh", "Repeat the dry run on the current state of the cluster", "screen.reload"
     ),
@@ -257,7 +272,7 @@ COMMANDS = (
         "Stop, and roll back all changes, the newest first",
         "screen.answer('unwind')",
     ),
-    Command("guided.run", "R", "change", "Show the running change, step by step", "app.progress"),
+    Command("guided.run", "R", "change", "Show the running change, step by step", "app.show_progress"),
     Command("guided.next", "tab", "next", "Go to the next field or button", "app.focus_next", False),
     Command("guided.back", "escape", "back", "Leave the runbook running; r shows it again", "screen.back"),
     Command("report.save", "x", "save", "Save as HTML and Markdown in the state directory", "screen.save"),
@@ -266,9 +281,15 @@ COMMANDS = (
     Command("replay.step-back", "comma", "step back", "Show the previous snapshot", "app.replay_step(-1)"),
     Command("replay.step", "full_stop", "step", "Show the next snapshot", "app.replay_step(1)"),
     Command(
-        "replay.previous-event", "left_curly_bracket", "previous event", "Go back one event", "app.replay_event(-1)"
+        "replay.previous-event",
+        "left_curly_bracket",
+        "previous event",
+        "Go back one event",
+        "app.replay_seek_event(-1)",
     ),
-    Command("replay.next-event", "right_curly_bracket,n", "next event", "Go forward one event", "app.replay_event(1)"),
+    Command(
+        "replay.next-event", "right_curly_bracket,n", "next event", "Go forward one event", "app.replay_seek_event(1)"
+    ),
     Command("replay.minute-back", "less_than_sign", "minute back", "Go back one minute", "app.replay_skip(-60)"),
     Command("replay.minute", "greater_than_sign", "minute forward", "Go forward one minute", "app.replay_skip(60)"),
     Command("replay.seek", "at", "go to", "Type a time: 03:10, 2026-11-23T03:10, -10m, +2h", "app.replay_seek"),
@@ -293,7 +314,7 @@ COMMANDS = (
     Command("everywhere.palette", "ctrl+p", "palette", "Find a command by name", "app.command_palette", False),
     Command("everywhere.redraw", "ctrl+l", "redraw", "Redraw the screen", "app.redraw", False),
     Command("everywhere.tour", "f2", "tour", "Show or hide the tour (only in the demo)", "app.tour", False),
-    Command("everywhere.quit", "q,f10", "quit", "Quit the console", "app.leave"),
+    Command("everywhere.quit", "q,f10", "quit", "Quit the console", "app.request_quit"),
 )
 
 
@@ -323,5 +344,5 @@ def make_bindings(*scopes: str) -> list[BindingType]:
 
 
 def _has_priority(command: Command) -> bool:
-    changes_field = command.scope in FORM_SCREENS and command.action in (NEXT_FIELD, PREVIOUS_FIELD)
+    changes_field = command.scope in FORM_SCREENS and command.action in (NEXT_FIELD_ACTION, PREVIOUS_FIELD_ACTION)
     return changes_field or command.action in PRIORITY_ACTIONS

@@ -37,15 +37,15 @@ class InterruptedRunNotice(Immutable):
     """A change or runbook that can be resumed, and the key that shows it."""
 
     title: str
-    key: str
+    shortcut_key: str
     state: str = "not finished"
 
     @property
     def text(self) -> str:
-        return f"{self.title} is {self.state}: press {self.key}"
+        return f"{self.title} is {self.state}: press {self.shortcut_key}"
 
 
-class Feed:
+class SnapshotFeed:
     """Publishes snapshots and events to the screens."""
 
     is_replay = False
@@ -106,7 +106,7 @@ class Feed:
         """The samples of the chosen period, oldest first; the last one has the current values."""
         from console.cluster.history.samples import make_sample
 
-        recent = self.session.history
+        recent = self.session.samples
         if not recent and self.charts.recorded and self.snapshot:
             recent = (make_sample(self.snapshot, time.monotonic()),)
         return self.charts.combine_samples(recent)
@@ -203,11 +203,11 @@ class Feed:
         elapsed_s = get_time() - self._published_s
         if (
             self._session is not None
-            and elapsed_s >= MIN_REFRESH_INTERVAL_FRACTION * self._session.watch.metrics_interval_s
+            and elapsed_s >= MIN_REFRESH_INTERVAL_FRACTION * self._session.poller.metrics_interval_s
         ):
             self.refresh()
 
     def record_activity(self) -> None:
         """Note that the operator uses the console."""
         if self._session is not None:
-            self._session.watch.record_user_activity()
+            self._session.poller.record_user_activity()

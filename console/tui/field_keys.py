@@ -11,8 +11,8 @@ from console.tui.widgets.common import Prompt
 
 # With priority, because text that is typed after the key belongs to the next field.
 FIELD_BINDINGS: list[BindingType] = [
-    Binding("down", "move_field(1)", show=False, priority=True),
-    Binding("up", "move_field(-1)", show=False, priority=True),
+    Binding("down", "move_focus(1)", show=False, priority=True),
+    Binding("up", "move_focus(-1)", show=False, priority=True),
 ]
 
 

@@ -14,9 +14,9 @@ from textual.widgets import Button, Input
 
 from console.tui import shell_command as shell
 from console.tui.widgets.common import TextBlock
-from console.tui.widgets.styled_text import MUTED, WARN, Cell, line
+from console.tui.widgets.styled_text import MUTED_STYLE, WARNING_STYLE, Cell, draw_line
 
-CONFIRM_FIELD = "confirm"
+CONFIRM_FIELD_NAME = "confirm"
 """The name of the field for the confirmation text: Enter in it starts the action."""
 WIDTH_BREAKPOINTS = [(0, "-narrow"), (76, "-roomy")]
 """Widths in columns; on a narrow screen, the note beside a field takes less room."""
@@ -37,7 +37,7 @@ class Form(Screen[ScreenResultType]):
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Enter in a field is handled before the next key: text typed after it belongs to the next field."""
         if action == "accept":
-            return isinstance(self.focused, Input) and self.focused.name != CONFIRM_FIELD
+            return isinstance(self.focused, Input) and self.focused.name != CONFIRM_FIELD_NAME
         return super().check_action(action, parameters)
 
     async def action_accept(self) -> None:
@@ -117,13 +117,13 @@ class Form(Screen[ScreenResultType]):
 
     def ask_for_reason(self) -> None:
         """Ask for the missing reason, and go to its field."""
-        self.query_one("#says-reason", TextBlock).show(lambda _: [line(Cell("▲ enter a reason", WARN))])
+        self.query_one("#says-reason", TextBlock).show(lambda _: [draw_line(Cell("▲ enter a reason", WARNING_STYLE))])
         self.set_focus(self._get_field("reason"))
 
 
 def draw_reason_hint(_: int) -> list[Content]:
-    return [line(Cell("saved in the journal", MUTED))]
+    return [draw_line(Cell("saved in the journal", MUTED_STYLE))]
 
 
 def draw_confirm_prompt(confirm_text: str | None) -> list[Content]:
-    return [] if confirm_text is None else [line(Cell(f"type {confirm_text} to confirm", WARN))]
+    return [] if confirm_text is None else [draw_line(Cell(f"type {confirm_text} to confirm", WARNING_STYLE))]

@@ -12,8 +12,8 @@ from pathlib import Path
 
 from textual.keys import Keys, key_to_character
 
-from console.cluster.text import suggest_name
-from console.ports.system.files import check_world_writable, read_limited
+from console.cluster.text import format_name_suggestion
+from console.ports.system.files import describe_world_writable, read_limited
 from console.ports.toml.textfile import MAX_FILE_BYTES, decode_text, parse_toml
 from console.tui.commands import COMMANDS, Command, format_keys, list_commands
 from console.tui.terminal.internals import character_to_key
@@ -34,7 +34,7 @@ MAX_LISTED_KEYS = 3
 """With more keys than this for one command, only the first and the last are listed."""
 SHARED_KEY_SCOPES = ("view", "table", "everywhere")
 """Groups of commands that share the screen with those of other groups."""
-RECENTLY_ADDED_COMMANDS_PATTERN = re.compile(
+OVERRIDABLE_COMMANDS_PATTERN = re.compile(
     r"logs\.connections|.*operations.*|(replay|report)\..*|.*\.(replay|report|period)"
 )
 """A user's file may be older than these commands, so its keys replace their default keys."""
@@ -53,7 +53,7 @@ class Keymap:
         """Read the user's `keys.toml`; the file is optional."""
         path = config_dir / KEYMAP_FILE
         try:
-            if insecure := check_world_writable(path):
+            if insecure := describe_world_writable(path):
                 return cls({}, (f"{path}: the default keys are used, because {insecure}",))
             table = parse_toml(decode_text(read_limited(path, MAX_FILE_BYTES)))
         except FileNotFoundError:
@@ -105,7 +105,7 @@ def _parse_keys(id: str, value: object) -> str:
     """The keys of one entry in textual's format. Raises ValueError."""
     ids = [command.id for command in COMMANDS]
     if id not in ids:
-        raise ValueError(f"no command '{id}'; {suggest_name(id, ids)}`watchkeeper keys` lists all ids")
+        raise ValueError(f"no command '{id}'; {format_name_suggestion(id, ids)}`watchkeeper keys` lists all ids")
     keys = value if isinstance(value, list) else [value]
     if not keys or not all(isinstance(key, str) and key.strip() for key in keys):
         raise ValueError(f'{id}: expected a key or a list of keys, such as "x" or ["x", "f5"]')
@@ -119,7 +119,9 @@ def _parse_key(id: str, key: str) -> str:
     base_key = name.rpartition("+")[2]
     known = {member.value for member in Keys}
     if len(base_key) > 1 and base_key not in known and key_to_character(base_key) is None:
-        raise ValueError(f"{id}: unknown key '{key}'; {suggest_name(base_key, known)}examples: f5, ctrl+x, pageup")
+        raise ValueError(
+            f"{id}: unknown key '{key}'; {format_name_suggestion(base_key, known)}examples: f5, ctrl+x, pageup"
+        )
     return name
 
 
@@ -127,9 +129,7 @@ def _find_conflicts(keys: Mapping[str, str]) -> Iterable[tuple[str, str]]:
     """Changed commands whose key belongs to another command of the same screen, and the error text."""
     by_key: dict[str, list[Command]] = {}
     for command in (
-        command
-        for command in COMMANDS
-        if command.id in keys or not RECENTLY_ADDED_COMMANDS_PATTERN.fullmatch(command.id)
+        command for command in COMMANDS if command.id in keys or not OVERRIDABLE_COMMANDS_PATTERN.fullmatch(command.id)
     ):
         for key in keys.get(command.id, command.keys).split(","):
             by_key.setdefault(key, []).append(command)

@@ -34,12 +34,12 @@ class ListView(View[None], Generic[ItemT]):
         """The description of an item."""
         raise NotImplementedError
 
-    def on_table_moved(self) -> None:
+    def on_table_cursor_moved(self) -> None:
         """Describe the selected item, and offer its keys."""
         redraw_text_blocks(self, "whole")
         self.query_one(KeyBar).redraw()
 
-    async def on_table_opened(self) -> None:
+    async def on_table_row_opened(self) -> None:
         """Open the item on a second click."""
         await self.run_action(self.open_action)
 

@@ -11,14 +11,14 @@ from textual.widgets import Button
 
 from console.ports.system.error import OperatorError
 from console.tui.failsafe import FailSafeApp
-from console.tui.feed import UNAVAILABLE_IN_REPLAY_MESSAGE, Feed
+from console.tui.feed import UNAVAILABLE_IN_REPLAY_MESSAGE, SnapshotFeed
 from console.tui.field_keys import FIELD_BINDINGS, move_focus
 from console.tui.keymap import Keymap
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.text import HelpScreen
 from console.tui.themes import ThemeLibrary, save_theme
 from console.tui.view_factory import create_view
-from console.tui.widgets.common import KeyBar, RowActionRequested
+from console.tui.widgets.common import KeyBar, RowPageRequested
 from console.tui.widgets.table import Table
 
 if TYPE_CHECKING:
@@ -51,7 +51,7 @@ class NavigationApp(FailSafeApp):
     def __init__(self, cluster: str, state_dir: Path, config_dir: Path, themes: ThemeLibrary) -> None:
         super().__init__()
         self.theme_library = themes
-        self.live_feed = Feed(self)
+        self.live_feed = SnapshotFeed(self)
         self.feed = self.live_feed
         """What new screens show; during a replay, it has no session."""
         self.dashboard_depth = 1
@@ -109,13 +109,13 @@ class NavigationApp(FailSafeApp):
         except OperatorError as error:
             self.show_notice(str(error), "error")
 
-    def action_view(self, name: str) -> None:
+    def action_open_view(self, name: str) -> None:
         """Go to a view, and remember the current one for `[`."""
         if self._open_view(name) and self._view_history[self._view_index] != name:
             self._view_history = [*self._view_history[: self._view_index + 1], name][-MAX_VIEW_HISTORY:]
             self._view_index = len(self._view_history) - 1
 
-    def action_visit(self, step: int) -> None:
+    def action_step_view_history(self, step: int) -> None:
         """Go back or forward through the visited views."""
         index = self._view_index + step
         if 0 <= index < len(self._view_history) and self._open_view(self._view_history[index]):
@@ -160,7 +160,7 @@ class NavigationApp(FailSafeApp):
             self.push_screen(screen, self._show_started_run)
         return True
 
-    def open_actions(self, names: tuple[str, ...]) -> None:
+    def open_action_menu(self, names: tuple[str, ...]) -> None:
         """Show the actions for these rows, then the plan of the chosen action."""
         from console.tui.screens.node.actions import ActionMenu
 
@@ -173,7 +173,7 @@ class NavigationApp(FailSafeApp):
         elif self.feed.connected:
             self.push_screen(ActionMenu(self.feed, names), open_chosen)
 
-    def on_row_action_requested(self, message: RowActionRequested) -> None:
+    def on_row_page_requested(self, message: RowPageRequested) -> None:
         """Open the screen that was requested for a row."""
         if message.page == "detail":
             from console.tui.screens.node.screen import DetailScreen
@@ -182,18 +182,18 @@ class NavigationApp(FailSafeApp):
         elif self.feed.is_replay:
             self.show_notice(UNAVAILABLE_IN_REPLAY_MESSAGE)
         else:
-            from console.tui.screens.node.output import LogScreen, RawScreen
+            from console.tui.screens.node.output import LogScreen, RawOutputScreen
 
-            screen = RawScreen if message.page == "raw" else LogScreen
+            screen = RawOutputScreen if message.page == "raw" else LogScreen
             self.push_screen(screen(self.feed, message.tier, message.name))
 
     def action_tour(self) -> None:
         """Show or hide the tour."""
         if self.tour is not None:
             self.tour.hidden = not self.tour.hidden
-            self.redraw_keys()
+            self.redraw_key_bar()
 
-    def redraw_keys(self) -> None:
+    def redraw_key_bar(self) -> None:
         """Redraw the key bar, and the notices and the tour above it."""
         for bar in self.screen.query(KeyBar):
             bar.redraw()
@@ -206,7 +206,7 @@ class NavigationApp(FailSafeApp):
         if remaining_s := [notice.time_left for notice in self._notifications]:
             self._notice_timer = self.set_timer(max(0.0, min(remaining_s)) + 0.01, self._refresh_notifications)
         if self.screen_stack:
-            self.redraw_keys()
+            self.redraw_key_bar()
 
     def action_help(self) -> None:
         if not isinstance(self.screen, HelpScreen):
@@ -235,7 +235,7 @@ class NavigationApp(FailSafeApp):
             # Services are read rarely: this one may have stopped since, and can then be started.
             with suppress(TimeoutError):
                 async with asyncio.timeout(SERVICE_READ_TIMEOUT_S):
-                    await session.watch.refresh(background=False, nodes=(row[1],))
+                    await session.poller.refresh(background=False, nodes=(row[1],))
             step = suggest_next_step(finding, session.snapshot)
             if self.screen is not screen:
                 return
@@ -248,11 +248,11 @@ class NavigationApp(FailSafeApp):
         elif step.runbook:
             self.push_screen(RunbookPreviewScreen(self.feed, load_runbook(step.runbook, self.config_dir)))
         elif row:
-            self.on_row_action_requested(RowActionRequested("detail", *row))
+            self.on_row_page_requested(RowPageRequested("detail", *row))
         else:
             self.show_notice(f"Do this by hand: {step.label}")
 
-    def action_reverse(self) -> None:
+    def action_reverse_last_change(self) -> None:
         """Show the plan of the action that reverses the last change."""
         if reversal := self.feed.reversal:
             self.open_plan(reversal.action, reversal.target, dict(reversal.parameters))
@@ -297,7 +297,7 @@ class NavigationApp(FailSafeApp):
         self._clear_marks()
         self._open_view("runbooks")
 
-    def action_progress(self) -> None:
+    def action_show_progress(self) -> None:
         """Show the running change, or the last one."""
         if run := self.feed.run:
             self._follow_run(run)
@@ -319,7 +319,7 @@ class NavigationApp(FailSafeApp):
     def _clear_marks(self) -> None:
         """Remove the marks after an action has started, so that the next one does not apply to these rows again."""
         for table in (table for screen in self.screen_stack for table in screen.query(Table)):
-            table.marks = frozenset()
+            table.marked_names = frozenset()
 
     async def on_event(self, event: Event) -> None:
         """In a table, run each key at once: a key with priority must not overtake those that select its row."""
@@ -329,7 +329,7 @@ class NavigationApp(FailSafeApp):
                     return
         await super().on_event(event)
 
-    def action_move_field(self, step: int) -> None:
+    def action_move_focus(self, step: int) -> None:
         move_focus(self.screen, step)
 
     def on_key(self, event: Key) -> None:

@@ -8,7 +8,7 @@ from console.change.planning.registry import find_action
 from console.ports.system.error import OperatorError
 from console.session import Session
 from console.tui.failsafe import FailSafeApp
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.screens.new_host import AdoptMemberDialog, NewHostDialog
 from console.tui.screens.plan.screen import PlanScreen
 
@@ -16,13 +16,13 @@ from console.tui.screens.plan.screen import PlanScreen
 def is_new_host(session: Session, action: str, target: str) -> bool:
     """Whether the action adds hosts, and this target is not a known one."""
     adding, snapshot = find_action(action), session.snapshot
-    is_known = snapshot.node(target) or target in adding.list_targets(snapshot)
+    is_known = snapshot.find_node(target) or target in adding.list_targets(snapshot)
     return bool(adding.new_node_role) and (not is_known or target in session.reloader.applied_nodes)
 
 
 def open_new_host_dialog(
     app: FailSafeApp,
-    feed: Feed,
+    feed: SnapshotFeed,
     action: str,
     host: str,
     values: Mapping[str, ParameterValue],

@@ -1,7 +1,7 @@
 """The base of views that list nodes: selected and marked rows, and the commands for them."""
 
 from console.tui.view import View
-from console.tui.widgets.common import RowActionRequested
+from console.tui.widgets.common import RowPageRequested
 
 
 class NodesView(View[None]):
@@ -18,7 +18,7 @@ class NodesView(View[None]):
         """The names of the marked rows of all tables, in the order of the screen."""
         return tuple(name for table in self.visible_tables for name in table.marked_keys)
 
-    def action_actions(self) -> None:
+    def action_open_menu(self) -> None:
         """Request the actions for the marked rows, or for the selected one."""
         if names := self.marked_names or (self.selected_node[1:] if self.selected_node else ()):
             self.open_menu(names)
@@ -33,8 +33,8 @@ class NodesView(View[None]):
     def action_open_page(self, page: str) -> None:
         """Request a screen for the selected row: `detail`, `raw` or `logs`."""
         if self.selected_node:
-            self.post_message(RowActionRequested(page, *self.selected_node))
+            self.post_message(RowPageRequested(page, *self.selected_node))
 
-    def on_table_opened(self) -> None:
+    def on_table_row_opened(self) -> None:
         """Open the details when a selected row is clicked."""
         self.action_detail()

@@ -122,7 +122,7 @@ class RunbookDriver:
     def show_notice(self, event: "RunbookEvent") -> None:
         self._record_event(event)
 
-    def reply(self, question: "StageQuestion | None", answer: "Answer") -> None:
+    def submit_answer(self, question: "StageQuestion | None", answer: "Answer") -> None:
         """Answer a question; an answer to an earlier question is ignored."""
         if question is not None and question is self.question and self._answer is not None and not self._answer.done():
             self._answer.set_result(answer)
@@ -135,7 +135,7 @@ class RunbookDriver:
             return
         self.requested_end = choice
         (self.run.stop if choice == "stop" else self.run.roll_back)(reason)
-        self.reply(self.question, Answer(choice=choice))
+        self.submit_answer(self.question, Answer(choice=choice))
         self.change_signal.publish(self)
 
     async def wait_for_end(self) -> None:

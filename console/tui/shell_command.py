@@ -11,21 +11,21 @@ from console.change.model.plan import Plan
 from console.change.planning.registry import find_action
 from console.change.runbook import Runbook
 from console.cluster.text import clean
-from console.tui.cluster_options import CLUSTER_OPTIONS
-from console.tui.widgets.styled_text import MUTED, Cell, line, paragraph
+from console.tui.cluster_options import CLUSTER_CLI_OPTIONS
+from console.tui.widgets.styled_text import MUTED_STYLE, Cell, draw_line, draw_paragraph
 
 REASON_PLACEHOLDER = "TEXT"
 
 
 def draw_wrapped_command(command: str, width: int) -> Content:
     """A command after a shell prompt, wrapped to a width."""
-    return paragraph(Cell("  $ ", MUTED), command, width)
+    return draw_paragraph(Cell("  $ ", MUTED_STYLE), command, width)
 
 
 def draw_truncated_command(command: str, width: int) -> Content:
     """A command after a shell prompt, shortened to one line."""
     text = clean(command, limit=len(command))
-    return line(Cell(" $ ", MUTED), f"{text[: width - 4]}…" if is_too_long(command, width) else text)
+    return draw_line(Cell(" $ ", MUTED_STYLE), f"{text[: width - 4]}…" if is_too_long(command, width) else text)
 
 
 def is_too_long(command: str, width: int) -> bool:
@@ -39,7 +39,7 @@ def format_run_command(plan: Plan, reason: str, confirm_text: str | None = None,
     values = {name: value for name, value in plan.parameters.items() if value != by_name[name].default}
     options = [f"--{name}={by_name[name].format_value(value)}" for name, value in values.items()]
     target = plan.new_node.cli_arguments if plan.new_node else [plan.target] if plan.target else []
-    confirmed = ["--reason", reason or REASON_PLACEHOLDER, *_list_confirm_options(confirm_text or plan.confirm_text)]
+    confirmed = ["--reason", reason or REASON_PLACEHOLDER, *_list_confirm_options(confirm_text or plan.text_to_type)]
     return _format_command("run", plan.action, *target, *options, *confirmed, *flags, "--plan", plan.hash)
 
 
@@ -49,7 +49,7 @@ def format_plan_command(action: str, targets: Sequence[str], options: Sequence[s
     return _format_command("runbook", "run", action, *targets, "--dry-run")
 
 
-def format_runbook_run(runbook: Runbook, values: Mapping[str, ParameterValue], reason: str) -> str:
+def format_runbook_run_command(runbook: Runbook, values: Mapping[str, ParameterValue], reason: str) -> str:
     """The command that starts a runbook; one action for several targets is also a runbook."""
     actions = {stage.action for stage in runbook.table.stages}
     is_file = runbook.path.is_absolute()
@@ -59,7 +59,7 @@ def format_runbook_run(runbook: Runbook, values: Mapping[str, ParameterValue], r
     return _format_command("runbook", "run", *args, *options, "--reason", reason or REASON_PLACEHOLDER)
 
 
-def format_runbook_resume(run: str) -> str:
+def format_runbook_resume_command(run: str) -> str:
     return _format_command("runbook", "resume", run)
 
 
@@ -74,7 +74,7 @@ def format_recovery_command(
     return _format_command("journal", verb, run, "--reason", reason or REASON_PLACEHOLDER, *confirmed)
 
 
-def format_connection_test() -> str:
+def format_connection_test_command() -> str:
     return _format_command("config", "test")
 
 
@@ -83,4 +83,4 @@ def _list_confirm_options(confirm_text: str | None) -> list[str]:
 
 
 def _format_command(*args: str) -> str:
-    return shlex.join(["watchkeeper", *CLUSTER_OPTIONS, *args])
+    return shlex.join(["watchkeeper", *CLUSTER_CLI_OPTIONS, *args])

@@ -9,7 +9,7 @@ from textual.color import Color, ColorParseError
 from textual.theme import Theme
 
 from console.cluster.base.immutable import Immutable
-from console.cluster.text import suggest_name
+from console.cluster.text import format_name_suggestion
 from console.ports.system.files import read_limited
 from console.ports.toml.textfile import MAX_FILE_BYTES, decode_text, parse_toml
 
@@ -57,7 +57,7 @@ class ThemeLibrary(Immutable):
         """The theme with this name. Raises ValueError with the nearest name."""
         names = [theme.name for theme in self.themes]
         if name not in names:
-            raise ValueError(f"no theme '{name}'; {suggest_name(name, names)}available: {', '.join(names)}")
+            raise ValueError(f"no theme '{name}'; {format_name_suggestion(name, names)}available: {', '.join(names)}")
         return self.themes[names.index(name)]
 
     def find_first(self, *names: str | None) -> tuple[str, tuple[str, ...]]:
@@ -77,7 +77,9 @@ def read_theme(path: Path) -> Theme:
     known = [field.name for field in fields(Theme)]
     for key in table:
         if key not in known:
-            raise ValueError(f"unknown field '{key}'; {suggest_name(key, known)}available: {', '.join(known)}")
+            raise ValueError(
+                f"unknown field '{key}'; {format_name_suggestion(key, known)}available: {', '.join(known)}"
+            )
     if missing := [key for key in ("name", "primary") if key not in table]:
         raise ValueError(f"'{missing[0]}' is missing")
     if not isinstance(variables := table.get("variables", {}), dict):

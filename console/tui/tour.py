@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 from textual.content import Content
 
 from console.cluster.base.immutable import Immutable
-from console.tui.widgets.styled_text import KEY_STYLE, Cell, line
+from console.tui.widgets.styled_text import KEY_STYLE, Cell, draw_line
 
 if TYPE_CHECKING:
     from console.change.engine.run import Run
@@ -95,4 +95,4 @@ class Tour:
         if self.hidden or height < MIN_TERMINAL_HEIGHT:
             return []
         position = Cell(f" TOUR {self.step_index + 1}/{len(TOUR_STEPS)}  ", KEY_STYLE)
-        return [line(position, TOUR_STEPS[self.step_index].text)]
+        return [draw_line(position, TOUR_STEPS[self.step_index].text)]

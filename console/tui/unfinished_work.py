@@ -11,18 +11,18 @@ from console.change.model.events import Outcome
 from console.change.reports.lasting_changes import list_lasting_changes
 from console.ports.system.error import OperatorError
 from console.session import Session
-from console.tui.feed import Feed, InterruptedRunNotice
+from console.tui.feed import InterruptedRunNotice, SnapshotFeed
 
 JOURNAL_READ_TIMEOUT_S = 3.0
 """The journal may be on a disk that does not answer: the console must close nevertheless."""
 MAX_LISTED_CHANGES = 6
 
 
-async def describe_interrupted_runs(feed: Feed) -> tuple[InterruptedRunNotice, ...]:
+async def describe_interrupted_runs(feed: SnapshotFeed) -> tuple[InterruptedRunNotice, ...]:
     """A notice for each interrupted change and runbook. Raises JournalError."""
-    changes, runbooks = await asyncio.to_thread(feed.session.list_interrupted)
+    changes, runbooks = await asyncio.to_thread(feed.session.list_interrupted_runs_and_runbooks)
     team = feed.session.team
-    changes = [run for run in changes if not team.find_run_of_others(run.run)]
+    changes = [run for run in changes if not team.find_run_of_others(run.run_id)]
     runbooks = [run for run in runbooks if not team.find_run_of_others(run.id)]
     # A single run that is running is shown with its lease.
     shared = [work for work in team.list_unfinished_runs() if work.is_runbook or not work.is_running]
@@ -36,7 +36,7 @@ async def describe_interrupted_runs(feed: Feed) -> tuple[InterruptedRunNotice, .
     )
 
 
-async def describe_remaining_changes(feed: Feed, folder: Path) -> tuple[str, ...]:
+async def describe_changes_in_effect(feed: SnapshotFeed, folder: Path) -> tuple[str, ...]:
     """A heading, and one line for each change of this operator that is still in effect; empty if there is none."""
     if not feed.connected:
         return ()
@@ -46,7 +46,7 @@ async def describe_remaining_changes(feed: Feed, folder: Path) -> tuple[str, ...
             records = await asyncio.to_thread(read_newest_records, session.journal, folder, session.cluster)
     except (JournalError, TimeoutError) as problem:
         return (f"It is unknown what you have left changed: {str(problem) or 'the journal does not answer'}",)
-    stopped = {change.run for change in list_unfinished_runs(records) if change.outcome == "partial"}
+    stopped = {change.run_id for change in list_unfinished_runs(records) if change.outcome == "partial"}
     changes = list_lasting_changes(list_past_changes(records), session.snapshot, stopped)
     more = len(changes) - MAX_LISTED_CHANGES
     shown = changes if more <= 0 else (*changes[:MAX_LISTED_CHANGES], f"and {more} more: press j for the journal")

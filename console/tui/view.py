@@ -25,7 +25,7 @@ class CompletionSource(Protocol):
 class MenuOpener(Protocol):
     """What a view needs from the app to open the menu."""
 
-    def open_actions(self, names: tuple[str, ...]) -> None: ...
+    def open_action_menu(self, names: tuple[str, ...]) -> None: ...
 
 
 class View(Screen[ScreenResultType]):
@@ -72,7 +72,7 @@ class View(Screen[ScreenResultType]):
 
     def open_menu(self, names: tuple[str, ...]) -> None:
         """Open the menu at once, not by a message: the next keys belong to it."""
-        cast(MenuOpener, self.app).open_actions(names)
+        cast(MenuOpener, self.app).open_action_menu(names)
 
     def action_filter(self) -> None:
         """Open the prompt for a filter of this table."""
@@ -80,7 +80,7 @@ class View(Screen[ScreenResultType]):
         if self._prompt_table is not None:
             self.query_one(Prompt).open("/", self._prompt_table.filter_text)
 
-    def action_command(self, start: str = "") -> None:
+    def action_open_prompt(self, start: str = "") -> None:
         """Open the prompt for a command that begins with this text."""
         self._prompt_table = self.current_table
         self.query_one(Prompt).open(":", start)
@@ -102,22 +102,24 @@ class View(Screen[ScreenResultType]):
         for table in self.query(Table):
             table.problems_only = enabled
 
-    def action_clear(self) -> bool:
+    def action_clear_filters_and_marks(self) -> bool:
         """Clear all filters and marks; returns False if there were none."""
-        filtered = [table for table in self.query(Table) if table.filter_text or table.marks or table.problems_only]
+        filtered = [
+            table for table in self.query(Table) if table.filter_text or table.marked_names or table.problems_only
+        ]
         for table in filtered:
-            table.filter_text, table.marks, table.problems_only = "", frozenset(), False
+            table.filter_text, table.marked_names, table.problems_only = "", frozenset(), False
         return bool(filtered)
 
     def action_back(self) -> None:
         """Clear filters and marks; if there are none, close the screen."""
-        if not self.action_clear():
+        if not self.action_clear_filters_and_marks():
             self.dismiss()
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Disable filters on pages of text, marks where there are no actions, and both prompts in an input field."""
-        if action in ("filter", "command"):
-            return not isinstance(self.focused, Input) and (action == "command" or self.current_table is not None)
+        if action in ("filter", "open_prompt"):
+            return not isinstance(self.focused, Input) and (action == "open_prompt" or self.current_table is not None)
         return action != "mark" or hasattr(self, "action_mark")
 
     def on_descendant_focus(self) -> None:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 from textual.screen import Screen
 
 from console.ports.system.error import OperatorError
-from console.tui.feed import UNAVAILABLE_IN_REPLAY_MESSAGE, Feed
+from console.tui.feed import UNAVAILABLE_IN_REPLAY_MESSAGE, SnapshotFeed
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.themes import ThemeLibrary
 
@@ -26,7 +26,7 @@ class ViewUnavailableError(OperatorError):
 class ViewContext(Protocol):
     """The part of the app that the views need."""
 
-    feed: Feed
+    feed: SnapshotFeed
     runbook_driver: RunbookDriver
     cluster: str
     journal_folder: Path
@@ -35,7 +35,7 @@ class ViewContext(Protocol):
     load_fleet: "Callable[[], Fleet] | None"
 
 
-def is_available_in_replay(name: str, feed: Feed) -> bool:
+def is_available_in_replay(name: str, feed: SnapshotFeed) -> bool:
     """The journal of this machine does not belong to an exported file."""
     return name in VIEWS_AVAILABLE_IN_REPLAY or (name == "journal" and feed.require_archive().state_dir is not None)
 

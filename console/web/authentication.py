@@ -15,7 +15,7 @@ LOCKOUT_DURATION_S = 60.0
 class LoginSession:
     """One logged-in browser."""
 
-    name: str
+    description: str
     """Login method and client address: `link from 127.0.0.1`."""
     last_active_s: float
 

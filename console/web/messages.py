@@ -10,7 +10,7 @@ TerminalDimension = Annotated[int, Meta(ge=1)]
 FontSize = Annotated[int, Meta(ge=6, le=60)]
 
 
-class Size(Struct):
+class TerminalSize(Struct):
     """The size of the browser's terminal."""
 
     width: TerminalDimension
@@ -26,7 +26,7 @@ class Input(Struct, tag="stdin", array_like=True):
 class Resize(Struct, tag="resize", array_like=True):
     """`["resize", {"width": 80, "height": 24}]`."""
 
-    size: Size
+    size: TerminalSize
 
 
 class Ping(Struct, tag="ping", array_like=True):

@@ -55,7 +55,7 @@ class ServerAddress:
         return self.public_url.startswith("https:")
 
 
-class WebConsole(Server):
+class WebConsoleServer(Server):
     """Serves one console per browser tab after a login."""
 
     def __init__(
@@ -155,7 +155,7 @@ class WebConsole(Server):
         width = parse_number(request.query.get("width", ""), TerminalDimension, 80)
         height = parse_number(request.query.get("height", ""), TerminalDimension, 24)
         browser = {"TERM": "xterm-256color", "COLORTERM": "truecolor", "LC_ALL": "C.UTF-8"}
-        environ = {**self._environ, **browser, LOGIN_ENV_VAR: session.name}
+        environ = {**self._environ, **browser, LOGIN_ENV_VAR: session.description}
         for name in ("COLUMNS", "LINES"):  # the size of the terminal in which the server was started
             environ.pop(name, None)
         terminal = await PseudoTerminal.open(self._argv, environ, width, height)

@@ -7,9 +7,9 @@ import msgspec
 
 from console.api import BalancerView, Context, Health, LineChange, OldWorkers, Permission, RawDocument, Reason, Use
 from plugins._shared.host.local import LocalShell
-from plugins.haproxy.config_file import ConfigPersistence
+from plugins.haproxy.config_file import OptionalConfigFile
 from plugins.haproxy.dynamic_servers import make_backend
-from plugins.haproxy.stop_detection import StopDetector
+from plugins.haproxy.stop_detection import ConnectFailureDiagnoser
 
 from . import answers
 from .answers import ParseError, ProcessInfo, ServerStates, StatsRow
@@ -60,8 +60,8 @@ class HAProxy(ServerCommands):
         self._level: tuple[int, bool] | None = None
         self._config: Mapping[str, BackendConfig] = {}
         self._config_due_s = float("-inf")
-        self._persistence = ConfigPersistence(settings, context, self._runtime)
-        self._stop_detector = StopDetector(self._runtime, settings.config, settings.deadline_s)
+        self._persistence = OptionalConfigFile(settings, context, self._runtime)
+        self._stop_detector = ConnectFailureDiagnoser(self._runtime, settings.config, settings.deadline_s)
         self._host_shell = LocalShell() if self._runtime.is_local else self._runtime.shell
         if self._host_shell is None and context.shells and context.name in context.hosts:
             self._host_shell = context.shells.on(context.hosts[context.name])

@@ -30,7 +30,7 @@ class ParsedCheck(msgspec.Struct):
     settings: WrittenCheck
     enabled: bool = True
     """Whether HAProxy checks this server at all."""
-    tls_name: str = ""
+    sni_name: str = ""
     """The name that it sends in the TLS handshake."""
     unsupported_features: list[str] = msgspec.field(default_factory=list)
     """Unsupported parts, each as a phrase that follows "HAProxy"."""
@@ -42,7 +42,12 @@ def parse_check(config: Mapping[str, BackendConfig], backend: str, server: str) 
     options = parse_options(facts.get_parameters(server))
     tracked_backend, _, tracked = options.get("track", "").rpartition("/")
     other = config.get(tracked_backend or backend)
-    if tracked and other and tracked in other.servers and "track" not in parse_options(other.get_parameters(tracked)):
+    if (
+        tracked
+        and other
+        and tracked in other.options_by_server
+        and "track" not in parse_options(other.get_parameters(tracked))
+    ):
         check = parse_check(config, tracked_backend or backend, tracked)
         host, port = split_address(facts.addresses[server])
         tracked_host, tracked_port = split_address(other.addresses[tracked])
@@ -58,11 +63,11 @@ def parse_check(config: Mapping[str, BackendConfig], backend: str, server: str) 
     if facts.check_type == "httpchk":
         statuses, text, extras = _parse_expect_rules(facts.check_rules)
         check.unsupported_features += extras
-        host = check.settings.host or (check.tls_name if check.settings.tls else "")
+        host = check.settings.host or (check.sni_name if check.settings.tls else "")
         path = check.settings.path or "/"
         check.settings = replace(check.settings, path=path, host=host, statuses=statuses, text=text)
-        if check.settings.tls and check.tls_name not in ("", host):
-            check.unsupported_features.append(f"uses the name {check.tls_name} for TLS")
+        if check.settings.tls and check.sni_name not in ("", host):
+            check.unsupported_features.append(f"uses the name {check.sni_name} for TLS")
         if not any(rule[0] == "httpchk" or rule[1:2] == ("send",) for rule in facts.check_rules):
             check.unsupported_features.append(
                 "sends no request, because `http-check` rules replace the request of `defaults`,"
@@ -80,7 +85,7 @@ def _apply_server_options(check: ParsedCheck, options: Mapping[str, str]) -> Non
     proxied = any(name.startswith("send-proxy") for name in options)
     tls = "check-ssl" in options or ("ssl" in options and not separate and "no-check-ssl" not in options)
     check.settings = replace(check.settings, tls=tls)
-    check.tls_name = options.get("check-sni", "")
+    check.sni_name = options.get("check-sni", "")
     if "check-send-proxy" in options or (proxied and not separate):
         check.unsupported_features.append("uses the PROXY protocol")
     if (protocol := options.get("check-proto", options.get("proto", "h1"))) != "h1":
@@ -110,7 +115,7 @@ def _apply_connect(check: ParsedCheck, words: Sequence[str]) -> None:
     if "default" not in words:
         check.settings = replace(check.settings, tls="ssl" in words)
         check.unsupported_features = [phrase for phrase in check.unsupported_features if "PROXY" not in phrase]
-    check.tls_name = options.get("sni", check.tls_name)
+    check.sni_name = options.get("sni", check.sni_name)
     check.settings = replace(check.settings, port=parse_digits(options.get("port", "")) or check.settings.port)
     if address := options.get("addr"):
         check.unsupported_features.append(f"connects to {address}")

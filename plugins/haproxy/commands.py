@@ -7,7 +7,14 @@ from collections.abc import Mapping
 from console.api import Admin, Backend, PoolMember, Refused, Unclear
 from plugins.haproxy.dynamic_servers import needs_experimental_mode
 
-from .runtime import CommandNotSentError, NoAnswerError, RuntimeApi, check_address, check_name, split_options
+from .runtime import (
+    CommandNotSentError,
+    NoAnswerError,
+    RuntimeApi,
+    require_valid_address,
+    require_valid_name,
+    split_options,
+)
 
 DELETE_TIMEOUT_S = 20.0
 """Seconds to wait for the last connection of a server before deleting it."""
@@ -29,7 +36,7 @@ class ServerCommands:
         await self._change(self.admin_command(backend, server, admin))
 
     def admin_command(self, backend: str, server: str, admin: Admin) -> str:
-        entry = f"{check_name(backend)}/{check_name(server)}"
+        entry = f"{require_valid_name(backend)}/{require_valid_name(server)}"
         change = f"set server {entry} state {admin.value}"
         if not self._has_agent(backend, server):
             return change
@@ -40,22 +47,22 @@ class ServerCommands:
         await self._change(self.end_sessions_command(backend, server))
 
     def end_sessions_command(self, backend: str, server: str) -> str:
-        return f"shutdown sessions server {check_name(backend)}/{check_name(server)}"
+        return f"shutdown sessions server {require_valid_name(backend)}/{require_valid_name(server)}"
 
     async def add_server(self, backend: str, server: str, *, address: str, weight: int, options: str) -> None:
         command = self.add_server_command(backend, server, address=address, weight=weight, options=options)
         await self._change(command, "New server registered.")
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
-        entry = f"{check_name(backend)}/{check_name(server)}"
-        words = ["add server", entry, check_address(address), *split_options(options), f"weight {weight}"]
+        entry = f"{require_valid_name(backend)}/{require_valid_name(server)}"
+        words = ["add server", entry, require_valid_address(address), *split_options(options), f"weight {weight}"]
         return self._with_experimental_mode(" ".join(words))
 
     async def enable_check(self, backend: str, server: str) -> None:
         await self._change(self.enable_check_command(backend, server))
 
     def enable_check_command(self, backend: str, server: str) -> str:
-        return f"enable health {check_name(backend)}/{check_name(server)}"
+        return f"enable health {require_valid_name(backend)}/{require_valid_name(server)}"
 
     async def delete_server(self, backend: str, server: str) -> None:
         """Delete a server; retried for DELETE_TIMEOUT_S while it has connections. Raises Refused or Unclear."""
@@ -70,14 +77,14 @@ class ServerCommands:
             await asyncio.sleep(DELETE_RETRY_INTERVAL_S)
 
     def delete_server_command(self, backend: str, server: str) -> str:
-        return self._with_experimental_mode(f"del server {check_name(backend)}/{check_name(server)}")
+        return self._with_experimental_mode(f"del server {require_valid_name(backend)}/{require_valid_name(server)}")
 
     async def set_weight(self, backend: str, server: str, weight: int) -> None:
         await self._change(self.weight_command(backend, server, weight))
 
     def weight_command(self, backend: str, server: str, weight: int) -> str:
         # Never in percent: that silently rounds a small weight down to 0.
-        return f"set server {check_name(backend)}/{check_name(server)} weight {weight}"
+        return f"set server {require_valid_name(backend)}/{require_valid_name(server)} weight {weight}"
 
     def _has_agent(self, backend: str, server: str) -> bool:
         """Whether the server has an agent check, or will have one when it is added."""

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from console.api import CONFIG_LIMIT_BYTES, ShellError, decode_text, read_limited
-from plugins._shared.host.output import TRUNCATION_MARK, raise_output_limit
+from plugins._shared.host.output import TRUNCATION_MARK, override_output_limit
 
 from .facts import BackendConfig
 from .proxies import Proxy
@@ -18,7 +18,7 @@ async def read_config(path: str, runtime: RuntimeApi, deadline_s: float) -> Mapp
     try:
         async with asyncio.timeout(deadline_s):
             if runtime.shell:
-                with raise_output_limit(CONFIG_LIMIT_BYTES):
+                with override_output_limit(CONFIG_LIMIT_BYTES):
                     result = await runtime.shell.run(["cat", "--", path], timeout_s=deadline_s)
                 complete = result.status == 0 and TRUNCATION_MARK not in result.stdout
                 return parse_config(result.stdout) if complete else None

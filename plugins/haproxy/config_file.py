@@ -54,7 +54,7 @@ class ConfigurationFile:
             return str(refusal), {}
         accepted, at_s = self._accepted
         if text != accepted or time.monotonic() >= at_s + RECHECK_INTERVAL_S:
-            if reason := await self._file.check_writable() or await self._validate(self._file.path):
+            if reason := await self._file.find_write_problem() or await self._validate(self._file.path):
                 return reason, read_lines(text)
             self._accepted = text, time.monotonic()
         return "", read_lines(text)
@@ -101,7 +101,7 @@ def extract_error(result: Completed) -> str:
     return clean(error[1]) if error else get_message(result)
 
 
-class ConfigPersistence:
+class OptionalConfigFile:
     """The configuration file of one load balancer, if it is accessible."""
 
     def __init__(self, settings: Settings, context: Context, runtime: RuntimeApi) -> None:

@@ -21,7 +21,15 @@ UNIX_SOCKET_PREFIXES = ("unix@", "abns@", "abnsz@", "/")
 WILDCARD_HOSTS = frozenset({"", "*", "0.0.0.0", "::"})
 """Addresses that mean the one to which the client connected."""
 CHECK_DIRECTIVES = ("option httpchk", "http-check")
-RELEVANT_DIRECTIVES = ("defaults", "backend", "listen", "server", "default-server", "stats socket", *CHECK_DIRECTIVES)
+DIRECTIVES_REPORTED_IF_SKIPPED = (
+    "defaults",
+    "backend",
+    "listen",
+    "server",
+    "default-server",
+    "stats socket",
+    *CHECK_DIRECTIVES,
+)
 """The beginnings of lines that are reported if they are skipped."""
 HostPort = tuple[str, int | None]
 FORWARDING_DIRECTIVES = frozenset({"default_backend", "use_backend", "server", "server-template"})
@@ -38,8 +46,8 @@ class BalancerDraft(msgspec.Struct):
     backend_configs: Mapping[str, BackendConfig]
     sockets: list[Socket] = msgspec.field(default_factory=list)
     servers: dict[HostPort, api.WrittenServer] = msgspec.field(default_factory=dict)
-    pools: dict[HostPort, list[str]] = msgspec.field(default_factory=dict)
-    check_backend_by_server: dict[HostPort, str] = msgspec.field(default_factory=dict)
+    backends_by_server: dict[HostPort, list[str]] = msgspec.field(default_factory=dict)
+    health_check_backend_by_server: dict[HostPort, str] = msgspec.field(default_factory=dict)
     """The backend whose health check a server has."""
     backends: dict[str, None] = msgspec.field(default_factory=dict)
     notes: dict[str, None] = msgspec.field(default_factory=dict)
@@ -92,7 +100,7 @@ def _parse_balancer(lines: Sequence[Line], parts: Sequence[str], files: api.File
     section, name = "", ""
     for line in lines:
         if line.condition:
-            if " ".join(line.words).startswith(RELEVANT_DIRECTIVES):
+            if " ".join(line.words).startswith(DIRECTIVES_REPORTED_IF_SKIPPED):
                 start = " ".join(line.words[:3])
                 draft.add_note(f"skipped `{start}`, which depends on `{line.condition}`: add it by hand if it applies")
         elif line.words[0] in SECTION_KEYWORDS:
@@ -107,7 +115,9 @@ def _parse_balancer(lines: Sequence[Line], parts: Sequence[str], files: api.File
     socket, notes = choose_socket(draft.sockets, files)
     return api.WrittenBalancer(
         settings={"socket": socket, **_make_config_setting(socket, parts), "backends": tuple(draft.backends)},
-        servers=tuple(replace(server, backends=tuple(draft.pools[key])) for key, server in draft.servers.items()),
+        servers=tuple(
+            replace(server, backends=tuple(draft.backends_by_server[key])) for key, server in draft.servers.items()
+        ),
         frontends=tuple(find_frontends(line for line in lines if not line.condition)),
         notes=(*notes, *draft.notes),
         check_notes=tuple(sorted(draft.health_check_notes)),
@@ -178,7 +188,7 @@ def _parse_server_line(draft: BalancerDraft, line: Line, backend: str) -> None:
 def _add_server(draft: BalancerDraft, name: str, host: str, port: int | None, backend: str) -> None:
     check = parse_check(draft.backend_configs, backend, name)
     key = host, port
-    draft.pools.setdefault(key, []).append(backend)
+    draft.backends_by_server.setdefault(key, []).append(backend)
     server = api.WrittenServer(name=name, address=host, port=port, check=check.settings)
     if port is None and check.settings.port is None:
         draft.add_note(f"{name} in {backend} has no port of its own: add `port` to its node")
@@ -189,7 +199,7 @@ def _add_server(draft: BalancerDraft, name: str, host: str, port: int | None, ba
         note = f"HAProxy {phrase} to check {backend}, which Watchkeeper does not: adapt `health`"
         draft.add_note(note)
         draft.health_check_notes.add(note)
-    first = draft.check_backend_by_server.setdefault(key, backend)
+    first = draft.health_check_backend_by_server.setdefault(key, backend)
     if first == backend:
         draft.servers[key] = server
     elif draft.servers[key].check != check.settings:

@@ -40,7 +40,7 @@ def make_backend(name: str, rows: list[StatsRow], config: Mapping[str, BackendCo
     names = {row["svname"] for row in servers}
     facts, cookie = config.get(name), bool(backend_row.get("cookie"))
     template = find_template_server(servers, facts)
-    words = facts.servers.get(template, ()) if facts else ()
+    words = facts.options_by_server.get(template, ()) if facts else ()
     options = _make_options(facts, words)
     with_cookie = ("cookie", "{server}") if cookie else ()
     line_options = _make_line_options(template, words) if facts else ("check",)
@@ -54,7 +54,7 @@ def make_backend(name: str, rows: list[StatsRow], config: Mapping[str, BackendCo
         options=" ".join([*options.arguments, *(with_cookie if supports_cookie(version) else ())]),
         line=" ".join(["server {server} {address}", *line_options, *with_cookie, "weight {weight}"]),
         notes=tuple(_list_notes(facts, words, options, version, cookie=cookie)),
-        missing=tuple(server for server in facts.servers if server not in names) if facts else (),
+        missing=tuple(server for server in facts.options_by_server if server not in names) if facts else (),
     )
 
 
@@ -64,8 +64,8 @@ def format_options(row: StatsRow, facts: BackendConfig | None, template: str, ve
     if facts is None:
         words = DEFAULT_HEALTH_CHECK_OPTIONS if row["status"].lower() != "no check" else ()
     else:
-        configured = facts.servers.get(row["svname"], facts.servers.get(template, ()))
-        words = to_runtime_options((*facts.default_server, *configured)).arguments
+        configured = facts.options_by_server.get(row["svname"], facts.options_by_server.get(template, ()))
+        words = to_runtime_options((*facts.default_server_options, *configured)).arguments
         words = _with_check(words) if "track" in configured else words
     if row.get("cookie") and supports_cookie(version):
         words = (*words, "cookie", row["cookie"])
@@ -74,13 +74,15 @@ def format_options(row: StatsRow, facts: BackendConfig | None, template: str, ve
 
 def find_template_server(servers: Iterable[StatsRow], facts: BackendConfig | None) -> str:
     """The server to copy parameters from: the first one in haproxy.cfg that is not a backup; empty: none."""
-    configured = facts.servers if facts else {}
+    configured = facts.options_by_server if facts else {}
     return next((row["svname"] for row in servers if row["svname"] in configured and row.get("bck") != "1"), "")
 
 
 def _make_options(facts: BackendConfig | None, template: Sequence[str]) -> RuntimeOptions:
     """The parameters of a new server, always with a health check, so that it is tested before it gets clients."""
-    options = to_runtime_options((*(facts.default_server if facts else DEFAULT_HEALTH_CHECK_OPTIONS), *template))
+    options = to_runtime_options(
+        (*(facts.default_server_options if facts else DEFAULT_HEALTH_CHECK_OPTIONS), *template)
+    )
     return replace(options, arguments=_with_check(options.arguments))
 
 
@@ -107,7 +109,7 @@ def _list_notes(
         yield f"cannot read haproxy.cfg: this server gets {check}."
     elif "track" in template:
         yield f"the servers track the health checks of others (`track`); until the next reload this one gets {check}."
-    elif "check" not in to_runtime_options((*facts.default_server, *template)).arguments:
+    elif "check" not in to_runtime_options((*facts.default_server_options, *template)).arguments:
         yield f"the servers have no health check; this one gets {check}."
     if options.deferred_until_reload:
         deferred = join_names(f"`{parameter}`" for parameter in options.deferred_until_reload)

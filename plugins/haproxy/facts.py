@@ -20,11 +20,11 @@ class BackendConfig(Immutable):
     uses_all_backups: bool = False
     """All backup servers take over when no regular server is usable, not only the first one."""
     disabled: bool = False
-    default_server: tuple[str, ...] = ()
+    default_server_options: tuple[str, ...] = ()
     """The parameters of `default-server`, which apply to every server line after it."""
     default_options_by_server: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The parameters of `default-server` for servers that have a line before the last `default-server`."""
-    servers: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    options_by_server: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The parameters after the address, by server."""
     addresses: Mapping[str, str] = field(default_factory=dict)
     """The addresses as written, by server."""
@@ -39,7 +39,10 @@ class BackendConfig(Immutable):
 
     def get_parameters(self, server: str) -> tuple[str, ...]:
         """All parameters that apply to a server; own ones are last."""
-        return (*self.default_options_by_server.get(server, self.default_server), *self.servers.get(server, ()))
+        return (
+            *self.default_options_by_server.get(server, self.default_server_options),
+            *self.options_by_server.get(server, ()),
+        )
 
     def server_check_reads_body(self, server: str) -> bool | None:
         """Whether the health check of a server checks more than the status code; None: unknown."""
@@ -48,6 +51,6 @@ class BackendConfig(Immutable):
 
     def get_configured_weight(self, server: str) -> int | None:
         """The weight of a server after a start; None if it has no line in the section."""
-        if server not in self.servers:
+        if server not in self.options_by_server:
             return None
         return parse_digits(parse_options(self.get_parameters(server)).get("weight", "1"))

@@ -23,16 +23,16 @@ class Proxy(msgspec.Struct):
 
     defaults_section: "Proxy | None" = None
     """The `defaults` section that it inherits from."""
-    check: str | None = None
-    rules: list[CheckRule] | None = None
+    check_type: str | None = None
+    check_rules: list[CheckRule] | None = None
     has_stick_table: bool = False
     has_consistent_hash: bool | None = None
-    all_backups: bool | None = None
+    uses_all_backups: bool | None = None
     disabled: bool | None = None
-    default_server: list[str] = msgspec.field(default_factory=list)
+    default_server_options: list[str] = msgspec.field(default_factory=list)
     default_option_count_by_server: dict[str, int] = msgspec.field(default_factory=dict)
-    """The number of words in `default_server` at the line of each server."""
-    servers: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
+    """The number of words in `default_server_options` at the line of each server."""
+    options_by_server: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
     addresses: dict[str, str] = msgspec.field(default_factory=dict)
     default_backend: str | None = None
     used_backends: list[str] = msgspec.field(default_factory=list)
@@ -44,28 +44,28 @@ class Proxy(msgspec.Struct):
 
     def to_backend_config(self, healthchecks: Mapping[str, bool | None], frontends: frozenset[str]) -> BackendConfig:
         """All settings, including inherited ones."""
-        words = tuple(word for section in reversed(self._list_bases()) for word in section.default_server)
-        inherited = len(words) - len(self.default_server)
+        words = tuple(word for section in reversed(self._list_bases()) for word in section.default_server_options)
+        inherited = len(words) - len(self.default_server_options)
         ends = {name: inherited + count for name, count in self.default_option_count_by_server.items()}
         return BackendConfig(
             check_reads_body=self.check_reads_body(),
             has_stick_table=self.has_stick_table,
             has_consistent_hash=bool(self._get_setting("has_consistent_hash")),
-            uses_all_backups=bool(self._get_setting("all_backups")),
+            uses_all_backups=bool(self._get_setting("uses_all_backups")),
             disabled=bool(self._get_setting("disabled")),
-            default_server=words,
+            default_server_options=words,
             default_options_by_server={name: words[:end] for name, end in ends.items() if end < len(words)},
-            servers=self.servers,
+            options_by_server=self.options_by_server,
             addresses=self.addresses,
             reads_body_by_healthcheck=healthchecks,
-            check_type=str(self._get_setting("check") or ""),
+            check_type=str(self._get_setting("check_type") or ""),
             check_rules=self._get_rules(),
             frontends=frontends,
         )
 
     def check_reads_body(self) -> bool | None:
         """Whether the health check reads the body; None: it is neither HTTP nor a connection alone."""
-        check = self._get_setting("check")
+        check = self._get_setting("check_type")
         if check != "httpchk":
             return None if check else False
         match_types = (parse_expect_rule(rule[2:])[1] for rule in self._get_rules() if rule[1:2] == ("expect",))
@@ -92,7 +92,7 @@ class Proxy(msgspec.Struct):
             case ["no", "option", name, *rest]:
                 self._set_option(name, rest, on=False)
             case ["http-check" | "tcp-check", rule, *_] if rule not in NON_RULE_KEYWORDS:
-                self.rules = [*(self.rules or ()), tuple(words)]
+                self.check_rules = [*(self.check_rules or ()), tuple(words)]
             case ["stick", "on" | "match", *_]:
                 self.has_stick_table = True
             case ["hash-type", kind, *_]:
@@ -100,23 +100,25 @@ class Proxy(msgspec.Struct):
             case ["disabled" | "enabled" as state]:
                 self.disabled = state == "disabled"
             case ["default-server", *rest]:
-                self.default_server += rest
+                self.default_server_options += rest
 
     def _add_server(self, name: str, address: str, parameters: tuple[str, ...]) -> None:
-        self.servers[name], self.addresses[name] = parameters, address
-        self.default_option_count_by_server[name] = len(self.default_server)
+        self.options_by_server[name], self.addresses[name] = parameters, address
+        self.default_option_count_by_server[name] = len(self.default_server_options)
 
     def _set_option(self, name: str, rest: Sequence[str], *, on: bool) -> None:
         if name == "allbackups":
-            self.all_backups = on
+            self.uses_all_backups = on
         elif on and name.endswith(("check", "chk")):  # of HTTP, TCP, MySQL, LDAP …
-            self.check = name
+            self.check_type = name
             if name == "httpchk":
-                self.rules = [*(self.rules or ()), (name, *rest)]
+                self.check_rules = [*(self.check_rules or ()), (name, *rest)]
 
     def _get_rules(self) -> tuple[CheckRule, ...]:
         """A section with any rule inherits none."""
-        return next((tuple(section.rules) for section in self._list_bases() if section.rules is not None), ())
+        return next(
+            (tuple(section.check_rules) for section in self._list_bases() if section.check_rules is not None), ()
+        )
 
     def _get_setting(self, name: str) -> bool | str | None:
         """The value of a setting from the section or its defaults; None if it is not set."""

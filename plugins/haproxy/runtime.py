@@ -31,7 +31,7 @@ class NoAnswerError(Exception):
     """The command was sent, but there was no complete answer."""
 
 
-def check_name(name: str) -> str:
+def require_valid_name(name: str) -> str:
     """The name itself. Raises Refused for one that could contain another command."""
     if not SAFE_NAME_PATTERN.fullmatch(name):
         raise api.Refused(f"{name!r} is not a valid name in HAProxy: use letters, digits, '_', '.', ':' and '-'")
@@ -47,7 +47,7 @@ def split_options(options: str) -> list[str]:
     return words
 
 
-def check_address(address: str) -> str:
+def require_valid_address(address: str) -> str:
     """The address itself. Raises Refused for one that HAProxy does not accept."""
     host, _, port = address.rpartition(":")
     try:

@@ -19,8 +19,8 @@ INDENT = "    "
 class Section(msgspec.Struct):
     """The line numbers of one backend."""
 
-    header_line: int
-    servers: dict[str, int] = msgspec.field(default_factory=dict)
+    header_line_number: int
+    line_number_by_server: dict[str, int] = msgspec.field(default_factory=dict)
     read_only_reason: str = ""
     """Why its lines cannot be changed; empty: they can."""
 
@@ -37,7 +37,9 @@ def read_lines(text: str) -> dict[str, BackendLines]:
     lines = text.splitlines()
     backends = {}
     for backend, section in _parse_sections(lines).items():
-        servers = tuple(_make_variants(name, lines[number].strip()) for name, number in section.servers.items())
+        servers = tuple(
+            _make_variants(name, lines[number].strip()) for name, number in section.line_number_by_server.items()
+        )
         refusal = section.read_only_reason or next(filter(None, map(_check_storable, servers)), "")
         backends[backend] = BackendLines(refusal, () if refusal else servers)
     return backends
@@ -57,7 +59,7 @@ def _apply_change(text: str, change: LineChange) -> str:
         raise Refused(f"no backend {change.backend} in the configuration")
     if section.read_only_reason:
         raise Refused(section.read_only_reason)
-    number = section.servers.get(change.server)
+    number = section.line_number_by_server.get(change.server)
     current = None if number is None else lines[number].strip()
     if current == change.after:
         return text
@@ -79,10 +81,10 @@ def _apply_change(text: str, change: LineChange) -> str:
 
 def _insert(lines: list[str], section: Section, line: str) -> None:
     """Insert a line after the last server or at the end of the section, with the indentation of the line before."""
-    number = max(section.servers.values(), default=_find_section_end(lines, section.header_line))
+    number = max(section.line_number_by_server.values(), default=_find_section_end(lines, section.header_line_number))
     previous = lines[number]
-    indent = INDENT if number == section.header_line else previous[: len(previous) - len(previous.lstrip())]
-    newline = "\r\n" if lines[section.header_line].endswith("\r\n") else "\n"
+    indent = INDENT if number == section.header_line_number else previous[: len(previous) - len(previous.lstrip())]
+    newline = "\r\n" if lines[section.header_line_number].endswith("\r\n") else "\n"
     if not lines[number].endswith("\n"):
         lines[number] += newline
     lines.insert(number + 1, f"{indent}{line}{newline}")
@@ -119,9 +121,9 @@ def _parse_sections(lines: Iterable[str]) -> dict[str, Section]:
             case [section, *_] if section in SECTION_KEYWORDS:
                 current = None
             case ["server", name, _, *_] if current:
-                if name in current.servers:
+                if name in current.line_number_by_server:
                     current.read_only_reason = f"server {name} is defined twice in the configuration"
-                current.servers[name] = number
+                current.line_number_by_server[name] = number
             case ["server-template", *_] if current:
                 current.read_only_reason = "servers of a `server-template` have no separate lines"
     return sections

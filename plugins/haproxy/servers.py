@@ -57,7 +57,7 @@ def parse_pool_members(
             else None,
             limit=get_int(row, "slim"),
             **read_counters(row),
-            dynamic=server not in facts.servers if facts else None,
+            dynamic=server not in facts.options_by_server if facts else None,
             written_weight=facts.get_configured_weight(server) if facts else None,
             options=format_options(row, facts, templates[backend], version),
             refuses_deletion=f"{tracker} tracks its health check (`track`)" if tracker else "",

@@ -34,7 +34,7 @@ LISTENER_PATTERN = re.compile(r" 00010000 0001 01 +\d+ (.+?)(?:\.\d+\.tmp)?$", r
 """HAProxy binds to `PATH.PID.tmp` and renames that file."""
 
 
-class StopDetector:
+class ConnectFailureDiagnoser:
     """Reads the host of one HAProxy after a failed connection."""
 
     def __init__(self, runtime: RuntimeApi, config: str, deadline_s: float) -> None:
@@ -69,7 +69,7 @@ class StopDetector:
         argv = ["sh", "-c", INSPECT_SOCKET_SCRIPT, "sh", path, self._config, *tables]
         output = (await shell.run(argv, timeout_s=deadline_s)).stdout
         facts, listeners = set(output.splitlines()), LISTENER_PATTERN.findall(output)
-        configs = [file for process in processes for file in process.get_option("-f")]
+        configs = [file for process in processes for file in process.get_option_values("-f")]
         resolved = await resolve_paths(shell, [path, self._config, *listeners, *configs], deadline_s)
         if resolved[path] in map(resolved.get, listeners):
             return CommandNotSentError(self._describe_listener(facts) or str(failure))
@@ -113,7 +113,7 @@ class StopDetector:
 
 def _uses_config(process: HostProcess, config: str, resolved: Mapping[str, str]) -> bool | None:
     """Whether a process was started with this file or its directory; None: unknown."""
-    files = process.get_option("-f")
+    files = process.get_option_values("-f")
     if process.in_container or not files or any(file not in resolved for file in (config, *files)):
         return None
     return any(resolved[file] in (resolved[config], str(PurePosixPath(resolved[config]).parent)) for file in files)

@@ -41,7 +41,7 @@ def select_old_workers(processes: Sequence[HostProcess], current_pid: int) -> li
         if process.parent_pid == current.parent_pid and current.parent_pid in masters:
             return True
         # `-sf` may name only the last of several old processes, or their master.
-        same_files = process.get_option("-f") == current.get_option("-f")
+        same_files = process.get_option_values("-f") == current.get_option_values("-f")
         is_named = str(process.namespace_pid) in replaced or str(process.parent_pid) in replaced
         return bool(replaced) and (same_files or is_named)
 

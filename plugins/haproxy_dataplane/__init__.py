@@ -9,7 +9,7 @@ from typing import Any
 from console import api
 from plugins._shared.http.api import ApiClient, ApiSettings, describe_error
 from plugins._shared.http.settings import RequestError
-from plugins.haproxy.runtime import check_address, check_name
+from plugins.haproxy.runtime import require_valid_address, require_valid_name
 
 from .model import (
     ApiObject,
@@ -21,7 +21,7 @@ from .model import (
 )
 
 BASE_PATH = ("services", "haproxy")
-WAIT_TIMEOUT_S = 20.0
+APPLY_TIMEOUT_S = 20.0
 """Seconds for a reload, and for the last connection of a server that is deleted."""
 POLL_INTERVAL_S = 0.25
 MAX_WEIGHT = 256
@@ -118,14 +118,18 @@ class DataPlane:
 
     async def add_server(self, backend: str, server: str, *, address: str, weight: int, options: str) -> None:
         """Add a server in maintenance and without a health check; HAProxy is reloaded if necessary."""
-        body = make_server_request_body(check_name(server), check_address(address), _check_weight(weight), options)
+        body = make_server_request_body(
+            require_valid_name(server), require_valid_address(address), _check_weight(weight), options
+        )
         async with self._change_lock:
-            await self._configure("POST", "backends", check_name(backend), "servers", body=body)
+            await self._configure("POST", "backends", require_valid_name(backend), "servers", body=body)
             await self._wait_until(lambda view: bool(_find_entry(view, backend, server)), f"{server} was not added")
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
-        body = make_server_request_body(check_name(server), check_address(address), _check_weight(weight), options)
-        path = (*BASE_PATH, "configuration", "backends", check_name(backend), "servers")
+        body = make_server_request_body(
+            require_valid_name(server), require_valid_address(address), _check_weight(weight), options
+        )
+        path = (*BASE_PATH, "configuration", "backends", require_valid_name(backend), "servers")
         return self._api.format_request("POST", *path, body=body)
 
     async def enable_check(self, backend: str, server: str) -> None:
@@ -148,8 +152,8 @@ class DataPlane:
 
     async def delete_server(self, backend: str, server: str) -> None:
         async with self._change_lock:
-            deadline_s = time.monotonic() + WAIT_TIMEOUT_S
-            while (entry := await self._read_entry(backend, check_name(server))) is not None:
+            deadline_s = time.monotonic() + APPLY_TIMEOUT_S
+            while (entry := await self._read_entry(backend, require_valid_name(server))) is not None:
                 if entry.admin is not api.Admin.MAINT:
                     fix = f"run `maint {server}` before it is deleted"
                     raise api.Refused(f"{self._name}: {server} is not in maintenance: {fix}")
@@ -189,7 +193,7 @@ class DataPlane:
 
     async def _read_config(self, backend: str, server: str, *, strict: bool = True) -> dict[str, Any] | None:
         """The configuration of a server; None if it exists only at run time. Raises Refused if it does not exist."""
-        path = ("configuration", "backends", check_name(backend), "servers", check_name(server))
+        path = ("configuration", "backends", require_valid_name(backend), "servers", require_valid_name(server))
         answer = await self._api.send("GET", *BASE_PATH, *path)
         if answer.ok and isinstance(answer.body, dict):
             return answer.body
@@ -228,19 +232,19 @@ class DataPlane:
 
     async def _wait_until(self, condition: Callable[[api.BalancerView], bool], failure: str) -> None:
         """Wait until the running process matches the configuration, which may need a reload. Raises Unclear."""
-        deadline_s = time.monotonic() + WAIT_TIMEOUT_S
+        deadline_s = time.monotonic() + APPLY_TIMEOUT_S
         while time.monotonic() < deadline_s:
             view = await self.look()
             if view.health is api.Health.UP and condition(view):
                 return
             await asyncio.sleep(POLL_INTERVAL_S)
-        raise api.Unclear(f"{self._name}: the configuration was changed, but {failure} within {WAIT_TIMEOUT_S:g} s")
+        raise api.Unclear(f"{self._name}: the configuration was changed, but {failure} within {APPLY_TIMEOUT_S:g} s")
 
     async def _get(self, *path: str, **query: str) -> Any:
         return await self._api.get(*BASE_PATH, *path, **query)
 
     def _format_request(self, method: str, scope: str, backend: str, server: str, body: object) -> str:
-        path = (*BASE_PATH, scope, "backends", check_name(backend), "servers", check_name(server))
+        path = (*BASE_PATH, scope, "backends", require_valid_name(backend), "servers", require_valid_name(server))
         return self._api.format_request(method, *path, body=body)
 
 

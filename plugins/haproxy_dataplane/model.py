@@ -40,7 +40,7 @@ class BackendSection(Immutable):
         return any(server.get("check") == "enabled" for server in (default, *self.configured_servers.values()))
 
     @property
-    def refusal_reason(self) -> str:
+    def read_only_reason(self) -> str:
         """Why servers and weights cannot be changed at run time; empty: they can."""
         algorithm = str((self.config.get("balance") or {}).get("algorithm", "roundrobin"))
         consistent = (self.config.get("hash_type") or {}).get("method") == "consistent"
@@ -57,8 +57,8 @@ def make_backend(name: str, section: BackendSection) -> Backend:
         options.append("cookie={server}")
     return Backend(
         name=name,
-        refuses_servers=section.refusal_reason,
-        refuses_weights=section.refusal_reason,
+        refuses_servers=section.read_only_reason,
+        refuses_weights=section.read_only_reason,
         options=" ".join(options),
         notes=(RELOAD_NOTE,),
         checks=section.has_checks,

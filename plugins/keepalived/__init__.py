@@ -12,7 +12,7 @@ from plugins._shared.host.sudo import SudoCommand
 from plugins.systemd import SERVICE_STATES
 from plugins.systemd.units import STOP_TIMEOUT_S, UnitSettings
 
-from .data_file import SAFE_LINE_PATTERN, parse_addresses, parse_routers
+from .data_file import NON_SECRET_LINE_PATTERN, parse_addresses, parse_routers
 
 CACHE_TTL_S, FAULT_CACHE_TTL_S = 60.0, 10.0
 """How long the routers and the answers of sudo are reused: each read of them adds lines to the host's log."""
@@ -59,18 +59,18 @@ class Keepalived:
         self._changes = CommandRunner(context, STOP_TIMEOUT_S, sudo=settings.sudo)
         self._read_argvs = (
             ("systemctl", "kill", "--kill-who=main", "--signal=SIGUSR1", settings.unit),
-            ("grep", "-aE", SAFE_LINE_PATTERN, settings.data_file),
+            ("grep", "-aE", NON_SECRET_LINE_PATTERN, settings.data_file),
         )
         self._change_argvs = {
             "stop": ("systemctl", "disable", "--now", settings.unit),
             "start": ("systemctl", "enable", "--now", settings.unit),
         }
-        self._cached: tuple[object, float, api.Failover] | None = None
+        self._cached: tuple[object, float, api.FailoverStatus] | None = None
         """The state of unit and addresses, until when the view is valid for it, and the view."""
         self._allowed_until_s = 0.0
 
-    async def look(self, *, thorough: bool = False) -> api.Failover:
-        view = api.Failover(node=self._commands.node, addresses=self._addresses)
+    async def look(self, *, thorough: bool = False) -> api.FailoverStatus:
+        view = api.FailoverStatus(node=self._commands.node, addresses=self._addresses)
         try:
             output = await self._commands.read(["sh", "-c", READ_STATE_SCRIPT, "sh", self._settings.unit])
             properties = dict(re.findall(r"^(\w+)=(.*)", output, re.MULTILINE))
@@ -112,11 +112,11 @@ class Keepalived:
             raise ReadError(f"unit {unit} is {state}")
         return SERVICE_STATES[state]
 
-    async def _add_details(self, view: api.Failover, properties: dict[str, str]) -> api.Failover:
+    async def _add_details(self, view: api.FailoverStatus, properties: dict[str, str]) -> api.FailoverStatus:
         """Asks sudo first, because it reports a refused command to root. Raises ReadError."""
         if time.monotonic() > self._allowed_until_s:
-            view = replace(view, forbidden=await self._commands.check_sudo(list(self._change_argvs.values())))
-            if await self._commands.check_sudo(self._read_argvs):
+            view = replace(view, forbidden=await self._commands.find_sudo_problem(list(self._change_argvs.values())))
+            if await self._commands.find_sudo_problem(self._read_argvs):
                 reason = "sudo does not allow reading it; `watchkeeper config roles` prints the rules"
                 return replace(view, reason=reason if view.is_running else "", forbidden=view.forbidden or reason)
             self._allowed_until_s = 0.0 if view.forbidden else time.monotonic() + CACHE_TTL_S

@@ -6,7 +6,7 @@ from ipaddress import ip_interface
 
 from console import api
 
-SAFE_LINE_PATTERN = (
+NON_SECRET_LINE_PATTERN = (
     "^((-+<| VRRP (Instance|Sync Group)"
     "| {3}(State|Sync group|Priority|Advert interval|Preempt|Virtual|Tracked)| {5}.+ (dev|weight)) .)"
 )

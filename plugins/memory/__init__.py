@@ -4,7 +4,7 @@ from .balancer import MemoryBalancer, MemoryHealth
 from .disk import MemoryDisk
 from .failover import MemoryFailover
 from .members import MEMBERS, SPARE_MEMBERS
-from .nodes import MemoryHostFacts, MemoryNodeSize, MemoryService, MemoryShells
+from .nodes import MemoryHostFacts, MemoryNodeResizer, MemoryService, MemoryShells
 from .replica_set import MemoryReplicaSet
 from .world import BALANCERS, SERVERS, SPARE_SERVERS, WORLDS_BY_NAME, World, world
 
@@ -38,7 +38,7 @@ PROVIDES = {
     "shell": MemoryShells,
     "facts": MemoryHostFacts,
     "service": MemoryService,
-    "size": MemoryNodeSize,
+    "size": MemoryNodeResizer,
     "disk": MemoryDisk,
     "failover": MemoryFailover,
 }

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from console.api import Admin, BalancerView, HealthView, LineChange, RawDocument, Refused, Unclear
 
 from .views import DRAIN_UNSUPPORTED_REASON, make_balancer_view, make_health_view
-from .world import BACKENDS, Balancer, MemoryPort
+from .world import STICKY_BY_BACKEND, Balancer, MemoryPort
 
 NAME_PATTERN = re.compile(r"[A-Za-z0-9_.:-]+")
 
@@ -54,7 +54,11 @@ class MemoryBalancer(MemoryPort):
         balancer = self.world.balancers[self.name]
         exists = (backend, server) in balancer.admin_states
         duplicate = "Already exists a server with the same name in backend." if exists else ""
-        refusal = "No such backend." if backend not in BACKENDS else balancer.backend_refusals.get(backend, duplicate)
+        refusal = (
+            "No such backend."
+            if backend not in STICKY_BY_BACKEND
+            else balancer.backend_refusals.get(backend, duplicate)
+        )
         command = self.add_server_command(backend, server, address=address, weight=weight, options=options)
         self._send(command, refusal, lambda state: state.add((backend, server), address, weight))
 
@@ -114,13 +118,13 @@ class MemoryBalancer(MemoryPort):
 
     def _send(self, command: str, refusal: str, apply: Callable[[Balancer], None]) -> None:
         balancer = self.world.balancers[self.name]
-        self.world.commands.append(f"{self.name}: {command}")
-        balancer.before_command(command)
+        self.world.command_log.append(f"{self.name}: {command}")
+        balancer.before_command_hook(command)
         if not self.world.is_up(self.name):
             raise Refused(f"cannot send the command to {self.name}: {make_health_view(self.world, self.name).reason}")
         if message := balancer.refusal_reason or refusal:
             raise Refused(f"{self.name}: {message}")
-        if balancer.applies_changes:
+        if balancer.applies_unanswered_changes:
             apply(balancer)
         if balancer.drops_responses:
             raise Unclear(f"'{command}' was sent to {self.name}: the connection was lost")

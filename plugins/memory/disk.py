@@ -14,7 +14,7 @@ class MemoryDisk(MemoryPort):
         return self.world.files[self.name].disk
 
     async def grow(self, layer: api.Layer, size_bytes: int) -> None:
-        self.world.commands.append(self.grow_command(layer, size_bytes))
+        self.world.command_log.append(self.grow_command(layer, size_bytes))
         files = self.world.files[self.name]
         if (found := files.disk.find_layer(layer)) is None:
             raise api.Refused(f"{files.disk.path} is no longer on {layer}")

@@ -14,7 +14,7 @@ DEFAULT_VIRTUAL_ROUTER = VirtualRouter(
 
 
 @dataclass(slots=True)
-class AddressElection:
+class VrrpElection:
     """The rules of VRRP, without its delays."""
 
     routers: dict[str, VirtualRouter] = field(

@@ -9,10 +9,10 @@ from .world import MemoryPort
 class MemoryFailover(MemoryPort):
     """One host's part in the election."""
 
-    async def look(self, *, thorough: bool = False) -> api.Failover:
-        election = self.world.address
+    async def look(self, *, thorough: bool = False) -> api.FailoverStatus:
+        election = self.world.vrrp_election
         runs = self.name not in election.stopped_hosts
-        return api.Failover(
+        return api.FailoverStatus(
             node=self.name,
             state=api.ServiceState.RUNNING if runs else api.ServiceState.STOPPED,
             starts_at_boot=runs,
@@ -22,8 +22,8 @@ class MemoryFailover(MemoryPort):
         )
 
     async def turn(self, verb: api.Verb) -> None:
-        election = self.world.address
-        self.world.commands.append(f"{self.name}: {self.command(verb)}")
+        election = self.world.vrrp_election
+        self.world.command_log.append(f"{self.name}: {self.command(verb)}")
         (election.stopped_hosts.add if verb == "stop" else election.stopped_hosts.discard)(self.name)
         election.find_holders()
 

@@ -18,36 +18,40 @@ class MemoryMaintenance(MemoryPort):
             found = (replace(o, query="") for o in self.world.operations[request.member] if o.id == request.operation)
             return api.Inspection(request=request, operation=next(found, None))
         if request.topic is api.InspectionTopic.BACKUP_LOCK:
-            return api.Inspection(request=request, backup_lock=self._get_lock(request.member))
+            return api.Inspection(request=request, backup_lock_id=self._get_lock(request.member))
         files = self.world.files[request.member]
         return api.Inspection(
-            request=request, data=files.data, oplog=files.oplog, cache=files.cache, certificate=files.certificate
+            request=request,
+            data_directory=files.data_directory,
+            oplog=files.oplog,
+            cache=files.cache,
+            certificate=files.certificate,
         )
 
     async def move_data(self, member: str, directory: api.DataDirectory, *, back: bool) -> None:
-        self.world.commands.append(self.move_data_command(member, directory, back=back))
+        self.world.command_log.append(self.move_data_command(member, directory, back=back))
         files, state = self.world.files[member], api.OldDataState.NONE if back else api.OldDataState.MOVED
-        if directory != files.data.directory:
+        if directory != files.data_directory.directory:
             raise api.Refused(f"{directory.path} is on another host or file system than in the plan")
-        if files.data.old_data is state:
+        if files.data_directory.old_data_state is state:
             return
         if member not in self.world.stopped_nodes or (back and not files.is_empty):
             raise api.Refused(f"{directory.path} is in use, or already has new data")
-        files.data, files.is_empty = replace(files.data, old_data=state), not back
+        files.data_directory, files.is_empty = replace(files.data_directory, old_data_state=state), not back
 
     def move_data_command(self, member: str, directory: api.DataDirectory, *, back: bool) -> str:
         return f"{member}: move the files of {directory.path} {'back' if back else 'aside'}"
 
     async def delete_old_data(self, member: str, directory: api.DataDirectory, moved_at_s: int) -> None:
-        self.world.commands.append(self.delete_old_data_command(member, directory))
+        self.world.command_log.append(self.delete_old_data_command(member, directory))
         files = self.world.files[member]
-        files.data = replace(files.data, old_data=api.OldDataState.NONE)
+        files.data_directory = replace(files.data_directory, old_data_state=api.OldDataState.NONE)
 
     def delete_old_data_command(self, member: str, directory: api.DataDirectory) -> str:
         return f"{member}: delete the old files of {directory.path}"
 
     async def resize_oplog(self, member: str, size_bytes: int | None, hours: float | None) -> None:
-        self.world.commands.append(self.resize_oplog_command(member, size_bytes, hours))
+        self.world.command_log.append(self.resize_oplog_command(member, size_bytes, hours))
         files = self.world.files[member]
         hours = files.oplog.retention_hours if hours is None else hours
         files.oplog = replace(files.oplog, size_bytes=size_bytes or files.oplog.size_bytes, retention_hours=hours)
@@ -55,42 +59,42 @@ class MemoryMaintenance(MemoryPort):
     def resize_oplog_command(self, member: str, size_bytes: int | None, hours: float | None) -> str:
         return f"{member}: replSetResizeOplog"
 
-    async def store_retention(self, member: str, path: str, hours: float | None) -> None:
-        self.world.commands.append(self.store_retention_command(member, path, hours))
+    async def save_oplog_retention(self, member: str, path: str, hours: float | None) -> None:
+        self.world.command_log.append(self.save_oplog_retention_command(member, path, hours))
         files = self.world.files[member]
         files.oplog = replace(files.oplog, configured_retention_hours=hours)
 
-    def store_retention_command(self, member: str, path: str, hours: float | None) -> str:
+    def save_oplog_retention_command(self, member: str, path: str, hours: float | None) -> str:
         return f"{member}: write {hours or 0:g} hours to {path}"
 
-    async def set_cache(self, member: str, size_bytes: int) -> None:
-        self._change_cache(member, self.set_cache_command(member, size_bytes), size_bytes=size_bytes)
+    async def set_cache_size(self, member: str, size_bytes: int) -> None:
+        self._change_cache(member, self.set_cache_size_command(member, size_bytes), size_bytes=size_bytes)
 
-    def set_cache_command(self, member: str, size_bytes: int) -> str:
+    def set_cache_size_command(self, member: str, size_bytes: int) -> str:
         return f"{member}: setParameter cache_size={size_bytes}"
 
-    async def store_cache(self, member: str, size_bytes: int | None) -> None:
-        self._change_cache(member, self.store_cache_command(member, size_bytes), stored_bytes=size_bytes)
+    async def save_cache_size(self, member: str, size_bytes: int | None) -> None:
+        self._change_cache(member, self.save_cache_size_command(member, size_bytes), configured_bytes=size_bytes)
 
-    def store_cache_command(self, member: str, size_bytes: int | None) -> str:
+    def save_cache_size_command(self, member: str, size_bytes: int | None) -> str:
         return f"{member}: write a cache of {size_bytes or 0} bytes to its configuration file"
 
     def _change_cache(self, member: str, command: str, **changes: int | None) -> None:
-        self.world.commands.append(command)
+        self.world.command_log.append(command)
         files = self.world.files[member]
         if files.cache is None or not self.world.is_up(member):
             raise api.Refused(f"the cache of {member} cannot be read")
         files.cache = replace(files.cache, **changes)
 
-    async def set_compatibility(self, series: str) -> None:
-        self.world.commands.append(self.set_compatibility_command(series))
-        self.world.compatibility = series
+    async def set_compatibility_version(self, series: str) -> None:
+        self.world.command_log.append(self.set_compatibility_version_command(series))
+        self.world.compatibility_version = series
 
-    def set_compatibility_command(self, series: str) -> str:
+    def set_compatibility_version_command(self, series: str) -> str:
         return f"setFeatureCompatibilityVersion {series}"
 
     async def rotate_certificates(self, member: str, fingerprint: str) -> None:
-        self.world.commands.append(self.rotate_certificates_command(member))
+        self.world.command_log.append(self.rotate_certificates_command(member))
         files = self.world.files[member]
         if files.certificate.on_disk.fingerprint != fingerprint:
             raise api.Refused(f"{files.certificate.path} on {member} has changed since it was checked")
@@ -103,22 +107,22 @@ class MemoryMaintenance(MemoryPort):
         if not self.world.is_up(member):
             raise api.Refused(f"{member} cannot be read")
         operations = tuple(self.world.operations[member])
-        return api.MemberOperations(member=member, operations=operations, backup_lock=self._get_lock(member))
+        return api.MemberOperations(member=member, operations=operations, backup_lock_id=self._get_lock(member))
 
     async def end_operation(self, member: str, operation: str) -> None:
-        self.world.commands.append(self.end_operation_command(member, operation))
+        self.world.command_log.append(self.end_operation_command(member, operation))
         self.world.operations[member] = [other for other in self.world.operations[member] if other.id != operation]
 
     def end_operation_command(self, member: str, operation: str) -> str:
         return f"{member}: killOp {operation}"
 
     async def release_backup_lock(self, member: str, lock: str) -> None:
-        self.world.commands.append(self.release_backup_lock_command(member))
-        if lock == self.world.lock_id:
-            self.world.locked.discard(member)
+        self.world.command_log.append(self.release_backup_lock_command(member))
+        if lock == self.world.backup_lock_id:
+            self.world.backup_locked_members.discard(member)
 
     def release_backup_lock_command(self, member: str) -> str:
         return f"{member}: fsyncUnlock"
 
     def _get_lock(self, member: str) -> str:
-        return self.world.lock_id if member in self.world.locked else ""
+        return self.world.backup_lock_id if member in self.world.backup_locked_members else ""

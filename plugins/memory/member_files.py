@@ -15,8 +15,10 @@ DEFAULT_DATA_DIRECTORY = api.DataDirectoryInfo(
     primary_data_bytes=2 * GIB,
 )
 DEFAULT_OPLOG = api.OplogInfo(size_bytes=2 * GIB, used_bytes=2 * GIB, config_path="/etc/mongod.conf")
-CACHE = api.CacheFacts(size_bytes=GIB, used_bytes=GIB, is_fixed=True, config_path="/etc/mongod.conf", stored_bytes=GIB)
-DISK = api.DiskFacts(
+DEFAULT_CACHE = api.CacheFacts(
+    size_bytes=GIB, used_bytes=GIB, is_size_explicit=True, config_path="/etc/mongod.conf", configured_bytes=GIB
+)
+DEFAULT_DISK = api.DiskFacts(
     path=DEFAULT_DATA_DIRECTORY.directory.path,
     layers=(
         api.LayerSize(api.Layer(api.LayerKind.DISK, "/dev/vdb"), 100 * GIB),
@@ -38,11 +40,11 @@ class MemberFiles:
     """At first, the member has a new certificate that it has not loaded yet."""
 
     version: str = "memory"
-    data: api.DataDirectoryInfo = DEFAULT_DATA_DIRECTORY
+    data_directory: api.DataDirectoryInfo = DEFAULT_DATA_DIRECTORY
     is_empty: bool = False
     """Its next start begins an initial sync."""
     oplog: api.OplogInfo = DEFAULT_OPLOG
     cache: api.CacheFacts | None = None
     """None: its size plugin sets the cache."""
-    disk: api.DiskFacts = DISK
+    disk: api.DiskFacts = DEFAULT_DISK
     certificate: api.CertificateInfo = RENEWED_CERTIFICATE

@@ -57,15 +57,15 @@ class ReplicaSetState:
         default_factory=lambda: {name: make_empty_spare(name) for name in SPARE_MEMBERS}
     )
     files: defaultdict[str, MemberFiles] = field(default_factory=lambda: defaultdict(MemberFiles))
-    compatibility: str = "memory"
+    compatibility_version: str = "memory"
     sync_duration_s: float = 0.05
     """Duration of an initial sync in seconds; if infinite, it never ends."""
     syncing_members: set[str] = field(default_factory=set)
     stale_members: set[str] = field(default_factory=set)
     """Members too stale for any oplog: they vote, but never catch up."""
-    locked: set[str] = field(default_factory=set)
+    backup_locked_members: set[str] = field(default_factory=set)
     """Members that are locked for a backup."""
-    lock_id: str = "first backup"
+    backup_lock_id: str = "first backup"
     operations: defaultdict[str, list[RunningOperation]] = field(default_factory=lambda: defaultdict(list))
     commit_wait_s: float = 0.0
     """How long the oldest write has waited for a majority."""
@@ -78,7 +78,7 @@ class ReplicaSetState:
     reconfig_refusal: str = ""
     """The error for every reconfiguration; empty: none."""
     drops_reconfig_responses: bool = False
-    applies_reconfig: bool = True
+    applies_unanswered_reconfig: bool = True
     """Whether a reconfiguration is carried out although its answer is lost."""
     primary: str | None = "db1"
     term: int = 1
@@ -151,7 +151,7 @@ class ReplicaSetState:
 
     def drop_reconfig_responses(self, *, applied: bool) -> None:
         """Lose all answers to reconfigurations and freezes from now on, whether they are carried out or not."""
-        self.drops_reconfig_responses, self.applies_reconfig = True, applied
+        self.drops_reconfig_responses, self.applies_unanswered_reconfig = True, applied
 
     @property
     def has_majority(self) -> bool:

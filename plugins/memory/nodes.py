@@ -22,7 +22,7 @@ class MemoryService(MemoryPort):
         return api.ServiceView(node=self.name, state=api.ServiceState.STOPPED if stopped else api.ServiceState.RUNNING)
 
     async def turn(self, verb: api.Verb) -> None:
-        self.world.commands.append(f"{self.name}: {self.command(verb)}")
+        self.world.command_log.append(f"{self.name}: {self.command(verb)}")
         await asyncio.sleep(self.world.service_delay_s)
         if verb == "start" and self.name in self.world.unstartable_nodes:
             raise api.Refused(f"{self.name}: job failed, see its log")
@@ -32,8 +32,8 @@ class MemoryService(MemoryPort):
         elif verb == "start" and self.name in self.world.stopped_nodes:
             self.world.stopped_nodes.discard(self.name)
             files = self.world.files[self.name]
-            if files.cache and files.cache.stored_bytes:
-                files.cache = replace(files.cache, size_bytes=files.cache.stored_bytes)
+            if files.cache and files.cache.configured_bytes:
+                files.cache = replace(files.cache, size_bytes=files.cache.configured_bytes)
             self.world.revive(self.name)
             if self.name in self.world.balancers:
                 self.world.reload(self.name)
@@ -42,7 +42,7 @@ class MemoryService(MemoryPort):
         """It is always allowed."""
 
     async def reload(self) -> None:
-        self.world.commands.append(f"{self.name}: {self.reload_command()}")
+        self.world.command_log.append(f"{self.name}: {self.reload_command()}")
         self.world.reload(self.name)
 
     def reload_command(self) -> str:
@@ -50,7 +50,7 @@ class MemoryService(MemoryPort):
 
     async def log(self, lines: int) -> str:
         """One line for each command run on the node."""
-        return "\n".join(line for line in self.world.commands if line.startswith(f"{self.name}: "))
+        return "\n".join(line for line in self.world.command_log if line.startswith(f"{self.name}: "))
 
     def log_command(self, lines: int) -> str:
         return f"log {lines} {self.name}"
@@ -59,7 +59,7 @@ class MemoryService(MemoryPort):
         return f"systemctl {verb} {self.name}"
 
 
-class MemoryNodeSize(MemoryPort):
+class MemoryNodeResizer(MemoryPort):
     """The size of one node."""
 
     async def look(self) -> api.SizeView:
@@ -68,7 +68,7 @@ class MemoryNodeSize(MemoryPort):
         )
 
     async def resize(self, size: api.Size) -> None:
-        self.world.commands.append(f"{self.name}: {self.resize_command(size)}")
+        self.world.command_log.append(f"{self.name}: {self.resize_command(size)}")
         if self.name in self.world.nodes_ignoring_resize:
             return
         self.world.sizes[self.name] = replace(self._size, **size.known)

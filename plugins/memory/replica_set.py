@@ -59,7 +59,7 @@ class MemoryReplicaSet(MemoryMaintenance):
     ) -> None:
         """Step down as MongoDB does: refused without a caught-up candidate, else a new Primary in the next term."""
         world = self.world
-        world.commands.append(self.step_down_command(address, period_s=period_s, catch_up_s=catch_up_s))
+        world.command_log.append(self.step_down_command(address, period_s=period_s, catch_up_s=catch_up_s))
         if world.primary is None or (to_member_address(world.primary), world.term) != (address, term):
             raise Refused(f"{address} is no longer Primary")
         successor = world.find_successor(world.primary, catch_up_s)
@@ -86,7 +86,7 @@ class MemoryReplicaSet(MemoryMaintenance):
     ) -> None:
         """Reconfigure as MongoDB does; refused without a majority, an electable Primary or the expected members."""
         world = self.world
-        world.commands.append(self.reconfigure_command(before, after))
+        world.command_log.append(self.reconfigure_command(before, after))
         if world.primary is None:
             raise Refused("the replica set has no Primary, and only a Primary can change the configuration")
         if term not in (None, world.term):
@@ -101,7 +101,7 @@ class MemoryReplicaSet(MemoryMaintenance):
             )
         if not primary.priority:
             raise Refused("the current Primary is not electable in the new configuration")
-        if message := check_reconfig(world.config, target, explicit=bool(world.write_concern)):
+        if message := find_reconfig_error(world.config, target, explicit=bool(world.write_concern)):
             raise Refused(f"MongoDB refused: {message}")
         self._configure(target)
 
@@ -110,7 +110,7 @@ class MemoryReplicaSet(MemoryMaintenance):
 
     async def force_reconfigure(self, address: str, before: MemberConfigs, after: MemberConfigs) -> None:
         world = self.world
-        world.commands.append(self.force_reconfigure_command(address, before, after))
+        world.command_log.append(self.force_reconfigure_command(address, before, after))
         if not world.is_up(to_member_name(address)):
             raise Refused(f"cannot read the configuration from {address}")
         if world.primary:
@@ -125,12 +125,12 @@ class MemoryReplicaSet(MemoryMaintenance):
     async def freeze(self, address: str, seconds: int) -> None:
         """Freeze a member; a simulated freeze never expires."""
         world, name = self.world, to_member_name(address)
-        world.commands.append(self.freeze_command(address, seconds))
+        world.command_log.append(self.freeze_command(address, seconds))
         if name == world.primary:
             raise Refused(f"{address} is Primary or a candidate in an election")
         if not world.is_up(name):
             raise Unclear(f"the connection to {address} was lost after the command was sent")
-        if world.applies_reconfig:
+        if world.applies_unanswered_reconfig:
             world.freeze_seconds_by_member.pop(name, None)
             world.freeze_seconds_by_member |= {name: seconds} if seconds else {}
         self._raise_if_answer_lost(address)
@@ -144,7 +144,7 @@ class MemoryReplicaSet(MemoryMaintenance):
         return to_do(before, after, self.world.config, thorough=thorough)
 
     def _configure(self, members: MemberConfigs) -> None:
-        if self.world.applies_reconfig:
+        if self.world.applies_unanswered_reconfig:
             self.world.configure(members)
         self._raise_if_answer_lost("the Primary")
 
@@ -153,7 +153,7 @@ class MemoryReplicaSet(MemoryMaintenance):
             raise Unclear(f"the connection to {peer} was lost after it was sent")
 
 
-def check_reconfig(current: Sequence[MemberConfig], target: Sequence[MemberConfig], *, explicit: bool) -> str:
+def find_reconfig_error(current: Sequence[MemberConfig], target: Sequence[MemberConfig], *, explicit: bool) -> str:
     """The error of MongoDB; empty if it accepts the configuration. `explicit`: a default write concern has been set."""
     known = {member.address for member in current}
     # A new voting member gets its vote after the initial sync, through an automatic reconfiguration.

@@ -5,7 +5,7 @@ from msgspec.structs import replace
 from console import api
 
 from .members import to_member_address
-from .world import BACKENDS, SERVER_OPTIONS, BackendServerKey, Balancer, World, parse_weight
+from .world import SERVER_OPTIONS, STICKY_BY_BACKEND, BackendServerKey, Balancer, World, parse_weight
 
 GIB = 2**30
 DRAIN_UNSUPPORTED_REASON = "drain is not supported"
@@ -44,8 +44,8 @@ def make_balancer_view(world: World, name: str) -> api.BalancerView:
         version="memory",
         process_id=balancer.process_id,
         writable=True,
-        backends=tuple(BACKENDS),
-        pools=tuple(_make_backend(balancer, backend) for backend in BACKENDS),
+        backends=tuple(STICKY_BY_BACKEND),
+        pools=tuple(_make_backend(balancer, backend) for backend in STICKY_BY_BACKEND),
         servers=tuple(_make_pool_member(world, name, balancer, entry) for entry in balancer.admin_states),
     )
 
@@ -72,7 +72,7 @@ def make_member_view(world: World, name: str) -> api.MemberView:
             believes_primary=primary,
             term=world.term,
             version=world.files[name].version,
-            compatibility=world.compatibility,
+            compatibility=world.compatibility_version,
             config_version=world.config_version,
             progress=api.SyncProgress(copied_bytes=GIB, total_bytes=2 * GIB) if name in world.syncing_members else None,
             oplog_window_s=86_400.0,
@@ -86,7 +86,7 @@ def make_member_view(world: World, name: str) -> api.MemberView:
             election_at=world.elected_at if is_primary else None,
             process_id=name,
             too_stale=name in world.stale_members,
-            backup_lock=name in world.locked,
+            backup_lock=name in world.backup_locked_members,
             index_builds=world.index_builds,
         ),
         set_name="rs0",
@@ -178,7 +178,7 @@ def _make_pool_member(world: World, name: str, balancer: Balancer, entry: Backen
         requests=None if maint_only else 120 + balancer.requests[entry],
         errors=None if maint_only else balancer.errors[entry] + failed,
         address=balancer.addresses[entry],
-        sticky=BACKENDS[backend],
+        sticky=STICKY_BY_BACKEND[backend],
         checked=checked,
         check_reads_body=True,
         dynamic=entry not in balancer.config_lines and not maint_only,

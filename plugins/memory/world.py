@@ -9,11 +9,11 @@ import msgspec
 from console.api import Admin, Context, RawDocument, Size
 from plugins._shared.text import format_json
 
-from .election import AddressElection
+from .election import VrrpElection
 from .lease import LeaseStore
 from .members import ReplicaSetState
 
-BACKENDS = {"app": False, "web": True}
+STICKY_BY_BACKEND = {"app": False, "web": True}
 """Whether clients stick to a server, by backend."""
 SERVERS = ("app1", "app2", "app3")
 SPARE_SERVERS = ("app4",)
@@ -24,7 +24,7 @@ SERVER_OPTIONS = "check inter 500ms fall 2 rise 2"
 
 BackendServerKey = tuple[str, str]
 """(backend, server)."""
-BACKEND_SERVER_KEYS = tuple((backend, server) for backend in BACKENDS for server in SERVERS)
+BACKEND_SERVER_KEYS = tuple((backend, server) for backend in STICKY_BY_BACKEND for server in SERVERS)
 
 
 @dataclass(slots=True)
@@ -49,7 +49,7 @@ class Balancer:
     """The servers with a health check."""
     failing_servers: set[str] = field(default_factory=set)
     """Servers that fail requests although their health checks pass."""
-    before_command: Callable[[str], None] = lambda command: None
+    before_command_hook: Callable[[str], None] = lambda command: None
     """Called with every command before it runs; may refuse it, or cause a fault at that moment."""
     backend_refusals: dict[str, str] = field(default_factory=dict)
     """Why a backend accepts no changes of servers and weights."""
@@ -67,7 +67,7 @@ class Balancer:
     refusal_reason: str = ""
     """The error for every change; empty: none."""
     drops_responses: bool = False
-    applies_changes: bool = True
+    applies_unanswered_changes: bool = True
     """Whether a change is carried out although its answer is lost."""
 
     def add(self, entry: BackendServerKey, address: str, weight: int) -> None:
@@ -88,7 +88,7 @@ class World(ReplicaSetState):
     """Three application servers, two load balancers with two backends, three members; tests may change all fields."""
 
     balancers: dict[str, Balancer] = field(default_factory=lambda: {name: Balancer() for name in BALANCERS})
-    address: AddressElection = field(default_factory=AddressElection)
+    vrrp_election: VrrpElection = field(default_factory=VrrpElection)
     latency_ms: dict[str, float] = field(default_factory=dict)
     """Latency of the health checks of a server in ms, if not 3 ms."""
     stopped_nodes: set[str] = field(default_factory=set)
@@ -102,7 +102,7 @@ class World(ReplicaSetState):
     resizes_live: bool = False
     used_memory_bytes: int = 2**30
     lease_store: LeaseStore = field(default_factory=LeaseStore)
-    commands: list[str] = field(default_factory=list)
+    command_log: list[str] = field(default_factory=list)
     """All requested changes, in order."""
 
     def set_sessions(self, server: str, count: int) -> None:
@@ -125,7 +125,7 @@ class World(ReplicaSetState):
     def drop_responses(self, balancer: str, *, applied: bool) -> None:
         """Lose all answers to changes from now on, whether they are carried out or not."""
         self.balancers[balancer].drops_responses = True
-        self.balancers[balancer].applies_changes = applied
+        self.balancers[balancer].applies_unanswered_changes = applied
 
     def reload(self, balancer: str) -> None:
         """Restart the load balancer: a new process without the changes made at run time."""

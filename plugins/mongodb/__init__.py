@@ -74,7 +74,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
             partial(format_write_grant, self._users.operator_login, self._uri.options),
         )
         if settings.operator is None:
-            self.lease.read_as_monitoring_user(partial(self._users.connect_as_monitor, login=True))
+            self.lease.set_read_only_client_factory(partial(self._users.connect_as_monitor, login=True))
 
     async def follow(self) -> AsyncIterator[api.MemberView]:
         queue: asyncio.Queue[api.MemberView] = asyncio.Queue()
@@ -256,7 +256,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         self._start()
         await wait_for_tunnel(self._tunnel, self._addresses)
         logins = self._users.monitor_login, self._users.operator_login
-        await asyncio.gather(*map(self._users.find_database, logins))
+        await asyncio.gather(*map(self._users.detect_auth_database, logins))
         roles = make_replica_set_permission(use, *logins, self._uri.options, await self._users.has_access_control())
         maintenance = await list_host_permissions(self._access.context) if use is api.Use.ADMINISTRATOR else []
         return (roles, *await self._logs.list_permissions(), *maintenance)

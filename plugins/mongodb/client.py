@@ -93,7 +93,7 @@ class Login(Immutable, kw_only=True):
     certificate_key_file: str = ""
     """The certificate and key of this user, instead of those in the URI."""
     auth_databases: list[str] | None = None
-    """Where the user may be, if the URI leaves that open. The first is used; `find_database` removes the wrong ones."""
+    """Where the user may be, if the URI leaves that open. The first is used; `detect_auth_database` removes others."""
 
     def with_fallback_db(self, database: str, options: ClientOptions) -> "Login":
         """The login whose user may be in the database of the URI's path, if it is not in `admin`."""
@@ -103,7 +103,7 @@ class Login(Immutable, kw_only=True):
             return self
         return replace(self, auth_databases=["admin", database])
 
-    async def find_database(self, address: str, options: ClientOptions, timeout_s: float) -> None:
+    async def detect_auth_database(self, address: str, options: ClientOptions, timeout_s: float) -> None:
         """Try the possible databases on a member, unless the right one is known."""
         with suppress(*DRIVER_ERRORS):
             await self.try_auth_databases(lambda login: make_read_client(address, options, login, timeout_s))
@@ -146,7 +146,7 @@ class Login(Immutable, kw_only=True):
             merged["password"] = self.password.reveal()
         return merged
 
-    def get_database(self, options: ClientOptions) -> str:
+    def get_auth_database(self, options: ClientOptions) -> str:
         merged = self.apply_to_options(options)
         is_external = merged.get("authmechanism") in EXTERNAL_MECHANISMS
         return "$external" if is_external else str(merged.get("authsource", "admin"))

@@ -8,7 +8,7 @@ from console.api import MemberConfig
 
 Document = Mapping[str, Any]
 
-NON_OPTION_FIELDS = {"host", "votes", "priority", "newlyAdded"}
+CORE_MEMBER_FIELDS = {"host", "votes", "priority", "newlyAdded"}
 """Fields that `MemberConfig` stores separately; all others are in its `options`."""
 MEMBER_DEFAULTS: Document = {
     "arbiterOnly": False,
@@ -69,7 +69,7 @@ def _parse_member(member: Document) -> MemberConfig:
 def _format_options(member: Document) -> Iterator[str]:
     """`name=value` for each value that is not the default; `name.key=value` for nested values."""
     for name, value in sorted(member.items()):
-        if name in NON_OPTION_FIELDS or value == MEMBER_DEFAULTS.get(name):
+        if name in CORE_MEMBER_FIELDS or value == MEMBER_DEFAULTS.get(name):
             continue
         if isinstance(value, Mapping):
             yield from (f"{name}.{key}={json.dumps(inner, default=str)}" for key, inner in sorted(value.items()))

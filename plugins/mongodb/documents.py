@@ -29,15 +29,15 @@ class MemberReadings(api.Immutable, kw_only=True):
     config: Document | None = None
     ping_ms: float | None = None
     version: str = ""
-    measurements: api.Member = api.Member(name="", address="")
+    measured_member: api.Member = api.Member(name="", address="")
     """The member with only the values from `measurements`."""
     replica_set: api.ReplicaSetFacts = api.ReplicaSetFacts()
     write_concern: api.WriteConcern | None = None
-    may_change_replica_set: bool | None = None
+    may_step_down: bool | None = None
     """Whether the operator's user may change the replica set."""
     may_reconfigure: bool = True
     """False if that user may not change the configuration."""
-    access_control: bool | None = None
+    has_access_control: bool | None = None
     awaits_config: bool = False
     """It has never had a configuration, as its error to replSetGetStatus shows."""
 
@@ -57,8 +57,8 @@ def make_member_view(facts: MemberReadings) -> api.MemberView:
         heartbeat_s=settings.get("heartbeatIntervalMillis", 2000) / 1000,
         election_timeout_s=settings.get("electionTimeoutMillis", 10000) / 1000,
         operable=_may_change(facts),
-        configurable=facts.access_control is False or facts.may_reconfigure,
-        access_control=facts.access_control,
+        configurable=facts.has_access_control is False or facts.may_reconfigure,
+        access_control=facts.has_access_control,
         write_concern=_with_mode(facts.write_concern, settings),
         facts=replace(
             facts.replica_set, is_chaining_allowed=bool(settings.get("chainingAllowed", True)) if config else None
@@ -154,9 +154,9 @@ def _with_mode(default: api.WriteConcern | None, settings: Document) -> api.Writ
 
 def _may_change(facts: MemberReadings) -> bool | None:
     """Whether this console can change the replica set: it has no access control, or the operator's user may do it."""
-    if facts.access_control is False:
+    if facts.has_access_control is False:
         return True
-    return None if facts.access_control is None and not facts.may_change_replica_set else facts.may_change_replica_set
+    return None if facts.has_access_control is None and not facts.may_step_down else facts.may_step_down
 
 
 def _make_member(facts: MemberReadings, status: Document, members: tuple[api.PeerView, ...]) -> api.Member:
@@ -164,7 +164,7 @@ def _make_member(facts: MemberReadings, status: Document, members: tuple[api.Pee
     terms = [term for term in (_to_int(status.get("term")), get_term(hello)) if term is not None]
     state = _parse_state(hello, own, facts.awaits_config)
     return replace(
-        facts.measurements,
+        facts.measured_member,
         address=_get_own_address(facts, status),
         state=state,
         health=api.Health.UP,

@@ -13,26 +13,26 @@ from .client import Client
 from .configuration import Document
 from .lease import DATABASE
 
-SLOW_FIRST_COMMIT = timedelta(seconds=1)
+SLOW_COMMIT_THRESHOLD = timedelta(seconds=1)
 MAX_WAIT_FOR_FIRST_WRITE = timedelta(seconds=5)
 """If no client writes within this time, none was waiting."""
-OWN_NAMESPACES = re.compile(rf"^({DATABASE}|config|admin\.system)\.")
+INTERNAL_NAMESPACE_PATTERN = re.compile(rf"^({DATABASE}|config|admin\.system)\.")
 
 
 def get_slow_commit_time(metrics: Document) -> datetime | None:
     """When the first entry of the term was committed, if that took long."""
     start, commit = metrics.get("newTermStartDate"), metrics.get("wMajorityWriteAvailabilityDate")
-    return commit if start and commit and commit - start >= SLOW_FIRST_COMMIT else None
+    return commit if start and commit and commit - start >= SLOW_COMMIT_THRESHOLD else None
 
 
 async def read_first_write(client: Client, metrics: Document, committed_at: datetime) -> Document | None:
     """Its `ts` and `wall`; only entries of these few seconds are read."""
     start, end = Timestamp(metrics["newTermStartDate"], 0), Timestamp(committed_at + MAX_WAIT_FOR_FIRST_WRITE, 0)
-    query = {"ts": {"$gte": start, "$lte": end}, "op": {"$ne": "n"}, "ns": {"$not": OWN_NAMESPACES}}
+    query = {"ts": {"$gte": start, "$lte": end}, "op": {"$ne": "n"}, "ns": {"$not": INTERNAL_NAMESPACE_PATTERN}}
     return await client["local"]["oplog.rs"].find_one(query, {"ts": 1, "wall": 1})
 
 
-async def measure_client_delay(client: Client, status: Document, previous: Document) -> timedelta | None:
+async def measure_commit_ack_delay(client: Client, status: Document, previous: Document) -> timedelta | None:
     """How long after the first commit it was acknowledged, if that happened between these two answers."""
     metrics, now = status["electionCandidateMetrics"], status["date"]
     committed_at = get_slow_commit_time(metrics)

@@ -24,16 +24,16 @@ from .configuration import Document
 from .documents import get_term, is_writable
 from .errors import DRIVER_ERRORS, convert_step_down_error
 
-PREPARE_TIMEOUT_S = 6.0
+SYNC_SWITCH_TIMEOUT_S = 6.0
 """Seconds for preparing all members; after that the step-down is sent in any case."""
-PREPARE_ALL_TIMEOUT_S = 3.0
+MAJORITY_FALLBACK_DELAY_S = 3.0
 """Seconds after which only as many members are prepared as a majority needs; before that, all of them."""
 MAX_ATTEMPTS = 4
 """Attempts per member: one made while no member is ahead costs a second, and the next one succeeds."""
 RETRY_DELAY_S = 1.2
 """Seconds to wait for a member without progress: it may be in its one-second pause."""
 POLL_INTERVAL_S = 0.03
-SYNC_SOURCE_DELAY_S = 0.1
+SYNC_SOURCE_SETTLE_TIME_S = 0.1
 """Seconds until a new source is final: a member reports it some ms before it may reject it as not ahead."""
 CATCH_UP_WAIT_S = 0.15
 """Seconds within which a member that replicates has applied the Primary's last write."""
@@ -88,14 +88,14 @@ async def prepare_sync_sources(primary: Client, followers: Sequence[Follower]) -
     Members that a majority does not need are paused when this returns, until the Primary has stepped down.
     """
     start_s = time.monotonic()
-    deadline_s = start_s + PREPARE_TIMEOUT_S
+    deadline_s = start_s + SYNC_SWITCH_TIMEOUT_S
     with suppress(*DRIVER_ERRORS):
         needed = min(len(followers), await _read_write_majority(primary))
         while needed and time.monotonic() < deadline_s:
             unready = await _list_unready(primary, followers)
             chosen = _choose_next(followers, unready)
             ready = [follower for follower in followers if follower not in unready]
-            if len(ready) >= needed and (chosen is None or time.monotonic() - start_s > PREPARE_ALL_TIMEOUT_S):
+            if len(ready) >= needed and (chosen is None or time.monotonic() - start_s > MAJORITY_FALLBACK_DELAY_S):
                 await _pause_chained(primary, ready, needed)
                 return
             # One at a time: a member may pause for a second, and the majority must continue to replicate.
@@ -171,7 +171,7 @@ async def _read_write_majority(primary: Client) -> int:
 async def _list_unready(primary: Client, followers: Sequence[Follower]) -> list[Follower]:
     """Members that did not report their source twice, or have not applied the Primary's last write in time."""
     before = await asyncio.gather(*(follower.read_status() for follower in followers))
-    await asyncio.sleep(SYNC_SOURCE_DELAY_S)
+    await asyncio.sleep(SYNC_SOURCE_SETTLE_TIME_S)
     last_write = _get_applied_optime(await primary.admin.command("replSetGetStatus"))
     await asyncio.sleep(CATCH_UP_WAIT_S)
     after = await asyncio.gather(*(follower.read_status() for follower in followers))

@@ -55,7 +55,7 @@ async def _read_last_committed(client: Client, status: Document, term: int) -> O
     """A Primary without a majority goes on writing to its oplog for some seconds, but acknowledges nothing."""
     position = _get_metrics(status, term).get("lastCommittedOpTimeAtElection", {}).get("ts")
     entry = await read_entry(client, position) if position and position.time else None
-    return entry if entry and entry.position == position else None
+    return entry if entry and entry.timestamp == position else None
 
 
 async def _extend_to_first_write(client: Client, election: PastElection, source: TimedStatus) -> PastElection:
@@ -72,12 +72,14 @@ def reconstruct_election(
 ) -> PastElection:
     """The election between two entries of the oplog of `source`."""
     metrics = _get_metrics(source.document, first.term)
-    reason, stopped_at = metrics.get("lastElectionReason"), last.at
+    reason, stopped_at = metrics.get("lastElectionReason"), last.wall_time
     if last.is_noop and reason in (*PLANNED_ELECTION_REASONS, ELECTION_TIMEOUT_REASON):
         # Nobody wrote: the Primary may have worked until its next periodic entry was due.
         wait = timedelta(milliseconds=metrics["electionTimeoutMillis"] if reason == ELECTION_TIMEOUT_REASON else 0)
-        stopped_at = min(max(last.at, metrics["lastElectionDate"] - wait), last.at + timedelta(seconds=10))
-    resumed_at = metrics.get("wMajorityWriteAvailabilityDate", first.at)
+        stopped_at = min(
+            max(last.wall_time, metrics["lastElectionDate"] - wait), last.wall_time + timedelta(seconds=10)
+        )
+    resumed_at = metrics.get("wMajorityWriteAvailabilityDate", first.wall_time)
     votes = {_find_self(s.document)["name"]: _get_metrics(s.document, first.term, "Participant") for s in statuses}
     winner_ids = [
         _find_self(source.document)["_id"] if metrics else None,
@@ -109,13 +111,15 @@ def reconstruct_member_histories(statuses: Sequence[TimedStatus]) -> Iterator[Me
         for entry in status.document["members"]:
             reports.setdefault(str(entry["name"]), []).append((status, entry))
     for address, seen in reports.items():
-        started_at = next((status.subtract(entry["uptime"]) for status, entry in seen if entry.get("self")), None)
+        started_at = next(
+            (status.get_time_before(entry["uptime"]) for status, entry in seen if entry.get("self")), None
+        )
         contacts = [(status, entry["uptime"]) for status, entry in seen if entry["health"] and not entry.get("self")]
         returned_at = lost_at = None
         if contacts:
             status, contact_s = max(contacts, key=lambda contact: contact[1])
             if _find_self(status.document)["uptime"] - contact_s > STARTUP_CONTACT_WINDOW_S:
-                returned_at = status.subtract(contact_s)
+                returned_at = status.get_time_before(contact_s)
         elif started_at is None:
             lost_at = max(
                 filter(None, (s.to_local_clock(entry.get("lastHeartbeatRecv")) for s, entry in seen)), default=None

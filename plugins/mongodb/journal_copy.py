@@ -100,7 +100,7 @@ class MongoJournalCopy:
     def _connect(self, login: Login) -> Client:
         credentials: dict[str, Any] = {}
         if login.username:
-            credentials = {"username": login.username, "authSource": login.get_database(self._options)}
+            credentials = {"username": login.username, "authSource": login.get_auth_database(self._options)}
         if login.password:
             credentials["password"] = login.password.reveal()
         timeout_ms = int(self._settings.deadline_s * 1000)

@@ -83,7 +83,7 @@ class MongoLease:
         self._own_rid = ""
         """The request ID of the newest lease granted to this console."""
 
-    def read_as_monitoring_user(self, connect: Callable[[str], Client]) -> None:
+    def set_read_only_client_factory(self, connect: Callable[[str], Client]) -> None:
         """Without an operator's user, the monitoring user can still show what other consoles do."""
 
         async def connect_reader(address: str) -> Client:

@@ -11,35 +11,35 @@ from console.api import Connections, MemberState, Rollback
 from .client import Client
 from .configuration import Document
 from .documents import compute_oplog_window_s, estimate_full_oplog_window_s, is_writable, parse_write_concern
-from .first_write import measure_client_delay
+from .first_write import measure_commit_ack_delay
 from .log import find_last_rollback
 from .peers import parse_peers
-from .scheduler import URGENT_INTERVAL_S, Measurement, MeasurementResults
+from .scheduler import URGENT_MEASURE_INTERVAL_S, Measurement, MeasurementResults
 
 MeasureFunction = Callable[[Client, MeasurementResults], Awaitable[None]]
 
 OLDEST_FIRST, NEWEST_FIRST = 1, -1
 SECONDARY_STATE = 2
 FIRST_ROLLBACK_ID = 1
-NORMAL_COMMIT_WAIT_S = 1.0
+MIN_REPORTED_COMMIT_WAIT_S = 1.0
 """A shorter wait for a majority is reported as none."""
 MAX_COMMIT_POINT_STALL = timedelta(seconds=2.5)
 EXCLUDED_STATUS_SECTIONS = dict.fromkeys(
     ("locks", "opLatencies", "tcmalloc", "network", "opcounters", "transactions", "queues"), 0
 )
 EXCLUDED_METRICS = dict.fromkeys(("commands", "aggStageCounters", "operatorCounters", "query"), False)
-STATUS_SECTIONS_WITH_LIMITS = ("connections", "security", "defaultRWConcern", "$clusterTime")
+CONNECTION_LIMIT_SECTIONS = ("connections", "security", "defaultRWConcern", "$clusterTime")
 
 MEASUREMENTS: list[Measurement] = []
 """In the order in which they are taken: those that a locked member may not answer come last."""
 
 
-def measurement(
+def register_measurement(
     subject: str,
     *,
     max_age_s: float = 10.0,
     is_urgent: Callable[[MeasurementResults], bool] | None = None,
-    urgent_interval_s: float = URGENT_INTERVAL_S,
+    urgent_interval_s: float = URGENT_MEASURE_INTERVAL_S,
 ) -> Callable[[MeasureFunction], MeasureFunction]:
     """Declare a measurement: it is taken once a minute, and every `urgent_interval_s` while `is_urgent` is true."""
 
@@ -65,14 +65,14 @@ def _may_be_locked(results: MeasurementResults) -> bool:
     )
 
 
-@measurement("backup lock", max_age_s=0.0, is_urgent=_may_be_locked)
+@register_measurement("backup lock", max_age_s=0.0, is_urgent=_may_be_locked)
 async def read_backup_lock(client: Client, results: MeasurementResults) -> None:
     """With `$ownOps` the command needs no privilege, and still reports the lock."""
     answer = await client.admin.command({"currentOp": 1, "$ownOps": True, "opid": -1})
     results.update(backup_lock=bool(answer.get("fsyncLock")))
 
 
-@measurement("cache size")
+@register_measurement("cache size")
 async def read_server_status(client: Client, results: MeasurementResults) -> None:
     """The large answer, parts of which later measurements use."""
     status = await client.admin.command({"serverStatus": 1, **EXCLUDED_STATUS_SECTIONS, "metrics": EXCLUDED_METRICS})
@@ -86,11 +86,11 @@ def _are_limits_urgent(results: MeasurementResults) -> bool:
     return is_writable(results.hello) or expires or (connections is not None and connections.is_near_limit)
 
 
-@measurement("connections and certificate", max_age_s=1.0, is_urgent=_are_limits_urgent)
+@register_measurement("connections and certificate", max_age_s=1.0, is_urgent=_are_limits_urgent)
 async def read_connection_limits(client: Client, results: MeasurementResults) -> None:
     """What keeps new clients out. Other sections can only be left out by name; they are 100 kB."""
     sections = (name for name, value in results.server_status.items() if isinstance(value, dict))
-    unwanted = {name: 0 for name in sections if name not in STATUS_SECTIONS_WITH_LIMITS}
+    unwanted = {name: 0 for name in sections if name not in CONNECTION_LIMIT_SECTIONS}
     status = await client.admin.command({"serverStatus": 1, **EXCLUDED_STATUS_SECTIONS, **unwanted})
     used, available = int(status["connections"]["current"]), int(status["connections"]["available"])
     rejected = status["connections"].get("rejected", 0)
@@ -111,12 +111,14 @@ def _find_commit_point(results: MeasurementResults) -> tuple[Timestamp, datetime
     copies = sorted((m["optime"]["ts"], m["optimeDate"]) for m in status["members"] if "optime" in m and m["health"])
     if isinstance(w, int) and status["writeMajorityCount"] < w <= len(copies):
         heartbeat_s = status["heartbeatIntervalMillis"] / 1000  # the copies are known only from heartbeats
-        return *copies[-w], NORMAL_COMMIT_WAIT_S + heartbeat_s
+        return *copies[-w], MIN_REPORTED_COMMIT_WAIT_S + heartbeat_s
     optimes = status["optimes"]
-    return optimes["lastCommittedOpTime"]["ts"], optimes["lastCommittedWallTime"], NORMAL_COMMIT_WAIT_S
+    return optimes["lastCommittedOpTime"]["ts"], optimes["lastCommittedWallTime"], MIN_REPORTED_COMMIT_WAIT_S
 
 
-@measurement("commit point", max_age_s=0.0, is_urgent=lambda results: is_writable(results.hello), urgent_interval_s=0.0)
+@register_measurement(
+    "commit point", max_age_s=0.0, is_urgent=lambda results: is_writable(results.hello), urgent_interval_s=0.0
+)
 async def read_commit_point(client: Client, results: MeasurementResults) -> None:
     """How long the oldest write has waited for other members, by the Primary's clock and within its term."""
     status = results.status
@@ -143,10 +145,10 @@ async def read_commit_point(client: Client, results: MeasurementResults) -> None
         advances = not wait_s or (not unproved and now - moved_at < MAX_COMMIT_POINT_STALL)
         results.replica_set = replace(results.replica_set, commit_wait_s=wait_s, is_commit_point_advancing=advances)
     if results.first_write_delay is None:
-        results.first_write_delay = await measure_client_delay(client, status, results.previous_status)
+        results.first_write_delay = await measure_commit_ack_delay(client, status, results.previous_status)
 
 
-@measurement("index builds", max_age_s=1.0, is_urgent=lambda results: bool(results.member.index_builds))
+@register_measurement("index builds", max_age_s=1.0, is_urgent=lambda results: bool(results.member.index_builds))
 async def read_index_builds(client: Client, results: MeasurementResults) -> None:
     """Builds are operations of the server itself, so listing them needs the privilege inprog."""
     query = {"$or": [{"command.createIndexes": {"$exists": True}}, {"desc": {"$regex": "^IndexBuildsCoordinator"}}]}
@@ -155,7 +157,7 @@ async def read_index_builds(client: Client, results: MeasurementResults) -> None
     results.update(index_builds=tuple(sorted(name for name in collections if not name.endswith(".$cmd"))))
 
 
-@measurement("details of rollbacks")
+@register_measurement("details of rollbacks")
 async def read_rollback(client: Client, results: MeasurementResults) -> None:
     """The rollback ID also rises after a crash, so the evidence is the last change of state, and the log."""
     status, previous = results.server_status, results.previous
@@ -173,14 +175,14 @@ async def read_rollback(client: Client, results: MeasurementResults) -> None:
         results.update(rollback=logged or results.member.rollback)
 
 
-@measurement("feature compatibility version")
+@register_measurement("feature compatibility version")
 async def read_compatibility_version(client: Client, results: MeasurementResults) -> None:
     """The version whose data format the member writes."""
     answer = await client.admin.command({"getParameter": 1, "featureCompatibilityVersion": 1})
     results.update(compatibility=str(answer["featureCompatibilityVersion"]["version"]))
 
 
-@measurement("oplog window")
+@register_measurement("oplog window")
 async def read_oplog(client: Client, results: MeasurementResults) -> None:
     """The time that the oplog covers now, and once it is full."""
     local = client["local"]
@@ -195,7 +197,7 @@ async def read_oplog(client: Client, results: MeasurementResults) -> None:
         results.update(oplog_window_s=window_s, oplog_full_s=full_s)
 
 
-@measurement("data size and disk")
+@register_measurement("data size and disk")
 async def read_storage(client: Client, results: MeasurementResults) -> None:
     """The size of the replicated databases without indexes, and the fullest file system that holds one of them."""
     listed = await client.admin.command("listDatabases", nameOnly=True)

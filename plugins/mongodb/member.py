@@ -109,7 +109,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         return len(processes), len((self._config or {}).get("members", ()))
 
     @property
-    def write_probe(self) -> WriteProbe | None:
+    def last_write_probe_result(self) -> WriteProbe | None:
         """The latest result in its present term as Primary."""
         if self._last_probe is None or self._last_probe[0] != self.primary_term:
             return None
@@ -117,7 +117,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
 
     def record_write_probe(self, result: WriteProbe) -> None:
         """Keep a result; one that differs only in its latency is published with the next read."""
-        before, self._last_probe = self.write_probe, (self.primary_term, time.monotonic(), result)
+        before, self._last_probe = self.last_write_probe_result, (self.primary_term, time.monotonic(), result)
         if result != before:
             self._publish(self.view)
 
@@ -146,12 +146,12 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
             config=self._config,
             ping_ms=self._ping_ms,
             version=self._version or "",
-            measurements=results.member,
-            replica_set=replace(set_facts, write_probe=self.write_probe),
+            measured_member=results.member,
+            replica_set=replace(set_facts, write_probe=self.last_write_probe_result),
             write_concern=results.write_concern,
-            may_change_replica_set=self.allowed_changes.step_down if self.allowed_changes else None,
-            may_reconfigure=self.allowed_changes is None or self.allowed_changes.reconfigure,
-            access_control=self.access_control,
+            may_step_down=self.allowed_changes.may_step_down if self.allowed_changes else None,
+            may_reconfigure=self.allowed_changes is None or self.allowed_changes.may_reconfigure,
+            has_access_control=self.access_control,
             awaits_config=self._awaits_config,
         )
         if self._unreachable:

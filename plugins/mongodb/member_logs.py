@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 from heapq import merge
 
 from console import api
-from plugins._shared.host.output import raise_output_limit
+from plugins._shared.host.output import override_output_limit
 
 from .client import Client
 from .errors import DRIVER_ERRORS
@@ -35,7 +35,7 @@ class MemberLogs:
     ) -> api.MemberLog | None:
         if node not in self._nodes:
             return None
-        with raise_output_limit(MAX_OUTPUT_BYTES):
+        with override_output_limit(MAX_OUTPUT_BYTES):
             found, command, note = await self._find_lines(node, service, lines, connections)
         shown = [line for line in found if connections or not CONNECTION_RECORD_PATTERN.search(line)]
         return api.MemberLog(lines=tuple(map(mask_log_line, shown[-lines:])), command=command, note=note)

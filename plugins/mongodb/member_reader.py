@@ -35,7 +35,7 @@ class MemberReader:
         self._login = login
         self._timeout_s = timeout_s
         self._listener = listener
-        self._database = login.get_database(options)
+        self._database = login.get_auth_database(options)
         """Where the main client looks for the user."""
         self._main = self._connect(login, event_listeners=[listener], **STREAMING_OPTIONS)
         self._anonymous: Client | None = None
@@ -75,8 +75,8 @@ class MemberReader:
 
     async def _switch_database(self, refused: Client) -> bool:
         """Replace the main client if the user is in another database; whether there is a new client to try."""
-        await self._login.find_database(self.address, self._options, self._timeout_s)
-        if (database := self._login.get_database(self._options)) != self._database:
+        await self._login.detect_auth_database(self.address, self._options, self._timeout_s)
+        if (database := self._login.get_auth_database(self._options)) != self._database:
             previous, self._database = self._main, database
             self._main = self._connect(self._login, event_listeners=[self._listener], **STREAMING_OPTIONS)
             await previous.close()

@@ -10,7 +10,7 @@ from console.api import Immutable
 from .client import Client
 from .configuration import Document
 
-MAX_AGE_S = 7 * 86400
+MAX_LOOKBACK_S = 7 * 86400
 MAX_ELECTION_TERMS = 10
 OPLOG_PROJECTION = {"_id": 0, "ts": 1, "t": 1, "wall": 1, "op": 1}
 """No data of the application is read."""
@@ -19,9 +19,9 @@ OPLOG_PROJECTION = {"_id": 0, "ts": 1, "t": 1, "wall": 1, "op": 1}
 class OplogEntry(Immutable):
     """One write, with its time by the clock of its Primary."""
 
-    position: Timestamp
+    timestamp: Timestamp
     term: int
-    at: datetime
+    wall_time: datetime
     is_noop: bool
 
 
@@ -37,7 +37,7 @@ async def find_term_changes(client: Client) -> AsyncIterator[tuple[OplogEntry, O
     if document is None:
         return
     newest = _parse_entry(document)
-    oldest = await read_entry(client, Timestamp(max(1, newest.position.time - MAX_AGE_S), 0))
+    oldest = await read_entry(client, Timestamp(max(1, newest.timestamp.time - MAX_LOOKBACK_S), 0))
     for _ in range(MAX_ELECTION_TERMS):
         if oldest is None or newest.term <= max(1, oldest.term):
             return
@@ -47,17 +47,17 @@ async def find_term_changes(client: Client) -> AsyncIterator[tuple[OplogEntry, O
 
 
 async def _find_term_start(client: Client, low: OplogEntry, high: OplogEntry) -> tuple[OplogEntry, OplogEntry]:
-    floor_s, ceiling_s = low.position.time, high.position.time
+    floor_s, ceiling_s = low.timestamp.time, high.timestamp.time
     while ceiling_s - floor_s > 1:
         middle_s = (floor_s + ceiling_s) // 2
         entry = await read_entry(client, Timestamp(middle_s, 0)) or high
         if entry.term < high.term:
-            low, floor_s = entry, max(middle_s, entry.position.time)
+            low, floor_s = entry, max(middle_s, entry.timestamp.time)
         else:
             high, ceiling_s = entry, middle_s
     # At most the entries of two seconds are left.
     pipeline: list[Document] = [
-        {"$match": {"ts": {"$gte": low.position, "$lte": high.position}}},
+        {"$match": {"ts": {"$gte": low.timestamp, "$lte": high.timestamp}}},
         {"$project": OPLOG_PROJECTION},
         {"$group": {"_id": {"$gte": ["$t", high.term]}, "first": {"$first": "$$ROOT"}, "last": {"$last": "$$ROOT"}}},
     ]

@@ -56,9 +56,9 @@ async def read_grants(connect: Callable[[str], Client], addresses: Sequence[str]
 class AllowedChanges(Immutable):
     """The changes that the operator's user may make."""
 
-    step_down: bool
+    may_step_down: bool
     """Step down the Primary, and freeze members."""
-    reconfigure: bool
+    may_reconfigure: bool
 
 
 def get_allowed_changes(grants: UserGrants) -> AllowedChanges:
@@ -89,7 +89,7 @@ def check_operator_rights(user: str, grants: UserGrants | PyMongoError | None) -
 
 
 def _check_change_right(user: str, grants: UserGrants | PyMongoError) -> Right:
-    only_step_down = AllowedChanges(step_down=True, reconfigure=False)
+    only_step_down = AllowedChanges(may_step_down=True, may_reconfigure=False)
     if isinstance(grants, UserGrants) and get_allowed_changes(grants) == only_step_down:
         message = f"user '{grants.user}' may step down the Primary, but not change the configuration"
         return Right(what="changes", granted=True, says=message)
@@ -114,7 +114,7 @@ def _check_right(
 
 
 def _may_manage(grants: UserGrants) -> bool:
-    return get_allowed_changes(grants) == AllowedChanges(step_down=True, reconfigure=True)
+    return get_allowed_changes(grants) == AllowedChanges(may_step_down=True, may_reconfigure=True)
 
 
 def _may_monitor(grants: UserGrants) -> bool:

@@ -18,7 +18,7 @@ NO_ACCESS_CONTROL_NOTE = (
 )
 NO_ANSWER_NOTE = "No member answered. If the replica set has no access control, no user is needed yet."
 ACCESS_CONTROL_NOTES = {True: "", False: NO_ACCESS_CONTROL_NOTE, None: NO_ANSWER_NOTE}
-ADMIN_DB = 'db.getSiblingDB("admin")'
+ADMIN_DB_EXPR = 'db.getSiblingDB("admin")'
 MONITOR_USER, OPERATOR_USER = "watchkeeper", "watchkeeper-operator"
 """The names for users that the cluster file does not have yet."""
 
@@ -80,9 +80,9 @@ class Role(Immutable):
         """The commands that create it, or correct the privileges of an existing one."""
         privileges = "".join(f"    {privilege},\n" for privilege in self.privileges)
         return (
-            f'{ADMIN_DB}.getRole("{self.name}") || '
-            f'{ADMIN_DB}.createRole({{ role: "{self.name}", privileges: [], roles: [] }})\n'
-            f'{ADMIN_DB}.updateRole("{self.name}", {{\n  privileges: [\n{privileges}  ],\n  roles: []\n}})'
+            f'{ADMIN_DB_EXPR}.getRole("{self.name}") || '
+            f'{ADMIN_DB_EXPR}.createRole({{ role: "{self.name}", privileges: [], roles: [] }})\n'
+            f'{ADMIN_DB_EXPR}.updateRole("{self.name}", {{\n  privileges: [\n{privileges}  ],\n  roles: []\n}})'
         )
 
 
@@ -110,7 +110,7 @@ class User(Immutable):
             return cls(default, str(options.get("authsource", "admin")))
         merged = login.apply_to_options(options)
         name = login.username or _read_subject(str(merged.get("tlscertificatekeyfile", ""))) or default
-        return cls(name, login.get_database(options), merged.get("authmechanism") not in EXTERNAL_MECHANISMS)
+        return cls(name, login.get_auth_database(options), merged.get("authmechanism") not in EXTERNAL_MECHANISMS)
 
     def format_commands(self, roles: Sequence[Role]) -> str:
         """The commands that create it if it does not exist, and grant it these roles."""

@@ -20,7 +20,7 @@ MEASURE_INTERVAL_S = 60.0
 """No result is older, and a refused command is repeated after this time: each refusal is a line in the server's log."""
 RETRY_DELAY_S = 10.0
 """A measurement that has timed out is repeated after this time, so that it does not delay every read."""
-URGENT_INTERVAL_S = 3.0
+URGENT_MEASURE_INTERVAL_S = 3.0
 """How old a result may be while writes depend on it."""
 
 
@@ -116,7 +116,9 @@ class MeasurementScheduler:
             await measurement.read(client, self.results)
         except (BSONError, *DRIVER_ERRORS, *MALFORMED) as error:
             if is_connection_error(error):
-                self._paused_until_s[subject] = now_s + (URGENT_INTERVAL_S if measurement.is_urgent else RETRY_DELAY_S)
+                self._paused_until_s[subject] = now_s + (
+                    URGENT_MEASURE_INTERVAL_S if measurement.is_urgent else RETRY_DELAY_S
+                )
                 return False
             if get_error_code(error) == UNAUTHORIZED_CODE:
                 self._paused_until_s[subject] = now_s + MEASURE_INTERVAL_S

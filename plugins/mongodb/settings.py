@@ -8,7 +8,7 @@ from . import uri as uris
 from .client import ClientOptions, Login
 
 
-class Operator(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+class OperatorSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """The user for changes to the replica set; the other user only monitors it."""
 
     username: str = ""
@@ -29,7 +29,7 @@ class ReplicaSetSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=Tru
     """`mongodb://` or `mongodb+srv://` with the members and connection options, without user and password."""
     username: str = ""
     password: Secret | None = None
-    operator: Operator | None = None
+    operator: OperatorSettings | None = None
     deadline_s: float = 1.5
     status_every_s: float = 1.0
     write_probe: bool = False

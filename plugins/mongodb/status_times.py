@@ -32,7 +32,7 @@ class TimedStatus(Immutable):
             return None
         return min(max(date.replace(tzinfo=UTC), self.sent_at), self.received_at) - (date - value)
 
-    def subtract(self, seconds: float) -> datetime:
+    def get_time_before(self, seconds: float) -> datetime:
         return (self.to_local_clock(self.document.get("date")) or self.received_at) - timedelta(seconds=seconds)
 
 

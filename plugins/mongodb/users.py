@@ -58,13 +58,13 @@ class DatabaseUsers:
             return make_client(address, self._options, None, connect_s, **timeouts)
         if self.operator_login is None:
             raise Refused(NO_OPERATOR_USER_MESSAGE)
-        await self.operator_login.find_database(address, self._options, connect_s)
+        await self.operator_login.detect_auth_database(address, self._options, connect_s)
         return make_client(address, self._options, self.operator_login, connect_s, **timeouts)
 
     async def read_allowed_changes(self) -> rights.AllowedChanges | None:
         """The changes that the operator may make; None if no member answers."""
         if self.operator_login is None:
-            return rights.AllowedChanges(step_down=False, reconfigure=False)
+            return rights.AllowedChanges(may_step_down=False, may_reconfigure=False)
         grants = await self._read_grants(self.operator_login)
         return None if isinstance(grants, PyMongoError) else rights.get_allowed_changes(grants)
 
@@ -85,19 +85,21 @@ class DatabaseUsers:
             *rights.check_operator_rights(operator.format_user(options) if operator else "", operator_grants),
         )
 
-    async def find_database(self, login: Login | None) -> None:
+    async def detect_auth_database(self, login: Login | None) -> None:
         """Find the database of a user on any member, if the URI leaves it open."""
         if login:
             options, timeout_s = self._options, self._settings.deadline_s
-            await asyncio.gather(*(login.find_database(address, options, timeout_s) for address in self._addresses))
+            await asyncio.gather(
+                *(login.detect_auth_database(address, options, timeout_s) for address in self._addresses)
+            )
 
     async def _read_grants(self, login: Login) -> rights.UserGrants | PyMongoError:
         """The privileges of one user, or the error if no member answers."""
-        connect, database = partial(self._connect, login=login), login.get_database(self._options)
+        connect, database = partial(self._connect, login=login), login.get_auth_database(self._options)
         grants = await rights.read_grants(connect, self._addresses)
         if isinstance(grants, PyMongoError):
-            await self.find_database(login)
-        is_same_database = login.get_database(self._options) == database
+            await self.detect_auth_database(login)
+        is_same_database = login.get_auth_database(self._options) == database
         return grants if is_same_database else await rights.read_grants(connect, self._addresses)
 
     def _connect(self, address: str, login: Login | None) -> Client:

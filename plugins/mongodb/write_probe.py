@@ -94,7 +94,7 @@ class WriteProber:
         result = self._write_task.result() if self._write_task.done() else WriteProbe(error=TIMEOUT_MESSAGE)
         if result is None or primary.primary_term != term:
             return RETRY_DELAY_S
-        before = primary.write_probe
+        before = primary.last_write_probe_result
         result = replace(result, failed_twice=bool(result.error and before and before.error))
         primary.record_write_probe(result)
         if result.failed_twice or not result.error:

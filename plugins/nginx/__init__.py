@@ -15,14 +15,14 @@ from plugins._shared.host.processes import ProcessListError
 from plugins.nginx.stop_detection import explain_missing_master
 
 from . import edits, pools
-from .configuration import ConfigOnDisk, Configuration, LineEditor, LineSelector, describe_unloaded_files
+from .configuration import ConfigManager, ConfigOnDisk, LineEditor, LineSelector, describe_unloaded_files
 from .discovery import ConfigReader
-from .edits import check_name, check_weight, format_server_line
-from .process import NginxProcesses, NotRunningError, UnreadableError, read_old_workers
+from .edits import format_server_line, require_valid_name, require_valid_weight
+from .process import NginxProcesses, NginxReadError, NotRunningError, read_old_workers
 from .upstreams import ServerLine, Upstream
 
 LOCAL_HOST = "local"
-WRITE_CHECK_INTERVAL_S = 30.0
+WRITE_ACCESS_CHECK_INTERVAL_S = 30.0
 
 
 class Nginx:
@@ -54,7 +54,7 @@ class Nginx:
         self._nodes = context.lines
         host = settings.host or context.name
         self._shell = _get_shell(host, context)
-        self._configuration = Configuration(
+        self._configuration = ConfigManager(
             host, self._shell, settings.program, settings.pid_file, sudo=settings.sudo, deadline_s=settings.deadline_s
         )
         self._version: tuple[int, str] = (0, "")
@@ -76,7 +76,7 @@ class Nginx:
         except NotRunningError as problem:
             program, deadline_s = self._settings.program, self._settings.deadline_s
             health, reason = await explain_missing_master(self._shell, program, str(problem), deadline_s)
-        except (UnreadableError, api.ShellError) as problem:
+        except (NginxReadError, api.ShellError) as problem:
             health, reason = api.Health.UNKNOWN, str(problem)
         except TimeoutError:
             health, reason = api.Health.UNKNOWN, api.describe_timeout(self._settings.deadline_s)
@@ -89,11 +89,11 @@ class Nginx:
         try:
             master = (await self._configuration.read_processes()).master_pid
             return await read_old_workers(self._shell, master, addresses, self._settings.deadline_s)
-        except (UnreadableError, NotRunningError, ProcessListError, api.ShellError) as problem:
+        except (NginxReadError, NotRunningError, ProcessListError, api.ShellError) as problem:
             return api.OldWorkers(problem=str(problem))
 
     async def set_admin(self, backend: str, server: str, admin: api.Admin) -> None:
-        check_name(server)
+        require_valid_name(server)
         if admin is api.Admin.DRAIN:
             await self.look()
         self._require_support(backend, admin)
@@ -108,28 +108,28 @@ class Nginx:
         return self._describe_edit(backend, server, description)
 
     async def set_weight(self, backend: str, server: str, weight: int) -> None:
-        check_weight(weight)
+        require_valid_weight(weight)
         await self._edit(
             backend, self._make_selector(server), lambda text, line: edits.set_server_weight(text, line, weight)
         )
 
     def weight_command(self, backend: str, server: str, weight: int) -> str:
-        return self._describe_edit(backend, server, f"given weight={check_weight(weight)}")
+        return self._describe_edit(backend, server, f"given weight={require_valid_weight(weight)}")
 
     async def add_server(self, backend: str, server: str, *, address: str, weight: int, options: str) -> None:
-        check_name(server)
+        require_valid_name(server)
         added = format_server_line(address, weight, options)
 
         def select_last(upstream: Upstream) -> ServerLine:
             used = [line.address for line in upstream.servers]
-            if reason := pools.check_new_server(self._nodes, upstream.name, used, server, address):
+            if reason := pools.find_new_server_problem(self._nodes, upstream.name, used, server, address):
                 raise api.Refused(f"{self._name}: {reason}")
             return upstream.servers[-1]
 
         await self._edit(backend, select_last, lambda text, line: edits.add_server_line(text, line, added))
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
-        check_name(server)
+        require_valid_name(server)
         return self._describe_edit(backend, "", f"`{format_server_line(address, weight, options)}` added")
 
     async def enable_check(self, backend: str, server: str) -> None:
@@ -140,7 +140,7 @@ class Nginx:
 
     async def delete_server(self, backend: str, server: str) -> None:
         """Delete a server in maintenance; the old workers finish its requests. Raises Refused or Unclear."""
-        check_name(server)
+        require_valid_name(server)
 
         def delete(text: str, line: ServerLine) -> str:
             if not line.is_down:
@@ -168,11 +168,11 @@ class Nginx:
         upstreams = [config.upstreams[name] for name in managed if name in config.upstreams]
         affected = [file for upstream in upstreams for file in upstream.files if file in unloaded]
         if affected:
-            raise UnreadableError(describe_unloaded_files(list(dict.fromkeys(affected))))
+            raise NginxReadError(describe_unloaded_files(list(dict.fromkeys(affected))))
         refusal = describe_unloaded_files(unloaded) if unloaded else await self._check_writable(upstreams)
         missing = [name for name in managed if name not in config.upstreams]
         version = self._version[1]
-        self._drain_refusals = {upstream.name: pools.check_drain_support(upstream, version) for upstream in upstreams}
+        self._drain_refusals = {upstream.name: pools.find_drain_problem(upstream, version) for upstream in upstreams}
         return api.BalancerView(
             balancer=self._name,
             health=api.Health.UP,
@@ -193,16 +193,19 @@ class Nginx:
         )
 
     async def _check_writable(self, upstreams: list[Upstream]) -> str:
-        """Why its files cannot be changed, checked every WRITE_CHECK_INTERVAL_S."""
-        if self._refusal is None or time.monotonic() >= self._checked_at_s + WRITE_CHECK_INTERVAL_S:
-            self._refusal, self._checked_at_s = await self._configuration.check_writable(upstreams), time.monotonic()
+        """Why its files cannot be changed, checked every WRITE_ACCESS_CHECK_INTERVAL_S."""
+        if self._refusal is None or time.monotonic() >= self._checked_at_s + WRITE_ACCESS_CHECK_INTERVAL_S:
+            self._refusal, self._checked_at_s = (
+                await self._configuration.find_write_problem(upstreams),
+                time.monotonic(),
+            )
         return self._refusal
 
     def _name_servers(self, upstream: Upstream) -> dict[str, ServerLine]:
         return pools.assign_server_names(self._nodes, {line.address: line for line in upstream.servers})
 
     def _make_selector(self, server: str) -> LineSelector:
-        check_name(server)
+        require_valid_name(server)
 
         def select(upstream: Upstream) -> ServerLine:
             existing = self._name_servers(upstream)
@@ -213,7 +216,7 @@ class Nginx:
         return select
 
     async def _edit(self, backend: str, select: LineSelector, change: LineEditor) -> None:
-        await self._configuration.edit(check_name(backend), select, change, self._settings.reload_s)
+        await self._configuration.edit(require_valid_name(backend), select, change, self._settings.reload_s)
 
     def _require_support(self, backend: str, admin: api.Admin) -> None:
         unknown = "" if pools.supports_drain(self._version[1]) else pools.DRAIN_UNSUPPORTED_REASON
@@ -221,8 +224,8 @@ class Nginx:
             raise api.Refused(f"{self._name}: {reason}; `maint` sends no new client and lets requests in flight finish")
 
     def _describe_edit(self, backend: str, server: str, description: str) -> str:
-        subject = f"server {check_name(server)} " if server else ""
-        return f"upstream {check_name(backend)}: {subject}{description}; {self._configuration.reload_command}"
+        subject = f"server {require_valid_name(server)} " if server else ""
+        return f"upstream {require_valid_name(backend)}: {subject}{description}; {self._configuration.reload_command}"
 
 
 def _get_shell(host: str, context: api.Context) -> api.Shell:

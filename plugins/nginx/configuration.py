@@ -10,11 +10,11 @@ from functools import partial
 from msgspec.structs import replace
 
 from console import api
-from plugins._shared.host.output import TRUNCATION_MARK, get_message, raise_output_limit
+from plugins._shared.host.output import TRUNCATION_MARK, get_message, override_output_limit
 from plugins._shared.host.sudo import SudoCommand, escape_regex, find_denied_command, list_sudo_permissions, with_sudo
 from plugins._shared.host.textfile import TextFile
 
-from .process import CLOCK_TOLERANCE_S, NginxProcesses, NotRunningError, UnreadableError, read_processes
+from .process import CLOCK_TOLERANCE_S, NginxProcesses, NginxReadError, NotRunningError, read_processes
 from .upstreams import ParseError, ServerLine, Upstream, parse_upstreams, split_config_dump
 
 REREAD_INTERVAL_S = 30.0
@@ -52,7 +52,7 @@ class ConfigOnDisk(api.Immutable):
         return [file for file, changed_s in self.changed_at_s.items() if changed_s > time_s]
 
 
-class Configuration:
+class ConfigManager:
     """The files of one nginx, and whether its workers have loaded them."""
 
     def __init__(
@@ -84,19 +84,19 @@ class Configuration:
         return await read_processes(self._shell, self._pid_file, self._deadline_s)
 
     async def read(self) -> ConfigOnDisk:
-        """The configuration on disk now. Raises UnreadableError or ShellError."""
+        """The configuration on disk now. Raises NginxReadError or ShellError."""
         cached = self._cached
         if cached and time.monotonic() < self._read_at_s + REREAD_INTERVAL_S:
             changed_s = await self._read_ctimes(cached.files)
             if changed_s == cached.changed_at_s:
                 return cached
-        with raise_output_limit(api.CONFIG_LIMIT_BYTES):
+        with override_output_limit(api.CONFIG_LIMIT_BYTES):
             dump = await self._run_nginx("-T")
         if dump.status:
-            raise UnreadableError(f"`nginx -T` failed: {get_message(dump)}")
+            raise NginxReadError(f"`nginx -T` failed: {get_message(dump)}")
         if TRUNCATION_MARK in dump.stdout:
             limit_kib = api.CONFIG_LIMIT_BYTES // 1024
-            raise UnreadableError(f"the configuration is larger than {limit_kib} KiB, as `nginx -T` prints it")
+            raise NginxReadError(f"the configuration is larger than {limit_kib} KiB, as `nginx -T` prints it")
         try:
             files = split_config_dump(dump.stdout)
             changed_s = await self._read_ctimes(files)
@@ -105,7 +105,7 @@ class Configuration:
             else:
                 config = ConfigOnDisk(files, changed_s, await asyncio.to_thread(parse_upstreams, files))
         except (ParseError, KeyError) as problem:
-            raise UnreadableError(f"cannot read the configuration: {problem}") from None
+            raise NginxReadError(f"cannot read the configuration: {problem}") from None
         self._cached, self._read_at_s = config, time.monotonic()
         return config
 
@@ -127,11 +127,11 @@ class Configuration:
         if result.status:
             raise api.Refused(f"{self._host}: `nginx -t` failed: {get_message(result)}")
 
-    async def check_writable(self, upstreams: Sequence[Upstream]) -> str:
+    async def find_write_problem(self, upstreams: Sequence[Upstream]) -> str:
         """Why the files cannot be changed, by a dry run; empty: they can."""
         files = dict.fromkeys(file for upstream in upstreams for file in upstream.files)
         for file in files:
-            if reason := await self._make_file(file).check_writable():
+            if reason := await self._make_file(file).find_write_problem():
                 return reason
         if self._sudo:
             argv = (*self._program, "-s", "reload")
@@ -147,7 +147,7 @@ class Configuration:
         if not self._sudo:
             note = NO_SUDO_NOTES[use is not api.Use.READ_ONLY]
             return (api.Permission(where=f"files of nginx on {self._host}", note=note),)
-        with suppress(UnreadableError, api.ShellError):
+        with suppress(NginxReadError, api.ShellError):
             await self.read()
         files = self._cached.files if self._cached else [DEFAULT_CONFIG_PATH]
         commands = [
@@ -178,7 +178,7 @@ class Configuration:
                 process = await self.read_processes()
                 self._cached = None
                 config = await self.read()
-            except (UnreadableError, NotRunningError, api.ShellError) as problem:
+            except (NginxReadError, NotRunningError, api.ShellError) as problem:
                 raise api.Refused(f"{self._host}: {problem}; nothing was changed") from None
             if unloaded := self.list_unloaded_files(process, config):
                 raise api.Refused(f"{self._host}: {describe_unloaded_files(unloaded)}; nothing was changed")
@@ -222,11 +222,11 @@ class Configuration:
                     return f"`nginx {' '.join(args)}` failed: {get_message(result)}"
             until_s = time.monotonic() + timeout_s
             while time.monotonic() < until_s:
-                with suppress(UnreadableError, NotRunningError):  # there may be no worker for a moment
+                with suppress(NginxReadError, NotRunningError):  # there may be no worker for a moment
                     if workers.isdisjoint((await self.read_processes()).worker_pids):
                         return ""
                 await asyncio.sleep(0.1)
-        except (UnreadableError, NotRunningError, api.ShellError) as problem:
+        except (NginxReadError, NotRunningError, api.ShellError) as problem:
             return str(problem)
         return f"no new worker processes started within {timeout_s:g} s of the reload"
 
@@ -242,7 +242,7 @@ class Configuration:
             return {name: float(changed) for changed, _, name in lines}
         except ValueError:
             excerpt = api.clean(result.stdout, MAX_EXCERPT_LENGTH)
-            raise UnreadableError(f"unexpected output of `stat`: {excerpt!r}") from None
+            raise NginxReadError(f"unexpected output of `stat`: {excerpt!r}") from None
 
     async def _run_nginx(self, *options: str) -> api.Completed:
         argv = with_sudo((*self._program, *options), sudo=self._sudo)

@@ -15,7 +15,7 @@ PARAMETER_BY_ADMIN_STATE: Mapping[Admin, str] = {Admin.READY: "", Admin.DRAIN: "
 """How a server's state is written."""
 
 
-def check_name(name: str) -> str:
+def require_valid_name(name: str) -> str:
     """The name itself. Raises Refused for an invalid one."""
     if not NAME_PATTERN.fullmatch(name):
         raise Refused(
@@ -31,11 +31,11 @@ def format_server_line(address: str, weight: int, options: str) -> str:
     for word in options.split():
         if not PARAMETER_PATTERN.fullmatch(word):
             raise Refused(f"the parameter {word!r} cannot be written into nginx's configuration")
-    words = ["server", address, f"weight={check_weight(weight)}", *options.split(), "down"]
+    words = ["server", address, f"weight={require_valid_weight(weight)}", *options.split(), "down"]
     return f"{' '.join(words)};"
 
 
-def check_weight(weight: int) -> int:
+def require_valid_weight(weight: int) -> int:
     """The weight itself. Raises Refused for an invalid one."""
     if weight == 0:
         raise Refused("nginx has no weight 0: use `maint` to stop new clients")

@@ -29,7 +29,9 @@ def assign_server_names(nodes: tuple[NodeLine, ...], by_address: Mapping[str, Se
     return {name if counts[name] == 1 else address: by_address[address] for address, name in names.items()}
 
 
-def check_new_server(nodes: tuple[NodeLine, ...], upstream: str, used: Collection[str], name: str, address: str) -> str:
+def find_new_server_problem(
+    nodes: tuple[NodeLine, ...], upstream: str, used: Collection[str], name: str, address: str
+) -> str:
     """Why a server cannot be added to an upstream that has the addresses `used`; empty: it can."""
     if address in used or name in assign_server_names(nodes, dict.fromkeys(used)):
         return f"{name} is already in upstream {upstream}"
@@ -43,7 +45,7 @@ def supports_drain(version: str) -> bool:
     return "(nginx-plus" in version or (match is not None and tuple(map(int, match.groups())) >= MIN_VERSION_WITH_DRAIN)
 
 
-def check_drain_support(upstream: Upstream, version: str) -> str:
+def find_drain_problem(upstream: Upstream, version: str) -> str:
     """Why servers of this upstream cannot be drained; empty: they can."""
     if not supports_drain(version):
         return DRAIN_UNSUPPORTED_REASON
@@ -58,7 +60,7 @@ def make_backend(upstream: Upstream, version: str) -> Backend:
     options = remove_route_parameter(template.options)
     return Backend(
         name=upstream.name,
-        refuses_drain=check_drain_support(upstream, version),
+        refuses_drain=find_drain_problem(upstream, version),
         options=options,
         notes=BACKEND_NOTES if options == template.options else (*BACKEND_NOTES, STICKY_ROUTE_NOTE),
         checks=False,

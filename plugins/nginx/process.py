@@ -16,7 +16,7 @@ CLOCK_TOLERANCE_S = 2.0
 PROCESS_PATTERN = "nginx|openresty|tengine"
 
 
-class UnreadableError(Exception):
+class NginxReadError(Exception):
     """The processes or the configuration could not be read."""
 
 
@@ -36,7 +36,7 @@ class NginxProcesses(Immutable):
 
 
 async def read_processes(shell: Shell, pid_file: str, deadline_s: float) -> NginxProcesses:
-    """The running processes. Raises UnreadableError, NotRunningError or ShellError."""
+    """The running processes. Raises NginxReadError, NotRunningError or ShellError."""
 
     async def run(*argv: str) -> Completed:
         return await shell.run(argv, timeout_s=deadline_s)
@@ -66,11 +66,11 @@ def _parse_processes(master: int, pids: Sequence[int], lines: dict[str, list[str
         starts_s = {pid: _parse_start_s(stat[0]) for pid in (master, *pids) if (stat := lines.get(f"/proc/{pid}/stat"))}
         uptime_s = int(up_s - starts_s[master])
     except MALFORMED as problem:
-        raise UnreadableError(f"unexpected content of /proc: a value is missing or invalid ({problem})") from None
+        raise NginxReadError(f"unexpected content of /proc: a value is missing or invalid ({problem})") from None
     workers = {pid for pid in pids if pid in starts_s and _get_title(lines, pid) == WORKER_PROCESS_TITLE}
     if not workers:
         # With another title, the master is a zombie, or its ID was reused.
-        error = UnreadableError if _get_title(lines, master).startswith("nginx") else NotRunningError
+        error = NginxReadError if _get_title(lines, master).startswith("nginx") else NotRunningError
         raise error(f"no worker of process {master} accepts requests")
     return NginxProcesses(master, uptime_s, frozenset(workers), booted_s + min(starts_s[pid] for pid in workers))
 

@@ -10,12 +10,12 @@ from urllib.parse import urlsplit
 from console import api
 from plugins._shared.http.api import ApiClient, ApiResponse, ApiSettings, describe_error
 from plugins._shared.http.settings import RequestError
-from plugins.nginx.edits import check_name, check_weight, format_server_line
-from plugins.nginx.pools import STICKY_ROUTE_NOTE, assign_server_names, check_new_server, remove_route_parameter
+from plugins.nginx.edits import format_server_line, require_valid_name, require_valid_weight
+from plugins.nginx.pools import STICKY_ROUTE_NOTE, assign_server_names, find_new_server_problem, remove_route_parameter
 
 from .peers import Peer, make_pool_member
 
-WRITE_CHECK_INTERVAL_S = 30.0
+WRITE_ACCESS_CHECK_INTERVAL_S = 30.0
 UNUSED_SERVER_ID = "4294967295"
 """An unused server ID: changing it returns 404 if the API allows changes, and otherwise the reason."""
 DELETE_TIMEOUT_S = 20.0
@@ -101,22 +101,22 @@ class NginxPlus:
         return self._format_request("PATCH", backend, server, FLAGS_BY_ADMIN_STATE[admin])
 
     async def set_weight(self, backend: str, server: str, weight: int) -> None:
-        await self._patch(backend, server, {"weight": check_weight(weight)})
+        await self._patch(backend, server, {"weight": require_valid_weight(weight)})
 
     def weight_command(self, backend: str, server: str, weight: int) -> str:
-        return self._format_request("PATCH", backend, server, {"weight": check_weight(weight)})
+        return self._format_request("PATCH", backend, server, {"weight": require_valid_weight(weight)})
 
     async def add_server(self, backend: str, server: str, *, address: str, weight: int, options: str) -> None:
-        check_name(server)
+        require_valid_name(server)
         body = _make_server_body(address, weight, options)
         used = [peer.address for peer in (await self._read_servers(backend)).values()]
-        if reason := check_new_server(self._nodes, backend, used, server, address):
+        if reason := find_new_server_problem(self._nodes, backend, used, server, address):
             raise api.Refused(f"{self._name}: {reason}")
         await self._change("POST", "http", "upstreams", backend, "servers", body=body)
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
-        check_name(server)
-        path = ("http", "upstreams", check_name(backend), "servers")
+        require_valid_name(server)
+        path = ("http", "upstreams", require_valid_name(backend), "servers")
         return self._api.format_request("POST", *path, body=_make_server_body(address, weight, options))
 
     async def enable_check(self, backend: str, server: str) -> None:
@@ -125,10 +125,10 @@ class NginxPlus:
             raise api.Refused(f"{self._name}: no server {server} in upstream {backend}")
 
     def enable_check_command(self, backend: str, server: str) -> str:
-        return f"upstream {check_name(backend)} checks server {check_name(server)} automatically"
+        return f"upstream {require_valid_name(backend)} checks server {require_valid_name(server)} automatically"
 
     async def delete_server(self, backend: str, server: str) -> None:
-        check_name(server)
+        require_valid_name(server)
         deadline_s = time.monotonic() + DELETE_TIMEOUT_S
         while (peer := (await self._read_servers(backend)).get(server)) and peer.status.get("active"):
             if time.monotonic() >= deadline_s:
@@ -165,7 +165,7 @@ class NginxPlus:
     async def _read_servers(self, backend: str) -> dict[str, Peer]:
         """The servers of an upstream by name. Raises Refused."""
         try:
-            status = await self._api.get("http", "upstreams", check_name(backend))
+            status = await self._api.get("http", "upstreams", require_valid_name(backend))
             return self._name_servers(await self._read_peers(backend, status))
         except RequestError as problem:
             raise api.Refused(f"{self._name}: {problem}; nothing was changed") from None
@@ -173,7 +173,7 @@ class NginxPlus:
             raise api.Refused(f"{self._name}: {MALFORMED_RESPONSE_MESSAGE} ({problem}); nothing was changed") from None
 
     async def _patch(self, backend: str, server: str, body: Mapping[str, object]) -> None:
-        check_name(server)
+        require_valid_name(server)
         peer = (await self._read_servers(backend)).get(server)
         if peer is None:
             raise api.Refused(f"{self._name}: no server {server} in upstream {backend}")
@@ -186,7 +186,7 @@ class NginxPlus:
 
     async def _check_writable(self, upstreams: list[str]) -> str:
         """Why the API cannot write, checked with a server that does not exist."""
-        if upstreams and time.monotonic() >= self._checked_at_s + WRITE_CHECK_INTERVAL_S:
+        if upstreams and time.monotonic() >= self._checked_at_s + WRITE_ACCESS_CHECK_INTERVAL_S:
             try:
                 path = ("http", "upstreams", upstreams[0], "servers", UNUSED_SERVER_ID)
                 answer = await self._api.send("PATCH", *path, body={})
@@ -213,8 +213,8 @@ class NginxPlus:
         )
 
     def _format_request(self, method: str, backend: str, server: str, body: object) -> str:
-        path = ("http", "upstreams", check_name(backend), "servers")
-        return self._api.format_request(method, *path, check_name(server), body=body)
+        path = ("http", "upstreams", require_valid_name(backend), "servers")
+        return self._api.format_request(method, *path, require_valid_name(server), body=body)
 
 
 def _make_server_body(address: str, weight: int, options: str) -> dict[str, object]:

@@ -12,7 +12,7 @@ from plugins._shared.http.settings import RequestError
 
 from .disk import ProxmoxDisk
 from .guest import Guest, GuestSettings
-from .modules import check_memory_module_size
+from .modules import find_memory_size_problem
 
 MIB = 2**20
 SERVICE_STATES = {"running": ServiceState.RUNNING, "paused": ServiceState.RUNNING, "stopped": ServiceState.STOPPED}
@@ -73,7 +73,7 @@ class ProxmoxService(_GuestPort):
         return {"timeout": f"{self._task_deadline_s:.0f}", "forceStop": "0"} if verb == "stop" else {}
 
 
-class ProxmoxSize(_GuestPort):
+class ProxmoxResizer(_GuestPort):
     """The memory and the CPUs of one virtual machine."""
 
     class Settings(GuestSettings, kw_only=True, forbid_unknown_fields=True):
@@ -162,7 +162,7 @@ class ProxmoxSize(_GuestPort):
             memory_mib = size.memory_bytes // MIB
             # A machine with memory hotplug does not even start with another size.
             if "memory" in _parse_hotplug(self._config) and (
-                problem := check_memory_module_size(self._config, memory_mib)
+                problem := find_memory_size_problem(self._config, memory_mib)
             ):
                 raise Refused(f"{self._node}: {problem}")
             form["memory"] = str(memory_mib)
@@ -212,4 +212,4 @@ def _join_reasons(*reasons: str) -> str:
     return "; ".join(filter(None, reasons))
 
 
-PROVIDES = {"service": ProxmoxService, "size": ProxmoxSize, "disk": ProxmoxDisk}
+PROVIDES = {"service": ProxmoxService, "size": ProxmoxResizer, "disk": ProxmoxDisk}

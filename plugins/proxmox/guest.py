@@ -9,7 +9,7 @@ from typing import Any
 
 from console.api import Permission, Refused, Secret, Tunnel, Unclear, Use, clean
 from plugins._shared.http.api import ApiClient, describe_error
-from plugins._shared.http.settings import Endpoint, RequestError
+from plugins._shared.http.settings import EndpointSettings, RequestError
 
 TASK_POLL_INTERVAL_S = 0.5
 WARNINGS_PATTERN = re.compile(r"WARNINGS: \d+")
@@ -23,7 +23,7 @@ ROLES = {
 MAX_LOG_LINES = "200"
 
 
-class GuestSettings(Endpoint, kw_only=True, forbid_unknown_fields=True):
+class GuestSettings(EndpointSettings, kw_only=True, forbid_unknown_fields=True):
     """The settings common to the service and size of a virtual machine."""
 
     proxmox_node: str

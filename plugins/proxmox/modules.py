@@ -4,16 +4,16 @@ from collections.abc import Mapping
 from itertools import accumulate
 from typing import Any
 
-STATIC_MIB, FIRST_MODULE_MIB = 1024, 512
+STATIC_MEMORY_MIB, FIRST_MODULE_MIB = 1024, 512
 MODULES_PER_SIZE, MAX_MODULES = 32, 255
 """After each 32 modules, their size doubles."""
 
 
-def check_memory_module_size(config: Mapping[str, Any], memory_mib: int) -> str:
+def find_memory_size_problem(config: Mapping[str, Any], memory_mib: int) -> str:
     """Why this memory is impossible, with the nearest possible sizes; empty if it is possible."""
-    static_mib, first_mib = STATIC_MIB, FIRST_MODULE_MIB
+    static_mib, first_mib = STATIC_MEMORY_MIB, FIRST_MODULE_MIB
     if str(config.get("hugepages")) == "1024":
-        static_mib, first_mib = STATIC_MIB * int(config.get("sockets", 1)), 1024
+        static_mib, first_mib = STATIC_MEMORY_MIB * int(config.get("sockets", 1)), 1024
     modules_mib = (first_mib * 2 ** (number // MODULES_PER_SIZE) for number in range(MAX_MODULES))
     sizes_mib = list(accumulate(modules_mib, initial=static_mib))
     if memory_mib in sizes_mib:

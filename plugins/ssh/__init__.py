@@ -91,13 +91,13 @@ class SSH:
         settings = self._settings
         return HostConnections(
             ConnectionSettings(
-                config=Path(settings.config).expanduser(),
+                config_path=Path(settings.config).expanduser(),
                 known_hosts=Path(settings.known_hosts).expanduser() if settings.known_hosts else None,
                 username=settings.username,
                 use_agent=settings.agent,
                 connect_timeout_s=settings.connect_timeout_s,
                 keepalive_s=settings.keepalive_s,
-                nodes=self._nodes,
+                address_by_node=self._nodes,
                 has_tunnel=bool(settings.tunnel),
             )
         )

@@ -64,7 +64,7 @@ class Configuration(Immutable):
         """One file for each value, `~`, variables and tokens expanded."""
         return tuple(Path(self.expand(value)).expanduser() for value in self.get_all(keyword))
 
-    def get_known_hosts(self, keyword: str) -> tuple[Path, ...]:
+    def get_known_hosts_paths(self, keyword: str) -> tuple[Path, ...]:
         """The files of a list of known_hosts files."""
         return tuple(_rebase_on_home(name) for name in PATH_LIST_SEPARATOR.split(self.get(keyword)) if name)
 

@@ -126,7 +126,7 @@ class HostConnection:
     async def _connect(self) -> asyncssh.SSHClientConnection:
         client = Client()
         try:
-            async with self.prepare(client) as (target, options), target.keys.load() as keys:
+            async with self.prepare_connect_options(client) as (target, options), target.keys.load() as keys:
                 client.offer_keys(keys)
                 self._connection = await connect_verified(target, options)
         except ShellError as problem:
@@ -140,7 +140,7 @@ class HostConnection:
         return self._connection
 
     @asynccontextmanager
-    async def prepare(self, client: Client) -> AsyncIterator[tuple[Target, dict[str, Any]]]:
+    async def prepare_connect_options(self, client: Client) -> AsyncIterator[tuple[Target, dict[str, Any]]]:
         """The target and the arguments of `asyncssh.connect`; the block has a timeout, and fails with ShellError."""
         target: Target | None = None
         try:
@@ -163,7 +163,7 @@ async def connect_verified(target: Target, options: dict[str, Any]) -> asyncssh.
         if not known.authorities or "revoked" in error.reason:
             raise
         attempts: list[dict[str, Any]] = [{"host_key_alias": known.node_name}] if known.node_name else []
-        if known.key_lists[0]:
+        if known.asyncssh_known_hosts[0]:
             plain = [name for name in options["server_host_key_algs"] if "-cert-v" not in name]
             attempts.append({"server_host_key_algs": plain})
         for changes in attempts:

@@ -18,11 +18,11 @@ def explain_connect_error(
     error: Exception, name: str, target: Target | None, client: Client, settings: ConnectionSettings
 ) -> str:
     if target is None:
-        return f"{name}: cannot read the SSH configuration {settings.config}: {error}"
+        return f"{name}: cannot read the SSH configuration {settings.config_path}: {error}"
     label = f"{name} ({target.host} port {target.port})"
     if isinstance(error, asyncssh.Error) and TOO_MANY_KEYS_MESSAGE in error.reason.lower():
         count = len(client.offered_keys.key_pairs)
-        fix = f"set IdentityFile and `IdentitiesOnly yes` for {name} in {shorten_path(settings.config)}"
+        fix = f"set IdentityFile and `IdentitiesOnly yes` for {name} in {shorten_path(settings.config_path)}"
         return Reason(f"{name} refused the login after too many keys ({count} available)", fix=fix, separator=": ")
     if "proxy_command" in target.options and isinstance(error, asyncssh.ConnectionLost | ConnectionError):
         return Reason(f"{name}: the ProxyCommand exited without a connection", fix=f"test it with: ssh {name}")
@@ -69,7 +69,7 @@ def explain_socket_error(error: Exception, path: str) -> str:
 
 def _explain_login_error(name: str, target: Target, client: Client) -> str:
     refused = f"{name} refused user {target.user}"
-    if unused := client.offered_keys.unused_reason:
+    if unused := client.offered_keys.skipped_key_reason:
         return classify(unused).add_context(refused)
     return Reason(f"{refused} with {client.offered_keys}", fix=f"install your public key there: ssh-copy-id {name}")
 

@@ -36,9 +36,13 @@ class HostConnections:
     async def resolve_route(self, host: str) -> Route:
         try:
             target = await resolve_target(host, self._settings)
-            return Route(host=host, address=target.host, port=target.port, user=target.user, jumps=target.jumps)
+            return Route(
+                host=host, address=target.host, port=target.port, user=target.user, jumps=target.proxy_jump_chain
+            )
         except (OSError, ValueError) as error:
-            raise ShellError(f"{host}: cannot read the SSH configuration {self._settings.config}: {error}") from None
+            raise ShellError(
+                f"{host}: cannot read the SSH configuration {self._settings.config_path}: {error}"
+            ) from None
 
     async def fetch_host_key(self, host: str) -> HostKey:
         return await trust.fetch_host_key(self.get_host(host))
@@ -47,7 +51,9 @@ class HostConnections:
         try:
             path = await trust.trust_host_key(key, self._settings)
         except (ShellError, OSError, ValueError) as error:
-            raise Refused(f"{key.host}: cannot read the SSH configuration {self._settings.config}: {error}") from None
+            raise Refused(
+                f"{key.host}: cannot read the SSH configuration {self._settings.config_path}: {error}"
+            ) from None
         for host in self._hosts.values():
             host.reset_backoff()
         return path

@@ -36,7 +36,7 @@ class KnownKeys(Immutable, kw_only=True):
     node_name: str = ""
     """The name that `ssh` would use, if the connection goes to the node's address instead."""
 
-    def add_node_keys(self, node_name: str, by_name: "KnownKeys") -> "KnownKeys":
+    def with_node_keys(self, node_name: str, by_name: "KnownKeys") -> "KnownKeys":
         """These keys of an address, and those that `ssh NODE` accepts."""
         return KnownKeys(
             name=by_name.name if by_name.keys and not self.keys else self.name,
@@ -48,7 +48,7 @@ class KnownKeys(Immutable, kw_only=True):
         )
 
     @property
-    def key_lists(self) -> tuple[tuple[asyncssh.SSHKey, ...], ...]:
+    def asyncssh_known_hosts(self) -> tuple[tuple[asyncssh.SSHKey, ...], ...]:
         """In the form that asyncssh takes: host keys, authorities, revoked keys."""
         return (*self.keys, *self.keys_without_port), self.authorities, self.revoked
 
@@ -56,7 +56,7 @@ class KnownKeys(Immutable, kw_only=True):
         """The host key algorithms in an order that makes the host present a known key, if it has one."""
         certificates = [name for name in allowed if "-cert-v" in name]
         plain = [name for name in allowed if "-cert-v" not in name]
-        known = {name.decode() for key in self.key_lists[0] for name in key.sig_algorithms}
+        known = {name.decode() for key in self.asyncssh_known_hosts[0] for name in key.sig_algorithms}
         plain.sort(key=lambda name: name not in known)
         # Without an authority, certificates cannot be verified, but the plain host key can.
         return [*(certificates if self.authorities else ()), *plain]

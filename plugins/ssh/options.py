@@ -36,7 +36,7 @@ def make_connect_options(
         "username": config.user,
         "config": None,
         "client_keys": None,  # the client object offers the keys, in the order of OpenSSH
-        "known_hosts": known.key_lists,
+        "known_hosts": known.asyncssh_known_hosts,
         "server_host_key_algs": known.order_algorithms(
             config.get_algorithms("hostkeyalgorithms", HOST_KEY_ALGORITHMS) or HOST_KEY_ALGORITHMS
         ),

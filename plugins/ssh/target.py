@@ -27,7 +27,7 @@ SSH_SCHEME = "ssh://"
 class ConnectionSettings(Immutable, kw_only=True):
     """The settings of the plugin, which apply to every host."""
 
-    config: Path
+    config_path: Path
     known_hosts: Path | None
     username: str
     use_agent: bool
@@ -35,7 +35,7 @@ class ConnectionSettings(Immutable, kw_only=True):
     """None: ConnectTimeout of the configuration, otherwise CONNECT_TIMEOUT_S."""
     keepalive_s: float | None
     """None: ServerAliveInterval of the configuration, otherwise KEEPALIVE_INTERVAL_S."""
-    nodes: Mapping[str, str]
+    address_by_node: Mapping[str, str]
     has_tunnel: bool = False
 
 
@@ -77,7 +77,7 @@ class Target(Immutable, kw_only=True):
     """The known_hosts files, existing or not; the first one is that of the user."""
     proxy_jump: str
     """The jump list to the last jump host, nearest to the target last; empty: none."""
-    jumps: tuple[str, ...]
+    proxy_jump_chain: tuple[str, ...]
     """The jump lists of all jump hosts on the path, nearest to this machine first."""
     timeout_s: float
 
@@ -105,7 +105,7 @@ async def resolve_target(spec: str, settings: ConnectionSettings) -> Target:
         jumps.append(previous)
         previous = (await _resolve_last_hop(previous, settings))[1]
     files = _list_known_hosts(config, settings)
-    uses_address = config.host.lower() == settings.nodes.get(config.alias, "").lower() != config.alias.lower()
+    uses_address = config.host.lower() == settings.address_by_node.get(config.alias, "").lower() != config.alias.lower()
     node_name = config.alias if uses_address and not config.get("hostkeyalias") else ""
     known = await asyncio.to_thread(_read_known_keys, config, files, node_name, use_command=not settings.known_hosts)
     timeout_s = settings.connect_timeout_s or config.get_seconds("connecttimeout") or CONNECT_TIMEOUT_S
@@ -124,7 +124,7 @@ async def resolve_target(spec: str, settings: ConnectionSettings) -> Target:
         known_keys=known,
         known_hosts_files=files,
         proxy_jump=jump,
-        jumps=tuple(reversed(jumps)),
+        proxy_jump_chain=tuple(reversed(jumps)),
         timeout_s=timeout_s,
     )
 
@@ -140,16 +140,16 @@ def _read_known_keys(config: Configuration, files: tuple[Path, ...], node_name: 
     command = [config.expand(word) for word in shlex.split(config.get("knownhostscommand"))] if use_command else []
     known = known_hosts.read(files, config.host, config.port, config.get("hostkeyalias"), command)
     if node_name:
-        known = known.add_node_keys(node_name, known_hosts.read(files, node_name, config.port, "", command))
+        known = known.with_node_keys(node_name, known_hosts.read(files, node_name, config.port, "", command))
     paths = config.get_paths("revokedhostkeys")
-    revoked = read_revoked_keys(paths, (*known.key_lists[0], *known.authorities)) if paths else ()
+    revoked = read_revoked_keys(paths, (*known.asyncssh_known_hosts[0], *known.authorities)) if paths else ()
     return replace(known, revoked=(*known.revoked, *revoked))
 
 
 async def _read_config(hop: JumpHost, settings: ConnectionSettings) -> Configuration:
     """Read with the OpenSSH client if installed: no other reader is fully compatible."""
     host, port, user = hop.host, hop.port, hop.user or settings.username
-    address = settings.nodes.get(host, "")
+    address = settings.address_by_node.get(host, "")
     for name, kind, pattern in (
         (host, "host", INVALID_HOST_PATTERN),
         (address, "host", INVALID_HOST_PATTERN),
@@ -159,11 +159,13 @@ async def _read_config(hop: JumpHost, settings: ConnectionSettings) -> Configura
             raise ShellError(f"{name!r} is not a valid {kind} name; correct it in the cluster file")
     program = shutil.which("ssh")
     if program is None:
-        return await asyncio.to_thread(reader.read_config, host, settings.config, user=user, port=port, address=address)
-    config = await openssh.read_config(program, host, settings.config, user=user, port=port)
+        return await asyncio.to_thread(
+            reader.read_config, host, settings.config_path, user=user, port=port, address=address
+        )
+    config = await openssh.read_config(program, host, settings.config_path, user=user, port=port)
     if address and config.host.lower() == host.lower():
         # A node name without an alias in the configuration: use its address, also for `Match host` and %h.
-        config = await openssh.read_config(program, host, settings.config, user=user, port=port, address=address)
+        config = await openssh.read_config(program, host, settings.config_path, user=user, port=port, address=address)
     return config
 
 
@@ -178,5 +180,8 @@ def _list_known_hosts(config: Configuration, settings: ConnectionSettings) -> tu
     """The files of the user, then the system-wide ones; the default file replaces /dev/null, which stores nothing."""
     if settings.known_hosts:
         return (settings.known_hosts,)
-    user_files = [path for path in config.get_known_hosts("userknownhostsfile") if path != Path("/dev/null")]
-    return (*(user_files or [Path(DEFAULT_KNOWN_HOSTS).expanduser()]), *config.get_known_hosts("globalknownhostsfile"))
+    user_files = [path for path in config.get_known_hosts_paths("userknownhostsfile") if path != Path("/dev/null")]
+    return (
+        *(user_files or [Path(DEFAULT_KNOWN_HOSTS).expanduser()]),
+        *config.get_known_hosts_paths("globalknownhostsfile"),
+    )

@@ -26,7 +26,7 @@ NO_LOGIN_OPTIONS = {
 async def fetch_host_key(host: HostConnection) -> HostKey:
     """The key of a host, verified as for any other connection. Raises ShellError."""
     client = Client()
-    async with host.prepare(client) as (target, options):
+    async with host.prepare_connect_options(client) as (target, options):
         try:
             connection = await connect_verified(target, options | NO_LOGIN_OPTIONS)
             connection.abort()

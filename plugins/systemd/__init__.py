@@ -7,8 +7,8 @@ from plugins._shared.host.node_commands import CommandRunner, ReadError
 from plugins._shared.host.output import get_first_line
 from plugins._shared.host.sudo import SudoCommand
 
-from .restarts import RESTART_PROPERTIES, RestartReader
-from .sizes import SystemdSize
+from .restarts import RESTART_PROPERTIES, AutomaticRestartReader
+from .sizes import SystemdResizer
 from .units import UnitSettings, read_properties
 
 SERVICE_STATES = {
@@ -26,7 +26,7 @@ LOG_DENIED_MESSAGES = ("not seeing messages from other users", "insufficient per
 class SystemdService:
     """Starts and stops one unit."""
 
-    list_setting = "unit"
+    multi_value_setting = "unit"
 
     class Settings(UnitSettings, kw_only=True, forbid_unknown_fields=True):
         """The `service` table of a node."""
@@ -35,7 +35,7 @@ class SystemdService:
         self._unit = settings.unit
         self._context = context
         self._commands = CommandRunner(context, settings.deadline_s, sudo=settings.sudo)
-        self._restarts = RestartReader(self._commands)
+        self._restarts = AutomaticRestartReader(self._commands)
 
     async def look(self) -> ServiceView:
         """The state from ActiveState; for a failed unit, with the last line of its log if that is readable."""
@@ -46,7 +46,7 @@ class SystemdService:
             reason = _describe_state(properties)
             if properties["ActiveState"] == "failed":
                 reason += await self._read_last_log_line()
-            forbidden = await self._commands.check_sudo([self._make_argv("stop"), self._make_argv("start")])
+            forbidden = await self._commands.find_sudo_problem([self._make_argv("stop"), self._make_argv("start")])
         except ReadError as problem:
             return ServiceView(node=node, state=ServiceState.UNKNOWN, reason=str(problem))
         restarting = properties["SubState"].startswith("auto-restart")
@@ -83,7 +83,7 @@ class SystemdService:
         result = await self._commands.read_log(argv)
         if any(hint in result.stderr for hint in LOG_DENIED_MESSAGES):
             try:
-                result = await self._commands.read_log(self._commands.full_argv(argv))
+                result = await self._commands.read_log(self._commands.make_full_argv(argv))
             except ShellError as problem:
                 raise ShellError(f"{problem}; or add this user to the group systemd-journal there") from None
             if any(hint in result.stderr for hint in LOG_DENIED_MESSAGES):
@@ -130,4 +130,4 @@ def _describe_state(properties: dict[str, str]) -> str:
     return text
 
 
-PROVIDES = {"service": SystemdService, "size": SystemdSize}
+PROVIDES = {"service": SystemdService, "size": SystemdResizer}

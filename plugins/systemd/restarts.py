@@ -10,7 +10,7 @@ RESTART_PROPERTIES = ("NRestarts", "ActiveExitTimestampMonotonic", "ActiveEnterT
 """The other timestamps are in the host's time zone, and `--timestamp=unix` needs systemd 251."""
 
 
-class RestartReader:
+class AutomaticRestartReader:
     """Converts the times of a restart once."""
 
     def __init__(self, commands: CommandRunner) -> None:

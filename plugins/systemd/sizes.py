@@ -18,11 +18,11 @@ SECONDS_PER_UNIT = {"us": 1e-6, "ms": 1e-3, "s": 1.0, "min": 60.0}
 """The parts of a systemd time span, such as `1min 30s`."""
 DROP_IN_DIR, RUNTIME_DROP_IN_DIR = "/etc/systemd/system.control", "/run/systemd/system.control"
 """The directory in which `set-property` saves its settings."""
-LIMITS_PATTERN = "( (MemoryMax|CPUQuota)=[a-z0-9.%]*)+"
+LIMIT_ARGUMENTS_PATTERN = "( (MemoryMax|CPUQuota)=[a-z0-9.%]*)+"
 """A regular expression for the limits of any size; short enough for a message."""
 
 
-class SystemdSize:
+class SystemdResizer:
     """The memory and CPU limits of one unit, now and for later starts."""
 
     class Settings(UnitSettings, kw_only=True, forbid_unknown_fields=True):
@@ -49,12 +49,12 @@ class SystemdSize:
             self._host_size = await read_host_size(self._commands)
             if unit["ActiveState"] == "active" and unit["ControlGroup"]:
                 usage = await self._meter.read(unit["ControlGroup"])
-                if usage.memory_bytes is None:
-                    usage = replace(usage, memory_bytes=await self._read_rss_bytes(unit["MainPID"]))
+                if usage.used_memory_bytes is None:
+                    usage = replace(usage, used_memory_bytes=await self._read_rss_bytes(unit["MainPID"]))
             else:
-                usage = Usage(_parse_limits(unit), memory_bytes=0)
-            size = get_effective_size(usage.size, self._host_size)
-            forbidden = await self._commands.check_sudo([self._make_argv(size)], self._args_pattern)
+                usage = Usage(_parse_limits(unit), used_memory_bytes=0)
+            size = get_effective_size(usage.limits, self._host_size)
+            forbidden = await self._commands.find_sudo_problem([self._make_argv(size)], self._args_pattern)
         except (ReadError, ValueError) as problem:
             return SizeView(node=node, size=None, reason=str(problem), live=live)
         return usage.to_view(node, self._host_size, live=live, forbidden=forbidden)
@@ -100,7 +100,7 @@ class SystemdSize:
     @property
     def _args_pattern(self) -> str:
         """A regular expression for the arguments that set any size."""
-        return escape_regex(" ".join(self._make_base_args())) + LIMITS_PATTERN
+        return escape_regex(" ".join(self._make_base_args())) + LIMIT_ARGUMENTS_PATTERN
 
     async def _read_rss_bytes(self, main_pid: str) -> int | None:
         """Usage of the main process and its children, if the kernel does not count it for the unit."""

@@ -21,7 +21,7 @@ import psutil
 from msgspec.structs import replace
 
 from console import lab
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.history.samples import Sample
 from console.recording.codec import pack, unpack
 from console.recording.database import Database, Row, Table
@@ -110,7 +110,7 @@ def measure_reading(week: Recording) -> Iterator[tuple[str, str]]:
     end = start + timedelta(seconds=WEEK_S)
     for span_s in (900, 3600, DAY_S, WEEK_S):
         read_chart = partial(week.read_samples, end - timedelta(seconds=span_s), end)
-        yield f"chart of {format_time_span(span_s)}", _time_calls([read_chart] * 5)
+        yield f"chart of {format_rounded_duration(span_s)}", _time_calls([read_chart] * 5)
 
 
 def measure_replay(week: Recording) -> Iterator[tuple[str, str]]:

@@ -106,9 +106,9 @@ async def read_all(session: Session) -> Snapshot:
 def start_confirmed(session: Session, plan: Plan) -> Run:
     """Start a plan with whatever confirmation it needs."""
     without_lease = session.snapshot.replica_set.primary is None
-    typed = session.cluster if without_lease else plan.confirm_text
+    typed = session.cluster if without_lease else plan.text_to_type
     return session.start(
-        plan, Confirmation("a test", typed_name=typed, skip_cooldown=True, without_lease=without_lease)
+        plan, Confirmation("a test", typed_text=typed, skip_cooldown=True, without_lease=without_lease)
     )
 
 

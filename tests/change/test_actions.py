@@ -38,10 +38,10 @@ pytestmark = pytest.mark.virtual_time(step_s=0.5)
 
 
 def is_in_service(snapshot: Snapshot, name: str) -> bool:
-    if balancer := snapshot.balancer(name):
+    if balancer := snapshot.find_balancer(name):
         return balancer.accepts_clients
-    server, member = snapshot.app_server(name), snapshot.member(name)
-    return bool((server and server.serving) or (member and member.configured and member.up))
+    server, member = snapshot.find_app_server(name), snapshot.find_member(name)
+    return bool((server and server.is_serving) or (member and member.configured and member.up))
 
 
 def hide_methods(plugin: object, protocol: type) -> SimpleNamespace:
@@ -127,15 +127,15 @@ async def test_a_plugin_without_a_declared_capability_refuses_the_plan(
     tmp_path: Path, action: str, example: Example
 ) -> None:
     async with memory_session(tmp_path, failover=example.failover) as (session, _):
-        assert not (await example.prepare(session, action)).refusals
+        assert not (await example.prepare(session, action)).blocking_checks
         for protocol in find_action(action).capabilities:
             plugins = replace(
                 session.plugins,
                 replica_set=hide_methods(session.plugins.replica_set, protocol),
                 balancers={name: hide_methods(port, protocol) for name, port in session.plugins.balancers.items()},
             )
-            [refusal] = make_plan(plugins, session.snapshot, action, example.target, example.parameters).refusals
-            assert refusal.value.startswith(f"Cannot {CAPABILITIES[protocol].action_description} on ")
+            [refusal] = make_plan(plugins, session.snapshot, action, example.target, example.parameters).blocking_checks
+            assert refusal.actual_value.startswith(f"Cannot {CAPABILITIES[protocol].action_description} on ")
 
 
 @parametrize_examples("app")
@@ -150,7 +150,7 @@ async def test_a_backend_without_a_declared_capability_refuses_the_plan(
         plan = session.plan_on_snapshot(
             replace(session.snapshot, balancers=(first, second)), action, example.target, example.parameters
         )
-    assert [check.value for check in plan.refusals] == list(unsupported.values())
+    assert [check.actual_value for check in plan.blocking_checks] == list(unsupported.values())
 
 
 async def test_the_lease_names_action_target_and_effect(tmp_path: Path) -> None:

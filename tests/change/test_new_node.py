@@ -35,7 +35,7 @@ async def plan_host(session: Session, action: str = "add-secondary", host: str =
 
 
 async def run_plan(session: Session, plan: Plan) -> Outcome:
-    return await session.start(plan, Confirmation("growth", plan.confirm_text)).wait()
+    return await session.start(plan, Confirmation("growth", plan.text_to_type)).wait()
 
 
 @pytest.mark.parametrize(("action", "name"), [("add-secondary", "db4"), ("add-server", "app4")])
@@ -48,7 +48,7 @@ async def test_only_the_run_writes_the_lines_of_the_plan(tmp_path: Path, action:
         assert await run_plan(session, plan) is Outcome.DONE
         assert session.file.path.read_text() == f"{TEXT}\n{plan.new_node.toml_text}"
         await session.reloader.reload()
-        added = session.snapshot.member(name) or session.snapshot.app_server(name)
+        added = session.snapshot.find_member(name) or session.snapshot.find_app_server(name)
         assert added
         assert (added.domain, session.reloader.new_nodes, session.reloader.findings) == ("rack-d", {}, ())
         assert name in session.plugins.services
@@ -59,15 +59,15 @@ async def test_a_withdrawn_host_is_no_longer_watched(tmp_path: Path) -> None:
         await plan_host(session)
         session.reloader.discard_proposed_node("db4")
         await asyncio.sleep(10)
-        assert session.snapshot.node("db4") is None
+        assert session.snapshot.find_node("db4") is None
 
 
 async def test_a_file_that_is_not_writable_stays_as_it_is(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("console.ports.new_node.check_writable", lambda _: "read-only")  # root may write
+    monkeypatch.setattr("console.ports.new_node.find_write_problem", lambda _: "read-only")  # root may write
     async with open_without_spares(tmp_path) as session:
         assert await run_plan(session, await plan_host(session)) is Outcome.DONE
         await session.reloader.reload()
-        assert session.snapshot.member("db4")
+        assert session.snapshot.find_member("db4")
         assert session.file.path.read_text() == TEXT
 
 
@@ -77,7 +77,7 @@ async def test_a_conflicting_edit_refuses_the_run(tmp_path: Path, edit: str) -> 
         plan = await plan_host(session)
         session.file.path.write_text(TEXT + edit)
         assert await run_plan(session, plan) is Outcome.REFUSED
-        assert (world("growing").commands, session.file.path.read_text()) == ([], TEXT + edit)
+        assert (world("growing").command_log, session.file.path.read_text()) == ([], TEXT + edit)
 
 
 @pytest.mark.parametrize("host", ["db 4", "-db4", "db4:0", "db4:x", "a=b=c", 'db4"', "app1=db4", "db4=db1", "db4="])

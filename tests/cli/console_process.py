@@ -17,7 +17,7 @@ from console.cli import main
 
 sent = open(sys.argv.pop(1), "a", buffering=1)
 for name, balancer in world("shop").balancers.items():
-    balancer.before_command = lambda command, name=name: print(name, command, file=sent)
+    balancer.before_command_hook = lambda command, name=name: print(name, command, file=sent)
 {before}
 main()
 """

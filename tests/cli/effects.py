@@ -115,7 +115,7 @@ def by_lines(folder: Path, name: str, lines: list[str], patched: pytest.MonkeyPa
     with patched.context() as now:
         for name_of, stream in {"stdin": Typed(), "stdout": out, "stderr": out}.items():
             now.setattr(sys, name_of, stream)
-        for changed in ("stdout", "plain_lines"):  # plain mode prints lines instead of tables from then on
+        for changed in ("stdout", "is_plain_output"):  # plain mode prints lines instead of tables from then on
             now.setattr(tables, changed, getattr(tables, changed))
         run_plain_mode(_file(folder, name), Settings(state_dir_option=folder), root, keep_going=True)
     return outputs[1:]

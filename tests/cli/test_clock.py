@@ -17,7 +17,7 @@ world("shop").set_sessions("app2", 2)
 def step(command):
     pathlib.Path({back!r}).touch()
     threading.Timer(1, lambda: world("shop").set_sessions("app2", 0)).start()
-world("shop").balancers["lb1"].before_command = step
+world("shop").balancers["lb1"].before_command_hook = step
 """
 
 

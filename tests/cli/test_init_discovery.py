@@ -31,7 +31,7 @@ def arguments(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
     members = (WrittenServer(name="db1", address="db1", port=27017),)
     replica_set = WrittenSet(uri="mongodb://db1/", username="", members=members)
-    monkeypatch.setattr("console.cli.commands.init.discover_site", discover)
+    monkeypatch.setattr("console.cli.commands.init.discover_cluster", discover)
     monkeypatch.setattr("console.cli.commands.init._parse_uri", lambda _: replica_set)
     monkeypatch.setattr("console.cli.commands.init.sys", SimpleNamespace(stdin=SimpleNamespace(isatty=lambda: True)))
     (tmp_path / "haproxy.cfg").write_text(HAPROXY)

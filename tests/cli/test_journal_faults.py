@@ -34,7 +34,7 @@ def test_a_result_that_cannot_be_synced_leaves_a_run_that_can_be_rolled_back(tmp
     assert code == 5
     assert "disk I/O error. Check the cluster before any other change" in out
     assert {command.rpartition(" ")[2] for command in failing.sent} == {"drain"}
-    run = failing.records()[-1].run or ""
+    run = failing.records()[-1].run_id or ""
     assert [record.kind for record in failing.records()] == ["plan.confirmed", "step.intent"]
     code, out = ConsoleProcess(tmp_path).run("journal", "undo", run, "--yes", "--reason", "a test")
     assert code == 0, out
@@ -62,7 +62,7 @@ def test_only_a_changed_journal_is_reported_as_changed(tmp_path: Path) -> None:
     assert "CHANGED" not in watchkeeper(tmp_path, "journal", "verify")[1]
     journal = Journal.open(state, NAME)
     for _ in range(3):
-        journal.append_now("plan.confirmed")
+        journal.append_blocking("plan.confirmed")
     journal.close()
     code, out, _ = watchkeeper(tmp_path, "journal", "verify")
     assert (code, out) == (0, "3 records, unchanged\n")

@@ -150,7 +150,7 @@ def test_aliases_of_the_command_line_are_commands() -> None:
 @pytest.fixture(autouse=True)
 def dead_console(monkeypatch: pytest.MonkeyPatch) -> None:
     """The console that was interrupted no longer runs."""
-    monkeypatch.setattr("console.change.journal.unfinished.is_alive", lambda body: False)
+    monkeypatch.setattr("console.change.journal.unfinished.is_writer_alive", lambda body: False)
 
 
 VIEWS = {
@@ -192,11 +192,11 @@ def test_a_view_and_its_line_show_the_same_and_a_change_is_the_same(
 
     WORLDS_BY_NAME["parity"] = World()
     by_keys(tmp_path / "keys", "parity", use)
-    by_key = WORLDS_BY_NAME["parity"].commands
+    by_key = WORLDS_BY_NAME["parity"].command_log
     WORLDS_BY_NAME["parity"] = World()
     lines = ["drain app1 --reason x --yes", *(line for _, line, _ in VIEWS.values()), "wayback --reason x --yes"]
     outputs = by_lines(tmp_path / "lines", "parity", lines, monkeypatch)
-    assert WORLDS_BY_NAME["parity"].commands == by_key
+    assert WORLDS_BY_NAME["parity"].command_log == by_key
     assert len(by_key) == 8, "drained and ready again, in two backends of two load balancers"
     for (_, line, words), output in zip(VIEWS.values(), outputs[1:], strict=False):
         assert words in output, line
@@ -227,17 +227,17 @@ def test_an_answer_to_a_running_change_is_an_option_of_its_line(
     WORLDS_BY_NAME["parity"] = World()
     WORLDS_BY_NAME["parity"].set_sessions("app2", 2)
     by_keys(tmp_path / "keys", "parity", use)
-    by_key = WORLDS_BY_NAME["parity"].commands
+    by_key = WORLDS_BY_NAME["parity"].command_log
     WORLDS_BY_NAME["parity"] = world = World()
     world.set_sessions("app2", 2)
     if choice in ("wait", "extend"):  # the other choices need the sessions until the deadline
-        world.balancers["lb1"].before_command = lambda _: asyncio.get_running_loop().call_later(
+        world.balancers["lb1"].before_command_hook = lambda _: asyncio.get_running_loop().call_later(
             3, world.set_sessions, "app2", 0
         )
     by_lines(
         tmp_path / "lines", "parity", [f"drain app2 --deadline 1 --at-deadline {choice} --reason x --yes"], monkeypatch
     )
-    assert world.commands == by_key
+    assert world.command_log == by_key
     assert len(by_key) == {"wait": 4, "extend": 4}.get(choice, 8)
 
 
@@ -247,7 +247,7 @@ def test_an_interrupted_run_is_ended_the_same_way(
 ) -> None:
     done = asyncio.run(whole(tmp_path / "whole", "maint", "app2"))
     left = done.records[:4]
-    run = left[0].run or ""
+    run = left[0].run_id or ""
 
     def interrupted(folder: Path) -> World:
         WORLDS_BY_NAME[done.world] = world = World()
@@ -268,5 +268,8 @@ def test_an_interrupted_run_is_ended_the_same_way(
     by_line = interrupted(tmp_path / "lines")
     yes = "" if verb == "close" else " --yes"
     output = by_lines(tmp_path / "lines", done.world, [f"{verb} {run} --reason x{yes}", "unfinished"], monkeypatch)
-    assert (by_line.commands, by_line.get_admin_states("app2")) == (by_key.commands, by_key.get_admin_states("app2"))
+    assert (by_line.command_log, by_line.get_admin_states("app2")) == (
+        by_key.command_log,
+        by_key.get_admin_states("app2"),
+    )
     assert run not in output[1]

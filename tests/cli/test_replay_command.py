@@ -23,7 +23,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     (clusters / "shop.toml").write_text(cluster_file(CLUSTER) + "[recording]\nconsole = false\n")
     record_failover(tmp_path / "state")
     monkeypatch.chdir(tmp_path)
-    for name in ("stdout", "plain_lines"):  # plain mode changes them
+    for name in ("stdout", "is_plain_output"):  # plain mode changes them
         monkeypatch.setattr(tables, name, getattr(tables, name))
     return tmp_path
 

@@ -17,7 +17,7 @@ def use_all(command):
                 hog.append(bytearray(size))
         except MemoryError:
             pass
-world("shop").balancers["lb1"].before_command = use_all
+world("shop").balancers["lb1"].before_command_hook = use_all
 """
 
 
@@ -32,7 +32,7 @@ def test_a_run_without_memory_is_in_the_journal_at_the_next_start(tmp_path: Path
     if records[-1].outcome is None:
         code, out = restarted.run("journal", "unfinished")
         assert code == 0
-        assert f"run {records[0].run}: drain app2" in out
+        assert f"run {records[0].run_id}: drain app2" in out
 
 
 def test_a_change_needs_few_open_files(tmp_path: Path) -> None:

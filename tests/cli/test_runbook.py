@@ -202,8 +202,8 @@ def interrupted(tmp_path: Path) -> str:
     text = 'title = "By hand"\npurpose = "a test"\n[[stages]]\nname = "look"\nmanual = "Look."\n'
     with closing(Journal.open(tmp_path / "state", "runbooks")) as journal:
         detail = {"runbook_run": "1a2b3c4d", "runbook": "hand", "file": "hand.toml", "text": text, "values": {}}
-        journal.append_now("runbook.began", reason="a test", detail=detail)
-        journal.append_now("runbook.finished", detail={"runbook_run": "1a2b3c4d", "outcome": "stopped"})
+        journal.append_blocking("runbook.began", reason="a test", detail=detail)
+        journal.append_blocking("runbook.finished", detail={"runbook_run": "1a2b3c4d", "outcome": "stopped"})
     return "1a2b3c4d"
 
 

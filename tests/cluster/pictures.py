@@ -158,7 +158,7 @@ def unknown() -> Snapshot:
             ),
             replica_set=replace(
                 was.replica_set,
-                can_operate=None,
+                has_operator_privileges=None,
                 members=tuple(
                     Member(name=m.name, address=m.address, domain=m.domain, votes=1, priority=1.0, **lost)
                     for m in was.replica_set.members
@@ -212,13 +212,13 @@ def large(app_servers: int = 200) -> Snapshot:
 def with_spare_server(snapshot: Snapshot, **changes: Any) -> Snapshot:
     """The snapshot with app4, healthy and in no pool."""
     spare = replace(_app_server(4), entries=(), **changes)
-    node = replace(_node("app", 4), spare=True)
+    node = replace(_node("app", 4), is_spare=True)
     return assess_snapshot(replace(snapshot, spare_servers=(spare,), nodes=(*snapshot.nodes, node)))
 
 
 def with_backend(snapshot: Snapshot, balancer: str, backend: str, /, **changes: Any) -> Snapshot:
     """The snapshot with other abilities of one backend of one balancer."""
-    found = snapshot.balancer(balancer)
+    found = snapshot.find_balancer(balancer)
     assert found
     pools = tuple(replace(pool, **changes) if pool.name == backend else pool for pool in found.pools)
     return with_balancer(snapshot, balancer, pools=pools)
@@ -232,7 +232,7 @@ def with_server(snapshot: Snapshot, name: str, /, **changes: Any) -> Snapshot:
 
 def with_pools(snapshot: Snapshot, name: str, /, balancer: str = "", backend: str = "", **changes: Any) -> Snapshot:
     """The snapshot with other values of one server's pool entries, in one backend of one balancer or in all."""
-    server = snapshot.app_server(name)
+    server = snapshot.find_app_server(name)
     assert server
     entries = tuple(
         replace(pool, **changes) if balancer in ("", pool.balancer) and backend in ("", pool.backend) else pool
@@ -414,7 +414,7 @@ def _replica_set(*members: Member, term: int | None) -> ReplicaSet:
         votes=votes,
         majority=votes // 2 + 1,
         members=members,
-        can_operate=True,
+        has_operator_privileges=True,
     )
 
 
@@ -433,9 +433,9 @@ def _node(role: str, number: int) -> Node:
         load1=0.7,
         health=Health.UP,
         has_service=True,
-        service=ServiceState.RUNNING,
+        service_state=ServiceState.RUNNING,
         service_state_age_s=4.0,
-        has_size=True,
+        has_size_config=True,
         size=Size(cpus=8.0, memory_bytes=16 * GIB, **({"cache_bytes": 7 * GIB} if role == "member" else {})),
         size_reading_age_s=4.0,
         service_memory_bytes=6 * GIB,

@@ -33,7 +33,7 @@ def with_default(snapshot: Snapshot, w: int | str, **mode: int) -> Snapshot:
 
 def with_view(snapshot: Snapshot, peer: str, name: str, **changes: Any) -> Snapshot:
     """With other values in what `peer` reports about a member."""
-    member = snapshot.member(name)
+    member = snapshot.find_member(name)
     assert member
     views = tuple((source, replace(view, **changes) if source == peer else view) for source, view in member.seen_by)
     return with_member(snapshot, name, seen_by=views)

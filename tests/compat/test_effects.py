@@ -70,4 +70,4 @@ def test_the_activity_that_an_old_console_leaves_in_the_lease_is_ignored() -> No
 )
 def test_the_event_of_a_lease_has_its_target(text: str, activity: Activity | None) -> None:
     lease = Lease(owner="ann", run="1a", says=text, activity=activity, reason="", left_s=9, fence=1)
-    assert [change.target for change in diff_snapshots(calm(), replace(calm(), lease=lease))] == ["db1"]
+    assert [change.run_target for change in diff_snapshots(calm(), replace(calm(), lease=lease))] == ["db1"]

@@ -71,7 +71,7 @@ def test_a_journal_of_an_older_schema_is_continued(user: Path, monkeypatch: pyte
     for module in (database, record):
         monkeypatch.setattr(module, "SCHEMA_VERSION", record.SCHEMA_VERSION + 1)
     with closing(Journal.open(user / "state", "lab")) as journal:
-        assert journal.append_now("note").seq == len(stored(user))
+        assert journal.append_blocking("note").seq == len(stored(user))
 
 
 def test_the_report_of_a_runbook_can_be_made(watchkeeper: Command, runs: dict[str, str]) -> None:

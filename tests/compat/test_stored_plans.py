@@ -85,7 +85,7 @@ def test_a_plan_that_was_too_large_for_its_record_is_not_used(user: Path) -> Non
     steps = [{"command": "x" * 5000}] * 20
     with closing(Journal.open(user / "state", "lab")) as journal:
         for run, plan in (("whole", {"steps": steps[:1]}), ("cut", {"steps": steps})):
-            journal.append_now("plan.confirmed", run=run, detail={"plan": plan})
+            journal.append_blocking("plan.confirmed", run=run, detail={"plan": plan})
         assert find_confirmed_plan(journal.read_records(), "whole") == {"steps": steps[:1]}
         assert find_confirmed_plan(journal.read_records(), "cut") is None
 

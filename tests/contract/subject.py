@@ -7,7 +7,7 @@ from typing import Any, Generic, Literal, TypeVar
 
 import pytest
 
-from console.contract.behaviour import Behaviour, BehaviourResult, Outcome, Suite, run_behaviour
+from console.contract.behaviour import Behaviour, BehaviourOutcome, BehaviourResult, Suite, run_behaviour
 from console.ports.protocols.declaration import CAPABILITIES
 from tests.compat.conftest import RELEASES, read_released
 
@@ -48,7 +48,7 @@ def list_lacking(held: Held[Any]) -> frozenset[type]:
 
 async def held_to(
     held: Held[Any], behaviour: Behaviour[Any], suite: Suite[Any], record: Callable[[str, object], None]
-) -> Outcome:
+) -> BehaviourOutcome:
     """Test one behaviour, add the result to the table, and fail unless it holds or is not offered."""
     outcome = await run_behaviour(behaviour, held.subject, may_change=True)
     record("contract", (suite.port, held.plugin, held.stands_for, held.against, behaviour.name, str(outcome.result)))

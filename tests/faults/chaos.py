@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from pathlib import Path
 
-from console.change.engine.lease import TTL_SAFETY_MARGIN
+from console.change.engine.lease import TTL_MARGIN_FRACTION
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.plugins import PluginLoader, find_bundled_dir
@@ -88,7 +88,7 @@ async def _client(number: int, store: LeaseStore, ends_s: float, chance: random.
             history.unclear += 1
         else:
             if state.rid == rid:
-                began_s, deadline_s = time.monotonic(), asked_s + state.left_s - TTL_S * TTL_SAFETY_MARGIN
+                began_s, deadline_s = time.monotonic(), asked_s + state.left_s - TTL_S * TTL_MARGIN_FRACTION
                 await asyncio.sleep(chance.uniform(0, 0.4))
                 history.grants.append(Grant(began_s, min(time.monotonic(), deadline_s), state.fence, number))
                 with suppress(Refused, Unclear):

@@ -54,10 +54,10 @@ class Judge:
 
     async def look_at(self, plan: Plan, began_s: float) -> None:
         """Judge a change that has taken effect; faults that were known when it began count."""
-        snapshot = await self.observer.watch.refresh(background=False)
-        if snapshot.app_server(plan.target) and plan.action in TAKES_OUT:
+        snapshot = await self.observer.poller.refresh(background=False)
+        if snapshot.find_app_server(plan.target) and plan.action in TAKES_OUT:
             self._servers(snapshot, plan, began_s)
-        elif snapshot.member(plan.target) and plan.action in STOPS_A_VOTE:
+        elif snapshot.find_member(plan.target) and plan.action in STOPS_A_VOTE:
             self._votes(snapshot, plan, began_s)
 
     def _servers(self, snapshot: Snapshot, plan: Plan, began_s: float) -> None:

@@ -121,7 +121,7 @@ class KillTest:
         if asked is None or any(f.severity is Severity.CRITICAL for f in snapshot.findings):
             return None
         plan = self.observer.make_plan(case.action, *asked)
-        return None if plan.refusals or not plan.steps else (case, asked, plan.confirm_text)
+        return None if plan.blocking_checks or not plan.steps else (case, asked, plan.text_to_type)
 
     async def _measure(self, case: Case, asked: Asked, words: str | None) -> None:
         victim = self.victim(case, asked, words)

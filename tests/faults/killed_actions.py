@@ -63,7 +63,7 @@ def in_pools(admin: Admin) -> Case:
 
 def list_stopped(snapshot: Snapshot) -> list[str]:
     """Names of the nodes whose service is stopped."""
-    return [node.name for node in snapshot.nodes if node.service is ServiceState.STOPPED]
+    return [node.name for node in snapshot.nodes if node.service_state is ServiceState.STOPPED]
 
 
 def runs(now: State, asked: Asked) -> bool:

@@ -60,7 +60,7 @@ class Round:
         ended = any(record.kind == "plan.finished" for record in records)
         async with Session.open(test.file, test.state_dir) as session:
             await session.refresh()
-            found = [left.run for left in session.list_unfinished_runs()]
+            found = [left.run_id for left in session.list_unfinished_runs()]
             if bool(found) != (began and not ended):
                 raise KillError(f"{self.name}: begun {began}, ended {ended}, and found as unfinished: {found}")
             test.numbers["found unfinished at the next start"] += bool(found)
@@ -122,7 +122,7 @@ class Round:
     async def _tried(self, session: Session, way: str, run: str) -> tuple[Outcome, str]:
         """Retry while a busy machine could not read the cluster in time."""
         for _ in range(TRIES):
-            mending = getattr(session, way)(run, Confirmation(f"{way} after a kill", typed_name=self.words))
+            mending = getattr(session, way)(run, Confirmation(f"{way} after a kill", typed_text=self.words))
             outcome, message = await mending.wait(), mending.events[-1].message
             if outcome is not Outcome.REFUSED or "cannot be rolled back" in message:
                 return outcome, message

@@ -58,13 +58,13 @@ def cluster(path: Path) -> object:
 async def key(path: Path) -> str:
     """Why a key file is not used."""
     async with KeySources(paths=[path], certificates=[path]).load() as offer:
-        return offer.unused_reason
+        return offer.skipped_key_reason
 
 
 def journal(folder: Path) -> object:
     """Verify a journal with a record of TOO_LARGE_BYTES."""
     with closing(Journal.open(folder, "lab")) as opened:
-        opened.append_now("note")
+        opened.append_blocking("note")
     with closing(sqlite3.connect(folder / JOURNAL_FILE)) as connection:
         connection.execute("UPDATE record SET body = zeroblob(?)", (TOO_LARGE_BYTES,))
         connection.commit()

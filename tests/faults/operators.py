@@ -170,7 +170,7 @@ async def _left(operator: Operator, file: ClusterFile) -> list[str]:
                 return []
             await operator.complete(session)
             await asyncio.sleep(1)
-        return [f"{run.run}: {run.summary}" for run in session.list_unfinished_runs()]
+        return [f"{run.run_id}: {run.summary}" for run in session.list_unfinished_runs()]
 
 
 def records_in(folder: Path, cluster: str) -> list[Record]:

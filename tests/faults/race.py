@@ -66,7 +66,7 @@ def judged(number: int, told: list[list[dict[str, Any]]]) -> str:
 async def make_ready(referee: Session) -> None:
     """Restore the server to its state before the race."""
     snapshot = await referee.refresh()
-    server = snapshot.app_server(SERVER)
+    server = snapshot.find_app_server(SERVER)
     if server is None or len(server.admin_states) != 1:
         raise RaceError(f"{SERVER} is {server.admin_states if server else 'gone'} after a race")
     if server.admin_states == {Admin.READY}:

@@ -81,9 +81,9 @@ class Operator:
         """Resume or roll back every interrupted run; one that is refused now stays for later."""
         for left in session.list_unfinished_runs():
             way = self._chance.choice(("resume", "undo"))
-            words = session.load_interrupted_plan(left.run).confirm_text
+            words = session.load_interrupted_plan(left.run_id).text_to_type
             run = getattr(session, way)(
-                left.run, Confirmation(f"{way} after a kill", typed_name=words, skip_cooldown=True)
+                left.run_id, Confirmation(f"{way} after a kill", typed_text=words, skip_cooldown=True)
             )
             outcome = await self._followed(run)
             self.tally[f"interrupted, then {way}: {outcome}"] += 1
@@ -98,19 +98,21 @@ class Operator:
             self.tally["not possible"] += 1
             return False
         action, target, given = picked
-        await session.watch.refresh(background=False, nodes=(target,))
+        await session.poller.refresh(background=False, nodes=(target,))
         try:
             plan = session.make_plan(action, target, given)
         except PlanError:
             self.tally["not possible"] += 1
             return False
-        if plan.refusals or plan.impact.grade is SafetyGrade.UNSAFE or not plan.steps:
-            self.tally["refused in the plan" if plan.refusals else "unsafe" if plan.steps else "nothing to do"] += 1
-            self.tally.update(_alike(f"refused: {check.name}: {check.value}") for check in plan.refusals)
+        if plan.blocking_checks or plan.impact.grade is SafetyGrade.UNSAFE or not plan.steps:
+            self.tally[
+                "refused in the plan" if plan.blocking_checks else "unsafe" if plan.steps else "nothing to do"
+            ] += 1
+            self.tally.update(_alike(f"refused: {check.name}: {check.actual_value}") for check in plan.blocking_checks)
             return False
         if self._chance.random() < self.killed:
             return await self._killed(plan, given)
-        run = session.start(plan, Confirmation("a random action", typed_name=plan.confirm_text, skip_cooldown=True))
+        run = session.start(plan, Confirmation("a random action", typed_text=plan.text_to_type, skip_cooldown=True))
         outcome = await self._followed(run)
         self.tally[outcome] += 1
         if outcome is Outcome.REFUSED:
@@ -132,7 +134,7 @@ class Operator:
             given = {name: self._chance.choice(among) for name, among in values.items()}
             with suppress(PlanError):
                 plan = session.plan_on_snapshot(session.snapshot, action.name, target, given)
-                if plan.steps and not plan.refusals:
+                if plan.steps and not plan.blocking_checks:
                     return action.name, target, given
                 refused = refused or ((action.name, target, given) if plan.steps else None)
         return refused
@@ -142,7 +144,7 @@ class Operator:
         async for event in run.follow():
             if event.choices:
                 run.answer(self._chance.choice([one for one in event.choices if one != "wait"]))
-            if event.kind is EventKind.PROVED and not judged:
+            if event.kind is EventKind.STEP_VERIFIED and not judged:
                 judged = True
                 await self._judge.look_at(run.plan, began_s)
         return await run.wait()
@@ -150,7 +152,7 @@ class Operator:
     async def _killed(self, plan: Plan, given: Mapping[str, str]) -> bool:
         """Run the plan in a process of its own, and kill that; False if it was refused before its first step."""
         options = [f"--{name}={value}" for name, value in given.items()]
-        confirming = ["--confirm", plan.confirm_text] if plan.confirm_text else ["--yes"]
+        confirming = ["--confirm", plan.text_to_type] if plan.text_to_type else ["--yes"]
         words = (plan.action, *([plan.target] if plan.target else []), *options, *confirming, "--again")
         victim = Victim(self._cluster_file, self.state_dir, words)
         try:

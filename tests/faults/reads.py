@@ -129,7 +129,7 @@ def ssh_options(text: str) -> object:
     """Everything that is read from the output of `ssh -G`."""
     found = Configuration("lb1", parse_options(text))
     known = known_hosts.read((), found.host, found.port, found.get("hostkeyalias"))
-    lists = [found.get_known_hosts(keyword) for keyword in ("userknownhostsfile", "globalknownhostsfile")]
+    lists = [found.get_known_hosts_paths(keyword) for keyword in ("userknownhostsfile", "globalknownhostsfile")]
     files = [found.get_paths(keyword) for keyword in ("identityfile", "certificatefile", "revokedhostkeys")]
     hops = [JumpHost.parse(hop) for hop in found.expand(found.get("proxyjump")).split(",") if hop]
     times = found.get_seconds("connecttimeout"), found.get_seconds("serveraliveinterval")
@@ -142,7 +142,7 @@ def ssh_keys(path: Path) -> object:
 
     async def offered() -> object:
         async with KeySources(paths=[path], certificates=[path]).load() as offer:
-            return str(offer), offer.unused_reason
+            return str(offer), offer.skipped_key_reason
 
     return asyncio.run(offered())
 
@@ -200,7 +200,7 @@ def journal(bodies: Sequence[Any]) -> object:
 def plan(bodies: Sequence[Any]) -> object:
     """The plan of each run in a journal, as a resumed run reads it."""
     records = records_of(bodies)
-    return [decode_plan(find_confirmed_plan(records, record.run)) for record in records if record.run]
+    return [decode_plan(find_confirmed_plan(records, record.run_id)) for record in records if record.run_id]
 
 
 def journal_file(changes: Sequence[tuple[int, int]]) -> object:

@@ -43,7 +43,7 @@ class Yes:
             await asyncio.to_thread(self._restarted, str(question.task.values["balancer"]))
         return Answer(
             choice=CONTINUE_CHOICE,
-            confirmation=Confirmation("a test", typed_name=question.confirm_text, skip_cooldown=True),
+            confirmation=Confirmation("a test", typed_text=question.text_to_type, skip_cooldown=True),
         )
 
     def _restarted(self, balancer: str) -> None:

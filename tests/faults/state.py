@@ -49,6 +49,8 @@ def things_of(snapshot: Snapshot) -> dict[str, str]:
     things = {f"{p.balancer}: {p.backend}/{p.server}": f"{p.admin} {p.weight}" for p in pools}
     members = snapshot.replica_set.members
     things |= {f"member {m.name} {m.address}": f"votes {m.votes} priority {m.priority:g}" for m in members}
-    things |= {f"service {n.name}": n.service for n in snapshot.nodes if n.service is not ServiceState.UNKNOWN}
+    things |= {
+        f"service {n.name}": n.service_state for n in snapshot.nodes if n.service_state is not ServiceState.UNKNOWN
+    }
     things |= {f"size {n.name}": f"{n.size.cache_bytes} {n.size.workers}" for n in snapshot.nodes if n.size}
     return things

@@ -22,7 +22,9 @@ from tests.faults.limited import cluster, written
 
 def list_refusals(snapshot: Snapshot, name: str, target: str, **parameters: int) -> list[str]:
     action = find_action(name)
-    return [check.name for check in action.make_plan(snapshot, target, action.parse_parameters(parameters)).refusals]
+    return [
+        check.name for check in action.make_plan(snapshot, target, action.parse_parameters(parameters)).blocking_checks
+    ]
 
 
 @pytest.mark.parametrize(

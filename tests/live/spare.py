@@ -19,7 +19,7 @@ from console.lab.record import load_layout
 async def serve(directory: Path, last_byte: str, ill: bool) -> None:
     layout = load_layout(directory)
     client: AsyncMongoClient[MongoDocument] = AsyncMongoClient(
-        layout.get_uri(),
+        layout.get_mongodb_uri(),
         username="app",
         password=layout.read_secret("app.password"),
         authSource="admin",
@@ -34,7 +34,7 @@ async def serve(directory: Path, last_byte: str, ill: bool) -> None:
             return 503, {"error": "it passes its health check and nothing else"}
         return await application.handle_request(request)
 
-    await Server("app5", answer).listen(f"{layout.network}.{last_byte}", layout.ports.app)
+    await Server("app5", answer).listen(f"{layout.network_prefix}.{last_byte}", layout.ports.app)
     print("listening", flush=True)  # noqa: T201 - its parent waits for it
     await asyncio.Event().wait()
 

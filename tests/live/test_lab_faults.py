@@ -31,7 +31,7 @@ def request(target: labs.NodeStatus, method: str = "GET", path: str = "/read", t
 
 
 def find_primary(lab: RunningLab) -> str:
-    with pymongo.MongoClient(load_record(lab.name, lab.state_dir).layout.get_uri()) as client:
+    with pymongo.MongoClient(load_record(lab.name, lab.state_dir).layout.get_mongodb_uri()) as client:
         address = client.admin.command("hello")["me"]
     return next(found.name for found in lab.status.nodes if f"{found.address}:{found.port}" == address)
 

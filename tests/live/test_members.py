@@ -38,7 +38,7 @@ async def session_on(lab: RunningLab, tmp_path: Path, spare: Mongod | None = Non
 async def carried_out(session: Session, action: str, target: str, **parameters: str | int | float) -> Run:
     """Run an action to its end."""
     plan = session.make_plan(action, target, parameters)
-    run = session.start(plan, Confirmation("a test", typed_name=plan.confirm_text, skip_cooldown=True))
+    run = session.start(plan, Confirmation("a test", typed_text=plan.text_to_type, skip_cooldown=True))
     outcome = await asyncio.wait_for(run.wait(), 300)
     assert outcome is Outcome.DONE, [event.message for event in run.events]
     return run
@@ -54,7 +54,7 @@ async def until(session: Session, met: Callable[[Snapshot], bool], patience_s: f
 
 
 def refusal(plan: Plan) -> str:
-    return "; ".join(f"{c.name}: {c.value}" for c in plan.refusals)
+    return "; ".join(f"{c.name}: {c.actual_value}" for c in plan.blocking_checks)
 
 
 async def test_a_member_joins_leaves_and_joins_again_without_a_failed_request(lab: RunningLab, tmp_path: Path) -> None:
@@ -63,9 +63,9 @@ async def test_a_member_joins_leaves_and_joins_again_without_a_failed_request(la
     async with session_on(lab, tmp_path) as session:
         for _ in range(2):
             run = await carried_out(session, "add-secondary", "db4")
-            assert [event.step for event in run.events if event.kind is EventKind.PROVED] == [1, 2, 3]
+            assert [event.step for event in run.events if event.kind is EventKind.STEP_VERIFIED] == [1, 2, 3]
             snapshot = await session.refresh()
-            joined = snapshot.member("db4")
+            joined = snapshot.find_member("db4")
             assert joined
             assert (joined.state, joined.voting, joined.priority) == (MemberState.SECONDARY, True, 1.0)
             assert (snapshot.spare_members, snapshot.replica_set.majority) == ((), 3)
@@ -104,7 +104,7 @@ async def test_freeze_and_priority_are_set_and_reset(lab: RunningLab, tmp_path: 
         await carried_out(session, "unfreeze", secondary)
         for priority in (0.5, 1.0):
             await carried_out(session, "set-priority", secondary, priority=priority)
-            found = (await session.refresh()).member(secondary)
+            found = (await session.refresh()).find_member(secondary)
             assert found
             assert found.priority == priority
 
@@ -179,14 +179,14 @@ async def test_after_a_forced_reconfiguration_a_returning_member_is_a_finding(sh
             leading = session.snapshot.replica_set.primary
             assert leading
             assert "with a majority no force is needed" in "".join(
-                check.fix for check in session.make_plan("force-reconfigure", "db3").refusals
+                check.fix for check in session.make_plan("force-reconfigure", "db3").blocking_checks
             )
             lost = [member.name for member in session.snapshot.replica_set.members if member.name != "db3"]
             for name in lost:
                 lab.kill(name)
-            await until(session, lambda _: not session.make_plan("force-reconfigure", "db3").refusals)
+            await until(session, lambda _: not session.make_plan("force-reconfigure", "db3").blocking_checks)
             plan = session.make_plan("force-reconfigure", "db3")
-            confirmation = Confirmation("a test", typed_name=session.cluster, skip_cooldown=True, without_lease=True)
+            confirmation = Confirmation("a test", typed_text=session.cluster, skip_cooldown=True, without_lease=True)
             run = session.start(plan, confirmation)
             assert await asyncio.wait_for(run.wait(), 120) is Outcome.DONE, [event.message for event in run.events]
             lab.heal(lost[0])

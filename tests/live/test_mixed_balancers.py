@@ -27,7 +27,7 @@ class Both(Balancer):
     nginx: NginxProcess
 
     async def states(self, server: str) -> dict[tuple[str, str], Admin]:
-        found = (await self.session.refresh()).app_server(server)
+        found = (await self.session.refresh()).find_app_server(server)
         return {(pool.balancer, pool.backend): pool.admin for pool in found.entries} if found else {}
 
 

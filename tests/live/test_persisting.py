@@ -109,7 +109,7 @@ deadline_s = 10.0
         return run
 
     async def place(self, server: str) -> PoolMember | None:
-        found = (await self.session.refresh()).app_server(server)
+        found = (await self.session.refresh()).find_app_server(server)
         return found.entries[0] if found and found.entries else None
 
     def text(self) -> str:
@@ -195,7 +195,9 @@ async def test_an_invalid_existing_configuration_refuses_the_plan(stack: AsyncEx
 
     async def refusals() -> list[str]:
         await balancer.session.refresh("app4")
-        return [c.value for c in balancer.session.make_plan("add-server", "app4", {"persist": "yes"}).refusals]
+        return [
+            c.actual_value for c in balancer.session.make_plan("add-server", "app4", {"persist": "yes"}).blocking_checks
+        ]
 
     found = await poll_until(refusals, lambda found: found, "the plan is refused", timeout_s=40.0)
     assert "haproxy" in found[0]

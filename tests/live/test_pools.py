@@ -177,11 +177,11 @@ async def test_a_drain_lost_by_a_restart_is_found_and_can_be_repeated(pools: Poo
             entries = [entry for server in (await session.refresh()).app_servers for entry in server.entries]
             while any(entry.checked and entry.check is Health.UNKNOWN for entry in entries):
                 entries = [entry for server in (await session.refresh()).app_servers for entry in server.entries]
-            run = session.start(session.make_plan(action, "app2"), Confirmation("a test", typed_name="app2"))
+            run = session.start(session.make_plan(action, "app2"), Confirmation("a test", typed_text="app2"))
             assert await run.wait() is Outcome.DONE, run.events[-1].message
 
         def lost() -> list[str]:
-            return [finding.fix for finding in session.snapshot.findings if finding.code == "drain-lost"]
+            return [finding.fix_action for finding in session.snapshot.findings if finding.code == "drain-lost"]
 
         await do("drain")
         await asyncio.to_thread(pools.lab.kill, "lb1")

@@ -39,7 +39,7 @@ async def test_no_request_reaches_a_drained_server_during_a_reload(tmp_path: Pat
         )
         await run_action(session, "drain", "app2")
         balancer.config.write_text(f"{text}    sever app5\n")
-        assert "unknown keyword 'sever'" in (await make_plan(session, "reload", "lb1")).refusals[0].value
+        assert "unknown keyword 'sever'" in (await make_plan(session, "reload", "lb1")).blocking_checks[0].actual_value
         balancer.config.write_text(text)
         reload = asyncio.create_task(run_action(session, "reload", "lb1"))
         async with httpx.AsyncClient(transport=httpx.AsyncHTTPTransport(uds=f"{balancer.folder}/front")) as client:
@@ -63,6 +63,8 @@ async def test_a_new_process_gets_states_weights_and_servers(tmp_path: Path) -> 
         await source.set_weight("app", "app1", 7)
         await source.delete_server("app", "app3")
         await poll_until(target.look, lambda view: view.servers, "lb2 answers")
-        await RestorePools("lb2", "lb1", ()).apply(PluginInstances(balancers={"lb1": source, "lb2": target}, hosts={}))
+        await RestorePools("lb2", "lb1", ()).apply(
+            PluginInstances(balancers={"lb1": source, "lb2": target}, shell_name_by_node={})
+        )
         entries = {entry.server: (entry.admin, entry.weight) for entry in (await target.look()).servers}
         assert entries == {"app1": (Admin.READY, 7), "app2": (Admin.DRAIN, 100), "app4": (Admin.READY, 5)}

@@ -171,7 +171,7 @@ def test_a_stage_with_approval_waits_for_another_operator(
 
 async def agree_as(monkeypatch: pytest.MonkeyPatch, who: str, shell: Books, state_dir: Path, run: str) -> None:
     """Another user's console on the same cluster."""
-    monkeypatch.setattr(approving, "format_owner", lambda: who)
+    monkeypatch.setattr(approving, "format_user_at_host", lambda: who)
     file = ClusterFile.read(Path(shell.cluster), PluginLoader((find_bundled_dir("plugins"),)))
     async with Session.open(file, state_dir) as session:
         await approving.answer_approval(session, run, approve=True)

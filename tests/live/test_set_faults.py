@@ -27,7 +27,7 @@ def roles(snapshot: Snapshot) -> tuple[str, list[str]]:
 
 
 def confirmed(plan: Plan) -> Confirmation:
-    return Confirmation("a test", typed_name=plan.confirm_text, skip_cooldown=True)
+    return Confirmation("a test", typed_text=plan.text_to_type, skip_cooldown=True)
 
 
 async def whole(session: Session) -> Snapshot:
@@ -51,7 +51,7 @@ async def test_a_console_that_sees_a_minority_changes_nothing(broken_lab: Runnin
         for name in others:
             await asyncio.to_thread(broken_lab.partition, name)
         alone = await until(session, lambda now: unknown(now, others))
-        assert alone.tolerance.members == 0
+        assert alone.fault_tolerance.members == 0
         for action, target in (("step-down", ""), ("add-secondary", "db4"), ("restart", primary)):
             assert refusal(session.make_plan(action, target)), action
         found = await until(session, lambda now: now.replica_set.primary is None)
@@ -79,7 +79,7 @@ async def test_a_majority_lost_at_a_reconfiguration_is_not_reported_as_done(
         assert outcome in (Outcome.FAILED, Outcome.UNKNOWN), run.events[-1].message
         for name in secondaries:
             await asyncio.to_thread(broken_lab.resume, name)
-        found = (await whole(session)).member(secondaries[0])
+        found = (await whole(session)).find_member(secondaries[0])
         assert found
         if outcome is Outcome.FAILED:
             assert found.priority == 1.0

@@ -9,7 +9,7 @@ from console.change.model.proof import Proof
 from console.change.nodes.operations import ControlService, Resize
 from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.snapshot import ServiceState, Snapshot
-from console.cluster.snapshot.failover import Failover
+from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic
 from plugins.memory.election import DEFAULT_VIRTUAL_ROUTER, VIRTUAL_ADDRESS
 from tests.model.balancers import Site, hand_over, list_holders, to_pools
@@ -25,7 +25,7 @@ def make_snapshot(site: Site) -> Snapshot:
         router = replace(
             DEFAULT_VIRTUAL_ROUTER, priority=200 - number, is_eligible=host.vrrp != "fault", preempts=site.preempts
         )
-        failover = Failover(
+        failover = FailoverStatus(
             node=name,
             state=state,
             starts_at_boot=state is ServiceState.RUNNING,
@@ -37,7 +37,7 @@ def make_snapshot(site: Site) -> Snapshot:
         service = ServiceState.RUNNING if host.up else ServiceState.STOPPED
         size = replace(node.size, cpus=dict(site.cpus).get(name, USUAL_CPUS))
         balancers.append(replace(balancer, failover=failover, process_id=host.process))
-        nodes.append(replace(node, name=name, roles=("balancer",), service=service, size=size))
+        nodes.append(replace(node, name=name, roles=("balancer",), service_state=service, size=size))
         inspections.append(
             Inspection(request=InspectionRequest(InspectionTopic.RELOAD, name), problem="error" * (not host.valid))
         )

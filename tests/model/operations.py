@@ -29,7 +29,7 @@ from console.change.pools.operations import (
 )
 from console.change.sizes.operations import GrowStorageLayer, SaveCacheSize, SetCacheSize
 from console.cluster.views import MemberConfig
-from plugins.memory.member_files import DISK
+from plugins.memory.member_files import DEFAULT_DISK
 from tests.model import reference
 from tests.model.pictures import USUAL_CPUS
 from tests.model.states import REMOVED, M, Place, S, State, is_accepted
@@ -133,7 +133,10 @@ def _change_memory(state: State, name: str, **changes: int) -> State:
 
 
 def _grow_layer(state: State, operation: GrowStorageLayer, _: State) -> State:
-    number, position = parse_number(operation.node), [found.layer for found in DISK.layers].index(operation.layer)
+    number, position = (
+        parse_number(operation.node),
+        [found.layer for found in DEFAULT_DISK.layers].index(operation.layer),
+    )
     sizes = list(state.members[number].layer_bytes)
     require(operation.size_bytes > sizes[position], "data is cut off")
     sizes[position] = sizes[position - 1] if position else operation.size_bytes

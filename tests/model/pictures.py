@@ -24,7 +24,13 @@ from console.cluster.snapshot import (
     WriteConcern,
 )
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic, OldDataState
-from plugins.memory.member_files import CACHE, DEFAULT_DATA_DIRECTORY, DEFAULT_OPLOG, DISK, RENEWED_CERTIFICATE
+from plugins.memory.member_files import (
+    DEFAULT_CACHE,
+    DEFAULT_DATA_DIRECTORY,
+    DEFAULT_DISK,
+    DEFAULT_OPLOG,
+    RENEWED_CERTIFICATE,
+)
 from tests.cluster.running import SLOW_QUERY
 from tests.model.states import B, M, Place, S, State
 
@@ -70,7 +76,7 @@ def picture(state: State) -> Snapshot:
             votes=votes,
             majority=votes // 2 + 1,
             members=tuple(_member(number, m, state) for number, m in enumerate(state.members) if not m.removed),
-            can_operate=state.operable,
+            has_operator_privileges=state.operable,
             write_concern=_write_concern(state),
         ),
         nodes=tuple(
@@ -90,11 +96,15 @@ def picture(state: State) -> Snapshot:
 @lru_cache(maxsize=4096)
 def _inspect(name: str, m: M, operable: bool | None) -> tuple[Inspection, ...]:
     served, stored = (replace(RENEWED_CERTIFICATE.in_use, fingerprint=text) for text in (m.certificate, "new"))
-    layers = tuple(replace(found, size_bytes=size) for found, size in zip(DISK.layers, m.layer_bytes, strict=True))
+    layers = tuple(
+        replace(found, size_bytes=size) for found, size in zip(DEFAULT_DISK.layers, m.layer_bytes, strict=True)
+    )
     facts = {
-        "cache": replace(CACHE, size_bytes=m.cache_bytes, stored_bytes=m.stored_cache_bytes),
-        "disk": replace(DISK, layers=layers, usable_bytes=m.layer_bytes[-1]),
-        "data": replace(DEFAULT_DATA_DIRECTORY, old_data=OldDataState.NONE if m.data == "own" else OldDataState.MOVED),
+        "cache": replace(DEFAULT_CACHE, size_bytes=m.cache_bytes, configured_bytes=m.stored_cache_bytes),
+        "disk": replace(DEFAULT_DISK, layers=layers, usable_bytes=m.layer_bytes[-1]),
+        "data_directory": replace(
+            DEFAULT_DATA_DIRECTORY, old_data_state=OldDataState.NONE if m.data == "own" else OldDataState.MOVED
+        ),
         "oplog": replace(
             DEFAULT_OPLOG,
             size_bytes=m.oplog_bytes,
@@ -105,7 +115,7 @@ def _inspect(name: str, m: M, operable: bool | None) -> tuple[Inspection, ...]:
         "operation": {"query": SLOW_QUERY, "protected": replace(SLOW_QUERY, protection_reason="an index")}.get(
             m.operation
         ),
-        "backup_lock": "a backup" if m.locked else "",
+        "backup_lock_id": "a backup" if m.locked else "",
     }
     topics = (
         []
@@ -155,13 +165,13 @@ def _node(name: str, role: str, running: bool, cpus: float, memory_bytes: int = 
         roles=(role,),
         health=Health.UP,
         has_service=True,
-        service=ServiceState.RUNNING if running else ServiceState.STOPPED,
+        service_state=ServiceState.RUNNING if running else ServiceState.STOPPED,
         service_state_age_s=NOW_S,
-        has_size=True,
+        has_size_config=True,
         size=Size(cpus=cpus, memory_bytes=memory_bytes),
         can_resize_live=live,
         service_memory_bytes=2**30,
-        has_disk=role == "member",
+        has_disk_config=role == "member",
         size_reading_age_s=NOW_S,
         age_s=NOW_S,
     )

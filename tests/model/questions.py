@@ -10,7 +10,7 @@ from typing import Literal
 from msgspec.structs import replace
 
 from console.change.model.action import Action, ParameterValue
-from console.change.model.plan import Plan, PlanError, describe_refusals
+from console.change.model.plan import Plan, PlanError, describe_blocking_checks
 from console.change.planning.planner import make_plan
 from console.change.planning.registry import ACTIONS, find_action
 from console.cluster.analysis.simulation import simulate_member_down, simulate_member_removed, simulate_server_in_maint
@@ -85,13 +85,15 @@ class Question:
             if self.rule:
                 raise
             return
-        assert all(check.name and check.value and check.limit for check in plan.refusals)
-        if self.rule and bool(objection := self.rule(state, number)) != bool(plan.refusals):
+        assert all(check.name and check.actual_value and check.expected_value for check in plan.blocking_checks)
+        if self.rule and bool(objection := self.rule(state, number)) != bool(plan.blocking_checks):
             tally.add_problem(
-                UNSAFE if objection else NEEDLESS, f"{target}: {objection or describe_refusals(plan.refusals)}", state
+                UNSAFE if objection else NEEDLESS,
+                f"{target}: {objection or describe_blocking_checks(plan.blocking_checks)}",
+                state,
             )
-        tally.counts["allowed"] += not plan.refusals
-        if not plan.refusals and plan.steps:
+        tally.counts["allowed"] += not plan.blocking_checks
+        if not plan.blocking_checks and plan.steps:
             simulation = (BalancerSimulation if self.about == "balancer" else Simulation)(state, plan)
             if violation := simulation.find_violation():
                 tally.add_problem(VIOLATION, violation, state)
@@ -163,10 +165,10 @@ def _make_plugins() -> PluginInstances:
     return replace(
         plugins,
         balancers=dict.fromkeys(("lb1", "lb2", "lb3"), plugins.balancers["lb1"]),
-        failovers=dict.fromkeys(nodes, plugins.failovers["lb1"]),
+        failover_plugins=dict.fromkeys(nodes, plugins.failover_plugins["lb1"]),
         services=dict.fromkeys(nodes, plugins.services["app1"]),
-        disks=dict.fromkeys(nodes, plugins.disks["db1"]),
-        sizes=dict.fromkeys(nodes, plugins.sizes["app1"]),
+        disk_plugins=dict.fromkeys(nodes, plugins.disk_plugins["db1"]),
+        size_plugins=dict.fromkeys(nodes, plugins.size_plugins["app1"]),
     )
 
 

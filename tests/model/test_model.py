@@ -71,7 +71,7 @@ def test_a_part_of_the_pools_with_a_lost_load_balancer() -> None:
 def test_a_change_without_one_load_balancer_needs_a_typed_confirmation(name: str) -> None:
     server, action = S(places=tuple(Place(balancer=lb, backend="app") for lb in ("lb1", "lb2"))), find_action(name)
     states = (State(servers=(server,) * 3, balancers=(B(), B(up=up))) for up in (True, False))
-    assert [action.make_plan(picture(state), "app1", action.parse_parameters({})).confirm_text for state in states] == [
+    assert [action.make_plan(picture(state), "app1", action.parse_parameters({})).text_to_type for state in states] == [
         None,
         "app1",
     ]

@@ -21,7 +21,7 @@ def make_valid_plan(command: str) -> Plan:
     action, target, *options = command.split()
     parameters = dict(option.split("=") for option in options)
     plan = Question(action, "any target", parameters=parameters).make_plan(picture(CLUSTER), target)
-    assert (plan.refusals, find_violation(plan)) == ((), "")
+    assert (plan.blocking_checks, find_violation(plan)) == ((), "")
     return plan
 
 

@@ -34,7 +34,7 @@ async def follow(cluster_file: Path, state_dir: Path) -> None:
         """A console comes to rest without a new snapshot."""
         while True:
             await asyncio.sleep(1.0)
-            resting = session.watch.metrics_interval_s == IDLE_METRICS_INTERVAL_S
+            resting = session.poller.metrics_interval_s == IDLE_METRICS_INTERVAL_S
             if resting != state.get("resting", False):
                 report({"resting": resting})
 

@@ -64,7 +64,7 @@ def test_its_cluster_file_makes_every_port(reach: PluginInstances) -> None:
     assert isinstance(reach.health, protocols.HealthCheck)
     assert isinstance(reach.shells, protocols.Shells)
     assert isinstance(reach.host_facts, protocols.HostFacts)
-    assert len(reach.hosts) == 10
+    assert len(reach.shell_name_by_node) == 10
 
 
 async def test_a_drain_keeps_the_sessions_and_holds_on_its_own_balancer_only(

@@ -24,7 +24,7 @@ from plugins._shared.host.local import LocalShell
 from plugins.haproxy import HAProxy
 from plugins.haproxy.answers import parse_info
 from plugins.haproxy.runtime import CommandNotSentError, RuntimeApi
-from plugins.haproxy.stop_detection import StopDetector
+from plugins.haproxy.stop_detection import ConnectFailureDiagnoser
 from plugins.haproxy.workers import read_old_workers
 from plugins.nginx import Nginx
 from tests.contract.nginx_process import draining_nginx, installed, nginx_process
@@ -58,7 +58,7 @@ async def tier(host: WebTier) -> WebTier:
 async def start_run(session: Session, action: str, target: str, **parameters: str | int) -> Run:
     await session.refresh(target)
     plan = session.make_plan(action, target, {name.replace("_", "-"): value for name, value in parameters.items()})
-    return session.start(plan, Confirmation("a test", typed_name=plan.confirm_text))
+    return session.start(plan, Confirmation("a test", typed_text=plan.text_to_type))
 
 
 def read_output(run: Run) -> str:
@@ -207,7 +207,9 @@ async def test_a_missing_permission_is_not_down(host: WebTier, mode: int) -> Non
     host.folder.chmod(mode)
     runtime = RuntimeApi(f"ssh://host{host.socket}", host.network.shells(), 20)
     runtime.shell = UnprivilegedShell()
-    cause = await StopDetector(runtime, "", 20).explain_failure(CommandNotSentError("open failed", may_be_stopped=True))
+    cause = await ConnectFailureDiagnoser(runtime, "", 20).explain_failure(
+        CommandNotSentError("open failed", may_be_stopped=True)
+    )
     assert cause.health is Health.UNKNOWN
     assert str(cause).startswith("permission denied")
 

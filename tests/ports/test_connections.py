@@ -12,7 +12,7 @@ import pytest
 from console.cluster.base.reason import Reason, ReasonCode
 from console.cluster.snapshot import Health, Member
 from console.cluster.views import MemberConfig, MemberView
-from console.ports.connections import ConnectionRow, RowStatus, run_connection_test
+from console.ports.connections import ConnectionTestResult, ConnectionTestStatus, run_connection_test
 from console.ports.connections.balancers import _check_writable
 from console.ports.connections.hosts import make_network_tests
 from console.ports.connections.replica_set import _check_majority, _check_right, _check_set_name
@@ -28,21 +28,21 @@ from tests.plugins.support.ssh_server import Network
 PLUGINS = PluginLoader((find_bundled_dir("plugins"),))
 
 
-async def rows(tmp_path: Path, text: str) -> dict[tuple[str, str], ConnectionRow]:
+async def rows(tmp_path: Path, text: str) -> dict[tuple[str, str], ConnectionTestResult]:
     path = tmp_path / "cluster.toml"
     path.write_text(text)
     found = [row async for row in run_connection_test(path, PLUGINS, tmp_path / "state")]
     return {(row.subject, row.test): row for row in found}
 
 
-async def ended(attempts: Mapping[str, ConnectionCheck]) -> list[ConnectionRow]:
-    told: list[ConnectionRow] = []
+async def ended(attempts: Mapping[str, ConnectionCheck]) -> list[ConnectionTestResult]:
+    told: list[ConnectionTestResult] = []
     await ConnectionTester(told.append).run_until_failure("app1", attempts)
-    return [row for row in told if row.status is not RowStatus.TRYING]
+    return [row for row in told if row.status is not ConnectionTestStatus.TRYING]
 
 
-def failed(found: dict[tuple[str, str], ConnectionRow]) -> list[ConnectionRow]:
-    return [row for row in found.values() if row.status is RowStatus.FAILED]
+def failed(found: dict[tuple[str, str], ConnectionTestResult]) -> list[ConnectionTestResult]:
+    return [row for row in found.values() if row.status is ConnectionTestStatus.FAILED]
 
 
 async def test_a_working_cluster_has_a_row_for_each_connection_and_no_failure(tmp_path: Path) -> None:
@@ -59,7 +59,7 @@ async def test_a_working_cluster_has_a_row_for_each_connection_and_no_failure(tm
         ("replica set", "majority"),
         ("replica set", "lease"),
     ):
-        assert found[subject, what].status is RowStatus.OK
+        assert found[subject, what].status is ConnectionTestStatus.OK
 
 
 async def test_each_test_is_shown_before_it_ends(tmp_path: Path) -> None:
@@ -67,7 +67,7 @@ async def test_each_test_is_shown_before_it_ends(tmp_path: Path) -> None:
     path.write_text(cluster_file("connections-begun"))
     waits: set[tuple[str, str]] = set()
     async for row in run_connection_test(path, PLUGINS, tmp_path / "state"):
-        if row.status is RowStatus.TRYING:
+        if row.status is ConnectionTestStatus.TRYING:
             waits.add((row.subject, row.test))
         else:
             waits.remove((row.subject, row.test))
@@ -90,7 +90,7 @@ async def test_closing_the_test_cancels_what_it_waits_for(tmp_path: Path, monkey
     path.write_text(cluster_file("connections-closed"))
     async with aclosing(run_connection_test(path, PLUGINS, tmp_path / "state")) as rows:
         async for row in rows:
-            if (row.subject, row.test) == ("lb1", "servers") and row.status is RowStatus.OK:
+            if (row.subject, row.test) == ("lb1", "servers") and row.status is ConnectionTestStatus.OK:
                 break
     assert let_go == ["health"] * 3 + ["everything"]
 
@@ -111,7 +111,9 @@ async def test_an_invalid_file_is_the_only_row(tmp_path: Path) -> None:
 async def test_a_missing_file_has_a_fix_other_than_editing_it(tmp_path: Path) -> None:
     path = tmp_path / "cluster.toml"
     [row] = [
-        row async for row in run_connection_test(path, PLUGINS, tmp_path / "state") if row.status is RowStatus.FAILED
+        row
+        async for row in run_connection_test(path, PLUGINS, tmp_path / "state")
+        if row.status is ConnectionTestStatus.FAILED
     ]
     assert "cannot be read: No such file or directory" in row.message
     assert row.fix.startswith(f"Restore {path} ")
@@ -131,8 +133,8 @@ async def test_a_missing_secret_is_shown_with_its_source_and_without_a_value(
     found = await rows(tmp_path, text)
     [row] = failed(found)
     assert (row.subject, row.fix) == ("$.health.token", "Export it before starting")
-    assert found["$.replica_set.password", "secret"].status is RowStatus.OK
-    assert found["cluster file", "connections"].status is RowStatus.SKIPPED
+    assert found["$.replica_set.password", "secret"].status is ConnectionTestStatus.OK
+    assert found["cluster file", "connections"].status is ConnectionTestStatus.SKIPPED
     assert "hunter2" not in str(found)
 
 
@@ -173,7 +175,7 @@ async def test_a_lost_majority_is_shown_with_its_numbers(tmp_path: Path) -> None
         world("connections-lost").health[member] = Health.DOWN
     found = await rows(tmp_path, cluster_file("connections-lost"))
     assert found["replica set", "majority"].message == "1 of 3 members can be read; a majority is 2"
-    assert found["db1", "status"].status is RowStatus.FAILED
+    assert found["db1", "status"].status is ConnectionTestStatus.FAILED
 
 
 async def test_a_member_without_a_vote_does_not_count_toward_the_majority() -> None:
@@ -193,7 +195,7 @@ async def test_a_pool_server_without_a_node_is_shown_with_the_table_to_add(tmp_p
     text = cluster_file("connections-names").replace('"app3"', '"application3"')
     found = await rows(tmp_path, text)
     row = found["lb1", "servers"]
-    assert row.status is RowStatus.FAILED
+    assert row.status is ConnectionTestStatus.FAILED
     assert "app3" in row.message
     assert 'name = "app3"' in row.fix
 
@@ -204,16 +206,16 @@ async def test_a_directory_of_another_user_cannot_hold_the_journal(
     monkeypatch.setattr("os.access", lambda path, mode: False)
     found = await rows(tmp_path, 'name = "c"\n')
     row = found["journal", "directory"]
-    assert row.status is RowStatus.FAILED
+    assert row.status is ConnectionTestStatus.FAILED
     assert "--state-dir" in row.fix
 
 
 async def test_an_unknown_host_and_a_closed_port_are_different_rows(unused_tcp_port: int) -> None:
     [name] = await ended(make_network_tests("no-such-host.invalid", 22))
-    assert (name.test, name.status) == ("name", RowStatus.FAILED)
+    assert (name.test, name.status) == ("name", ConnectionTestStatus.FAILED)
     assert "DNS" in name.fix
     _, port = await ended(make_network_tests("127.0.0.1", unused_tcp_port))
-    assert (port.test, port.status) == ("port", RowStatus.FAILED)
+    assert (port.test, port.status) == ("port", ConnectionTestStatus.FAILED)
     assert "connection refused" in port.message
     assert port.fix.startswith("Start the service")
 
@@ -231,7 +233,7 @@ async def test_no_login_to_a_host_with_an_unknown_key(tmp_path: Path) -> None:
     finally:
         await network.close()
     row = found["app1", "host key"]
-    assert row.status is RowStatus.FAILED
+    assert row.status is ConnectionTestStatus.FAILED
     assert row.fix == "watchkeeper hosts trust app1"
     assert ("app1", "login") not in found
     assert not server.logins
@@ -277,7 +279,7 @@ async def test_a_plugin_that_raises_is_one_failed_row() -> None:
         raise KeyError("x")
 
     [row] = await ended({"answers": broken})
-    assert row.status is RowStatus.FAILED
+    assert row.status is ConnectionTestStatus.FAILED
     assert row.message == "its plugin failed: KeyError: 'x'"
 
 
@@ -315,7 +317,7 @@ async def test_each_probe_has_a_row(tmp_path: Path) -> None:
             ports = {"working": working, "failing": failing, "closed": closed}
         tables = (f'[[probes]]\nname = "{name}"\nurl = "http://127.0.0.1:{port}/"\n' for name, port in ports.items())
         found = await rows(tmp_path, 'name = "c"\n' + "".join(tables))
-    assert found["working", "probe"].status is RowStatus.OK
+    assert found["working", "probe"].status is ConnectionTestStatus.OK
     assert {row.subject for row in failed(found)} == {"failing", "closed"}
     assert found["failing", "probe"].message == "HTTP 503"
     assert "`url`" in found["closed", "probe"].fix

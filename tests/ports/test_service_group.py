@@ -17,7 +17,7 @@ async def test_services_stop_in_reverse_order_and_can_run_partly(tmp_path: Path)
     async with memory_session(tmp_path) as (session, world):
         group = ServiceGroup({name: session.plugins.services[name] for name in ("app1", "app2")})
         await group.turn("stop")
-        assert world.commands == ["app2: systemctl stop app2", "app1: systemctl stop app1"]
+        assert world.command_log == ["app2: systemctl stop app2", "app1: systemctl stop app1"]
         assert (await group.look()).state is ServiceState.STOPPED
         world.unstartable_nodes.add("app2")
         with pytest.raises(Refused, match="job failed"):

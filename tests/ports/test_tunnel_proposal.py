@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from console.ports.connections import RowStatus
+from console.ports.connections import ConnectionTestStatus
 from tests.plugins.support.http_server import answer, serving
 from tests.plugins.support.ssh_server import Network
 from tests.ports.test_connections import failed, rows
@@ -33,6 +33,6 @@ async def test_the_proposed_line_repairs_the_file(tmp_path: Path) -> None:
             proposal = (await rows(tmp_path, text))["network", "tunnel"]
             assert proposal.message == "only SSH reaches app1"
             assert not failed(await rows(tmp_path, text + proposal.fix.split("`")[1]))
-        assert (await rows(tmp_path, text))["network", "tunnel"].status is RowStatus.SKIPPED
+        assert (await rows(tmp_path, text))["network", "tunnel"].status is ConnectionTestStatus.SKIPPED
     finally:
         await network.close()

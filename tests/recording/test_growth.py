@@ -26,7 +26,7 @@ def record_days(path: Path, used_gib: Sequence[int], end: datetime = AT) -> Snap
             snapshot = with_member(calm(), "db2", disk_bytes=100 * GIB, disk_used_bytes=used * GIB)
             for second in (-5, 0):
                 writer.append(replace(snapshot, at=end + timedelta(days=day, seconds=second)))
-    return with_node(snapshot, "db2", has_disk=True)
+    return with_node(snapshot, "db2", has_disk_config=True)
 
 
 @pytest.mark.parametrize(

@@ -18,7 +18,7 @@ async def test_each_event_has_its_snapshot_and_charts_have_no_holes(tmp_path: Pa
         await asyncio.sleep(11)
     recording = session.recorder.recording
     [period], [(at, change), *_] = recording.list_periods(), recording.read_events()
-    assert (change.kind, recording.read_frame(at).snapshot.balancer("lb1").reloads) == ("reload", 1)
+    assert (change.kind, recording.read_frame(at).snapshot.find_balancer("lb1").reloads) == ("reload", 1)
     assert len(recording.read_samples(period.start, period.end)) in (5, 6)
 
 

@@ -49,7 +49,7 @@ def test_a_secret_is_hidden_also_if_it_is_a_word_of_the_format(path: Path, secre
     snapshot = pictures.with_member(pictures.primary_lost(), "db1", reason=f"refused {Secret(secret).reveal()}")
     with RecordingWriter(path, "shop") as writer:
         writer.append(snapshot, [(snapshot.at, change) for change in diff_snapshots(CALM, snapshot)])
-    assert Recording(path).read_frame(snapshot.at).snapshot.member("db1").reason == "refused ***"
+    assert Recording(path).read_frame(snapshot.at).snapshot.find_member("db1").reason == "refused ***"
     assert any(change.message.endswith("refused ***") for _, change in Recording(path).read_events())
 
 

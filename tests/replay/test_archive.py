@@ -21,7 +21,7 @@ def test_an_action_is_found_behind_many_newer_records(tmp_path: Path) -> None:
     with RecordingWriter(archive.recording.path, CLUSTER) as writer:
         writer.append(replace(make_snapshot(0), at=start))
     with closing(Journal.open(tmp_path, CLUSTER)) as journal:
-        end = journal.append_now("plan.confirmed", run="a3f2", action="start", target="db1", reason="new disk").at
+        end = journal.append_blocking("plan.confirmed", run="a3f2", action="start", target="db1", reason="new disk").at
         journal.append_all([{"event.kind": "step.result"}] * MAX_RECORDS)
     archive.export(tmp_path / "export", start, end)
     for source in (archive, Archive.from_export(tmp_path / "export")):

@@ -11,9 +11,9 @@ def test_every_event_is_reached_in_both_directions(tmp_path: Path) -> None:
     for start_s, direction, note in ((0, 1, "No later event"), (END_S, -1, "No earlier event")):
         moment = player.seek(get_time(start_s))
         for expected_s in events_s[::direction]:
-            moment = player.find_event(moment, direction)
+            moment = player.seek_event(moment, direction)
             assert (moment.at, player.read_recent_events(moment)[-1][0]) == (get_time(expected_s),) * 2
-        assert player.find_event(moment, direction).note == note
+        assert player.seek_event(moment, direction).note == note
 
 
 def test_a_gap_is_named_and_can_be_crossed(tmp_path: Path) -> None:

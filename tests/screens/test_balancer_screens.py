@@ -11,11 +11,11 @@ from console.change.model.events import Event, EventKind
 from console.cluster.analysis.simulation import simulate_node_stopped, simulate_server_in_maint
 from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import ServiceState, Snapshot
-from console.cluster.snapshot.failover import Failover
+from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic
 from console.ports.plugins import Context
 from plugins.keepalived import Keepalived
-from plugins.memory.election import VIRTUAL_ADDRESS, AddressElection
+from plugins.memory.election import VIRTUAL_ADDRESS, VrrpElection
 from tests.cluster.pictures import AT, calm, with_balancer
 from tests.screens.approved import Gallery
 from tests.tui.fakes import StillSession, console_on
@@ -26,13 +26,15 @@ SCREENS = (*FLOW, *PLANS)
 
 
 def make_session(snapshot: Snapshot, stopped: str = "") -> StillSession:
-    for name, router in AddressElection().routers.items():
-        host = Failover(node=name, program="keepalived", state=ServiceState.RUNNING, starts_at_boot=True, age_s=0.5)
+    for name, router in VrrpElection().routers.items():
+        host = FailoverStatus(
+            node=name, program="keepalived", state=ServiceState.RUNNING, starts_at_boot=True, age_s=0.5
+        )
         host = replace(
             host, addresses=(VIRTUAL_ADDRESS,), held_addresses=(VIRTUAL_ADDRESS,) * (name == "lb1"), routers=(router,)
         )
         snapshot = with_balancer(snapshot, name, failover=host, reason="connection refused" * (name == stopped))
-    nodes = tuple(replace(node, has_service=True, service=ServiceState.RUNNING) for node in snapshot.nodes)
+    nodes = tuple(replace(node, has_service=True, service_state=ServiceState.RUNNING) for node in snapshot.nodes)
     inspection = Inspection(request=InspectionRequest(InspectionTopic.RELOAD, "lb1"), age_s=0.5)
     session = StillSession(
         assess_snapshot(simulate_node_stopped(replace(snapshot, nodes=nodes, inspections=(inspection,)), stopped))
@@ -40,7 +42,7 @@ def make_session(snapshot: Snapshot, stopped: str = "") -> StillSession:
     plugin = Keepalived(
         Keepalived.Settings(addresses=[VIRTUAL_ADDRESS]), Context(name="lb1", shells=session.plugins.shells)
     )
-    session.plugins = replace(session.plugins, failovers={"lb1": plugin})
+    session.plugins = replace(session.plugins, failover_plugins={"lb1": plugin})
     return session
 
 
@@ -55,7 +57,9 @@ async def test_the_finding_leads_to_the_move(name: str, as_approved: Gallery, tm
         if name == FLOW[2]:
             run = session.start(session.make_plan("move-address", "lb1"), Confirmation("lb1 is down"))
             run.events.append(
-                Event(at=AT, run=run.id, kind=EventKind.PROVED, step=1, message=f"lb2 holds {VIRTUAL_ADDRESS}")
+                Event(
+                    at=AT, run_id=run.id, kind=EventKind.STEP_VERIFIED, step=1, message=f"lb2 holds {VIRTUAL_ADDRESS}"
+                )
             )
             await pilot.press("escape", "escape", "R")
 

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from textual.pilot import Pilot
 
-from console.ports.connections import ConnectionRow, RowStatus
+from console.ports.connections import ConnectionTestResult, ConnectionTestStatus
 from console.tui.screens.connections import ConnectionsScreen
 from tests.cluster.pictures import calm
 from tests.screens.approved import Gallery
@@ -15,23 +15,27 @@ FILE = "/home/ann/.config/watchkeeper/clusters/passwork-prod.toml"
 TRUST = "not trusted yet: ssh-ed25519 SHA256:uNiVztksCsDhcc0u9e8BrrJXVyPJXhzc3T6kGhQjZ0s"
 
 
-def ok(subject: str, what: str, says: str, took_s: float = 0.004) -> ConnectionRow:
-    return ConnectionRow(subject=subject, test=what, status=RowStatus.OK, message=says, duration_s=took_s)
+def ok(subject: str, what: str, says: str, took_s: float = 0.004) -> ConnectionTestResult:
+    return ConnectionTestResult(
+        subject=subject, test=what, status=ConnectionTestStatus.OK, message=says, duration_s=took_s
+    )
 
 
-def failed(subject: str, what: str, says: str, mend: str, took_s: float = 0.006) -> ConnectionRow:
-    return ConnectionRow(subject=subject, test=what, status=RowStatus.FAILED, message=says, fix=mend, duration_s=took_s)
+def failed(subject: str, what: str, says: str, mend: str, took_s: float = 0.006) -> ConnectionTestResult:
+    return ConnectionTestResult(
+        subject=subject, test=what, status=ConnectionTestStatus.FAILED, message=says, fix=mend, duration_s=took_s
+    )
 
 
-def skipped(subject: str, what: str, says: str) -> ConnectionRow:
-    return ConnectionRow(subject=subject, test=what, status=RowStatus.SKIPPED, message=says)
+def skipped(subject: str, what: str, says: str) -> ConnectionTestResult:
+    return ConnectionTestResult(subject=subject, test=what, status=ConnectionTestStatus.SKIPPED, message=says)
 
 
-def trying(subject: str, what: str) -> ConnectionRow:
-    return ConnectionRow(subject=subject, test=what, status=RowStatus.TRYING, message="")
+def trying(subject: str, what: str) -> ConnectionTestResult:
+    return ConnectionTestResult(subject=subject, test=what, status=ConnectionTestStatus.TRYING, message="")
 
 
-def host(name: str, address: str) -> tuple[ConnectionRow, ...]:
+def host(name: str, address: str) -> tuple[ConnectionTestResult, ...]:
     return (
         ok(name, "route", f"ann@{address}:22 through bastion"),
         ok(name, "host key", "known: ssh-ed25519 SHA256:6vO9LkqXhWfQ3Zr0G1TzDkqYfVwI2bq3mZ8pQxN5s1E", 0.041),
@@ -87,7 +91,7 @@ GONE = failed(
 )
 WELL = (*BEGUN, *BALANCER, *SET)
 
-SCREENS: dict[str, tuple[tuple[ConnectionRow, ...], bool, tuple[str, ...]]] = {
+SCREENS: dict[str, tuple[tuple[ConnectionTestResult, ...], bool, tuple[str, ...]]] = {
     "connections": ((*WELL, *FAILURES), False, ("end", "home", "down", "down", "down", "down")),
     "connections-row": (FAILURES[-1:], False, ("enter",)),
     "connections-trying": ((*BEGUN, trying("lb1", "answers"), trying("db2", "login"), *FAILURES[1:2]), True, ()),

@@ -24,12 +24,12 @@ def make_snapshot(old_data: OldDataState, **db3: object) -> Snapshot:
     snapshot = with_member(calm(), "db3", data_bytes=2 * GIB, disk_bytes=100 * GIB, disk_used_bytes=20 * GIB, **db3)
     certificate = replace(RENEWED_CERTIFICATE, defects=("it is not for db3, but for db2",))
     facts = {
-        "data": replace(DEFAULT_DATA_DIRECTORY, old_data=old_data),
+        "data_directory": replace(DEFAULT_DATA_DIRECTORY, old_data_state=old_data),
         "oplog": DEFAULT_OPLOG,
         "certificate": certificate,
     }
     inspections = tuple(Inspection(request=InspectionRequest(topic, "db3"), **facts) for topic in InspectionTopic)
-    nodes = tuple(replace(node, has_service=True, service=ServiceState.RUNNING) for node in snapshot.nodes)
+    nodes = tuple(replace(node, has_service=True, service_state=ServiceState.RUNNING) for node in snapshot.nodes)
     return assess_snapshot(replace(snapshot, nodes=nodes, inspections=inspections))
 
 
@@ -38,10 +38,10 @@ def start_sync(session: StillSession) -> None:
     run = session.start(session.make_plan("resync", "db3"), Confirmation("too stale"))
     progress = SyncProgress(copied_bytes=GIB, total_bytes=2 * GIB, remaining_s=50)
     syncing = make_snapshot(OldDataState.MOVED, state=MemberState.STARTUP2, progress=progress)
-    events = [(EventKind.PROVED, step.proof.description) for step in run.plan.steps[:-1]]
-    events.append((EventKind.DOING, MemberResynced("db3").evaluate(syncing, 5).message))
+    events = [(EventKind.STEP_VERIFIED, step.proof.description) for step in run.plan.steps[:-1]]
+    events.append((EventKind.STEP_STARTED, MemberResynced("db3").evaluate(syncing, 5).message))
     for step, (kind, message) in enumerate(events, 1):
-        run.events.append(Event(at=AT.replace(second=step), run=run.id, kind=kind, step=step, message=message))
+        run.events.append(Event(at=AT.replace(second=step), run_id=run.id, kind=kind, step=step, message=message))
 
 
 @pytest.mark.parametrize("name", SCREENS[:2])

@@ -23,7 +23,7 @@ def make_session(monkeypatch: pytest.MonkeyPatch) -> StillSession:
     Path("shop.toml").write_text(TEXT.replace('name = "growing"', f'name = "{session.cluster}"'))
     session.file = ClusterFile.read(Path("shop.toml"), session.file.plugins)
     session.reloader = type(session.reloader)(session)
-    monkeypatch.setattr(session.watch, "switch_plugins", lambda *_: setattr(session, "picture", with_spare(calm())))
+    monkeypatch.setattr(session.poller, "switch_plugins", lambda *_: setattr(session, "picture", with_spare(calm())))
     return session
 
 

@@ -26,7 +26,7 @@ INSPECTIONS = (
     Inspection(
         request=InspectionRequest(InspectionTopic.OPERATION, "db1", operation=SLOW_QUERY.id), operation=SLOW_QUERY
     ),
-    Inspection(request=InspectionRequest(InspectionTopic.BACKUP_LOCK, "db1"), backup_lock="first"),
+    Inspection(request=InspectionRequest(InspectionTopic.BACKUP_LOCK, "db1"), backup_lock_id="first"),
 )
 
 
@@ -35,7 +35,7 @@ async def test_the_flow(name: str, as_approved: Gallery, tmp_path: Path, monkeyp
     monkeypatch.setitem(WORLDS_BY_NAME, "still", world := World())
     world.operations["db1"] = [SLOW_QUERY, WRITE]
     if is_locked := name.endswith("lock"):
-        world.locked, world.health["db3"] = {"db1"}, Health.UNKNOWN
+        world.backup_locked_members, world.health["db3"] = {"db1"}, Health.UNKNOWN
     snapshot = replace(with_member(calm(), "db1", backup_lock=is_locked), inspections=INSPECTIONS)
     session = StillSession(assess_snapshot(snapshot))
 
@@ -47,8 +47,11 @@ async def test_the_flow(name: str, as_approved: Gallery, tmp_path: Path, monkeyp
         elif name.startswith("progress"):
             run = session.start(session.make_plan("end-operation", "db1", {"id": SLOW_QUERY.id}), Confirmation("slow"))
             [step] = run.plan.steps
-            for kind, message in ((EventKind.DOING, step.description), (EventKind.PROVED, step.proof.description)):
-                run.events.append(Event(at=AT, run=run.id, kind=kind, step=1, message=message))
+            for kind, message in (
+                (EventKind.STEP_STARTED, step.description),
+                (EventKind.STEP_VERIFIED, step.proof.description),
+            ):
+                run.events.append(Event(at=AT, run_id=run.id, kind=kind, step=1, message=message))
             await pilot.press("escape", "R")
 
     await as_approved(console_on(session, tmp_path), name, before)

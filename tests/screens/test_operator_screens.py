@@ -21,7 +21,7 @@ HOLD = Hold(
 STOPPED = replace(with_member(stopped("db3"), "db3", seen_by=()), holds=(HOLD,))
 INSTALLATIONS = tuple(
     Installation(
-        node=node, items=(ComparedItem(kind=ComparedItemKind.KEY, path="/var/www/init/encryption_key", value=key),)
+        node=node, items=(ComparedItem(kind=ComparedItemKind.KEY_FILE, path="/var/www/init/encryption_key", value=key),)
     )
     for node, key in {"app1": "a", "app2": "a", "app3": "b"}.items()
 )

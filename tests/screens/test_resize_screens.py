@@ -9,7 +9,7 @@ from textual.pilot import Pilot
 from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Size, Snapshot
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic
-from plugins.memory.member_files import CACHE, DISK, GIB
+from plugins.memory.member_files import DEFAULT_CACHE, DEFAULT_DISK, GIB
 from tests.cluster.pictures import calm, with_member, with_node
 from tests.screens.approved import Gallery
 from tests.tui.fakes import StillSession, console_on
@@ -20,10 +20,12 @@ SCREENS = {"plan-resize-disk": (*["tab"] * 3, *"200GiB"), "plan-resize-cache": t
 def make_snapshot() -> Snapshot:
     usage = {"disk_bytes": 100 * GIB, "disk_used_bytes": 94 * GIB}
     snapshot, size = with_member(calm(), "db3", cache_bytes=8 * GIB, **usage), Size(cpus=8.0, memory_bytes=16 * GIB)
-    snapshot = with_node(snapshot, "db3", size=size, can_resize_live=True, has_disk=True, is_data_disk=True, **usage)
+    snapshot = with_node(
+        snapshot, "db3", size=size, can_resize_live=True, has_disk_config=True, reports_data_disk=True, **usage
+    )
     facts = {
-        "cache": replace(CACHE, size_bytes=8 * GIB, stored_bytes=8 * GIB),
-        "disk": replace(DISK, used_bytes=94 * GIB),
+        "cache": replace(DEFAULT_CACHE, size_bytes=8 * GIB, configured_bytes=8 * GIB),
+        "disk": replace(DEFAULT_DISK, used_bytes=94 * GIB),
     }
     inspections = tuple(Inspection(request=InspectionRequest(topic, "db3"), **facts) for topic in InspectionTopic)
     return assess_snapshot(replace(snapshot, inspections=inspections))

@@ -114,13 +114,13 @@ def running(session: StillSession) -> dict[str, Any]:
     ]
     for second, (kind, step, says) in enumerate(
         (
-            (EventKind.DOING, 1, "drain app2 on every load balancer"),
-            (EventKind.PROVED, 1, "drain on lb1 and lb2, 4 of 4 places"),
-            (EventKind.DOING, 2, "8 sessions left on app2"),
+            (EventKind.STEP_STARTED, 1, "drain app2 on every load balancer"),
+            (EventKind.STEP_VERIFIED, 1, "drain on lb1 and lb2, 4 of 4 places"),
+            (EventKind.STEP_STARTED, 2, "8 sessions left on app2"),
         ),
         21,
     ):
-        event = Event(at=AT.replace(second=second), run="0123abcd", kind=kind, step=step, message=says)
+        event = Event(at=AT.replace(second=second), run_id="0123abcd", kind=kind, step=step, message=says)
         told.append((1.0, RunbookEvent(kind="event", task=task(run, "4/app2/1"), run_event=event)))
     return {"progress": run, "told": told}
 
@@ -165,7 +165,7 @@ def question(session: StillSession) -> dict[str, Any]:
 
 def patching(session: StillSession) -> dict[str, Any]:
     changed = {"db2": session.snapshot.at - timedelta(minutes=12)}
-    run = progress(targets={**TARGETS, "5": ("db2", "db3", "db1")}, changed_at=changed)
+    run = progress(targets={**TARGETS, "5": ("db2", "db3", "db1")}, changed_at_by_target=changed)
     here = task(run, "5/db2/2")
     asks = StageQuestion(
         kind="manual",

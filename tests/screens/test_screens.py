@@ -79,7 +79,7 @@ def progress(*events: Told, end: tuple[Outcome, str] | None = None) -> Steps:
             run.events.append(
                 Event(
                     at=at,
-                    run=run.id,
+                    run_id=run.id,
                     kind=kind,
                     step=step,
                     message=says,
@@ -89,7 +89,7 @@ def progress(*events: Told, end: tuple[Outcome, str] | None = None) -> Steps:
             )
         if end is not None:
             run.outcome = end[0]
-            last = Event(at=AT.replace(minute=1), run=run.id, kind=EventKind(str(end[0])), step=None, message=end[1])
+            last = Event(at=AT.replace(minute=1), run_id=run.id, kind=EventKind(str(end[0])), step=None, message=end[1])
             run.events.append(last)
         await pilot.press("R")
         await pilot.pause()
@@ -194,7 +194,7 @@ async def a_tour(pilot: Pilot[int], _: StillSession) -> None:
     assert isinstance(pilot.app, Console)
     pilot.app.tour = Tour({})
     pilot.app.tour.step_index = 1
-    pilot.app.redraw_keys()
+    pilot.app.redraw_key_bar()
 
 
 async def leave_with_changes(pilot: Pilot[int], _: StillSession) -> None:
@@ -213,18 +213,18 @@ CHANGED = Problem(7, "changed", "record 7 was changed: its content does not matc
 ONE_IN_MAINT = with_pools(calm(), "app3", admin=Admin.MAINT, sessions=0)
 ALONE = with_pools(ONE_IN_MAINT, "app1", admin=Admin.DRAIN, sessions=3)
 DRAINED: tuple[Told, ...] = (
-    (EventKind.DOING, 1, "drain app2 on every load balancer", ()),
-    (EventKind.PROVED, 1, "drain on lb1 and lb2, 4 of 4 places", ()),
-    (EventKind.DOING, 2, "wait until app2 has no sessions", ()),
-    (EventKind.DOING, 2, "8 sessions left on app2", ()),
+    (EventKind.STEP_STARTED, 1, "drain app2 on every load balancer", ()),
+    (EventKind.STEP_VERIFIED, 1, "drain on lb1 and lb2, 4 of 4 places", ()),
+    (EventKind.STEP_STARTED, 2, "wait until app2 has no sessions", ()),
+    (EventKind.STEP_STARTED, 2, "8 sessions left on app2", ()),
 )
 ASKED: Told = (
-    EventKind.DOING,
+    EventKind.STEP_STARTED,
     2,
     "3 sessions left on app2 after 60 s: wait, extend, end-sessions, undo?",
     ("wait", "extend", "end-sessions", "undo"),
 )
-GONE: Told = (EventKind.PROVED, 2, "no session left on lb1 and lb2", ())
+GONE: Told = (EventKind.STEP_VERIFIED, 2, "no session left on lb1 and lb2", ())
 FAILED = "3 sessions left on app2. Rolled back; no changes remain"
 LOST = "lb1 was asked and its answer is lost; look at app2 before anything else"
 UNDONE: tuple[Told, ...] = (

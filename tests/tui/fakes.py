@@ -14,11 +14,11 @@ from console.change.engine.run import Confirmation, Run
 from console.change.journal import Journal
 from console.change.model.events import Outcome
 from console.change.model.plan import Plan
-from console.cluster.base.freshness import MAX_AGE_S
+from console.cluster.base.freshness import MAX_OBSERVATION_AGE_S
 from console.cluster.history.samples import Sample
 from console.cluster.snapshot import Snapshot
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.connections import ConnectionRow
+from console.ports.connections import ConnectionTestResult
 from console.ports.inspection.logs import DEFAULT_LINE_COUNT, LogTail
 from console.ports.inspection.raw import RawOutput
 from console.ports.instances import PluginInstances
@@ -40,22 +40,19 @@ GIB = 2**30
 class StillWatch(Poller):
     """Shows the snapshot that a test sets; reads nothing."""
 
+    samples: tuple[Sample, ...] = ()
+
     def __init__(self, picture: Snapshot) -> None:
         self.picture = picture
-        self.samples: tuple[Sample, ...] = ()
         self.inspector = Inspector(lambda _: None, lambda *_: asyncio.sleep(0))
 
     def snapshot(self) -> Snapshot:
         return self.picture
 
-    @property
-    def history(self) -> tuple[Sample, ...]:
-        return self.samples
-
     async def refresh(self, *, background: bool = True, nodes: Collection[str] = ()) -> Snapshot:
         return self.picture
 
-    async def measure(self, nodes: Collection[str] = ()) -> Snapshot:
+    async def refresh_with_rates(self, nodes: Collection[str] = ()) -> Snapshot:
         return await self.refresh(nodes=nodes)
 
     async def inspect(self, *requests: object) -> None:
@@ -82,7 +79,7 @@ class StillSession(Session):
     in `started` and continues until `end`, the tests of the connections, and raw output.
     """
 
-    watch: StillWatch
+    poller: StillWatch
 
     def __init__(self, snapshot: Snapshot, journal: Journal | None = None, problem: str = "") -> None:
         file = ClusterFile.decode(
@@ -100,7 +97,7 @@ class StillSession(Session):
         """Its raw documents."""
         self.written = LogTail(node="", read_at=snapshot.at)
         self.logs_read = 0
-        self.tries: tuple[ConnectionRow, ...] = ()
+        self.tries: tuple[ConnectionTestResult, ...] = ()
         """The rows of its connection test."""
         self.waits = False
         """That test does not come to its end, and what a vendor is asked for does not come."""
@@ -109,19 +106,19 @@ class StillSession(Session):
 
     @property
     def picture(self) -> Snapshot:
-        return self.watch.picture
+        return self.poller.picture
 
     @picture.setter
     def picture(self, snapshot: Snapshot) -> None:
-        self.watch.picture = snapshot
+        self.poller.picture = snapshot
 
     @property
     def samples(self) -> tuple[Sample, ...]:
-        return self.watch.samples
+        return self.poller.samples
 
     @samples.setter
     def samples(self, samples: tuple[Sample, ...]) -> None:
-        self.watch.samples = samples
+        self.poller.samples = samples
 
     async def read_raw(self, node: str, tier: str = "") -> RawOutput:
         if self.waits:
@@ -137,7 +134,7 @@ class StillSession(Session):
             await asyncio.Event().wait()
         return self.written
 
-    async def test_connections(self, state_dir: Path) -> AsyncGenerator[ConnectionRow]:
+    async def test_connections(self, state_dir: Path) -> AsyncGenerator[ConnectionTestResult]:
         for row in self.tries:
             yield row
         if self.waits:
@@ -145,12 +142,12 @@ class StillSession(Session):
 
     def load_interrupted_plan(self, run: str) -> Plan:
         """Made anew: a journal of fixed records has no stored plan."""
-        left = next(left for left in self.list_unfinished_runs() if left.run == run)
+        left = next(left for left in self.list_unfinished_runs() if left.run_id == run)
         return self.make_plan(left.action, left.target, {"memory": 8 * GIB} if left.action == "resize" else {})
 
     async def reconcile(self, run: str) -> tuple[StepObservation, ...]:
-        begun = next(left.started_steps for left in self.list_unfinished_runs() if left.run == run)
-        return observe_steps(self.load_interrupted_plan(run), begun, self.snapshot, MAX_AGE_S)
+        begun = next(left.highest_started_step for left in self.list_unfinished_runs() if left.run_id == run)
+        return observe_steps(self.load_interrupted_plan(run), begun, self.snapshot, MAX_OBSERVATION_AGE_S)
 
     def start(self, plan: Plan, confirmation: Confirmation) -> Run:
         self.started.append((plan, confirmation))

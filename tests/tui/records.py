@@ -28,9 +28,9 @@ class FixedJournal(Journal):
         return list(self.read_records())
 
     def read_run(self, run: str) -> list[Record]:
-        return [record for record in self.read_records() if record.run == run]
+        return [record for record in self.read_records() if record.run_id == run]
 
-    def list_unfinished(self) -> list[RecordedRun]:
+    def list_unfinished_runs(self) -> list[RecordedRun]:
         return list(self._left)
 
 
@@ -45,28 +45,29 @@ class Left(RecordedRun):
 
     @property
     def summary(self) -> str:
-        return f"run {self.run}: {self.action} {self.target} by {self.user}, interrupted at step {self.step}"
+        step = self.last_started_step
+        return f"run {self.run_id}: {self.action} {self.target} by {self.user}, interrupted at step {step}"
 
 
 def interrupted(cluster: str) -> FixedJournal:
     """Two runs on that cluster that nothing is known of: a resize cut off while it waited, and a drain."""
     resize = {
-        "run": "77aa12ff",
+        "run_id": "77aa12ff",
         "action": "resize",
         "target": "db3",
         "step_count": 4,
-        "verified_steps": 1,
+        "verified_step_count": 1,
         "last_step_description": "resize db3 to 8 GiB of memory, 3.5 GiB of cache",
-        "step": 2,
+        "last_started_step": 2,
     }
     drain = {
-        "run": "12cd34ef",
+        "run_id": "12cd34ef",
         "action": "drain",
         "target": "app2",
         "step_count": 2,
-        "verified_steps": 0,
+        "verified_step_count": 0,
         "last_step_description": "drain app2 on every load balancer",
-        "step": 1,
+        "last_started_step": 1,
     }
     same = {
         "cluster": cluster,
@@ -81,7 +82,9 @@ def interrupted(cluster: str) -> FixedJournal:
         "outcome": "",
         "end_message": "",
     }
-    return FixedJournal(left=tuple(Left(**same, **run, started_steps=run["step"]) for run in (resize, drain)))  # type: ignore[arg-type]
+    return FixedJournal(
+        left=tuple(Left(**same, **run, highest_started_step=run["last_started_step"]) for run in (resize, drain))
+    )  # type: ignore[arg-type]
 
 
 class UnreadableJournal(FixedJournal):
@@ -93,7 +96,7 @@ class UnreadableJournal(FixedJournal):
     def read_newest(self, count: int) -> Iterator[Record]:
         return self.read_records()
 
-    def list_unfinished(self) -> list[RecordedRun]:
+    def list_unfinished_runs(self) -> list[RecordedRun]:
         self.read_records()
         return []
 
@@ -136,7 +139,7 @@ def journal() -> FixedJournal:
 def left_drained(cluster: str) -> FixedJournal:
     """This operator has drained app2."""
     drain = {
-        "run": "0123abcd",
+        "run_id": "0123abcd",
         "action": "drain",
         "target": "app2",
         "user": identify_operator(),
@@ -149,4 +152,11 @@ def left_drained(cluster: str) -> FixedJournal:
 
 
 def _record(seq: int, **fields: Any) -> Record:
-    return Record(seq=seq, at=AT + timedelta(seconds=7 * seq), user="ada", body={"seq": seq, **fields}, **fields)
+    return Record(
+        seq=seq,
+        at=AT + timedelta(seconds=7 * seq),
+        user="ada",
+        body={"seq": seq, **fields},
+        run_id=fields.pop("run", None),
+        **fields,
+    )

@@ -14,7 +14,7 @@ from console.change.runbook import Runbook
 from console.change.runbook import progress as told_as
 from console.change.runbook.library import BUNDLED_DIR
 from console.change.runbook.operator import RunbookEvent, RunbookEventKind, StageQuestion, Task
-from console.change.runbook.progress import Progress
+from console.change.runbook.progress import RunbookProgress
 from console.tui import runbook_driver as guide
 from tests.tui.records import FixedJournal
 
@@ -48,13 +48,13 @@ def bundled_runbook(name: str) -> Runbook:
     return Runbook.read(BUNDLED_DIR / f"{name}.toml")
 
 
-def progress(name: str = "rolling-patch", **fields: object) -> Progress:
+def progress(name: str = "rolling-patch", **fields: object) -> RunbookProgress:
     """A run of a bundled runbook that has just begun."""
     runbook = bundled_runbook(name)
-    found = Progress(
+    found = RunbookProgress(
         id="4f3a9c21",
         runbook=runbook,
-        values={p.name: p.default for p in runbook.table.parameters if p.default is not None},
+        parameter_values={p.name: p.default for p in runbook.table.parameters if p.default is not None},
         cluster="passwork-prod",
         operator="ann",
         reason="kernel 6.1.115",
@@ -65,11 +65,11 @@ def progress(name: str = "rolling-patch", **fields: object) -> Progress:
     return found
 
 
-def task(run: Progress, key: str) -> Task:
+def task(run: RunbookProgress, key: str) -> Task:
     """The stage of that key, as it is reached."""
     outer, *inner = key.split("/")
     stage = run.runbook.table.stages[int(outer) - 1]
-    values: dict[str, ParameterValue] = dict(run.values)
+    values: dict[str, ParameterValue] = dict(run.parameter_values)
     if not inner:
         return Task(key=key, stage=stage, values=values)
     target, number = inner
@@ -83,7 +83,7 @@ class ScriptedRun:
 
     guide: guide.RunbookDriver
     clock: Clock
-    progress: Progress
+    progress: RunbookProgress
     told: Sequence[Told] = ()
     asks: StageQuestion | None = None
     paused: bool = False
@@ -118,7 +118,7 @@ class ScriptedRun:
         self.said.append(f"unwind: {why}")
 
 
-def gone_through(run: Progress, *keys: str, each_s: float = 4.0) -> list[Told]:
+def gone_through(run: RunbookProgress, *keys: str, each_s: float = 4.0) -> list[Told]:
     """These stages, one after the other, each over after so many seconds."""
     moments: list[Told] = []
     for key in keys:
@@ -126,7 +126,7 @@ def gone_through(run: Progress, *keys: str, each_s: float = 4.0) -> list[Told]:
     return moments
 
 
-def at(run: Progress, key: str, kind: RunbookEventKind, says: str = "") -> RunbookEvent:
+def at(run: RunbookProgress, key: str, kind: RunbookEventKind, says: str = "") -> RunbookEvent:
     """A moment of one stage."""
     found = task(run, key)
     return RunbookEvent(kind=kind, task=found, message=says or found.title)
@@ -135,15 +135,20 @@ def at(run: Progress, key: str, kind: RunbookEventKind, says: str = "") -> Runbo
 def earlier_runs(cluster: str) -> FixedJournal:
     """A failover drill that was gone through to its end, and a rolling patch that was stopped after app1."""
     drill, patch = ("11aa22bb", "failover-drill"), ("4f3a9c21", "rolling-patch")
-    told: list[tuple[float, tuple[str, str], str, dict[str, Any]]] = [(0, drill, told_as.RUN_BEGAN, _begun(drill[1]))]
+    told: list[tuple[float, tuple[str, str], str, dict[str, Any]]] = [
+        (0, drill, told_as.RUN_BEGAN_EVENT, _begun(drill[1]))
+    ]
     for number in range(1, 7):
         told += _stage(drill, str(number), 2.0 * number)
-    told += [(0, drill, told_as.RUN_FINISHED, {"outcome": "done"}), (60, patch, told_as.RUN_BEGAN, _begun(patch[1]))]
-    told.append((0, patch, told_as.TARGETS_CHOSEN, {"stage": "4", "targets": ["app1", "app2", "app3"]}))
+    told += [
+        (0, drill, told_as.RUN_FINISHED_EVENT, {"outcome": "done"}),
+        (60, patch, told_as.RUN_BEGAN_EVENT, _begun(patch[1])),
+    ]
+    told.append((0, patch, told_as.TARGETS_CHOSEN_EVENT, {"stage": "4", "targets": ["app1", "app2", "app3"]}))
     for key in ("1", "2", "3", *(f"4/app1/{number}" for number in range(1, 7))):
         told += _stage(patch, key, 4.0)
-    told.append((0, patch, told_as.STAGE_REACHED, {"stage": "4/app2/1"}))
-    told.append((20, patch, told_as.RUN_FINISHED, {"outcome": "stopped"}))
+    told.append((0, patch, told_as.STAGE_REACHED_EVENT, {"stage": "4/app2/1"}))
+    told.append((20, patch, told_as.RUN_FINISHED_EVENT, {"outcome": "stopped"}))
     records, at = [], AT
     for seq, (after_s, (id, _), kind, detail) in enumerate(told, 1):
         at += timedelta(seconds=after_s)
@@ -161,4 +166,4 @@ def _begun(name: str) -> dict[str, Any]:
 
 def _stage(run: tuple[str, str], key: str, took_s: float) -> list[tuple[float, tuple[str, str], str, dict[str, Any]]]:
     ended = {"stage": key, "outcome": "done"}
-    return [(0, run, told_as.STAGE_REACHED, {"stage": key}), (took_s, run, told_as.STAGE_ENDED, ended)]
+    return [(0, run, told_as.STAGE_REACHED_EVENT, {"stage": key}), (took_s, run, told_as.STAGE_ENDED_EVENT, ended)]

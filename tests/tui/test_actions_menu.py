@@ -22,7 +22,7 @@ LATE = with_balancer(calm(), "lb1", age_s=6.0)
 async def list_menu(snapshot: Snapshot, *targets: str) -> tuple[list[str], str | None]:
     """The actions in their order, and the preselected one."""
     async with opened(StillSession(snapshot)) as pilot:
-        pilot.app.open_actions(targets)
+        pilot.app.open_action_menu(targets)
         await pilot.pause()
         menu = pilot.app.screen.query_one(OptionList)
         chosen = menu.highlighted_option
@@ -53,7 +53,7 @@ async def test_the_order_is_fixed_and_a_repair_is_preselected(
 
 async def test_add_secondary_stays_first_when_the_data_of_a_spare_is_old() -> None:
     snapshot = with_spare(calm(), age_s=25.0)
-    node = replace(snapshot.node("db3"), name="db4", spare=True)
+    node = replace(snapshot.find_node("db3"), name="db4", is_spare=True)
     names, first = await list_menu(replace(snapshot, nodes=(*snapshot.nodes, node)), "db4")
     assert (names[0], first, "restart" in names) == ("add-secondary", "add-secondary", True)
 

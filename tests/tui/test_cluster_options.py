@@ -3,14 +3,14 @@ from pathlib import Path
 
 import pytest
 
-from console.tui.cluster_options import CLUSTER_OPTIONS, select_cluster
-from console.tui.shell_command import format_runbook_resume
+from console.tui.cluster_options import CLUSTER_CLI_OPTIONS, set_cluster_cli_options
+from console.tui.shell_command import format_runbook_resume_command
 
 
 @pytest.fixture(autouse=True)
 def _restored() -> Iterator[None]:
     yield
-    CLUSTER_OPTIONS.clear()
+    CLUSTER_CLI_OPTIONS.clear()
 
 
 def test_shown_commands_select_the_cluster_unless_it_is_the_only_one(tmp_path: Path) -> None:
@@ -18,12 +18,12 @@ def test_shown_commands_select_the_cluster_unless_it_is_the_only_one(tmp_path: P
     folder.mkdir()
     prod = folder / "prod.toml"
     prod.touch()
-    select_cluster(prod, tmp_path)
-    assert format_runbook_resume("ab12") == "watchkeeper runbook resume ab12"
+    set_cluster_cli_options(prod, tmp_path)
+    assert format_runbook_resume_command("ab12") == "watchkeeper runbook resume ab12"
     (folder / "test.toml").touch()
-    select_cluster(prod, tmp_path)
-    assert format_runbook_resume("ab12") == "watchkeeper --cluster prod runbook resume ab12"
-    select_cluster(tmp_path / "labs/lab/cluster.toml", tmp_path)
-    assert format_runbook_resume("ab12") == "watchkeeper --cluster lab runbook resume ab12"
-    select_cluster(Path("/srv/my cluster.toml"), tmp_path)
-    assert format_runbook_resume("ab12") == "watchkeeper --cluster '/srv/my cluster.toml' runbook resume ab12"
+    set_cluster_cli_options(prod, tmp_path)
+    assert format_runbook_resume_command("ab12") == "watchkeeper --cluster prod runbook resume ab12"
+    set_cluster_cli_options(tmp_path / "labs/lab/cluster.toml", tmp_path)
+    assert format_runbook_resume_command("ab12") == "watchkeeper --cluster lab runbook resume ab12"
+    set_cluster_cli_options(Path("/srv/my cluster.toml"), tmp_path)
+    assert format_runbook_resume_command("ab12") == "watchkeeper --cluster '/srv/my cluster.toml' runbook resume ab12"

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from textual.pilot import Pilot
 
-from console.ports.connections import ConnectionRow, RowStatus
+from console.ports.connections import ConnectionTestResult, ConnectionTestStatus
 from console.tui.screens.connections import ConnectionsScreen
 from console.tui.screens.dashboard.screen import Dashboard
 from console.tui.screens.text import TextScreen
@@ -18,8 +18,8 @@ from tests.tui.fakes import StillSession, opened, shown
 MEND = "Compare its key with the one on the host itself, then: watchkeeper hosts trust app2"
 
 
-def row(subject: str, verdict: RowStatus, mend: str = "") -> ConnectionRow:
-    return ConnectionRow(
+def row(subject: str, verdict: ConnectionTestStatus, mend: str = "") -> ConnectionTestResult:
+    return ConnectionTestResult(
         subject=subject,
         test="answers",
         status=verdict,
@@ -34,7 +34,7 @@ class Trying(StillSession):
 
     begun = going = most = 0
 
-    async def test_connections(self, state_dir: Path) -> AsyncGenerator[ConnectionRow]:
+    async def test_connections(self, state_dir: Path) -> AsyncGenerator[ConnectionTestResult]:
         self.begun += 1
         self.going += 1
         self.most = max(self.most, self.going)
@@ -60,7 +60,11 @@ async def on_screen(pilot: Pilot[int], rows: int) -> Table:
 
 async def test_a_row_that_is_tried_becomes_the_row_that_tells_how_it_ended() -> None:
     session = Trying(calm())
-    session.tries = row("lb1", RowStatus.TRYING), row("db1", RowStatus.TRYING), row("lb1", RowStatus.OK)
+    session.tries = (
+        row("lb1", ConnectionTestStatus.TRYING),
+        row("db1", ConnectionTestStatus.TRYING),
+        row("lb1", ConnectionTestStatus.OK),
+    )
     session.waits = True
     async with opened(session) as pilot:
         await pilot.press("0")
@@ -71,7 +75,7 @@ async def test_a_row_that_is_tried_becomes_the_row_that_tells_how_it_ended() -> 
 
 async def test_what_failed_stands_first_and_its_command_is_what_is_copied() -> None:
     session = Trying(calm())
-    session.tries = row("lb1", RowStatus.OK), row("app2", RowStatus.FAILED, MEND)
+    session.tries = row("lb1", ConnectionTestStatus.OK), row("app2", ConnectionTestStatus.FAILED, MEND)
     async with opened(session) as pilot:
         await pilot.press("0")
         table = await on_screen(pilot, 2)
@@ -83,7 +87,7 @@ async def test_what_failed_stands_first_and_its_command_is_what_is_copied() -> N
 
 async def test_to_try_again_ends_the_test_before_it_first() -> None:
     session = Trying(calm())
-    session.tries, session.waits = (row("db1", RowStatus.TRYING),), True
+    session.tries, session.waits = (row("db1", ConnectionTestStatus.TRYING),), True
     async with opened(session) as pilot:
         await pilot.press("0")
         await on_screen(pilot, 1)
@@ -94,7 +98,7 @@ async def test_to_try_again_ends_the_test_before_it_first() -> None:
 
 async def test_leaving_the_screen_ends_its_test() -> None:
     session = Trying(calm())
-    session.tries, session.waits = (row("db1", RowStatus.TRYING),), True
+    session.tries, session.waits = (row("db1", ConnectionTestStatus.TRYING),), True
     async with opened(session) as pilot:
         await pilot.press("0")
         await on_screen(pilot, 1)
@@ -106,8 +110,8 @@ async def test_leaving_the_screen_ends_its_test() -> None:
 
 async def test_two_things_of_one_name_are_two_rows() -> None:
     session = Trying(calm())
-    ended = row("db1", RowStatus.FAILED, MEND), row("db1", RowStatus.OK)
-    session.tries = row("db1", RowStatus.TRYING), row("db1", RowStatus.TRYING), *ended
+    ended = row("db1", ConnectionTestStatus.FAILED, MEND), row("db1", ConnectionTestStatus.OK)
+    session.tries = row("db1", ConnectionTestStatus.TRYING), row("db1", ConnectionTestStatus.TRYING), *ended
     async with opened(session) as pilot:
         await pilot.press("0")
         table = await on_screen(pilot, 2)
@@ -117,7 +121,7 @@ async def test_two_things_of_one_name_are_two_rows() -> None:
 async def test_enter_opens_all_that_a_row_says() -> None:
     session = Trying(calm())
     says = " ".join(f"rule{number}" for number in range(120))
-    session.tries = (replace(row("db1", RowStatus.FAILED, MEND), message=says),)
+    session.tries = (replace(row("db1", ConnectionTestStatus.FAILED, MEND), message=says),)
     async with opened(session) as pilot:
         await pilot.press("0")
         await on_screen(pilot, 1)
@@ -128,7 +132,7 @@ async def test_enter_opens_all_that_a_row_says() -> None:
 
 async def test_a_typed_command_opens_it() -> None:
     session = Trying(calm())
-    session.tries = (row("lb1", RowStatus.OK),)
+    session.tries = (row("lb1", ConnectionTestStatus.OK),)
     async with opened(session) as pilot:
         await pilot.press("colon", *"connections", "enter")
         await on_screen(pilot, 1)

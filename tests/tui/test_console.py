@@ -203,7 +203,7 @@ async def test_the_key_bar_keeps_help_and_quit_when_it_is_narrow() -> None:
 
 async def test_the_journal_is_read_and_verified(tmp_path: Path) -> None:
     journal = Journal.open(tmp_path, "passwork-prod")
-    journal.append_now("plan.confirmed", run="a3f2", action="drain", target="app2", reason="kernel")
+    journal.append_blocking("plan.confirmed", run="a3f2", action="drain", target="app2", reason="kernel")
     async with opened(StillSession(calm(), journal), tmp_path) as pilot:
         await pilot.press("j")
         assert isinstance(pilot.app.screen, JournalScreen)

@@ -39,7 +39,9 @@ async def test_a_running_change_has_its_step_and_the_sessions_that_are_left() ->
         assert isinstance(pilot.app, Console)
         assert "nothing is running" in shown(pilot, "now")
         run = session.start(session.make_plan("drain", "app2"), Confirmation("kernel update"))
-        run.events.append(Event(at=AT, run=run.id, kind=EventKind.DOING, step=2, message="waiting for sessions"))
+        run.events.append(
+            Event(at=AT, run_id=run.id, kind=EventKind.STEP_STARTED, step=2, message="waiting for sessions")
+        )
         session.picture = draining()
         pilot.app.feed.refresh()
         await pilot.pause()

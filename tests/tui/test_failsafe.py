@@ -13,7 +13,7 @@ from textual.content import Content
 
 from console.tui.app import Console
 from console.tui.failsafe import describe_crash, start_error_log
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.screens.text import TextScreen
 from tests.tui.changing import changing, finish, hurry, until
 
@@ -40,7 +40,7 @@ async def test_every_screen_can_be_left_at_any_moment(
 class Failing(TextScreen):
     """A screen with a mistake in one of its parts."""
 
-    def __init__(self, part: str, feed: Feed) -> None:
+    def __init__(self, part: str, feed: SnapshotFeed) -> None:
         super().__init__("Mistakes", self.draw, feed)
         self._part = part
 
@@ -77,7 +77,7 @@ class Failing(TextScreen):
         raise ValueError(f"a mistake in {self._part}")
 
 
-def app_feed(screen: TextScreen) -> Feed:
+def app_feed(screen: TextScreen) -> SnapshotFeed:
     assert isinstance(screen.app, Console)
     return screen.app.feed
 
@@ -114,7 +114,7 @@ async def test_a_picture_that_cannot_be_shown_does_not_close_the_session(
 
     async with changing(tmp_path, "feed") as (pilot, run, there):
         with monkeypatch.context() as broken:
-            broken.setattr("console.tui.feed.Feed.publish", fail)
+            broken.setattr("console.tui.feed.SnapshotFeed.publish", fail)
             await until(lambda: "a mistake in the feed" in caplog.text)
         await finish(run, there)
         assert isinstance(pilot.app, Console)

@@ -18,7 +18,7 @@ def majority_lost() -> Snapshot:
     lost: dict[str, Any] = {"health": Health.DOWN, "state": MemberState.DOWN, "seen_by": ()}
     snapshot = with_member(with_member(calm(), "db2", **lost), "db3", **lost)
     for name in ("db2", "db3"):
-        snapshot = with_node(snapshot, name, has_service=False, service=ServiceState.UNKNOWN)
+        snapshot = with_node(snapshot, name, has_service=False, service_state=ServiceState.UNKNOWN)
     return snapshot
 
 
@@ -42,14 +42,14 @@ async def test_enter_opens_the_next_step(snapshot: Snapshot, says: str, screen: 
 
 async def test_a_service_that_has_stopped_since_it_was_read_can_be_started() -> None:
     failed = with_member(stopped("db3"), "db3", seen_by=())
-    session = StillSession(with_node(failed, "db3", service=ServiceState.RUNNING))
+    session = StillSession(with_node(failed, "db3", service_state=ServiceState.RUNNING))
 
     async def look(**_: object) -> Snapshot:
         session.picture = failed
         return session.picture
 
     async with opened(session) as pilot:
-        session.watch.refresh = look  # type: ignore[method-assign]
+        session.poller.refresh = look  # type: ignore[method-assign]
         await pilot.press("f")
         assert "start mongod on db3" in shown(pilot, "whole")
         await pilot.press("enter")

@@ -13,7 +13,7 @@ from console.change.engine.run import Confirmation
 from console.change.journal import Record
 from console.change.model.events import EventKind
 from console.cluster.diagnoses import diagnose
-from console.cluster.diagnoses.finding import sort_findings, warning
+from console.cluster.diagnoses.finding import make_warning, sort_findings
 from console.cluster.snapshot import Snapshot
 from console.tui.app import Console
 from console.tui.terminal.glyphs import CharacterSet
@@ -60,7 +60,7 @@ def hostile() -> Snapshot:
             name=EVIL,
             members=tuple(replace(m, version=EVIL, reason=EVIL, sync_source=EVIL) for m in was.replica_set.members),
         ),
-        findings=sort_findings([warning(canary, canary) for canary in CANARIES]),
+        findings=sort_findings([make_warning(canary, canary) for canary in CANARIES]),
     )
 
 
@@ -86,7 +86,7 @@ async def every_screen(pilot: Pilot[int], session: StillSession) -> set[str]:
     seen |= drawn(pilot)
     await pilot.press("escape")
     run = session.start(session.make_plan("drain", name), Confirmation(EVIL))
-    await run.emit(EventKind.DOING, 1, EVIL, ("wait", "undo"))
+    await run.emit(EventKind.STEP_STARTED, 1, EVIL, ("wait", "undo"))
     await pilot.press("R")
     await pilot.pause()
     seen |= drawn(pilot)

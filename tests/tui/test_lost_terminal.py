@@ -15,7 +15,7 @@ def has_runs(state: Path) -> bool:
         return False
     journal = Journal.open(state, "w", read_only=True)
     try:
-        return any(record.run for record in journal.read_records())
+        return any(record.run_id for record in journal.read_records())
     finally:
         journal.close()
 

@@ -29,7 +29,7 @@ async def test_a_cancelled_plan_leaves_nothing_and_a_confirmed_one_adds_the_host
         await pilot.press(*":add-server", "enter", *"app4=app4", "enter", "enter", "enter")
         await until(lambda: isinstance(app.screen, PlanScreen))
         await pilot.press("escape")
-        await until(lambda: session.snapshot.node("app4") is None)
+        await until(lambda: session.snapshot.find_node("app4") is None)
         assert session.file.path.read_text() == TEXT
         app.open_plan("add-server", "app4=app4", {"hold": "1"})
         await pilot.pause()
@@ -49,10 +49,10 @@ async def test_enter_on_the_finding_adopts_a_member(app: Console) -> None:
         await connected(pilot)
         session = app.feed.session
         session.file.path.write_text(TEXT.rpartition("[[nodes]]")[0])
-        await until(lambda: session.snapshot.node("db3") is None)
+        await until(lambda: session.snapshot.find_node("db3") is None)
         await pilot.pause(2)
         await pilot.press("f", *"/adopt", "enter", "enter")
         await until(lambda: isinstance(app.screen, AdoptMemberDialog))
         await pilot.press("enter", "enter", "enter")
-        await until(lambda: session.snapshot.member("db3") is not None)
+        await until(lambda: session.snapshot.find_member("db3") is not None)
         assert 'name = "db3"' in session.file.path.read_text()

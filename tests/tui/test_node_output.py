@@ -9,8 +9,8 @@ from textual.timer import Timer
 from console.ports.inspection.logs import LogTail
 from console.ports.inspection.raw import RawOutput
 from console.ports.protocols import LogRecord, RawDocument
-from console.tui.screens.node.output import LogScreen, RawScreen
-from console.tui.widgets.common import RowActionRequested
+from console.tui.screens.node.output import LogScreen, RawOutputScreen
+from console.tui.widgets.common import RowPageRequested
 from console.tui.widgets.pager import Pager, parse_log_line, wrap_line
 from tests.cluster.pictures import AT, calm
 from tests.tui.fakes import StillSession, opened, shown
@@ -38,7 +38,7 @@ def rows(pager: Pager) -> list[str]:
 
 async def test_y_and_l_open_the_vendors_own_words_of_the_selected_row_and_esc_leads_back() -> None:
     async with opened(session("a line")) as pilot:
-        for key, screen in (("y", RawScreen), ("l", LogScreen)):
+        for key, screen in (("y", RawOutputScreen), ("l", LogScreen)):
             await pilot.press(key)
             await until_read(pilot)
             assert isinstance(pilot.app.screen, screen)
@@ -64,7 +64,7 @@ async def test_the_detail_screen_leads_to_both() -> None:
     async with opened(session("a line")) as pilot:
         await pilot.press("enter", "y")
         await until_read(pilot)
-        assert isinstance(pilot.app.screen, RawScreen)
+        assert isinstance(pilot.app.screen, RawOutputScreen)
         await pilot.press("escape", "l")
         await until_read(pilot)
         assert isinstance(pilot.app.screen, LogScreen)
@@ -113,7 +113,7 @@ async def test_a_name_without_documents_is_said_on_the_screen() -> None:
     made = session()
     made.told = None
     async with opened(made) as pilot:
-        pilot.app.post_message(RowActionRequested("raw", "app", "app9"))
+        pilot.app.post_message(RowPageRequested("raw", "app", "app9"))
         while not pilot.app.screen.query(Pager) or "UTC" not in shown(pilot, "standing"):
             await pilot.pause()
         await pilot.pause()

@@ -59,7 +59,7 @@ def type_like_a_person(monkeypatch: pytest.MonkeyPatch) -> None:
 
 async def test_an_unsafe_plan_needs_the_name_of_the_cluster_and_a_reason(monkeypatch: pytest.MonkeyPatch) -> None:
     session = StillSession(replace(calm(), replica_set=replace(calm().replica_set, majority=4)))
-    monkeypatch.setattr(Plan, "refusals", ())
+    monkeypatch.setattr(Plan, "blocking_checks", ())
     async with planned(session, action="step-down", target="") as pilot:
         assert "enter a reason and type" in shown(pilot, "state")
         field = pilot.app.screen.query_one(ConfirmInput)
@@ -72,7 +72,7 @@ async def test_an_unsafe_plan_needs_the_name_of_the_cluster_and_a_reason(monkeyp
         await pilot.press("enter")
         await pilot.pause()
         [(_, confirmation)] = started(session)
-        assert (confirmation.reason, confirmation.typed_name) == ("the rack is on fire", session.cluster)
+        assert (confirmation.reason, confirmation.typed_text) == ("the rack is on fire", session.cluster)
 
 
 @pytest.mark.parametrize("keys", [("tab", "tab", "enter"), ("enter", "enter")])
@@ -151,7 +151,7 @@ async def test_a_safe_plan_takes_one_deliberate_move_to_the_button() -> None:
         await pilot.pause()
         [(made, confirmation)] = started(session)
         assert (made.action, made.target) == ("drain", "app2")
-        assert confirmation == Confirmation(reason="kernel", typed_name=None, plan_hash=made.hash, interactive=True)
+        assert confirmation == Confirmation(reason="kernel", typed_text=None, plan_hash=made.hash, interactive=True)
         assert isinstance(pilot.app.screen, RunScreen)
 
 
@@ -174,7 +174,7 @@ async def test_a_degraded_plan_is_confirmed_by_typing_its_target() -> None:
         await pilot.press("backspace", "2", "enter")
         await pilot.pause()
         [(_, confirmation)] = started(session)
-        assert confirmation.typed_name == "app2"
+        assert confirmation.typed_text == "app2"
 
 
 async def test_a_change_needs_a_reason_and_enter_leads_to_its_field_and_back_to_the_button() -> None:
@@ -249,7 +249,7 @@ async def test_a_change_without_the_lease_is_confirmed_with_the_name_of_the_clus
         pilot.app.screen.query_one(ConfirmInput).value = session.cluster
         await pilot.press("enter")
         [(_, confirmation)] = started(session)
-        assert (confirmation.typed_name, confirmation.without_lease) == (session.cluster, True)
+        assert (confirmation.typed_text, confirmation.without_lease) == (session.cluster, True)
 
 
 async def test_a_step_down_without_the_lease_cannot_be_confirmed() -> None:
@@ -261,7 +261,7 @@ async def test_a_step_down_without_the_lease_cannot_be_confirmed() -> None:
 
 async def test_a_second_election_within_minutes_is_confirmed_with_a_name() -> None:
     change = SetChange(what="step-down db2", by="ann@one", run="0badcafe", at=calm().at, finished=True, ago_s=40.0)
-    session = StillSession(replace(calm(), last_set_change=change))
+    session = StillSession(replace(calm(), last_replica_set_change=change))
     async with planned(session, action="step-down", target="db1") as pilot:
         assert "was changed 40 s ago (step-down db2 by ann@one)" in " ".join(shown(pilot, "state").split())
         because(pilot)

@@ -110,7 +110,7 @@ async def test_the_successor_of_the_primary_can_be_chosen_in_the_form() -> None:
     ("changes", "says"),
     [
         ({"size": None, "size_read_error": "no answer"}, "size of db2: unknown: no answer"),
-        ({"service": ServiceState.STOPPED}, "service of db2: stopped"),
+        ({"service_state": ServiceState.STOPPED}, "service of db2: stopped"),
     ],
 )
 def test_the_menu_shows_what_prevents_every_new_value(changes: dict[str, Any], says: str) -> None:

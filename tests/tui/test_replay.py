@@ -81,7 +81,7 @@ async def test_no_key_or_command_of_a_replay_reaches_the_session(tmp_path: Path)
                 await press(pilot, command.keys.split(",")[0], ".", ",", "enter")
                 assert vars(app.screen)["_feed"] is app.replay, command.id
                 assert "REPLAY" in shown(pilot, "header" if app.screen is dashboard else "title")
-                app.action_view("dashboard")
+                app.action_open_view("dashboard")
         assert not app._reported_errors
         assert all(name.startswith("theme") for name, *_ in app.list_palette_entries())
 
@@ -89,7 +89,7 @@ async def test_no_key_or_command_of_a_replay_reaches_the_session(tmp_path: Path)
 async def test_a_journal_row_opens_its_moment_unless_that_was_not_recorded(tmp_path: Path) -> None:
     record_failover(tmp_path)
     record = next(journal().read_records())
-    records = (replace(record, seq=seconds, run=str(seconds), at=get_time(seconds)) for seconds in (338, 100))
+    records = (replace(record, seq=seconds, run_id=str(seconds), at=get_time(seconds)) for seconds in (338, 100))
     async with opened(StillSession(make_snapshot(END_S), FixedJournal(*records)), tmp_path) as pilot:
         app = get_console(pilot)
         await press(pilot, "j", "p")

@@ -11,7 +11,7 @@ from tests.change.memory_session import memory_session
 async def done(session: Session, action: str, target: str, **given: int) -> None:
     await session.refresh()
     plan = session.make_plan(action, target, given)
-    await session.start(plan, Confirmation("a test", typed_name=plan.confirm_text)).wait()
+    await session.start(plan, Confirmation("a test", typed_text=plan.text_to_type)).wait()
 
 
 async def test_each_reversal_leads_to_the_change_before_it(tmp_path: Path) -> None:

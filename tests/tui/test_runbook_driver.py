@@ -15,7 +15,7 @@ from console.change.model.events import EventKind
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import load_runbook
 from console.change.runbook.operator import Answer, RunbookEvent
-from console.change.runbook.progress import Progress, list_runbook_runs
+from console.change.runbook.progress import RunbookProgress, list_runbook_runs
 from console.cluster.snapshot import Approval
 from console.ports.plugins import find_bundled_dir
 from console.session import Session
@@ -223,7 +223,7 @@ async def yes(pilot: Pilot[int], console: Console) -> None:
     await pilot.pause()
 
 
-def kept(console: Console) -> Progress:
+def kept(console: Console) -> RunbookProgress:
     """The run as recorded in the journal."""
     journal = console.feed.session.journal
     assert journal is not None
@@ -249,15 +249,19 @@ async def test_a_new_question_is_visible_after_the_page_was_scrolled(tmp_path: P
 async def test_a_runbook_is_read_started_confirmed_answered_and_finished(tmp_path: Path) -> None:
     async with opened(tmp_path) as (pilot, console, world):
         await begin(pilot, console)
-        assert not world.commands
+        assert not world.command_log
         await yes(pilot, console)
-        assert "lb1: set server app/app2 weight 0" in world.commands
+        assert "lb1: set server app/app2 weight 0" in world.command_log
         assert "Is app2 idle?" in shown(pilot, "text")
         await yes(pilot, console)
         await yes(pilot, console)
         assert "● DONE" in shown(pilot, "state")
         found = kept(console)
-        assert (found.outcome, found.reason, found.values) == ("done", "kernel", {"server": "app2", "weight": 0})
+        assert (found.outcome, found.reason, found.parameter_values) == (
+            "done",
+            "kernel",
+            {"server": "app2", "weight": 0},
+        )
 
 
 async def test_enter_alone_does_not_confirm_a_plan(tmp_path: Path) -> None:
@@ -265,7 +269,7 @@ async def test_enter_alone_does_not_confirm_a_plan(tmp_path: Path) -> None:
         await begin(pilot, console)
         await pilot.press("enter", "enter")
         assert console.runbook_driver.question is not None
-        assert not world.commands
+        assert not world.command_log
 
 
 async def test_an_empty_field_shows_its_valid_values(tmp_path: Path) -> None:
@@ -305,9 +309,9 @@ async def test_a_degraded_plan_is_confirmed_by_typing_its_target(tmp_path: Path)
         assert "type app2 to confirm" in shown(pilot, "says-confirm")
         screen.query_one(ConfirmInput).focus()
         await pilot.press("a", "p", "p", "1", "enter")
-        assert not world.commands
+        assert not world.command_log
         await pilot.press("backspace", "2", "enter")
-        await until(pilot, lambda: bool(world.commands))
+        await until(pilot, lambda: bool(world.command_log))
 
 
 async def test_a_problem_is_shown_with_its_choices_and_the_stage_can_be_retried_when_it_is_fixed(
@@ -347,7 +351,7 @@ async def test_a_stage_is_skipped_only_with_a_reason(tmp_path: Path) -> None:
         await pilot.pause()
         await pilot.press("enter")
         await until(pilot, lambda: kept(console).stage_outcomes.get("1") == "skipped")
-        assert not world.commands
+        assert not world.command_log
 
 
 async def test_the_runbook_continues_when_its_screen_is_closed_and_r_reopens_it(tmp_path: Path) -> None:
@@ -419,14 +423,14 @@ async def test_stop_asks_for_confirmation_and_the_run_can_be_resumed(tmp_path: P
 async def test_a_resumed_change_shows_its_completed_steps_with_their_results(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("console.change.journal.unfinished.is_alive", lambda body: False)
+    monkeypatch.setattr("console.change.journal.unfinished.is_writer_alive", lambda body: False)
     async with opened(tmp_path) as (pilot, console, _):
         runbook = load_runbook("rolling-patch", tmp_path)
         run = await RunbookRun.start(console.feed.session, Says(), runbook, runbook.resolve_values({}), "a test")
         with monkeypatch.context() as killed, suppress(JournalError):
 
             def at(_: RunbookRun, moment: RunbookEvent) -> None:
-                if moment.run_event and (moment.run_event.kind, moment.run_event.step) == (EventKind.PROVED, 2):
+                if moment.run_event and (moment.run_event.kind, moment.run_event.step) == (EventKind.STEP_VERIFIED, 2):
                     killed.setattr(Journal, "append", AsyncMock(side_effect=JournalError("killed")))
 
             await followed(run, at)
@@ -466,7 +470,7 @@ async def test_a_rollback_consists_of_plans_that_are_confirmed(tmp_path: Path) -
         await yes(pilot, console)
         assert kept(console).outcome == "unwound"
         assert "ROLLED BACK" in shown(pilot, "state")
-        assert world.commands[-1].endswith("weight 100")
+        assert world.command_log[-1].endswith("weight 100")
 
 
 async def test_a_plan_must_be_updated_before_confirmation_if_the_cluster_has_changed(tmp_path: Path) -> None:
@@ -481,7 +485,7 @@ async def test_a_plan_must_be_updated_before_confirmation_if_the_cluster_has_cha
         await pilot.press("r")
         await until(pilot, lambda: console.runbook_driver.question not in (asked, None))
         await yes(pilot, console)
-        assert "lb1: set server app/app2 weight 0" in world.commands
+        assert "lb1: set server app/app2 weight 0" in world.command_log
 
 
 async def test_quitting_during_a_question_stops_the_runbook_and_it_can_be_resumed(tmp_path: Path) -> None:
@@ -492,7 +496,7 @@ async def test_quitting_during_a_question_stops_the_runbook_and_it_can_be_resume
         await pilot.press("tab", "enter")
         await until(pilot, lambda: console.return_code == 0)
         assert kept(console).outcome == "stopped"
-        assert not world.commands
+        assert not world.command_log
 
 
 async def test_another_operator_approves_in_their_own_console_after_a_confirmation(tmp_path: Path) -> None:
@@ -520,7 +524,7 @@ async def test_a_late_answer_does_not_answer_the_next_question(tmp_path: Path) -
         first = console.runbook_driver.question
         await yes(pilot, console)
         second = console.runbook_driver.question
-        console.runbook_driver.reply(first, Answer(choice="stop"))
+        console.runbook_driver.submit_answer(first, Answer(choice="stop"))
         await pilot.pause(0.1)
         assert console.runbook_driver.question is second
 

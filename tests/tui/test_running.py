@@ -26,7 +26,7 @@ async def test_the_question_is_answered_by_a_key_and_only_while_it_is_asked(tmp_
         await pilot.press("u", "tab", "enter")
         assert await run.wait() is Outcome.FAILED
         assert world.get_admin_states("app2") == {Admin.READY}
-        assert not any("shutdown sessions" in command for command in world.commands)
+        assert not any("shutdown sessions" in command for command in world.command_log)
 
 
 async def test_a_change_that_is_refused_because_another_one_runs_shows_the_reason(tmp_path: Path) -> None:
@@ -92,16 +92,16 @@ async def test_quit_asks_while_a_change_is_running_and_staying_is_the_default(tm
 async def test_the_dashboard_names_interrupted_work_until_it_is_closed(tmp_path: Path) -> None:
     journal = Journal.open(tmp_path, calm().cluster)
     restart: dict[str, Any] = {"run": "1a", "action": "restart", "target": "db3"}
-    journal.append_now("plan.confirmed", **restart, reason="kernel")
-    journal.append_now("step.intent", **restart, step=1, detail={"command": "stop db3"})
-    journal.append_now("plan.finished", **restart, outcome="unknown")
+    journal.append_blocking("plan.confirmed", **restart, reason="kernel")
+    journal.append_blocking("step.intent", **restart, step=1, detail={"command": "stop db3"})
+    journal.append_blocking("plan.finished", **restart, outcome="unknown")
     async with opened(StillSession(calm(), journal), tmp_path) as pilot:
         await until(lambda: bool(pilot.app.feed.interrupted_notices))
         pilot.app.feed.refresh()
         await pilot.pause()
         assert "restart db3 by" in shown(pilot, "now")
         assert "1 not finished (u)" in shown(pilot, "header")
-        journal.append_now("plan.abandoned", **restart, reason="done by hand")
+        journal.append_blocking("plan.abandoned", **restart, reason="done by hand")
         await pilot.press("j")
         await pilot.press("escape")
         await until(lambda: not pilot.app.feed.interrupted_notices)
@@ -116,8 +116,8 @@ async def test_the_dashboard_names_a_run_that_is_interrupted_while_it_is_open(tm
         await pilot.pause()
         assert "Drain app2, step 2" in shown(pilot, "now")
         drain: dict[str, Any] = {"run": "1a", "action": "drain", "target": "app2"}
-        journal.append_now("plan.confirmed", **drain, reason="kernel")
-        journal.append_now("plan.finished", **drain, outcome="unknown")
+        journal.append_blocking("plan.confirmed", **drain, reason="kernel")
+        journal.append_blocking("plan.finished", **drain, outcome="unknown")
         session.picture = calm()
         pilot.app.feed.refresh()
         await until(lambda: bool(pilot.app.feed.interrupted_notices))
@@ -127,8 +127,8 @@ async def test_the_dashboard_names_a_run_that_is_interrupted_while_it_is_open(tm
 async def test_quit_tells_what_this_operator_has_left_changed_and_staying_is_the_default(tmp_path: Path) -> None:
     journal = Journal.open(tmp_path, calm().cluster)
     drain: dict[str, Any] = {"run": "1a", "action": "drain", "target": "app2"}
-    journal.append_now("plan.confirmed", **drain, reason="kernel")
-    journal.append_now("plan.finished", **drain, outcome="done")
+    journal.append_blocking("plan.confirmed", **drain, reason="kernel")
+    journal.append_blocking("plan.finished", **drain, outcome="done")
     async with opened(StillSession(draining(), journal), tmp_path) as pilot:
         await pilot.press("q")
         await until(lambda: isinstance(pilot.app.screen, QuestionDialog))

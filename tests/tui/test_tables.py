@@ -79,7 +79,7 @@ async def test_sorting_ends_when_its_column_disappears() -> None:
         table.show(TableData("", Cell(""), (Column("name"), Column("seen")), [Row("a", (Cell("a"), Cell("9 s")))]))
         table.action_sort("s")
         table.show(TableData("", Cell(""), (Column("name"),), [Row("b", (Cell("b"),))]))
-        assert (table.order, table.selected_key) == (None, "b")
+        assert (table.row_order, table.selected_key) == (None, "b")
 
 
 async def test_a_letter_sorts_by_its_column_then_in_reverse_then_resets() -> None:
@@ -94,7 +94,7 @@ async def test_a_letter_sorts_by_its_column_then_in_reverse_then_resets() -> Non
         assert table.selected_key == "app1"
         await pilot.press("S")
         assert [row.key for row in table._rows] == before
-        assert table.order is None
+        assert table.row_order is None
 
 
 async def test_the_sort_order_is_kept_when_the_cluster_changes() -> None:
@@ -179,7 +179,7 @@ async def test_esc_clears_filter_and_marks_and_a_removed_row_loses_its_mark() ->
         await pilot.pause()
         assert table.marked_keys == ("app2",)
         await pilot.press("escape")
-        assert not table.marks
+        assert not table.marked_names
 
 
 async def test_only_rows_with_problems_can_be_shown() -> None:
@@ -329,10 +329,10 @@ async def test_marks_are_removed_after_an_action_has_started() -> None:
     async with opened(session) as pilot:
         table = pilot.app.screen.query_one("#app", Table)
         await pilot.press("space")
-        assert table.marks
+        assert table.marked_names
         run = session.start(session.make_plan("drain", "app1"), Confirmation("a test"))
         pilot.app._show_started_run(run)  # type: ignore[attr-defined]
-        assert not table.marks
+        assert not table.marked_names
 
 
 async def test_the_arrow_keys_go_from_table_to_table() -> None:

@@ -221,7 +221,7 @@ def test_an_unknown_theme_in_a_cluster_file_is_reported_and_the_saved_one_is_use
         opened.append(console)
 
     monkeypatch.setattr(Console, "run", no_screen)
-    monkeypatch.setattr("console.tui.select_cluster", lambda *_: None)  # it applies to the whole process
+    monkeypatch.setattr("console.tui.set_cluster_cli_options", lambda *_: None)  # it applies to the whole process
     save_theme(tmp_path, "prod", "watchkeeper-light")
     path = tmp_path / "prod.toml"
     path.write_text('name = "prod"\ntheme = "watchkeeper-lihgt"\n')

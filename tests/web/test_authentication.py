@@ -20,7 +20,7 @@ def test_the_token_lets_in_once() -> None:
     assert authenticator.log_in_with_token("", "127.0.0.1") is None
     session = authenticator.find_session(cookie)
     assert session is not None
-    assert session.name == "link from 127.0.0.1"
+    assert session.description == "link from 127.0.0.1"
 
 
 def test_there_is_no_token_where_there_is_a_password() -> None:

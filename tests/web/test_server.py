@@ -11,7 +11,7 @@ from aiohttp import ClientResponse, ClientSession, ClientWebSocketResponse, Cook
 from aiohttp.test_utils import TestServer, unused_port
 
 from console.web.authentication import Authenticator
-from console.web.server import COOKIE_NAME, ServerAddress, WebConsole
+from console.web.server import COOKIE_NAME, ServerAddress, WebConsoleServer
 
 PROGRAM = """
 import os, signal, sys, tty
@@ -29,7 +29,9 @@ while data := os.read(0, 100):
 class Site:
     """A server on loopback, and a client."""
 
-    def __init__(self, port: int, authenticator: Authenticator, session: ClientSession, console: WebConsole) -> None:
+    def __init__(
+        self, port: int, authenticator: Authenticator, session: ClientSession, console: WebConsoleServer
+    ) -> None:
         self.url = f"http://127.0.0.1:{port}"
         self.authenticator, self.session, self.console = authenticator, session, console
 
@@ -52,7 +54,7 @@ async def _opened(connect: object) -> ClientWebSocketResponse:
 async def site(password: str | None = None, idle_s: float = 60.0) -> AsyncIterator[Site]:
     port, authenticator = unused_port(), Authenticator(password, idle_s)
     address = ServerAddress(host="127.0.0.1", port=port, public_url=f"http://127.0.0.1:{port}")
-    console = WebConsole([sys.executable, "-c", PROGRAM], address, authenticator)
+    console = WebConsoleServer([sys.executable, "-c", PROGRAM], address, authenticator)
     test_server = TestServer(await console._make_app(), port=port)
     await test_server.start_server()
     try:

@@ -8,7 +8,7 @@ from console.change.pools.proofs import STATE_LABELS
 from console.cluster.analysis.virtual_addresses import VirtualAddress, list_virtual_addresses
 from console.cluster.base.freshness import describe_age, is_fresh
 from console.cluster.snapshot import Balancer, Health, Snapshot
-from console.cluster.snapshot.failover import Failover
+from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.text import join_names
 
 MAX_FAILOVER_STATE_AGE_S = 15.0
@@ -17,7 +17,7 @@ MAX_FAILOVER_STATE_AGE_S = 15.0
 
 def find_balancer(snapshot: Snapshot, name: str) -> Balancer:
     """Raises PlanError with the closest name."""
-    balancer = snapshot.balancer(name)
+    balancer = snapshot.find_balancer(name)
     if balancer is None:
         raise PlanError.from_unknown_name("load balancer", name, [balancer.name for balancer in snapshot.balancers])
     return balancer
@@ -29,7 +29,7 @@ def list_successor_balancers(snapshot: Snapshot, name: str) -> list[str]:
     return list(dict.fromkeys(host.node for shared in addresses for host in _list_successors(shared, name)))
 
 
-def check_handover(snapshot: Snapshot, own: Failover) -> tuple[Check, ...]:
+def check_handover(snapshot: Snapshot, own: FailoverStatus) -> tuple[Check, ...]:
     """Other hosts serve all its addresses afterwards. A holder gives them up even if no other host takes them."""
     checks = [*check_failover_control(own)]
     for shared in list_virtual_addresses(snapshot, own.node):
@@ -40,21 +40,32 @@ def check_handover(snapshot: Snapshot, own: Failover) -> tuple[Check, ...]:
     if unlisted := {address for router in own.routers for address in router.addresses} - set(own.addresses):
         value = f"{join_names(unlisted)}; no other host was checked for them"
         checks.append(
-            Check(name=f"other addresses of {own.title}", ok=False, value=value, limit="none", is_warning_only=True)
+            Check(
+                name=f"other addresses of {own.title}",
+                ok=False,
+                actual_value=value,
+                expected_value="none",
+                is_warning_only=True,
+            )
         )
     return tuple(dict.fromkeys(checks))
 
 
-def check_failover_control(own: Failover) -> Iterator[Check]:
+def check_failover_control(own: FailoverStatus) -> Iterator[Check]:
     """Its state is known, and may be changed."""
     yield _check_known(own)
     if own.forbidden:
-        yield Check(name=f"permission to start and stop {own.title}", ok=False, value=own.forbidden, limit="yes")
+        yield Check(
+            name=f"permission to start and stop {own.title}",
+            ok=False,
+            actual_value=own.forbidden,
+            expected_value="yes",
+        )
 
 
 def check_successor_balancer(snapshot: Snapshot, name: str, source: str, *, with_holds: bool = True) -> Check:
     """This load balancer serves clients as well as the source, and sends none to a server that is out of service."""
-    balancer, fix = snapshot.balancer(name), ""
+    balancer, fix = snapshot.find_balancer(name), ""
     problem = explain_why_not_ready(make_balancer_view(snapshot, name), make_balancer_view(snapshot, source))
     if not problem and balancer and not is_fresh(balancer.age_s):
         problem = describe_age(balancer.age_s)
@@ -62,41 +73,55 @@ def check_successor_balancer(snapshot: Snapshot, name: str, source: str, *, with
         server, admin = reopened
         problem, fix = f"{server} is not {STATE_LABELS[admin]} there", f"run `{admin} {server}` or `ready {server}`"
     value = f"no, {problem}" if problem else "yes"
-    return Check(name=f"{name} can serve the clients", ok=not problem, value=value, limit="yes", fix=fix)
+    return Check(
+        name=f"{name} can serve the clients", ok=not problem, actual_value=value, expected_value="yes", fix=fix
+    )
 
 
-def check_writable(snapshot: Snapshot, name: str) -> Iterator[Check]:
+def check_balancer_writable(snapshot: Snapshot, name: str) -> Iterator[Check]:
     """Its pools can be restored; that is unknown while it does not answer."""
     balancer = find_balancer(snapshot, name)
     if balancer.health is Health.UP and balancer.writable is False:
-        yield Check(name=f"{name} accepts changes", ok=False, value=balancer.read_only_reason or "no", limit="yes")
+        yield Check(
+            name=f"{name} accepts changes",
+            ok=False,
+            actual_value=balancer.read_only_reason or "no",
+            expected_value="yes",
+        )
 
 
-def _check_known(host: Failover) -> Check:
+def _check_known(host: FailoverStatus) -> Check:
     is_recent = host.age_s is not None and host.age_s <= MAX_FAILOVER_STATE_AGE_S
     value = host.describe() if is_recent or host.reason else describe_age(host.age_s)
-    return Check(name=host.title, ok=host.is_known and is_recent and not host.reason, value=value, limit="known")
+    return Check(
+        name=host.title, ok=host.is_known and is_recent and not host.reason, actual_value=value, expected_value="known"
+    )
 
 
-def _check_address(shared: VirtualAddress, own: Failover) -> Iterator[Check]:
+def _check_address(shared: VirtualAddress, own: FailoverStatus) -> Iterator[Check]:
     address, holders, successors = shared.address, shared.holders, _list_successors(shared, own.node)
     others = [host for host in shared.hosts if host.node != own.node]
     yield from map(_check_known, others if own.node in holders or not holders else successors)
-    yield Check(name=f"holder of {address}", ok=len(holders) == 1, value=join_names(holders), limit="exactly one")
+    yield Check(
+        name=f"holder of {address}",
+        ok=len(holders) == 1,
+        actual_value=join_names(holders),
+        expected_value="exactly one",
+    )
     if own.node in holders and not own.reason and not own.find_router(address):
         fix = "correct `addresses` in the cluster file" if own.is_running else f"run `start {own.node}` first"
-        yield Check(name=f"{own.title} controls {address}", ok=False, value="no", limit="yes", fix=fix)
+        yield Check(name=f"{own.title} controls {address}", ok=False, actual_value="no", expected_value="yes", fix=fix)
     states = "".join(f"; {host.title}: {host.role}" for host in others if not successors)
     stopped = next((host.node for host in others if host.is_known and not host.is_running), "")
     yield Check(
         name=f"other hosts for {address}",
         ok=bool(successors),
-        value=join_names(host.node for host in successors) + states,
-        limit="at least 1",
+        actual_value=join_names(host.node for host in successors) + states,
+        expected_value="at least 1",
         fix=stopped and f"run `start {stopped}` first",
     )
 
 
-def _list_successors(shared: VirtualAddress, name: str) -> list[Failover]:
+def _list_successors(shared: VirtualAddress, name: str) -> list[FailoverStatus]:
     candidates = shared.list_candidates(without=name)
     return candidates if name in shared.holders else [host for host in candidates if host.node in shared.holders]

@@ -13,7 +13,7 @@ from console.change.model.plan import Step, make_wait_step
 from console.cluster.analysis.virtual_addresses import is_balancer_withdrawn, list_virtual_addresses
 from console.cluster.analysis.whatif import Impact, SafetyGrade, assess_impact
 from console.cluster.snapshot import Health, Snapshot
-from console.cluster.snapshot.failover import Failover
+from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.text import inflect, join_names
 
 IDLE_WAIT_TIMEOUT_S = 5.0
@@ -22,11 +22,13 @@ ADVERTISEMENTS_PER_ELECTION = 5
 """A host that has just started decides after 3 to 4 intervals whether it takes the addresses."""
 
 
-def can_hand_over(snapshot: Snapshot, own: Failover) -> bool:
+def can_hand_over(snapshot: Snapshot, own: FailoverStatus) -> bool:
     return all(check.ok or check.is_warning_only for check in check_handover(snapshot, own))
 
 
-def make_address_release_steps(snapshot: Snapshot, own: Failover, *, loses_pools: bool = True) -> tuple[Step, ...]:
+def make_address_release_steps(
+    snapshot: Snapshot, own: FailoverStatus, *, loses_pools: bool = True
+) -> tuple[Step, ...]:
     """Give up the addresses. With `loses_pools`, later steps reset its pools, which a rollback restores first."""
     if own.is_withdrawn:
         return ()
@@ -36,13 +38,13 @@ def make_address_release_steps(snapshot: Snapshot, own: Failover, *, loses_pools
         description=f"{purpose}: stop {own.title}",
         op=ControlFailover(name, "stop"),
         precondition=OtherBalancersCanServe(name),
-        proof=HasFailoverState(name, is_running=False),
+        proof=HasFailoverState(name, is_failover_running=False),
         undo_note=f"none, because {name} did not serve clients before; `start {name}` puts it back",
     )
     if not own.is_running or find_balancer(snapshot, name).health is not Health.UP:
         return (step,)
     undo = ControlFailover(name, "start", plan_pool_restore(snapshot, name) if loses_pools else None)
-    step = replace(step, undo=undo, undo_proof=HasFailoverState(name, is_running=True), undo_note="")
+    step = replace(step, undo=undo, undo_proof=HasFailoverState(name, is_failover_running=True), undo_note="")
     wait = make_wait_step(
         f"wait for a quiet moment on {name}", BalancerIdle(name, IDLE_WAIT_TIMEOUT_S), 2 * IDLE_WAIT_TIMEOUT_S
     )
@@ -80,7 +82,7 @@ def make_restore_steps(restore: RestorePools) -> tuple[Step, ...]:
     return (step,)
 
 
-def make_rejoin_steps(snapshot: Snapshot, own: Failover, restore: RestorePools | None) -> tuple[Step, ...]:
+def make_rejoin_steps(snapshot: Snapshot, own: FailoverStatus, restore: RestorePools | None) -> tuple[Step, ...]:
     """Restore its pools, and only then let it take addresses again."""
     name, steps = own.node, make_restore_steps(restore) if restore else ()
     hosts = (host for shared in list_virtual_addresses(snapshot, name) for host in shared.hosts)
@@ -91,26 +93,29 @@ def make_rejoin_steps(snapshot: Snapshot, own: Failover, restore: RestorePools |
         description=f"let {name} take clients again: start {own.title}",
         op=ControlFailover(name, "start"),
         precondition=steps[0].proof if steps else None,
-        proof=HasFailoverState(name, is_running=True),
+        proof=HasFailoverState(name, is_failover_running=True),
         undo_note="none, because no other host would take its addresses",
         timeout_s=RESTORE_TIMEOUT_S + election_s,
         stable_for_s=election_s,
-        stops_rollback=True,
+        undo_failure_stops_rollback=True,
     )
     if list_successor_balancers(snapshot, name):
         step = replace(
-            step, undo=ControlFailover(name, "stop"), undo_proof=HasFailoverState(name, is_running=False), undo_note=""
+            step,
+            undo=ControlFailover(name, "stop"),
+            undo_proof=HasFailoverState(name, is_failover_running=False),
+            undo_note="",
         )
     return *steps, step
 
 
-def assess_downtime(snapshot: Snapshot, own: Failover) -> Impact:
+def assess_downtime(snapshot: Snapshot, own: FailoverStatus) -> Impact:
     """Safe only if no connection breaks, and two other hosts remain for each address."""
     up = {balancer.name for balancer in snapshot.balancers if balancer.health is Health.UP}
     addresses = list_virtual_addresses(snapshot, own.node)
     left = min((sum(host.node in up for host in shared.list_candidates(own.node)) for shared in addresses), default=0)
     impact = assess_impact(snapshot, snapshot, tier="app")
-    outage = replace(impact.after, servers_up=0, capacity=0.0)
+    outage = replace(impact.after, servers_up=0, capacity_ratio=0.0)
     if not left:
         summary = "no other load balancer can take the clients: service stops"
         return replace(impact, grade=SafetyGrade.UNSAFE, summary=summary, after=outage, after_next_loss=outage)
@@ -127,7 +132,7 @@ def assess_downtime(snapshot: Snapshot, own: Failover) -> Impact:
     )
 
 
-def list_plan_notes(own: Failover) -> Iterator[str]:
+def list_plan_notes(own: FailoverStatus) -> Iterator[str]:
     if own.held_addresses:
         gap_s = max((1.0, *(router.advertisement_interval_s for router in own.routers)))
         yield f"All open connections to {join_names(own.held_addresses)} break. New ones fail for about {gap_s:g} s."
@@ -137,7 +142,7 @@ def list_plan_notes(own: Failover) -> Iterator[str]:
         yield f"{own.title} does not start at boot. It will after this console has started it."
 
 
-def can_preempt_address(own: Failover) -> bool:
+def can_preempt_address(own: FailoverStatus) -> bool:
     """Whether it may take back an address that it holds now."""
     return any(router and router.preempts for router in map(own.find_router, own.held_addresses))
 
@@ -147,6 +152,6 @@ def make_state_fingerprint(snapshot: Snapshot, name: str) -> tuple[tuple[str, st
     return tuple((f"{node} failover", " ".join((host.state, *host.held_addresses))) for node, host in hosts.items())
 
 
-def _describe_move(snapshot: Snapshot, own: Failover, verb: str = "to") -> str:
+def _describe_move(snapshot: Snapshot, own: FailoverStatus, verb: str = "to") -> str:
     successors = list_successor_balancers(snapshot, own.node) or ["another host"]
     return f"{join_names(own.held_addresses)} {verb} {join_names(successors, 'or')}"

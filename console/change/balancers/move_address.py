@@ -26,7 +26,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     plan = Plan(
         title=f"Move the virtual address away from {target}",
         impact=handover.assess_downtime(snapshot, own),
-        fingerprint=handover.make_state_fingerprint(snapshot, target),
+        state_fingerprint=handover.make_state_fingerprint(snapshot, target),
     )
     if not own.held_addresses:
         return replace(plan, checks=tuple(check_failover_control(own)))

@@ -7,16 +7,21 @@ from functools import reduce
 from msgspec import field
 from msgspec.structs import replace
 
-from console.change.balancers.pool_state import DisabledServer, explain_why_not_ready, list_changes, make_balancer_view
+from console.change.balancers.pool_state import (
+    DisabledServer,
+    explain_why_not_ready,
+    list_restore_operations,
+    make_balancer_view,
+)
 from console.change.model.operation import Operation
 from console.change.model.proof import Proof
 from console.cluster.analysis.virtual_addresses import find_failover, list_virtual_addresses
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import AppServer, Health, ServiceState, Snapshot
-from console.cluster.snapshot.failover import Failover
+from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.text import join_names
 from console.cluster.views import BalancerView
-from console.ports.balancer_reload import BalancerReload
+from console.ports.balancer_reload import BalancerReloader
 from console.ports.capabilities import mark_unsupported_backends
 from console.ports.instances import PluginInstances
 from console.ports.protocols import Refused, Unclear, Verb
@@ -42,7 +47,7 @@ class RestorePools(Immutable, Operation, tag="RestorePools"):
         target, source = await self.read_balancer_views(plugins)
         if target.health is not Health.UP:
             raise Refused(f"cannot read the pools of {self.balancer}: {target.reason}")
-        for change in list_changes(target, source, self.disabled_servers):
+        for change in list_restore_operations(target, source, self.disabled_servers):
             await change.apply(plugins)
 
     async def read_balancer_views(self, plugins: PluginInstances) -> tuple[BalancerView, BalancerView | None]:
@@ -59,9 +64,11 @@ class RestorePools(Immutable, Operation, tag="RestorePools"):
         )
 
     def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
-        target, source = make_balancer_view(snapshot, self.balancer), snapshot.balancer(self.source_balancer)
+        target, source = make_balancer_view(snapshot, self.balancer), snapshot.find_balancer(self.source_balancer)
         if target.servers or source is None:
-            changes = list_changes(target, make_balancer_view(snapshot, self.source_balancer), self.disabled_servers)
+            changes = list_restore_operations(
+                target, make_balancer_view(snapshot, self.source_balancer), self.disabled_servers
+            )
             return reduce(lambda before, change: change.predict_snapshot(before), changes, snapshot)
 
         def copy_entries(server: AppServer) -> AppServer:  # this console has never read its pools
@@ -126,7 +133,7 @@ class ReloadBalancer(Immutable, Operation, tag="ReloadBalancer"):
     disabled_servers: tuple[DisabledServer, ...] = field(name="closed")
 
     async def apply(self, plugins: PluginInstances) -> None:
-        reload, name = BalancerReload(plugins), self.balancer
+        reload, name = BalancerReloader(plugins), self.balancer
         await reload.check_configuration(name)
         old_worker = get_worker_id(await _read(plugins, name))
         await reload.get_service(name).reload()
@@ -141,7 +148,7 @@ class ReloadBalancer(Immutable, Operation, tag="ReloadBalancer"):
             raise Unclear(f"{name} was reloaded, but: {refusal}") from None
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return f"{self.balancer}: {BalancerReload(plugins).get_service(self.balancer).reload_command()}"
+        return f"{self.balancer}: {BalancerReloader(plugins).get_service(self.balancer).reload_command()}"
 
     def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         balancers = (replace(b, reloads=b.reloads + (b.name == self.balancer)) for b in snapshot.balancers)
@@ -170,6 +177,6 @@ def _predict_election(snapshot: Snapshot, address: str) -> Snapshot:
     return snapshot
 
 
-def _with_host(snapshot: Snapshot, host: Failover) -> Snapshot:
+def _with_host(snapshot: Snapshot, host: FailoverStatus) -> Snapshot:
     balancers = (replace(b, failover=host) if b.name == host.node else b for b in snapshot.balancers)
     return replace(snapshot, balancers=tuple(balancers))

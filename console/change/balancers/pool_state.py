@@ -38,7 +38,7 @@ class DisabledServer(Immutable, kw_only=True, tag="ClosedEntry"):
 
 def make_balancer_view(snapshot: Snapshot, name: str) -> BalancerView:
     """One load balancer of a snapshot, as its plugin reports it."""
-    balancer = snapshot.balancer(name)
+    balancer = snapshot.find_balancer(name)
     if balancer is None:
         return BalancerView(balancer=name, health=Health.UNKNOWN, reason="not in the cluster file")
     return BalancerView(
@@ -56,7 +56,7 @@ def list_disabled_servers(snapshot: Snapshot, name: str) -> tuple[DisabledServer
     """What is out of service on this load balancer; if it cannot be read, the servers that operators hold."""
     view = make_balancer_view(snapshot, name)
     if view.health is not Health.UP:
-        held = ((hold, snapshot.app_server(hold.target)) for hold in snapshot.holds)
+        held = ((hold, snapshot.find_app_server(hold.target)) for hold in snapshot.holds)
         return tuple(DisabledServer(server=s.name, address=s.address, admin_state=hold.admin) for hold, s in held if s)
     return tuple(
         DisabledServer(server=entry.server, address=entry.address, admin_state=entry.admin, backend=entry.backend)
@@ -65,7 +65,7 @@ def list_disabled_servers(snapshot: Snapshot, name: str) -> tuple[DisabledServer
     )
 
 
-def list_changes(
+def list_restore_operations(
     target: BalancerView, source: BalancerView | None, closed: tuple[DisabledServer, ...]
 ) -> list[Operation]:
     """What gives the target the state of the source; if that cannot be read, what keeps `closed` out of service."""

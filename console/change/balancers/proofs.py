@@ -4,9 +4,9 @@ from msgspec import field
 
 from console.change.balancers.checks import MAX_FAILOVER_STATE_AGE_S, check_handover, check_successor_balancer
 from console.change.balancers.operations import RestorePools, get_worker_id
-from console.change.balancers.pool_state import list_changes, make_balancer_view
-from console.change.model.plan import describe_refusals
-from console.change.model.proof import Proof, ProofResult, is_outdated, report_no_data
+from console.change.balancers.pool_state import list_restore_operations, make_balancer_view
+from console.change.model.plan import describe_blocking_checks
+from console.change.model.proof import Proof, ProofResult, is_outdated, make_no_data_result
 from console.change.pools.down_balancers import list_backend_servers
 from console.cluster.analysis.virtual_addresses import find_failover, list_virtual_addresses
 from console.cluster.base.immutable import Immutable
@@ -24,9 +24,9 @@ class BalancerUp(Immutable, Proof, tag="Answers"):
         return f"{self.balancer} answers"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        balancer = snapshot.balancer(self.balancer)
+        balancer = snapshot.find_balancer(self.balancer)
         if balancer is None or is_outdated(balancer.age_s, since_s):
-            return report_no_data(f"from {self.balancer}")
+            return make_no_data_result(f"from {self.balancer}")
         if balancer.health is not Health.UP:
             return ProofResult(False, f"{self.balancer} is {balancer.health}: {balancer.reason or 'no reason given'}")
         return ProofResult(True, self.description)
@@ -62,36 +62,38 @@ class OtherBalancersCanServe(Immutable, Proof, tag="OthersCanServe"):
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         own = find_failover(snapshot, self.node)
         if own is None or (self.is_after_handover and not own.is_withdrawn):
-            return HasFailoverState(self.node, is_running=False).evaluate(snapshot, MAX_FAILOVER_STATE_AGE_S)
+            return HasFailoverState(self.node, is_failover_running=False).evaluate(snapshot, MAX_FAILOVER_STATE_AGE_S)
         failed = [check for check in check_handover(snapshot, own) if not check.ok and not check.is_warning_only]
-        return ProofResult(not failed, describe_refusals(failed) or self.description)
+        return ProofResult(not failed, describe_blocking_checks(failed) or self.description)
 
 
 class HasFailoverState(Immutable, Proof, tag="HasFailover"):
     """A host takes part in the election or not, and each of its addresses has exactly one holder."""
 
     node: str
-    is_running: bool = field(name="runs")
+    is_failover_running: bool = field(name="runs")
 
     @property
     def description(self) -> str:
-        if self.is_running:
+        if self.is_failover_running:
             return f"{self.node} is holder or standby, and each virtual address has one holder"
         return f"another host holds each virtual address, and {self.node} takes none after a reboot"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         own = find_failover(snapshot, self.node)
         if own is None or is_outdated(own.age_s, since_s):
-            return report_no_data(f"on the virtual addresses of {self.node}")
+            return make_no_data_result(f"on the virtual addresses of {self.node}")
         if not (
-            own.is_running and all(map(own.can_hold_address, own.addresses)) if self.is_running else own.is_withdrawn
+            own.is_running and all(map(own.can_hold_address, own.addresses))
+            if self.is_failover_running
+            else own.is_withdrawn
         ):
-            boot = ", starts at boot" if own.starts_at_boot and not self.is_running else ""
+            boot = ", starts at boot" if own.starts_at_boot and not self.is_failover_running else ""
             return ProofResult(False, f"{own.title}: {own.describe()}{boot}", is_data_missing=bool(own.reason))
         facts = []
         for shared in list_virtual_addresses(snapshot, self.node):
             if unread := [h.node for h in shared.hosts if h.node in shared.holders and is_outdated(h.age_s, since_s)]:
-                return report_no_data(f"from {join_names(unread)}")
+                return make_no_data_result(f"from {join_names(unread)}")
             if len(shared.holders) != 1:
                 return ProofResult(False, f"holders of {shared.address}: {join_names(shared.holders)}")
             facts.append(f"{shared.holders[0]} holds {shared.address}")
@@ -116,7 +118,7 @@ class PoolsRestored(Immutable, Proof, tag="PoolsRestored"):
         name, source = self.restore_operation.balancer, self.restore_operation.source_balancer
         if not (answer := BalancerUp(name).evaluate(snapshot, since_s)).is_satisfied:
             return answer
-        if changes := list_changes(
+        if changes := list_restore_operations(
             make_balancer_view(snapshot, name),
             make_balancer_view(snapshot, source),
             self.restore_operation.disabled_servers,

@@ -11,8 +11,8 @@ from console.change.members.operations import StepDown
 from console.change.model.plan import Plan
 from console.cluster.base.times import format_date
 
-COMPARED_RESULTS, RESULTS_IN_PLAN = 5, 3
-MIN_DIFFERENCE_S, MIN_DIFFERENCE_SHARE = 0.5, 0.25
+MAX_COMPARED_RESULTS, MAX_RESULTS_IN_PLAN = 5, 3
+MIN_DIFFERENCE_S, MIN_DIFFERENCE_FRACTION = 0.5, 0.25
 """A time that differs by less than either from the median of the earlier ones counts as the same."""
 
 
@@ -20,33 +20,40 @@ def describe_result(result: DrillResult, earlier: Sequence[DrillResult]) -> Iter
     """One sentence for each figure; `earlier` has the newest first. Only figures of the same method are compared."""
 
     def compare(seconds: float, read: Callable[[DrillResult], float | None]) -> str:
-        return _compare_times(seconds, [value for value in map(read, earlier) if value is not None][:COMPARED_RESULTS])
+        return _compare_times(
+            seconds, [value for value in map(read, earlier) if value is not None][:MAX_COMPARED_RESULTS]
+        )
 
-    if writes := result.writes:
+    if writes := result.write_probe:
         comparison = compare(
-            writes.longest_outage_s, lambda past: past.writes.longest_outage_s if past.writes else None
+            writes.longest_outage_s, lambda past: past.write_probe.longest_outage_s if past.write_probe else None
         )
         yield f"Writes: longest gap {_format_gap(writes)} (measured by the probe); {comparison}."
     elif (gap_s := result.primary_gap_s) is not None:
         comparison = compare(gap_s, lambda past: past.primary_gap_s)
         yield f"Writes: interrupted for at least {gap_s:.2f} s (estimated: time without a Primary); {comparison}."
-    if requests := result.requests:
+    if requests := result.request_probe:
         comparison = compare(
-            requests.longest_outage_s, lambda past: past.requests.longest_outage_s if past.requests else None
+            requests.longest_outage_s, lambda past: past.request_probe.longest_outage_s if past.request_probe else None
         )
         failures = f"{requests.failed_count} of {requests.sent_count} probes failed"
         yield f"Requests: longest gap {_format_gap(requests)} (measured; {failures}); {comparison}."
-    if result.counted_requests:
-        counts = [f"{past.counted_failures} of {past.counted_requests}" for past in earlier if past.counted_requests]
-        before = f"; earlier: {', '.join(counts[:COMPARED_RESULTS])}" if counts else ""
-        yield f"Load balancers: {result.counted_failures} of {result.counted_requests} requests failed{before}."
+    if result.balancer_request_count:
+        counts = [
+            f"{past.balancer_failure_count} of {past.balancer_request_count}"
+            for past in earlier
+            if past.balancer_request_count
+        ]
+        before = f"; earlier: {', '.join(counts[:MAX_COMPARED_RESULTS])}" if counts else ""
+        failed, total = result.balancer_failure_count, result.balancer_request_count
+        yield f"Load balancers: {failed} of {total} requests failed{before}."
 
 
 def add_interruption_note(plan: Plan, history: DrillHistory) -> Plan:
     """A plan with a step-down also states how long the last ones interrupted writes."""
     if not any(isinstance(step.op, StepDown) for step in plan.steps):
         return plan
-    times = list(filter(None, map(_describe_writes, history.list_results(step_down.ACTION.name))))[:RESULTS_IN_PLAN]
+    times = list(filter(None, map(_describe_writes, history.list_results(step_down.ACTION.name))))[:MAX_RESULTS_IN_PLAN]
     if not times:
         return plan
     note = f"The last step-down{'s' * (len(times) > 1)} here interrupted writes for {', '.join(times)}."
@@ -55,8 +62,8 @@ def add_interruption_note(plan: Plan, history: DrillHistory) -> Plan:
 
 def _describe_writes(result: DrillResult) -> str:
     date = format_date(result.at)
-    if result.writes:
-        return f"{_format_gap(result.writes)} (measured, {date})"
+    if result.write_probe:
+        return f"{_format_gap(result.write_probe)} (measured, {date})"
     return "" if result.primary_gap_s is None else f"at least {result.primary_gap_s:.2f} s (estimated, {date})"
 
 
@@ -69,6 +76,6 @@ def _compare_times(seconds: float, earlier_s: Sequence[float]) -> str:
         return "no earlier result"
     usual_s = median(earlier_s)
     verdict = "longer than" if seconds > usual_s else "shorter than"
-    if abs(seconds - usual_s) < max(MIN_DIFFERENCE_S, MIN_DIFFERENCE_SHARE * usual_s):
+    if abs(seconds - usual_s) < max(MIN_DIFFERENCE_S, MIN_DIFFERENCE_FRACTION * usual_s):
         verdict = "about the same as"
     return f"{verdict} earlier ({', '.join(f'{value:.2f} s' for value in earlier_s)})"

@@ -23,7 +23,7 @@ WRITE_INTERVAL_S, REQUEST_INTERVAL_S = 0.05, 0.1
 EXTRA_MEASURING_TIME_S = 3.0
 """A drill measures this much longer than its change: clients may notice the change late."""
 RECOVERY_TIMEOUT_S = 30.0
-TICK_INTERVAL_S, MAX_TICK_DELAY_S = 0.1, 1.0
+TICK_INTERVAL_S, SUSPEND_THRESHOLD_S = 0.1, 1.0
 """If a timer is later than this, the console did not run, and that time would look like an interruption."""
 
 
@@ -39,7 +39,7 @@ async def measure_run(
         if outcome is not Outcome.DONE or not run.plan.steps:
             return outcome, message
         await measurement.wait_for_recovery(run, EXTRA_MEASURING_TIME_S if is_drill else 0.0)
-        result = measurement.make_result(run, await cluster.watch.refresh() if is_drill else cluster.watch.snapshot())
+        result = measurement.make_result(run, await cluster.poller.refresh() if is_drill else cluster.poller.snapshot())
     sentences = [*describe_result(result, history.list_results(result.action)), *measurement.list_omissions()]
     try:
         await asyncio.to_thread(history.add, result)
@@ -54,7 +54,7 @@ class _Measurement:
 
     def __init__(self, cluster: LiveCluster, *, with_requests: bool) -> None:
         replica_set, probers = cluster.plugins.replica_set, cluster.plugins.probers if with_requests else ()
-        self._before = cluster.watch.snapshot()
+        self._before = cluster.poller.snapshot()
         self._writes: list[ProbeSeries] = []
         if isinstance(replica_set, ProbesWritesOnDemand):
             self._writes.append(ProbeSeries(replica_set.write_once, WRITE_INTERVAL_S))
@@ -89,11 +89,11 @@ class _Measurement:
             at=datetime.now(UTC),
             action=run.plan.action,
             target=run.plan.target,
-            writes=self._combine(self._writes),
-            requests=self._combine(self._requests),
+            write_probe=self._combine(self._writes),
+            request_probe=self._combine(self._requests),
             primary_gap_s=election.time_without_primary_s if election and not self._was_suspended else None,
-            counted_requests=None if counts.missing_data_notes else counts.requests,
-            counted_failures=None if counts.missing_data_notes else counts.failed,
+            balancer_request_count=None if counts.missing_data_notes else counts.requests,
+            balancer_failure_count=None if counts.missing_data_notes else counts.failed,
         )
 
     def list_omissions(self) -> Iterator[str]:
@@ -127,7 +127,7 @@ class _Measurement:
         while not self._was_suspended:
             due_s = time.monotonic() + TICK_INTERVAL_S
             await asyncio.sleep(TICK_INTERVAL_S)
-            self._was_suspended = time.monotonic() - due_s > MAX_TICK_DELAY_S
+            self._was_suspended = time.monotonic() - due_s > SUSPEND_THRESHOLD_S
 
 
 async def _send_request(port: ProbePort) -> bool:

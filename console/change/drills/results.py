@@ -14,7 +14,7 @@ from console.ports.system.files import read_limited
 
 RESULTS_DIR = "drills"
 MAX_RESULTS_PER_ACTION = 20
-SIZE_LIMIT_BYTES = 2**20
+MAX_FILE_BYTES = 2**20
 
 
 class ProbeResult(Immutable, kw_only=True):
@@ -34,12 +34,12 @@ class DrillResult(Immutable, kw_only=True):
     at: datetime
     action: str
     target: str
-    writes: ProbeResult | None = None
-    requests: ProbeResult | None = None
+    write_probe: ProbeResult | None = field(default=None, name="writes")
+    request_probe: ProbeResult | None = field(default=None, name="requests")
     primary_gap_s: float | None = None
-    counted_requests: int | None = None
-    """By the load balancers, as is `counted_failures`."""
-    counted_failures: int | None = None
+    balancer_request_count: int | None = field(default=None, name="counted_requests")
+    """By the load balancers, as is `balancer_failure_count`."""
+    balancer_failure_count: int | None = field(default=None, name="counted_failures")
 
 
 class _ResultFile(msgspec.Struct):
@@ -72,6 +72,6 @@ class DrillHistory:
 
     def _read(self) -> list[DrillResult]:
         try:
-            return msgspec.json.decode(read_limited(self.path, SIZE_LIMIT_BYTES), type=_ResultFile).results
+            return msgspec.json.decode(read_limited(self.path, MAX_FILE_BYTES), type=_ResultFile).results
         except (OSError, ValueError, RecursionError):
             return []

@@ -6,9 +6,9 @@ from console.change.engine.lease import HeldLease, LeaseTaken, describe_holder
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run, RunRefused
 from console.change.journal.host_lock import HostLock, HostLockTaken
-from console.change.journal.record import format_owner as format_owner
+from console.change.journal.record import format_user_at_host as format_user_at_host
 from console.change.model.events import EventKind, join_sentences
-from console.change.model.plan import describe_refusals
+from console.change.model.plan import describe_blocking_checks
 from console.change.planning.planner import check_lease_takeover
 from console.change.planning.registry import find_action
 from console.cluster.snapshot.activity import Activity
@@ -52,12 +52,12 @@ class ClusterLock:
                 return
             self._lease = await HeldLease.acquire(
                 self._cluster.lease_store,
-                owner=format_owner(),
+                owner=format_user_at_host(),
                 run=run.id,
                 reason=run.confirmation.reason,
                 status=lambda: ": ".join([run.plan.title, *(event.message for event in run.events[-1:])]),
                 activity=Activity(run.plan.action, run.plan.target, run.plan.effect),
-                ttl_s=self._cluster.safety.lease_ttl_s,
+                ttl_s=self._cluster.safety_settings.lease_ttl_s,
                 takes_over=(run.id, *self._host_lock.crashed_run_ids),
             )
         except (HostLockTaken, LeaseTaken) as error:
@@ -79,7 +79,7 @@ class ClusterLock:
             reason = "the loss of the lock on this machine: its file was deleted, so another console can get the lock"
         elif self._lease:
             change = f"{self._run.plan.action} {self._run.plan.target}"
-            reason = await self._lease.detect_loss(change if changes_set else "")
+            reason = await self._lease.read_loss_reason(change if changes_set else "")
         if reason:
             detail = {"says": reason, **self.journal_details}
             await self._cluster.journal.append("lease.lost", run=self._run.id, step=step, detail=detail)
@@ -96,8 +96,8 @@ class ClusterLock:
     async def _continue_without_lease(self, problem: str) -> None:
         """Raises RunRefused unless the operator has confirmed it."""
         run, journal = self._run, self._cluster.journal
-        if run.plan.refusals:  # without a Primary there is no lease: show the cause
-            problem = f"{describe_refusals(run.plan.refusals)}; {problem}"
+        if run.plan.blocking_checks:  # without a Primary there is no lease: show the cause
+            problem = f"{describe_blocking_checks(run.plan.blocking_checks)}; {problem}"
         if find_action(run.plan.action).needs_lease:
             raise RunRefused(join_sentences(problem, NO_LEASE_EXPLANATION))
         if not run.confirmation.without_lease:
@@ -106,7 +106,7 @@ class ClusterLock:
         self.without_lease = True
         reason = run.confirmation.reason
         await journal.append("lease.degraded", run=run.id, reason=reason, detail={"says": problem})
-        await run.emit(EventKind.DOING, None, join_sentences(problem, "Continuing without it, as confirmed"))
+        await run.emit(EventKind.STEP_STARTED, None, join_sentences(problem, "Continuing without it, as confirmed"))
 
     async def _report_takeover(self, lease: HeldLease, host_lock: HostLock) -> None:
         """Report a lease that its previous holder did not release. Raises RunRefused if a person has not seen it."""
@@ -114,18 +114,20 @@ class ClusterLock:
         if previous is None or previous.run == self._run.id:
             return
         message = f"taken over (fence {lease.state.fence}); not released before: {describe_holder(previous)}"
-        if interrupted := next((run.summary for run in journal.list_unfinished() if run.run == previous.run), ""):
+        if interrupted := next(
+            (run.summary for run in journal.list_unfinished_runs() if run.run_id == previous.run), ""
+        ):
             message = f"{message}; {interrupted}"
         await journal.append("lease.taken_over", run=self._run.id, detail={"says": message, **self.journal_details})
         was_shown = previous.run in host_lock.crashed_run_ids or check_lease_takeover(previous) in self._run.plan.checks
         if self._run.confirmation.interactive and not was_shown:
             holder = describe_holder(previous)
             raise RunRefused(f"another change did not finish: {holder}. Check it, then confirm again")
-        await self._run.emit(EventKind.DOING, None, f"lease {message}")
+        await self._run.emit(EventKind.STEP_STARTED, None, f"lease {message}")
 
     async def _check_last_set_change(self, lease: HeldLease) -> None:
         """Refuse a second election or reconfiguration within `block_s`, which would cause flapping."""
-        run, change, block_s = self._run, lease.state.set_change, self._cluster.safety.block_s
+        run, change, block_s = self._run, lease.state.set_change, self._cluster.safety_settings.block_s
         if change is None or change.run == run.id or (change.finished and change.ago_s >= block_s):
             return
         when = f"{change.what} by {change.by} (run {change.run}), {change.ago_s:.0f} s ago"

@@ -7,9 +7,9 @@ from typing import Any
 
 from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.holds import record_maintenance_holds
-from console.change.engine.interrupted import check_resumed_run, check_rollback
+from console.change.engine.interrupted import prepare_resume, prepare_rollback
 from console.change.engine.live_cluster import LiveCluster
-from console.change.engine.new_node import save_joined_node, save_new_node
+from console.change.engine.new_node import clear_spare_flag, save_new_node
 from console.change.engine.preflight import check_new_run
 from console.change.engine.run import Run, RunRefused
 from console.change.engine.step_runner import CHECK_CLUSTER_HINT, StepRunner
@@ -48,7 +48,7 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
         detail = _make_start_detail(run, mode, step, lock)
         await cluster.record(run, mode, reason=run.confirmation.reason, detail=detail)
         started = True
-        with cluster.watch.poll_fast(run.plan.target):  # the proofs need new data often
+        with cluster.poller.poll_fast(run.plan.target):  # the proofs need new data often
             if mode is RunMode.ROLL_BACK:
                 outcome, message = await runner.roll_back(step)
             else:
@@ -56,7 +56,7 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
         if outcome is Outcome.DONE:
             message += await record_maintenance_holds(run, cluster, lock, rolled_back=mode is RunMode.ROLL_BACK)
             if mode is not RunMode.ROLL_BACK:
-                message += await save_joined_node(run)
+                message += await clear_spare_flag(run)
     except (RunRefused, PlanError, RunTakenOver) as refusal:
         outcome, message = Outcome.REFUSED, str(refusal)
     except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001 - a bug must not leave a run without an end
@@ -79,9 +79,9 @@ async def _check_run(run: Run, mode: RunMode, cluster: LiveCluster, lock: Cluste
             await save_new_node(run, cluster)
             return 1
         case RunMode.RESUME:
-            return await check_resumed_run(run, cluster, lock)
+            return await prepare_resume(run, cluster, lock)
         case RunMode.ROLL_BACK:
-            return await check_rollback(run, cluster, lock)
+            return await prepare_rollback(run, cluster, lock)
 
 
 def _make_start_detail(run: Run, mode: RunMode, step: int, lock: ClusterLock) -> dict[str, Any]:

@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
-from console.change.engine.cluster_lock import ClusterLock, LockLost, format_owner
+from console.change.engine.cluster_lock import ClusterLock, LockLost, format_user_at_host
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run
 from console.change.model.plan import PlannedHold
@@ -22,7 +22,7 @@ async def record_maintenance_holds(run: Run, cluster: LiveCluster, lock: Cluster
     """
     ready = run.plan.hold is not None and run.plan.hold.admin_state is Admin.READY
     if run.plan.effect.returns_to_service and ready and not rolled_back:
-        cluster.watch.forget_state_lost_on_reload(
+        cluster.poller.forget_state_lost_on_reload(
             run.plan.target
         )  # a drain that was lost in a reload is no longer wanted
     store = None if lock.without_lease else cluster.lease_store
@@ -38,7 +38,7 @@ async def refresh_maintenance_holds(cluster: LiveCluster, lock: ClusterLock) -> 
     if cluster.lease_store and not lock.without_lease:
         view = await cluster.lease_store.look()
         if view.health is Health.UP:
-            cluster.watch.set_holds(view.holds)
+            cluster.poller.set_holds(view.holds)
 
 
 async def _record_later_stop(run: Run, lock: ClusterLock, store: LeaseStore, rolled_back: bool) -> str:
@@ -46,7 +46,7 @@ async def _record_later_stop(run: Run, lock: ClusterLock, store: LeaseStore, rol
     hold = next((hold for hold in (await store.look()).holds if hold.target == run.plan.target), None)
     if hold is None or rolled_back:
         return ""
-    stop = PlannedStop(owner=format_owner(), reason=run.confirmation.reason, since=datetime.now(UTC))
+    stop = PlannedStop(owner=format_user_at_host(), reason=run.confirmation.reason, since=datetime.now(UTC))
     try:
         await lock.check_held()
         await store.hold(replace(hold, later_stop=stop if run.plan.effect is Effect.STOP else None))
@@ -70,7 +70,7 @@ async def _record_hold(
     hold = Hold(
         target=target,
         admin=planned.admin_state,
-        owner=format_owner(),
+        owner=format_user_at_host(),
         reason=reason,
         since=since,
         until=until,

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from console.change.engine.cluster_lock import ClusterLock, format_owner
+from console.change.engine.cluster_lock import ClusterLock, format_user_at_host
 from console.change.engine.lease import release_stale_lease
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.preflight import (
@@ -26,13 +26,13 @@ from console.change.engine.reconcile import (
 from console.change.engine.run import Run, RunRefused
 from console.change.journal import Journal, RecordedRun, find_confirmed_plan, find_run
 from console.change.model.events import EventKind
-from console.change.model.plan import Check, Plan, PlanError, describe_refusals
+from console.change.model.plan import Check, Plan, PlanError, describe_blocking_checks
 from console.change.nodes.installation_checks import add_installation_checks
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.planning.planner import make_plan
 from console.change.planning.prediction import predict_rollback_outage
 from console.change.planning.registry import find_action
-from console.change.pools.down_balancers import adapt_stored_plan, drop_skipped_pools
+from console.change.pools.down_balancers import drop_down_balancers_from_plan, drop_skipped_pools
 
 SETTLE_TIMEOUT_S = 2.0
 """Time in which the last operation takes effect; a step-down takes about one second."""
@@ -43,7 +43,7 @@ def find_interrupted_run(journal: Journal, run: str) -> RecordedRun:
     """A run that can be resumed, rolled back or closed. Raises PlanError or JournalError."""
     state, cluster = find_run(journal.read_run(run), run), journal.cluster
     if state is None or state.cluster != cluster:
-        run_ids = ", ".join(other.run for other in journal.list_unfinished() if other.cluster == cluster)
+        run_ids = ", ".join(other.run_id for other in journal.list_unfinished_runs() if other.cluster == cluster)
         raise PlanError(f"no run '{run}' on {cluster} in this journal; interrupted runs: {run_ids or 'none'}")
     if state.running or state.outcome in ("done", "failed", "abandoned"):
         raise PlanError(f"{state.summary}. It cannot be resumed, rolled back or closed")
@@ -53,9 +53,11 @@ def find_interrupted_run(journal: Journal, run: str) -> RecordedRun:
 def load_stored_plan(journal: Journal, state: RecordedRun) -> Plan:
     """The plan as it was confirmed. Raises PlanError if the journal does not have all of it."""
     try:
-        return decode_plan(find_confirmed_plan(journal.read_run(state.run), state.run))
+        return decode_plan(find_confirmed_plan(journal.read_run(state.run_id), state.run_id))
     except PlanDecodeError as problem:
-        raise PlanError(f"{problem}. Check {state.target}, then run `watchkeeper journal close {state.run}`") from None
+        raise PlanError(
+            f"{problem}. Check {state.target}, then run `watchkeeper journal close {state.run_id}`"
+        ) from None
 
 
 async def reconcile_run(cluster: LiveCluster, run: str) -> tuple[StepObservation, ...]:
@@ -63,14 +65,19 @@ async def reconcile_run(cluster: LiveCluster, run: str) -> tuple[StepObservation
     state = find_interrupted_run(cluster.journal, run)
     plan = load_stored_plan(cluster.journal, state)
     began_s = time.monotonic()
-    requests = {find_action(plan.action).make_request(plan.target), *(step.proof.inspection for step in plan.steps)}
-    await cluster.watch.inspect(*requests)
-    snapshot = await cluster.watch.refresh(background=False, nodes=(plan.target,))
-    plan = adapt_stored_plan(plan, snapshot, cluster.plugins)
-    observations = observe_steps(plan, state.started_steps, snapshot, time.monotonic() - began_s)
+    requests = {
+        find_action(plan.action).make_inspection_request(plan.target),
+        *(step.proof.inspection_request for step in plan.steps),
+    }
+    await cluster.poller.inspect(*requests)
+    snapshot = await cluster.poller.refresh(background=False, nodes=(plan.target,))
+    plan = drop_down_balancers_from_plan(plan, snapshot, cluster.plugins)
+    observations = observe_steps(plan, state.highest_started_step, snapshot, time.monotonic() - began_s)
     while not is_last_operation_settled(plan, observations) and time.monotonic() - began_s < SETTLE_TIMEOUT_S:
         await asyncio.sleep(POLL_INTERVAL_S)
-        observations = observe_steps(plan, state.started_steps, cluster.watch.snapshot(), time.monotonic() - began_s)
+        observations = observe_steps(
+            plan, state.highest_started_step, cluster.poller.snapshot(), time.monotonic() - began_s
+        )
     for step in observations:
         detail = {"does": step.description, "found": step.state, "seen": step.evidence}
         await cluster.journal.append("step.reconciled", run=run, step=step.step, detail=detail)
@@ -92,12 +99,12 @@ async def close_run(cluster: LiveCluster, run: str, reason: str) -> None:
         detail={"says": "closed; the cluster was not changed"},
     )
     if cluster.lease_store:
-        await release_stale_lease(cluster.lease_store, run, format_owner())
+        await release_stale_lease(cluster.lease_store, run, format_user_at_host())
     if cluster.sharing:
         await cluster.sharing.sync()
 
 
-async def check_resumed_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> int:
+async def prepare_resume(run: Run, cluster: LiveCluster, lock: ClusterLock) -> int:
     """Check a run that is resumed; return the first step to run. Raises RunRefused, PlanError or JournalError."""
     check_confirmation(run, lock)
     await refresh_installations(run.plan, cluster)
@@ -106,12 +113,12 @@ async def check_resumed_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -
     first = find_resume_step(run.plan, observations)
     await _report_steps(run, observations, first)
     if first <= len(run.plan.steps) and (failed := _list_failed_checks(run.plan, cluster)):
-        raise RunRefused(describe_refusals(failed))
+        raise RunRefused(describe_blocking_checks(failed))
     return first
 
 
-async def check_rollback(run: Run, cluster: LiveCluster, lock: ClusterLock) -> int:
-    """Check a run that is rolled back; return the last step that had started. Raises like `check_resumed_run`."""
+async def prepare_rollback(run: Run, cluster: LiveCluster, lock: ClusterLock) -> int:
+    """Check a run that is rolled back; return the last step that had started. Raises like `prepare_resume`."""
     check_typed_cluster_name(run, lock)
     observations = await reconcile_run(cluster, run.id)
     _check_skipped(run, cluster, lock)
@@ -119,7 +126,7 @@ async def check_rollback(run: Run, cluster: LiveCluster, lock: ClusterLock) -> i
     if reason := find_rollback_blocker(run.plan, observations):
         raise RunRefused(f"{reason}; {RECOVERY_HINT.format(run.id)}")
     started = run.plan.steps[: len(observations)]
-    if reason := predict_rollback_outage(cluster.watch.snapshot(), reversed(started)):
+    if reason := predict_rollback_outage(cluster.poller.snapshot(), reversed(started)):
         raise RunRefused(f"{reason}. `watchkeeper journal resume {run.id}` completes the change instead")
     return len(observations)
 
@@ -127,7 +134,7 @@ async def check_rollback(run: Run, cluster: LiveCluster, lock: ClusterLock) -> i
 def _check_skipped(run: Run, cluster: LiveCluster, lock: ClusterLock) -> None:
     """Raises RunRefused unless the run skips exactly the load balancers that are down now, and that was confirmed."""
     stored = load_stored_plan(cluster.journal, find_interrupted_run(cluster.journal, run.id))
-    current = adapt_stored_plan(stored, cluster.watch.snapshot(), cluster.plugins)
+    current = drop_down_balancers_from_plan(stored, cluster.poller.snapshot(), cluster.plugins)
     if current.hash != run.plan.hash:
         raise RunRefused(f"the cluster has changed since this plan was shown: {run.plan.describe_difference(current)}")
     if current is not stored:
@@ -138,17 +145,17 @@ async def _report_steps(run: Run, observations: Sequence[StepObservation], first
     """Report the observed state of each step; those before `first` are completed."""
     for step in observations:
         if step.step >= first:
-            await run.emit(EventKind.DOING, step.step, step.summary)
+            await run.emit(EventKind.STEP_STARTED, step.step, step.summary)
         elif step.state is StepState.APPLIED:
-            await run.emit(EventKind.PROVED, step.step, step.summary)
+            await run.emit(EventKind.STEP_VERIFIED, step.step, step.summary)
         else:  # a later step has changed its state since then
-            await run.emit(EventKind.PROVED, step.step, f"{step.description}: completed before the interruption")
+            await run.emit(EventKind.STEP_VERIFIED, step.step, f"{step.description}: completed before the interruption")
 
 
 def _list_failed_checks(plan: Plan, cluster: LiveCluster) -> Sequence[Check]:
     """The checks that fail for resuming a plan, on the latest snapshot."""
-    snapshot, check_resume = cluster.watch.snapshot(), find_action(plan.action).check_resume
+    snapshot, check_resume = cluster.poller.snapshot(), find_action(plan.action).check_resume
     if check_resume is None:
-        return make_plan(cluster.plugins, snapshot, plan.action, plan.target, plan.parameters).refusals
+        return make_plan(cluster.plugins, snapshot, plan.action, plan.target, plan.parameters).blocking_checks
     checks = check_resume(drop_skipped_pools(snapshot), plan)
-    return add_installation_checks(snapshot, replace(plan, checks=checks), cluster.plugins).refusals
+    return add_installation_checks(snapshot, replace(plan, checks=checks), cluster.plugins).blocking_checks

@@ -13,7 +13,7 @@ from console.cluster.base.times import format_time_of_day
 from console.cluster.snapshot.activity import Activity
 from console.ports.protocols import Claim, Holder, LeaseState, LeaseStore, Refused, Unclear
 
-TTL_SAFETY_MARGIN = 0.1
+TTL_MARGIN_FRACTION = 0.1
 """Part of the lease time that the holder does not use, as a reserve."""
 RENEWALS_PER_TTL = 4
 STATUS_INTERVAL_S = 0.5
@@ -82,7 +82,7 @@ class HeldLease:
             raise LeaseTaken(f"{_describe_state(state)}; it expires in {state.left_s:.0f} s unless it is renewed")
         return cls(store, state, sent_s, ttl_s, status)
 
-    async def detect_loss(self, changes_set: str = "") -> str:
+    async def read_loss_reason(self, changes_set: str = "") -> str:
         """Why the lease is lost, as the set reports it; empty while this run holds it.
 
         While the set does not answer, the lease is valid until it expires: no other run can acquire it before.
@@ -138,7 +138,7 @@ class HeldLease:
 
     def _compute_expiry_s(self, sent_s: float, state: LeaseState) -> float:
         """Expiry by the monotonic clock, counted from before the request: never later than the set's own."""
-        return sent_s + state.left_s - self._ttl_s * TTL_SAFETY_MARGIN
+        return sent_s + state.left_s - self._ttl_s * TTL_MARGIN_FRACTION
 
 
 async def release_stale_lease(store: LeaseStore, run: str, owner: str) -> None:

@@ -4,7 +4,7 @@ from typing import Any
 
 from console.change.engine.run import Run
 from console.change.journal import Journal
-from console.change.team.sharing import WorkSharing
+from console.change.team.sharing import RunSharing
 from console.cluster.base.immutable import Immutable
 from console.ports.config.clusterfile import SafetyTable
 from console.ports.instances import PluginInstances
@@ -16,12 +16,12 @@ class LiveCluster(Immutable, kw_only=True):
     """One connected cluster that can be changed."""
 
     plugins: PluginInstances
-    watch: Poller
+    poller: Poller
     journal: Journal
     lease_store: LeaseStore | None
     """None: there is no lease, and only the lock of this machine applies."""
-    safety: SafetyTable
-    sharing: WorkSharing | None = None
+    safety_settings: SafetyTable
+    sharing: RunSharing | None = None
     secrets: tuple[str, ...] = ()
     """Masked in the log lines that a run shows."""
 

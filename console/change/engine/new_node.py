@@ -14,16 +14,16 @@ async def save_new_node(run: Run, cluster: LiveCluster) -> None:
     node = run.plan.new_node
     if node is None or node.write_problem:
         return
-    detail = {"says": f"add {node.name} to {node.path}", "lines": node.toml_text}
+    detail = {"says": f"add {node.name} to {node.cluster_file_path}", "lines": node.toml_text}
     await cluster.journal.append("file.edit", target=node.name, reason=run.confirmation.reason, detail=detail)
     try:
         await asyncio.to_thread(save_node, node, spare=True)
     except ClusterFileError as error:
         raise RunRefused(str(error)) from None
-    await run.emit(EventKind.PROVED, None, f"{node.name} was added to {node.path}")
+    await run.emit(EventKind.STEP_VERIFIED, None, f"{node.name} was added to {node.cluster_file_path}")
 
 
-async def save_joined_node(run: Run) -> str:
+async def clear_spare_flag(run: Run) -> str:
     """Remove `spare` after the last step, so that a loss of the node is reported; return what to add to the outcome."""
     if (node := run.plan.new_node) and not node.write_problem:
         try:

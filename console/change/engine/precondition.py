@@ -4,7 +4,7 @@ import asyncio
 import time
 
 from console.change.model.plan import Step
-from console.cluster.base.freshness import MAX_AGE_S
+from console.cluster.base.freshness import MAX_OBSERVATION_AGE_S
 from console.ports.watch.polling import Poller
 
 PRECONDITION_TIMEOUT_S = 15.0
@@ -12,11 +12,11 @@ PRECONDITION_TIMEOUT_S = 15.0
 POLL_INTERVAL_S = 0.1
 
 
-async def wait_for_precondition(step: Step, watch: Poller) -> str:
+async def wait_for_precondition(step: Step, poller: Poller) -> str:
     """Return what still differs from the expected state at the timeout; empty if the precondition holds."""
     deadline_s = time.monotonic() + PRECONDITION_TIMEOUT_S
     while step.precondition:
-        result = step.precondition.evaluate(watch.snapshot(), MAX_AGE_S)
+        result = step.precondition.evaluate(poller.snapshot(), MAX_OBSERVATION_AGE_S)
         if result.is_satisfied:
             break
         if time.monotonic() >= deadline_s:

@@ -6,13 +6,13 @@ from console.change.engine.live_cluster import LiveCluster
 from console.change.model.proof import Proof, ProofResult
 from console.change.nodes.failed_start import ExitDetector
 from console.change.pools.proofs import NoSessions
-from console.change.pools.session_wait import SessionWait
+from console.change.pools.session_wait import SessionDrainMonitor
 from console.cluster.snapshot import Snapshot
 from console.ports.inspection.raw import redact
-from console.ports.watch.inspector import PROOF_INTERVAL_S
+from console.ports.watch.inspector import VERIFICATION_READ_INTERVAL_S
 
 
-class ProofReader:
+class ProofEvaluator:
     """The repeated evaluation of one proof, on data read after `began_s` only."""
 
     snapshot: Snapshot
@@ -26,18 +26,20 @@ class ProofReader:
         self._cluster = cluster
         self._began_s = began_s
         self._exits = exits
-        self._sessions = SessionWait(proof, cluster.plugins, deadline_s) if isinstance(proof, NoSessions) else None
+        self._sessions = (
+            SessionDrainMonitor(proof, cluster.plugins, deadline_s) if isinstance(proof, NoSessions) else None
+        )
 
     async def evaluate(self, *, sessions_ended: bool = False) -> ProofResult:
         """The present result; with `sessions_ended`, the operator has accepted that requests fail."""
-        snapshot, since_s = self._cluster.watch.snapshot(), time.monotonic() - self._began_s
+        snapshot, since_s = self._cluster.poller.snapshot(), time.monotonic() - self._began_s
         self.snapshot = snapshot
-        if request := self._proof.inspection:
-            self._cluster.watch.inspector.request(request, PROOF_INTERVAL_S)
+        if request := self._proof.inspection_request:
+            self._cluster.poller.inspector.request(request, VERIFICATION_READ_INTERVAL_S)
         if self._sessions:
             return await self._sessions.evaluate(snapshot, since_s, sessions_ended=sessions_ended)
         result = self._proof.evaluate(snapshot, since_s)
         if self._exits and (failure := self._exits.describe_exit(snapshot)) and not result.is_satisfied:
             self.service_exited = True
-            return ProofResult(False, redact(self._cluster.secrets, failure), is_final=True)
+            return ProofResult(False, redact(self._cluster.secrets, failure), is_permanent_failure=True)
         return result

@@ -56,7 +56,7 @@ def find_rollback_blocker(plan: Plan, observations: Sequence[StepObservation]) -
     """Why the run cannot be rolled back; empty when it can."""
     for seen in observations:
         step = plan.steps[seen.step - 1]
-        if is_preparing_step_down(plan, step):
+        if is_step_down_before_stop(plan, step):
             continue
         if step.undo is None and not is_wait_step(step) and seen.state is not StepState.NOT_APPLIED:
             return f"step {seen.step} is {seen.state} and cannot be rolled back: {step.undo_note}"
@@ -70,7 +70,7 @@ def is_last_operation_settled(plan: Plan, observations: Sequence[StepObservation
     return observations[-1].state is StepState.APPLIED or observations[-1].is_unchanged
 
 
-def is_preparing_step_down(plan: Plan, step: Step) -> bool:
+def is_step_down_before_stop(plan: Plan, step: Step) -> bool:
     """Whether the step only moves the Primary away before a stop; a rollback leaves the new Primary in place."""
     return plan.effect.stops_service and step.op.causes_election and step.undo is None
 

@@ -24,7 +24,7 @@ class Confirmation(Immutable):
     """The operator's confirmation of a plan."""
 
     reason: str = ""
-    typed_name: str | None = None
+    typed_text: str | None = None
     """None if the plan requires none."""
     plan_hash: str | None = None
     """Hash of the confirmed plan; None: any."""
@@ -116,7 +116,7 @@ class Run:
         """Add an event. Followers read it in their own tasks, so none of them can delay or end the run."""
         message, question = (f"{text}: {', '.join(choices)}?", text) if choices else (text, "")
         at = datetime.now(UTC)
-        event = Event(at=at, run=self.id, kind=kind, step=step, message=message, choices=choices, question=question)
+        event = Event(at=at, run_id=self.id, kind=kind, step=step, message=message, choices=choices, question=question)
         self.events.append(event)
         self._next_event.set()
         self._next_event = asyncio.Event()

@@ -52,7 +52,7 @@ class OperationSender:
             command = op.format_command(cluster.plugins)
         except Refused as refusal:
             return SendResult(accepted=False, refused=True, message=str(refusal))
-        kind, event = ("step.undo", EventKind.UNDOING) if rolls_back else ("step.intent", EventKind.DOING)
+        kind, event = ("step.undo", EventKind.UNDOING) if rolls_back else ("step.intent", EventKind.STEP_STARTED)
         await cluster.record(run, kind, step=step, detail={"does": description, "command": command})
         if command and cluster.sharing:
             try:

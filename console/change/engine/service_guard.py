@@ -26,16 +26,16 @@ _SEVERITY = {SuccessState.YES: 0, SuccessState.NOT_MEASURED: 0, SuccessState.PAR
 class ServiceGuard:
     """Compares the success of requests and writes with that before the first step."""
 
-    def __init__(self, run: Run, watch: Poller) -> None:
+    def __init__(self, run: Run, poller: Poller) -> None:
         self._run = run
-        self._watch = watch
+        self._poller = poller
         self._baseline = ServiceAvailability()
         self._tolerated_until_s = 0.0
         self._interrupted = False
         self._recovered_at_s = inf
 
     def record_baseline(self) -> None:
-        self._baseline = self._watch.snapshot().service
+        self._baseline = self._poller.snapshot().service
 
     def expect_interruption(self) -> None:
         """Note something that the operator has agreed to, and that clients notice for a moment."""
@@ -48,7 +48,7 @@ class ServiceGuard:
         # The counters may show the errors of an interruption a few seconds after writes have recovered.
         if now_s >= min(self._tolerated_until_s, self._recovered_at_s + FAULT_CONFIRMATION_S):
             return harm
-        if harm or snapshot.service.pending:
+        if harm or snapshot.service.needs_more_readings:
             self._interrupted, self._recovered_at_s = self._interrupted or bool(harm), inf
         elif self._interrupted:
             self._recovered_at_s = min(self._recovered_at_s, now_s)
@@ -58,16 +58,20 @@ class ServiceGuard:
         """Wait until the effect of a step that began at `began_s` (monotonic) is visible; return any regression."""
         steps = self._run.plan.steps
         # A member that starts or stops can cause an election too, by its priority.
-        if steps[number - 1].op.causes_election or self._watch.snapshot().member(self._run.plan.target):
+        if steps[number - 1].op.causes_election or self._poller.snapshot().find_member(self._run.plan.target):
             self.expect_interruption()
         if isinstance(steps[number - 1].op, ControlFailover):
             self.expect_interruption()
         # A service that this run stopped is always started again; its rollback would do the same.
-        if any(done.stops_rollback and done.undo == later.op for done in steps[:number] for later in steps[number:]):
+        if any(
+            done.undo_failure_stops_rollback and done.undo == later.op
+            for done in steps[:number]
+            for later in steps[number:]
+        ):
             return ""
         waits_next = number < len(steps) and isinstance(steps[number].op, Wait)
         while True:
-            snapshot = self._watch.snapshot()
+            snapshot = self._poller.snapshot()
             harm = self.find_regression(snapshot)
             if harm or self._run.stopped_by or waits_next or not self._must_wait(snapshot, began_s):
                 return harm
@@ -75,7 +79,7 @@ class ServiceGuard:
 
     def _must_wait(self, snapshot: Snapshot, began_s: float) -> bool:
         delay_s = ERROR_REPORTING_DELAY_S if snapshot.load.requests_per_s else 0.0
-        needed_s = FAULT_CONFIRMATION_S if snapshot.service.pending else delay_s
+        needed_s = FAULT_CONFIRMATION_S if snapshot.service.needs_more_readings else delay_s
         return bool(self._compare(snapshot)) or time.monotonic() - began_s < needed_s
 
     def _compare(self, snapshot: Snapshot) -> str:
@@ -83,7 +87,7 @@ class ServiceGuard:
             return ""
         plan, answers = self._run.plan, snapshot.service.by_name
         changes_follow = any(not isinstance(step.op, Wait) for step in plan.steps[self._run.step :])
-        if not changes_follow and not plan.causes_election and not snapshot.member(plan.target):
+        if not changes_follow and not plan.causes_election and not snapshot.find_member(plan.target):
             del answers["writes"]  # this run cannot be their cause, and has nothing left to hold back
         # An outage that grows, or becomes visible, must not stop its repair.
         if find_action(plan.action).repairs_replica_set:

@@ -13,8 +13,8 @@ from msgspec.structs import replace
 from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.precondition import wait_for_precondition
-from console.change.engine.proof_reader import ProofReader
-from console.change.engine.reconcile import is_preparing_step_down
+from console.change.engine.proof_reader import ProofEvaluator
+from console.change.engine.reconcile import is_step_down_before_stop
 from console.change.engine.run import Run
 from console.change.engine.sender import OperationSender, SendResult
 from console.change.engine.service_guard import ServiceGuard
@@ -47,7 +47,7 @@ class StepRunner:
         self._cluster = cluster
         self._lock = lock
         self._sender = OperationSender(run, cluster, lock)
-        self._guard = ServiceGuard(run, cluster.watch)
+        self._guard = ServiceGuard(run, cluster.poller)
         self._forced_step = 0
         """The last step whose remaining sessions were ended."""
         self._exits: ExitDetector | None = None
@@ -64,7 +64,7 @@ class StepRunner:
         for number, step in enumerate(run.plan.steps[first - 1 :], first):
             if run.stopped_by:
                 return await self._stop(number - 1)
-            if problem := await wait_for_precondition(step, self._cluster.watch):
+            if problem := await wait_for_precondition(step, self._cluster.poller):
                 return await self._fail(number, f"step {number} was not started: {problem}", last=number - 1)
             began_s = time.monotonic()
             try:
@@ -89,7 +89,7 @@ class StepRunner:
         if problem:
             return Outcome.UNKNOWN, join_sentences(problem, CHECK_CLUSTER_HINT)
         summary = "rolled back; no changes remain" if count else "nothing to roll back"
-        if any(is_preparing_step_down(self._run.plan, step) for step in self._run.plan.steps[:last]):
+        if any(is_step_down_before_stop(self._run.plan, step) for step in self._run.plan.steps[:last]):
             summary = "rolled back; the Primary was not moved back"
         return Outcome.DONE, f"{self._run.plan.title}: {summary}"
 
@@ -129,7 +129,7 @@ class StepRunner:
         if not answer.accepted:
             message = join_sentences(answer.message, "Result unknown, checking the cluster")
             await self._run.emit(EventKind.UNKNOWN, number, message)
-        reader = ProofReader(step.proof, self._cluster, began_s, step.timeout_s, self._exits)
+        reader = ProofEvaluator(step.proof, self._cluster, began_s, step.timeout_s, self._exits)
         result = await self._prove(number, step, reader)
         if reader.service_exited:
             await self._show_log(number)
@@ -138,8 +138,8 @@ class StepRunner:
         outcome, detail = "success" if result.is_satisfied else "failure", {"seen": result.message}
         await self._cluster.record(self._run, "step.verified", step=number, outcome=outcome, detail=detail)
         if result.is_satisfied:
-            await self._run.emit(EventKind.PROVED, number, result.message)
-        elif not result.is_final:
+            await self._run.emit(EventKind.STEP_VERIFIED, number, result.message)
+        elif not result.is_permanent_failure:
             return replace(result, message=f"timed out after {step.timeout_s:g} s: {result.message}")
         return result
 
@@ -152,18 +152,18 @@ class StepRunner:
 
     async def _show_log(self, number: int) -> None:
         for line in await read_log_tail(self._cluster.plugins, self._run.plan.target, self._cluster.secrets):
-            await self._run.emit(EventKind.DOING, number, line)
+            await self._run.emit(EventKind.STEP_STARTED, number, line)
 
     async def _holds_anyway(self, proof: Proof, began_s: float) -> bool:
         """After a refusal: the replica set may have elected by itself the Primary that this step was for."""
-        reader = ProofReader(proof, self._cluster, began_s, WAIT_AFTER_REFUSAL_S)
+        reader = ProofEvaluator(proof, self._cluster, began_s, WAIT_AFTER_REFUSAL_S)
         while True:
             holds = (await reader.evaluate()).is_satisfied
             if holds or time.monotonic() - began_s > WAIT_AFTER_REFUSAL_S:
                 return holds
             await asyncio.sleep(POLL_INTERVAL_S)
 
-    async def _prove(self, number: int, step: Step, reader: ProofReader) -> ProofResult | None:
+    async def _prove(self, number: int, step: Step, reader: ProofEvaluator) -> ProofResult | None:
         """Wait until the proof holds for `stable_for_s`, the step times out, or (for a wait) the run is stopped."""
         deadline_s: float | None = time.monotonic() + step.timeout_s
         held_since_s: float | None = None
@@ -174,7 +174,7 @@ class StepRunner:
                 held_since_s = now_s if held_since_s is None else held_since_s
                 if now_s - held_since_s >= step.stable_for_s:
                     return result
-            elif result.is_final:
+            elif result.is_permanent_failure:
                 return result
             else:
                 held_since_s = None
@@ -184,7 +184,7 @@ class StepRunner:
                         return result
                 if step.timeout_choices and not result.is_data_missing and result.message != reported:
                     reported = result.message
-                    await self._run.emit(EventKind.DOING, number, reported)
+                    await self._run.emit(EventKind.STEP_STARTED, number, reported)
             if isinstance(step.op, Wait) and self._should_end_wait(reader.snapshot):
                 return None
             await asyncio.sleep(POLL_INTERVAL_S)
@@ -195,7 +195,9 @@ class StepRunner:
             raise ServiceDegraded(harm)
         return bool(self._run.stopped_by)
 
-    async def _handle_timeout(self, number: int, step: Step, result: ProofResult, reader: ProofReader) -> float | None:
+    async def _handle_timeout(
+        self, number: int, step: Step, result: ProofResult, reader: ProofEvaluator
+    ) -> float | None:
         """New deadline by the monotonic clock; None: no deadline; 0: give up."""
         if isinstance(step.op, Wait):
             await self._lock.check_held(number)  # the time may have passed while this console was suspended
@@ -211,7 +213,7 @@ class StepRunner:
                 )
         return 0 if choice == "undo" else time.monotonic() + step.timeout_s
 
-    async def _ask_operator(self, number: int, step: Step, result: ProofResult, reader: ProofReader) -> str:
+    async def _ask_operator(self, number: int, step: Step, result: ProofResult, reader: ProofEvaluator) -> str:
         run = self._run
         preset = str(run.plan.parameters.get("at-deadline", "ask"))
         if preset == "end-sessions" and self._forced_step == number:
@@ -219,10 +221,12 @@ class StepRunner:
         if preset in step.timeout_choices:
             return preset
         run.choice = None
-        await run.emit(EventKind.DOING, number, f"{result.message} after {step.timeout_s:g} s", step.timeout_choices)
+        await run.emit(
+            EventKind.STEP_STARTED, number, f"{result.message} after {step.timeout_s:g} s", step.timeout_choices
+        )
         while run.choice is None or run.choice not in step.timeout_choices:
             result = await reader.evaluate()
-            if self._should_end_wait(reader.snapshot) or result.is_satisfied or result.is_final:
+            if self._should_end_wait(reader.snapshot) or result.is_satisfied or result.is_permanent_failure:
                 return "extend"  # a stop ends the wait; without sessions there is nothing to choose
             await asyncio.sleep(POLL_INTERVAL_S)
         return run.choice
@@ -242,7 +246,7 @@ class StepRunner:
                 return count, "; ".join(filter(None, (problem, self._describe_partial_rollback(number, lost))))
             count += not failure
             problem = problem or failure
-            if failure and step.stops_rollback:
+            if failure and step.undo_failure_stops_rollback:
                 break  # a server that does not start must not get traffic again
         return count, problem
 
@@ -256,7 +260,7 @@ class StepRunner:
         result = ProofResult(answer.accepted, answer.message)
         await self._follow_service(number, undo, answer)
         exits = self._exits if isinstance(undo, ControlService) else None
-        reader = step.undo_proof and ProofReader(step.undo_proof, self._cluster, began_s, step.timeout_s, exits)
+        reader = step.undo_proof and ProofEvaluator(step.undo_proof, self._cluster, began_s, step.timeout_s, exits)
         while reader:
             # Also after a refusal: a node that refused the step itself is unchanged.
             result = await reader.evaluate()
@@ -282,8 +286,8 @@ class StepRunner:
         wait = waits[-1] if waits else self._plan_wait(self._run.plan.steps[number - 1].timeout_s)
         if wait is None:
             return
-        await self._run.emit(EventKind.DOING, number, wait.description)
-        reader = ProofReader(wait.proof, self._cluster, time.monotonic(), wait.timeout_s)
+        await self._run.emit(EventKind.STEP_STARTED, number, wait.description)
+        reader = ProofEvaluator(wait.proof, self._cluster, time.monotonic(), wait.timeout_s)
         deadline_s = time.monotonic() + wait.timeout_s
         while not (await reader.evaluate(sessions_ended=bool(self._forced_step))).is_satisfied:
             if time.monotonic() >= deadline_s:
@@ -292,8 +296,8 @@ class StepRunner:
 
     def _plan_wait(self, deadline_s: float) -> Step | None:
         """For a plan without such a wait: one for the pools in which its target gets no new requests."""
-        snapshot = self._cluster.watch.snapshot()
-        server = snapshot.app_server(self._run.plan.target)
+        snapshot = self._cluster.poller.snapshot()
+        server = snapshot.find_app_server(self._run.plan.target)
         entries = (
             tuple(entry for entry in server.known_pool_entries if entry.admin is not Admin.READY) if server else ()
         )

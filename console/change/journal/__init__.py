@@ -8,7 +8,7 @@ from console.change.journal.copies import CopyState, JournalCopier
 from console.change.journal.past_changes import PastChange, list_past_changes, read_newest_records, read_recent_changes
 from console.change.journal.record import JournalError, Record, identify_operator
 from console.change.journal.store import JOURNAL_FILE, Journal, export_records
-from console.change.journal.unfinished import RecordedRun, find_confirmed_plan, find_run, list_completed_runs
+from console.change.journal.unfinished import RecordedRun, find_completed_run_ids, find_confirmed_plan, find_run
 from console.change.journal.verification import Problem, VerificationResult, verify_chain, verify_copies
 
 __all__ = [
@@ -23,10 +23,10 @@ __all__ = [
     "RecordedRun",
     "VerificationResult",
     "export_records",
+    "find_completed_run_ids",
     "find_confirmed_plan",
     "find_run",
     "identify_operator",
-    "list_completed_runs",
     "list_past_changes",
     "read_newest_records",
     "read_recent_changes",

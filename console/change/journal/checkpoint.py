@@ -25,7 +25,7 @@ FORMAT_VERSION = 1
 """Increase it when OpenRuns selects other records."""
 MAX_FILE_BYTES = 4 * 2**20
 RECORDS_PER_CHECKPOINT = 100
-RECORD_COUNT_WARNING_LIMIT = 20_000
+SLOW_READ_RECORD_COUNT = 20_000
 """Reading so many records takes about a second."""
 
 
@@ -33,7 +33,7 @@ class Checkpoint(Immutable):
     """The content of the file."""
 
     version: int
-    seq: int
+    last_seq: int = field(name="seq")
     """The newest record that it covers."""
     open_record_numbers: tuple[int, ...] = field(name="open_seqs")
     digest: str
@@ -45,7 +45,7 @@ def read_open_records(path: Path, *, save: bool) -> list[Record]:
     start, records = read_checkpoint(path)
     runs, newest, intact = OpenRuns(path, records), None, True
     for expected_seq, row in enumerate(iter_rows(path, start), start + 1):
-        if expected_seq - start == RECORD_COUNT_WARNING_LIMIT:  # without a handler, Python prints warnings to stderr
+        if expected_seq - start == SLOW_READ_RECORD_COUNT:  # without a handler, Python prints warnings to stderr
             logging.getLogger(__name__).warning(
                 "Reading %d journal records to find unfinished runs", read_last_seq(path) - start
             )
@@ -66,13 +66,13 @@ def read_checkpoint(path: Path) -> tuple[int, list[Record]]:
     """The position and the records of a journal's checkpoint; 0 and none if it is unusable. Raises sqlite3.Error."""
     try:
         checkpoint = msgspec.json.decode(read_limited(path.with_name(CHECKPOINT_FILE), MAX_FILE_BYTES), type=Checkpoint)
-        seqs = [*checkpoint.open_record_numbers, checkpoint.seq]
+        seqs = [*checkpoint.open_record_numbers, checkpoint.last_seq]
         records = [decode_record(*row) for row in read_rows(path, seqs)]
     except (OSError, ValueError, OverflowError, RecursionError, msgspec.DecodeError):
         return 0, []
     complete = [record.seq for record in records if not record.corruption_reason] == seqs
     if checkpoint.version == FORMAT_VERSION and complete and checkpoint.digest == _hash_records(records):
-        return checkpoint.seq, records[:-1]
+        return checkpoint.last_seq, records[:-1]
     return 0, []
 
 

@@ -63,7 +63,7 @@ def prepare_schema(connection: sqlite3.Connection) -> None:
     if modes != ["delete", 3]:
         raise JournalError(f"SQLite uses journal_mode {modes[0]}, synchronous {modes[1]}; expected delete and 3")
     connection.execute(CREATE_TABLE_SQL)
-    newest = read_body(connection, "DESC")
+    newest = read_first_or_last_body(connection, "DESC")
     schema, version = newest.get("schema"), newest.get("software.version", "of another version")
     if isinstance(schema, int) and schema > SCHEMA_VERSION:
         raise JournalError(
@@ -72,7 +72,7 @@ def prepare_schema(connection: sqlite3.Connection) -> None:
         )
 
 
-def read_body(connection: sqlite3.Connection, order: str) -> dict[str, Any]:
+def read_first_or_last_body(connection: sqlite3.Connection, order: str) -> dict[str, Any]:
     """Body of the first (ASC) or newest (DESC) record; empty if there is none or it cannot be read."""
     row = connection.execute(f"SELECT {_select_column('body')} FROM record ORDER BY seq {order} LIMIT 1").fetchone()
     try:

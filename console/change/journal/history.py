@@ -10,7 +10,7 @@ from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.snapshot.activity import Activity
 from console.cluster.text import clean
 
-EARLIER_RECORDS = 500
+LOOKBACK_RECORD_COUNT = 500
 """A run may have begun before a period, and the records of a takeover have the earlier times of their origin."""
 STATE_LABELS = {
     "plan.confirmed": "started",
@@ -46,7 +46,7 @@ def read_timeline_since(folder: Path, cluster: str, start: datetime) -> tuple[Ti
     """The same for all records from a time on, and some before it. Raises JournalError."""
     count = MAX_RECORDS
     while len(records := read_newest_records(None, folder, cluster, count)) >= count:
-        if all(record.at < start for record in records[:EARLIER_RECORDS]):
+        if all(record.at < start for record in records[:LOOKBACK_RECORD_COUNT]):
             break
         count *= 2
     return tuple(to_timeline_entries(records, cluster))
@@ -80,8 +80,8 @@ def _make_entry(record: Record, change: PastChange) -> TimelineEntry:
         message=clean(message, 400),
         after="CORRUPT" if record.corruption_reason else clean(record.outcome or state) if kind == "plan" else state,
         operator=clean(record.operator) or "?",
-        run=change.run,
-        title=clean(change.subject),
+        run_id=change.run_id,
+        title=clean(change.action_and_target),
         activity=Activity(clean(change.action), clean(change.target), change.effect),
         reason=clean(change.reason),
         outcome=clean(change.outcome),

@@ -13,7 +13,7 @@ from typing import Any
 
 import msgspec
 
-from console.change.journal.process import has_exited, identify_process
+from console.change.journal.process import has_writer_exited, identify_process
 from console.change.journal.record import JournalError, identify_writer
 
 
@@ -24,7 +24,7 @@ class HostLockTaken(Exception):
 class HostLock(msgspec.Struct):
     """The lock on this machine, held until `release`."""
 
-    run: str
+    run_id: str
     crashed_run_ids: tuple[str, ...]
     """Runs whose process died while holding it: their leases can be taken over."""
     _handle: int
@@ -62,8 +62,8 @@ class HostLock(msgspec.Struct):
         os.close(self._handle)
 
     def _write(self, runs: list[str], change: str) -> None:
-        description = f"{change} (run {self.run}, by {identify_writer()['user.name']})"
-        content = {"runs": runs, "says": description, "run": self.run, "process": dict(identify_process())}
+        description = f"{change} (run {self.run_id}, by {identify_writer()['user.name']})"
+        content = {"runs": runs, "says": description, "run": self.run_id, "process": dict(identify_process())}
         text = json.dumps(content).encode() if runs else b""
         os.pwrite(self._handle, text, 0)
         os.ftruncate(self._handle, len(text))
@@ -81,7 +81,7 @@ def list_crashed_runs(folder: Path, cluster: str) -> tuple[str, ...]:
     process = content.get("process")
     if not isinstance(process, dict):  # written by an earlier version
         return ()
-    return tuple(run for run in content.get("runs", ()) if run != content.get("run") or has_exited(process))
+    return tuple(run for run in content.get("runs", ()) if run != content.get("run") or has_writer_exited(process))
 
 
 def _locate_lock_file(folder: Path, cluster: str) -> Path:

@@ -5,12 +5,12 @@ from pathlib import Path
 
 from console.change.journal.database import find_rows
 from console.change.journal.record import Record, decode_record
-from console.change.journal.unfinished import RUN_END_RECORD_KINDS, RUNNER_RECORD_KINDS, list_unfinished_runs
+from console.change.journal.unfinished import PROCESS_OWNER_RECORD_KINDS, RUN_END_RECORD_KINDS, list_unfinished_runs
 
 TAKEN_OVER_OUTCOME = "taken over"
 FINAL_RUNBOOK_OUTCOMES = ("done", "unwound", TAKEN_OVER_OUTCOME)
 """A runbook with such an outcome cannot be resumed."""
-RUN_START_RECORD_KINDS = ("plan.confirmed", "runbook.began")
+FIRST_RECORD_KINDS = ("plan.confirmed", "runbook.began")
 
 
 class OpenRuns:
@@ -34,7 +34,7 @@ class OpenRuns:
         group, run = self._select_group(record), read_run_id(record)
         if record.corruption_reason or not run:
             return
-        if run in group or record.kind in RUN_START_RECORD_KINDS:
+        if run in group or record.kind in FIRST_RECORD_KINDS:
             group.setdefault(run, []).append(record)
         elif _reopens(record):
             history = (earlier for earlier in find_run_records(self._path, run) if earlier.seq < record.seq)
@@ -53,7 +53,7 @@ class OpenRuns:
         """The end of a run can also complete earlier runs with its target."""
         runs = [run for run, records in self._runs.items() if records[0].target == target]
         records = sorted((record for run in runs for record in self._runs[run]), key=lambda record: record.seq)
-        for run in set(runs) - {remaining.run for remaining in list_unfinished_runs(records)}:
+        for run in set(runs) - {remaining.run_id for remaining in list_unfinished_runs(records)}:
             del self._runs[run]
 
 
@@ -64,7 +64,7 @@ def find_run_records(path: Path, run: str) -> list[Record]:
 
 
 def read_run_id(record: Record) -> str:
-    return str(record.detail.get("runbook_run", "")) if record.kind.startswith("runbook.") else record.run or ""
+    return str(record.detail.get("runbook_run", "")) if record.kind.startswith("runbook.") else record.run_id or ""
 
 
 def _ends_runbook(record: Record) -> bool:
@@ -75,5 +75,5 @@ def _reopens(record: Record) -> bool:
     """Whether a run that counted as finished may be unfinished after this record."""
     if record.kind == "plan.finished":
         return record.outcome in ("partial", "unknown")
-    kinds = (*RUNNER_RECORD_KINDS, "runbook.resumed", "runbook.taken_over", "runbook.finished")
+    kinds = (*PROCESS_OWNER_RECORD_KINDS, "runbook.resumed", "runbook.taken_over", "runbook.finished")
     return record.kind in kinds and not _ends_runbook(record)

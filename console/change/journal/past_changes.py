@@ -5,15 +5,15 @@ from contextlib import closing
 from datetime import datetime
 from pathlib import Path
 
-from console.change.journal.process import is_alive
+from console.change.journal.process import is_writer_alive
 from console.change.journal.record import Record
 from console.change.journal.store import JOURNAL_FILE, Journal
-from console.change.journal.unfinished import RUNNER_RECORD_KINDS
+from console.change.journal.unfinished import PROCESS_OWNER_RECORD_KINDS
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot.activity import Effect
 
 MAX_RECORDS = 2000
-ACTIVE_RUN_RECORD_KINDS = (*RUNNER_RECORD_KINDS, "runbook.began", "runbook.resumed")
+ACTIVE_RUN_RECORD_KINDS = (*PROCESS_OWNER_RECORD_KINDS, "runbook.began", "runbook.resumed")
 """Records of a run that is running; without an end after them it was interrupted."""
 DEFAULT_OUTCOME_BY_RECORD_KIND = {
     "plan.finished": "done",
@@ -46,7 +46,7 @@ class PastChange(Immutable, kw_only=True):
     """
     message: str = ""
     """How it ended."""
-    run: str
+    run_id: str
     cluster: str = ""
     records: tuple[Record, ...] = ()
 
@@ -56,7 +56,7 @@ class PastChange(Immutable, kw_only=True):
         return (self.message if self.outcome == "refused" else "") or self.reason
 
     @property
-    def subject(self) -> str:
+    def action_and_target(self) -> str:
         """The action and its target: `drain app2`."""
         return f"{self.action} {self.target}".strip()
 
@@ -95,13 +95,13 @@ def list_past_changes(records: Iterable[Record]) -> tuple[PastChange, ...]:
 
 
 def _read_run_id(record: Record) -> str:
-    return "" if record.corruption_reason else record.run or str(record.detail.get("runbook_run") or "")
+    return "" if record.corruption_reason else record.run_id or str(record.detail.get("runbook_run") or "")
 
 
 def _make_change(records: list[Record]) -> PastChange:
     first = records[0]
     # A run can begin with a record about its lease, which has no action.
-    main = next((record for record in records if record.run and record.action), first)
+    main = next((record for record in records if record.run_id and record.action), first)
     start = next((record for record in reversed(records) if record.kind in ACTIVE_RUN_RECORD_KINDS), None)
     # A refused attempt to resume a run does not end it.
     ends = (
@@ -121,7 +121,7 @@ def _make_change(records: list[Record]) -> PastChange:
         reason=next((record.reason for record in records if record.reason), ""),
         outcome=_determine_outcome(records, start, end),
         message=first.corruption_reason or str((end or records[-1]).detail.get("says") or ""),
-        run=_read_run_id(first),
+        run_id=_read_run_id(first),
         cluster=str(first.body.get("cluster", "")),
         records=tuple(records),
     )
@@ -131,7 +131,7 @@ def _determine_outcome(records: list[Record], start: Record | None, end: Record 
     if records[0].corruption_reason:
         return "CORRUPT"
     if end is None:
-        return "recorded" if start is None else "" if is_alive(start.body) else "interrupted"
+        return "recorded" if start is None else "" if is_writer_alive(start.body) else "interrupted"
     outcome = end.outcome or str(end.detail.get("outcome") or "") or DEFAULT_OUTCOME_BY_RECORD_KIND[end.kind]
     if end.kind == "plan.finished" and outcome == "done" and any(r.kind == "plan.undoing" for r in records):
         return "rolled back"

@@ -25,7 +25,7 @@ def identify_process() -> Mapping[str, Any]:
     }
 
 
-def is_alive(body: Mapping[str, Any]) -> bool:
+def is_writer_alive(body: Mapping[str, Any]) -> bool:
     """Whether the process that wrote this record still runs."""
     import psutil
 
@@ -39,9 +39,9 @@ def is_alive(body: Mapping[str, Any]) -> bool:
         return False
 
 
-def has_exited(body: Mapping[str, Any]) -> bool:
+def has_writer_exited(body: Mapping[str, Any]) -> bool:
     """Whether this process ran on this machine and has ended."""
-    return body.get("host.name") == platform.node() and not is_alive(body)
+    return body.get("host.name") == platform.node() and not is_writer_alive(body)
 
 
 def read_boot_id() -> str:

@@ -36,7 +36,7 @@ class Record(Immutable, kw_only=True):
     seq: int
     at: datetime
     kind: str
-    run: str | None = None
+    run_id: str | None = field(default=None, name="run")
     action: str | None = None
     target: str | None = None
     step: int | None = None
@@ -53,17 +53,17 @@ class Record(Immutable, kw_only=True):
     @property
     def operator(self) -> str:
         """The user, with the login behind `sudo` or the web page: `root (ann)`."""
-        return _format_operator(self.user, self.writer)
+        return _format_operator(self.user, self.writer_fields)
 
     @property
-    def writer(self) -> Mapping[str, Any]:
+    def writer_fields(self) -> Mapping[str, Any]:
         """The fields on user and host; of a copied record, those of its origin."""
         return _get_writer(self.body)
 
     @property
     def original_hash(self) -> str:
         """The same in each journal that has a copy of it."""
-        return str(self.writer.get("hash", self.hash))
+        return str(self.writer_fields.get("hash", self.hash))
 
     @property
     def effect(self) -> Effect:
@@ -76,7 +76,7 @@ def identify_operator() -> str:
     return _format_operator(str(identify_writer()["user.name"]), identify_writer())
 
 
-def format_owner() -> str:
+def format_user_at_host() -> str:
     """The user and host of this console: `ann@bastion1`, or `ops@bastion1 (stated: Ann)`."""
     writer = identify_writer()
     return f"{writer['user.name']}@{writer['host.name']}{_format_stated_name(writer)}"
@@ -116,7 +116,7 @@ def make_record(seq: int, fields: Mapping[str, Any], digest: str, corruption: st
         seq=seq,
         at=at,
         kind=str(fields.get("event.kind", "?")),
-        run=_read_text(fields, "plan.id"),
+        run_id=_read_text(fields, "plan.id"),
         action=_read_text(fields, "event.action"),
         target=_read_text(fields, "target.name"),
         step=step if isinstance(step, int) else None,

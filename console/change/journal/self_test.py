@@ -22,7 +22,7 @@ def check_journal(state_dir: Path) -> str:
             TemporaryDirectory(prefix="journal-test-", dir=folder) as temporary,
             closing(Journal.open(Path(temporary), "test")) as journal,
         ):
-            journal.append_now("journal.tested")
+            journal.append_blocking("journal.tested")
             list(journal.read_records())
     except OSError as error:
         raise JournalError(

@@ -22,7 +22,7 @@ from console.change.journal.database import (
     find_tail_start,
     iter_rows,
     prepare_schema,
-    read_body,
+    read_first_or_last_body,
 )
 from console.change.journal.files import (
     RESERVED_SPACE_BYTES,
@@ -64,7 +64,7 @@ class Journal:
 
     def __init__(self, folder: Path, cluster: str, connection: sqlite3.Connection, read_only_reason: str) -> None:
         self.cluster = cluster
-        self.journal_id = str(read_body(connection, "ASC").get("journal_id", "")) or uuid.uuid4().hex
+        self.journal_id = str(read_first_or_last_body(connection, "ASC").get("journal_id", "")) or uuid.uuid4().hex
         self.read_only_reason = read_only_reason
         """Why the journal is read-only; empty if it is writable."""
         self._folder = folder
@@ -97,7 +97,7 @@ class Journal:
         except sqlite3.Error as error:
             raise make_read_error(path, error) from None
         if fstype:
-            journal.append_now("journal.network_fs_allowed", detail={"fstype": fstype})
+            journal.append_blocking("journal.network_fs_allowed", detail={"fstype": fstype})
         return journal
 
     @property
@@ -105,11 +105,13 @@ class Journal:
         return self._folder / JOURNAL_FILE
 
     async def append(self, kind: str, **fields: Any) -> Record:
-        """Commit one record, even if the caller is cancelled; fields as `append_now`. Raises JournalError."""
+        """Commit one record, even if the caller is cancelled; fields as `append_blocking`. Raises JournalError."""
         timed_out = threading.Event()
         loop = asyncio.get_running_loop()
         try:
-            future = loop.run_in_executor(self._executor, lambda: self.append_now(kind, timed_out=timed_out, **fields))
+            future = loop.run_in_executor(
+                self._executor, lambda: self.append_blocking(kind, timed_out=timed_out, **fields)
+            )
         except RuntimeError:
             raise JournalError(f"Journal {self.path} is closed") from None
         future.add_done_callback(lambda done: done.cancelled() or done.exception())  # the caller may be gone
@@ -120,7 +122,7 @@ class Journal:
         timed_out.set()
         raise JournalError(f"Cannot write to journal {self.path}: no success within {WRITE_TIMEOUT_S:g} s")
 
-    def append_now(
+    def append_blocking(
         self,
         kind: str,
         *,
@@ -193,11 +195,11 @@ class Journal:
 
     def read_run(self, run: str) -> list[Record]:
         """The records of a run; only for a finished one the whole journal is searched. Raises JournalError."""
-        records = [record for record in self.read_open_records() if record.run == run]
+        records = [record for record in self.read_open_records() if record.run_id == run]
         with self._explain_read_errors():
             return records or find_run_records(self.path, run)
 
-    def list_unfinished(self) -> list[RecordedRun]:
+    def list_unfinished_runs(self) -> list[RecordedRun]:
         """Interrupted and running runs. Raises JournalError."""
         return list_unfinished_runs(self.read_open_records())
 
@@ -223,7 +225,7 @@ class Journal:
             connection.execute("BEGIN IMMEDIATE")
             try:
                 # Another console may have created the journal in the meantime: its id is used.
-                first, head = read_body(connection, "ASC"), read_body(connection, "DESC")
+                first, head = read_first_or_last_body(connection, "ASC"), read_first_or_last_body(connection, "DESC")
                 self.journal_id = str(first.get("journal_id", "")) or self.journal_id
                 now = datetime.now(UTC)
                 if step := _detect_clock_step(head, now):
@@ -269,7 +271,7 @@ class Journal:
 
     @contextmanager
     def _lock_writes(self) -> Iterator[None]:
-        """One record at a time: at exit, `append_now` and a pending `append` can overlap."""
+        """One record at a time: at exit, `append_blocking` and a pending `append` can overlap."""
         if not self._write_lock.acquire(timeout=WRITE_TIMEOUT_S):
             raise TimeoutError(f"another write has not finished within {WRITE_TIMEOUT_S:g} s")
         try:

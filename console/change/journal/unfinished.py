@@ -10,7 +10,7 @@ from itertools import islice
 from msgspec import field
 
 from console.change.journal.body import is_truncated
-from console.change.journal.process import is_alive
+from console.change.journal.process import is_writer_alive
 from console.change.journal.record import Record
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot.activity import Effect
@@ -18,14 +18,14 @@ from console.cluster.snapshot.activity import Effect
 RUN_END_RECORD_KINDS = ("plan.finished", "plan.abandoned")
 RUN_BEGIN_RECORD_KINDS = ("plan.confirmed", "plan.resumed", "plan.undoing")
 STEP_INTENT_RECORD_KINDS = ("step.intent", "step.undo")
-RUNNER_RECORD_KINDS = (*RUN_BEGIN_RECORD_KINDS, *STEP_INTENT_RECORD_KINDS)
+PROCESS_OWNER_RECORD_KINDS = (*RUN_BEGIN_RECORD_KINDS, *STEP_INTENT_RECORD_KINDS)
 """Records that only the process of the run writes; after a resume this is another process."""
 
 
 class RecordedRun(Immutable, kw_only=True):
     """One run, interrupted or not."""
 
-    run: str
+    run_id: str = field(name="run")
     cluster: str
     action: str
     effect: Effect = Effect.OTHER
@@ -35,13 +35,13 @@ class RecordedRun(Immutable, kw_only=True):
     plan_hash: str
     started_at: datetime = field(name="began")
     step_count: int = field(name="steps")
-    verified_steps: int = field(name="proved")
+    verified_step_count: int = field(name="proved")
     last_step_description: str = field(name="intent")
     """Description of the last started step; empty if none started."""
     command: str
-    step: int
+    last_started_step: int = field(name="step")
     """Number of the last started step; 0 if none started."""
-    started_steps: int = field(name="begun")
+    highest_started_step: int = field(name="begun")
     """Highest number of a started step; 0 if none started."""
     last_step_record_kind: str = field(name="intent_kind")
     """Kind of the last intent: step.intent or step.undo; empty if there is none."""
@@ -64,9 +64,9 @@ class RecordedRun(Immutable, kw_only=True):
     def summary(self) -> str:
         ago_s = (datetime.now(UTC) - self.started_at).total_seconds()
         ago = f"{ago_s / 60:.0f} min ago" if ago_s >= 90 else f"{ago_s:.0f} s ago"
-        progress = f"after step {self.verified_steps} of {self.step_count}"
-        when = progress if self.verified_steps else "before its first step was completed"
-        prefix = f"run {self.run}: {self.action} {self.target} by {self.user}, started {ago}"
+        progress = f"after step {self.verified_step_count} of {self.step_count}"
+        when = progress if self.verified_step_count else "before its first step was completed"
+        prefix = f"run {self.run_id}: {self.action} {self.target} by {self.user}, started {ago}"
         if self.running:
             return f"{prefix}, running in another console"
         if self.outcome == "partial":
@@ -95,17 +95,17 @@ def _is_unfinished(run: RecordedRun, later_runs: Iterable[RecordedRun]) -> bool:
 
 def find_run(records: Iterable[Record], run: str) -> RecordedRun | None:
     """The run with this id, whatever its outcome."""
-    return next((state for state in _list_runs(records) if state.run == run), None)
+    return next((state for state in _list_runs(records) if state.run_id == run), None)
 
 
-def list_completed_runs(records: Iterable[Record]) -> set[str]:
+def find_completed_run_ids(records: Iterable[Record]) -> set[str]:
     """The ids of all runs that have completed their plan."""
-    return {run.run for run in _list_runs(records) if run.outcome == "done"}
+    return {run.run_id for run in _list_runs(records) if run.outcome == "done"}
 
 
 def find_confirmed_plan(records: Iterable[Record], run: str) -> object:
     """The stored plan of a run; None if the journal does not have all of it."""
-    intact = [record for record in records if record.run == run and not record.corruption_reason]
+    intact = [record for record in records if record.run_id == run and not record.corruption_reason]
     # Each takeover plans the run again.
     takeovers = [record for record in intact if record.kind == "plan.taken_over"]
     sources = takeovers[-1:] or [record for record in intact if record.kind == "plan.confirmed"]
@@ -124,20 +124,22 @@ def _supersedes(later: RecordedRun, run: RecordedRun) -> bool:
 def _list_runs(records: Iterable[Record]) -> list[RecordedRun]:
     runs: dict[str, list[Record]] = {}
     for record in records:
-        if record.run and not record.corruption_reason:
-            runs.setdefault(record.run, []).append(record)
-    return [_summarize_run(group) for group in runs.values() if any(r.kind in RUNNER_RECORD_KINDS for r in group)]
+        if record.run_id and not record.corruption_reason:
+            runs.setdefault(record.run_id, []).append(record)
+    return [
+        _summarize_run(group) for group in runs.values() if any(r.kind in PROCESS_OWNER_RECORD_KINDS for r in group)
+    ]
 
 
 def _summarize_run(records: list[Record]) -> RecordedRun:
-    owned = [record for record in records if record.kind in RUNNER_RECORD_KINDS]
+    owned = [record for record in records if record.kind in PROCESS_OWNER_RECORD_KINDS]
     first = owned[0]
     intents = [record for record in owned if record.kind in STEP_INTENT_RECORD_KINDS]
     intent = intents[-1] if intents else None
     steps = first.detail.get("steps")
     end = next((r for r in reversed(records) if r.kind in RUN_END_RECORD_KINDS and r.seq > owned[-1].seq), None)
     return RecordedRun(
-        run=first.run or "",
+        run_id=first.run_id or "",
         cluster=str(first.body.get("cluster", "")),
         action=first.action or "",
         effect=first.effect,
@@ -147,15 +149,15 @@ def _summarize_run(records: list[Record]) -> RecordedRun:
         plan_hash=first.plan_hash or "",
         started_at=first.at,
         step_count=steps if isinstance(steps, int) else 0,
-        verified_steps=len({r.step for r in records if r.kind == "step.verified" and r.outcome == "success"}),
+        verified_step_count=len({r.step for r in records if r.kind == "step.verified" and r.outcome == "success"}),
         last_step_description=str(intent.detail.get("does", "")) if intent else "",
         command=str(intent.detail.get("command", "")) if intent else "",
-        step=intent.step or 0 if intent else 0,
-        started_steps=max((record.step or 0 for record in intents), default=0),
+        last_started_step=intent.step or 0 if intent else 0,
+        highest_started_step=max((record.step or 0 for record in intents), default=0),
         last_step_record_kind=intent.kind if intent else "",
         has_operation_result=intent is not None
         and any(r.kind == "step.result" and r.seq > intent.seq for r in records),
-        running=end is None and is_alive(owned[-1].body),
+        running=end is None and is_writer_alive(owned[-1].body),
         outcome="" if end is None else "abandoned" if end.kind == "plan.abandoned" else end.outcome or "done",
         end_message=str(end.detail.get("says", "")) if end else "",
         has_sent_changes=any(record.detail.get("command") for record in intents),

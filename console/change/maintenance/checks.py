@@ -5,8 +5,8 @@ from collections.abc import Iterable
 from msgspec.structs import replace
 
 from console.change.members import configuration as members
-from console.change.model.plan import Check, PlanError, describe_refusals
-from console.change.model.proof import ProofResult, report_no_data
+from console.change.model.plan import Check, PlanError, describe_blocking_checks
+from console.change.model.proof import ProofResult, make_no_data_result
 from console.cluster.analysis.candidates import list_up_to_date_members
 from console.cluster.analysis.whatif import Impact, SafetyGrade, assess_impact
 from console.cluster.snapshot import Member, MemberState, Snapshot
@@ -33,7 +33,7 @@ def find_data_member(snapshot: Snapshot, name: str) -> Member:
 def check_inspection(inspection: Inspection, found: str) -> Check:
     """Its facts were read, and may be changed."""
     name, problem = f"{inspection.request.topic} of {inspection.request.member}", inspection.problem
-    return Check(name=name, ok=not problem, value=problem or found, limit="accessible")
+    return Check(name=name, ok=not problem, actual_value=problem or found, expected_value="accessible")
 
 
 def list_other_data_copies(snapshot: Snapshot, name: str) -> list[Member]:
@@ -52,8 +52,8 @@ def check_other_data_copies(snapshot: Snapshot, name: str) -> Check:
     return Check(
         name="other voting members with current data",
         ok=0 < majority <= len(copies),
-        value=join_names(copies) if copies else f"none: {name} may have the only current copy",
-        limit=f"at least {majority}, a majority",
+        actual_value=join_names(copies) if copies else f"none: {name} may have the only current copy",
+        expected_value=f"at least {majority}, a majority",
         fix="start, repair or add other members first",
     )
 
@@ -70,12 +70,12 @@ def assess_online_change(snapshot: Snapshot, loss: str = "", after: Snapshot | N
 def checks_to_proof_result(checks: Iterable[Check], description: str) -> ProofResult:
     """The result of a precondition that repeats checks of the plan."""
     failed = [check for check in checks if not check.ok and not check.is_warning_only]
-    return ProofResult(not failed, describe_refusals(failed) or description)
+    return ProofResult(not failed, describe_blocking_checks(failed) or description)
 
 
-def report_failed_inspection(inspection: Inspection) -> ProofResult:
+def make_failed_inspection_result(inspection: Inspection) -> ProofResult:
     """The result of a proof whose inspection has failed or is too old."""
     subject = f"the {inspection.request.topic} of {inspection.request.member}"
     if inspection.problem and inspection.age_s is not None:
         return ProofResult(False, f"cannot read {subject}: {inspection.problem}", is_data_missing=True)
-    return report_no_data(f"on {subject}")
+    return make_no_data_result(f"on {subject}")

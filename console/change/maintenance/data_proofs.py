@@ -9,7 +9,7 @@ from console.change.maintenance.checks import (
     check_other_data_copies,
     checks_to_proof_result,
     list_other_data_copies,
-    report_failed_inspection,
+    make_failed_inspection_result,
 )
 from console.change.members import configuration as members
 from console.change.members.candidate import check_oplog_covers_sync
@@ -17,7 +17,7 @@ from console.change.members.stop_checks import check_data_safety
 from console.change.model.plan import Check
 from console.change.model.proof import Proof, ProofResult, is_outdated
 from console.change.nodes.proofs import HasServiceState, MemberCaughtUp
-from console.cluster.analysis.absence import is_lost
+from console.cluster.analysis.absence import is_unreachable_by_all
 from console.cluster.analysis.simulation import simulate_member_down
 from console.cluster.base.immutable import Immutable
 from console.cluster.diagnoses.progress import describe_sync_progress, is_syncing
@@ -38,10 +38,16 @@ def check_data_is_redundant(snapshot: Snapshot, name: str) -> Iterator[Check]:
         after = simulate_member_down(snapshot, name)
         if after.replica_set.term != snapshot.replica_set.term or not check_other_data_copies(after, name).ok:
             value, limit = f"the Primary needs {name} to reach a majority", "no broken links"
-            yield Check(name="network between the members", ok=False, value=value, limit=limit)
+            yield Check(name="network between the members", ok=False, actual_value=value, expected_value=limit)
     yield members.check_primary(snapshot.replica_set)
     if is_primary:
-        yield Check(name=f"role of {name}", ok=False, value="Primary", limit="not Primary", fix="run `step-down` first")
+        yield Check(
+            name=f"role of {name}",
+            ok=False,
+            actual_value="Primary",
+            expected_value="not Primary",
+            fix="run `step-down` first",
+        )
     yield from check_data_safety(snapshot, name)
     if sources := list_other_data_copies(snapshot, name):
         yield replace(
@@ -62,16 +68,16 @@ class DataIsRedundant(Immutable, Proof, tag="DataDispensable"):
         return f"{self.member} {state}, and a majority of other members has current data"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        member = snapshot.member(self.member)
+        member = snapshot.find_member(self.member)
         if member is None or not member.configured:
             return ProofResult(False, f"{self.member} is not in the configuration")
-        if self.must_be_stopped and member.may_vote and not is_lost(member):
+        if self.must_be_stopped and member.may_vote and not is_unreachable_by_all(member):
             fix = "check `ssh` and `service` of its node"
             return ProofResult(False, f"{self.member} may still run, although its service was stopped: {fix}")
         return checks_to_proof_result(check_data_is_redundant(snapshot, self.member), self.description)
 
 
-class HasOldData(Immutable, Proof, tag="HasOldData"):
+class HasOldDataState(Immutable, Proof, tag="HasOldData"):
     """The old data in a directory is in this state."""
 
     member: str
@@ -81,7 +87,7 @@ class HasOldData(Immutable, Proof, tag="HasOldData"):
     """Also, the service runs. That alone would not show that it has started without its old data."""
 
     @property
-    def inspection(self) -> InspectionRequest:
+    def inspection_request(self) -> InspectionRequest:
         return InspectionRequest(InspectionTopic.DATA, self.member, self.directory.path)
 
     @property
@@ -91,15 +97,18 @@ class HasOldData(Immutable, Proof, tag="HasOldData"):
         return self._describe(self.state)
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        inspection = snapshot.get_inspection(self.inspection)
-        if inspection.data is None or is_outdated(inspection.age_s, since_s):
-            return report_failed_inspection(inspection)
-        if inspection.data.directory != self.directory:
+        inspection = snapshot.get_inspection(self.inspection_request)
+        if inspection.data_directory is None or is_outdated(inspection.age_s, since_s):
+            return make_failed_inspection_result(inspection)
+        if inspection.data_directory.directory != self.directory:
             problem = f"{self.directory.path} of {self.member} is on another host or file system than in the plan"
-            return ProofResult(False, problem, is_data_missing=True, is_final=True)
-        if self.must_be_running and inspection.data.old_data is self.state:
+            return ProofResult(False, problem, is_data_missing=True, is_permanent_failure=True)
+        if self.must_be_running and inspection.data_directory.old_data_state is self.state:
             return HasServiceState(self.member, ServiceState.RUNNING).evaluate(snapshot, since_s)
-        return ProofResult(inspection.data.old_data is self.state, self._describe(inspection.data.old_data))
+        return ProofResult(
+            inspection.data_directory.old_data_state is self.state,
+            self._describe(inspection.data_directory.old_data_state),
+        )
 
     def _describe(self, state: OldDataState) -> str:
         content = "no data that was moved aside" if state is OldDataState.NONE else f"its old data {state}"
@@ -116,7 +125,7 @@ class MemberResynced(Immutable, Proof, tag="MemberResynced"):
         return MemberCaughtUp(self.member).description
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        member = snapshot.member(self.member)
+        member = snapshot.find_member(self.member)
         if member and is_syncing(member):
             progress = describe_sync_progress(member.progress) or "it reports no amount yet"
             return ProofResult(False, f"{self.member} is copying all data: {progress}")

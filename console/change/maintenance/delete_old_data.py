@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 from msgspec.structs import replace
 
 from console.change.maintenance import checks
-from console.change.maintenance.data_proofs import HasOldData
+from console.change.maintenance.data_proofs import HasOldDataState
 from console.change.maintenance.operations import DeleteOldData
 from console.change.members import configuration as members
 from console.change.model.action import Action, ParameterValue
@@ -25,14 +25,14 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     """One step, which always needs a typed confirmation; none if there is no old data."""
     member = checks.find_data_member(snapshot, target)
     inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.DATA, target))
-    data, title = inspection.data, f"Delete the old data of {target}"
+    data, title = inspection.data_directory, f"Delete the old data of {target}"
     access = checks.check_inspection(inspection, data.directory.path if data else "")
-    if data is None or data.old_data is OldDataState.NONE:
+    if data is None or data.old_data_state is OldDataState.NONE:
         return Plan(title=title, checks=(access,), impact=checks.assess_online_change(snapshot))
     step = Step(
         description=f"delete {data.old_data_path} on {target}",
         op=DeleteOldData(target, data.directory, data.moved_at_s),
-        proof=HasOldData(target, data.directory, OldDataState.NONE),
+        proof=HasOldDataState(target, data.directory, OldDataState.NONE),
         undo_note="deleted files cannot be restored",
         timeout_s=DELETE_TIMEOUT_S,
     )
@@ -41,16 +41,16 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         checks=(access, *_check_deletion(snapshot, member, data)),
         steps=(step,),
         impact=checks.assess_online_change(snapshot, f"{format_bytes(data.old_data_bytes)} are deleted permanently"),
-        fingerprint=((f"{target} old data", f"{data.old_data} {data.moved_at_s}"),),
+        state_fingerprint=((f"{target} old data", f"{data.old_data_state} {data.moved_at_s}"),),
     )
 
 
 def _check_deletion(snapshot: Snapshot, member: Member, data: DataDirectoryInfo) -> Iterator[Check]:
     yield Check(
         name=f"old data of {member.name}",
-        ok=data.old_data is not OldDataState.PARTLY_MOVED,
-        value=f"{data.old_data} at {format_time(datetime.fromtimestamp(data.moved_at_s, UTC), 'minutes')}",
-        limit="completely moved aside",
+        ok=data.old_data_state is not OldDataState.PARTLY_MOVED,
+        actual_value=f"{data.old_data_state} at {format_time(datetime.fromtimestamp(data.moved_at_s, UTC), 'minutes')}",
+        expected_value="completely moved aside",
         fix="resume or roll back the interrupted resync",
     )
     yield checks.check_other_data_copies(snapshot, member.name)

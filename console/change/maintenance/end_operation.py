@@ -3,6 +3,7 @@
 import re
 from collections.abc import Mapping
 
+from msgspec import field
 from msgspec.structs import replace
 
 from console.change.maintenance import checks
@@ -10,7 +11,7 @@ from console.change.maintenance.operations import EndOperation
 from console.change.model.action import Action, Parameter, ParameterValue
 from console.change.model.plan import Check, Plan, PlanError, Step
 from console.change.model.proof import Proof, ProofResult, is_outdated
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -27,22 +28,22 @@ class OperationEnded(Immutable, Proof, tag="OperationEnded"):
     """The member no longer lists the operation; its answer to the command proves nothing."""
 
     member: str
-    operation: str
+    operation_id: str = field(name="operation")
 
     @property
     def description(self) -> str:
-        return f"operation {self.operation} no longer runs on {self.member}"
+        return f"operation {self.operation_id} no longer runs on {self.member}"
 
     @property
-    def inspection(self) -> InspectionRequest:
-        return InspectionRequest(InspectionTopic.OPERATION, self.member, operation=self.operation)
+    def inspection_request(self) -> InspectionRequest:
+        return InspectionRequest(InspectionTopic.OPERATION, self.member, operation=self.operation_id)
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        inspection = snapshot.get_inspection(self.inspection)
+        inspection = snapshot.get_inspection(self.inspection_request)
         if inspection.problem or is_outdated(inspection.age_s, since_s):
-            return checks.report_failed_inspection(inspection)
+            return checks.make_failed_inspection_result(inspection)
         if inspection.operation:  # not `unchanged`: it may be marked, and end later
-            return ProofResult(False, f"operation {self.operation} still runs on {self.member}")
+            return ProofResult(False, f"operation {self.operation_id} still runs on {self.member}")
         return ProofResult(True, self.description)
 
 
@@ -53,7 +54,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         expected = f"expected an ID such as 4711-1a2b3c4d, as `watchkeeper operations {target}` lists it"
         raise PlanError(f"{expected}, got '{operation_id}'" if operation_id else expected, parameter="id")
     proof = OperationEnded(target, operation_id)
-    inspection, impact = snapshot.get_inspection(proof.inspection), checks.assess_online_change(snapshot)
+    inspection, impact = snapshot.get_inspection(proof.inspection_request), checks.assess_online_change(snapshot)
     operation, title = inspection.operation, f"End operation {operation_id} on {target}"
     if inspection.problem:
         return Plan(title=title, checks=(checks.check_inspection(inspection, ""),), impact=impact)
@@ -67,14 +68,15 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         timeout_s=END_TIMEOUT_S,
     )
     read_impact = replace(impact, summary="it only reads: no data changes")
-    subject = f"the {operation.command} on {operation.collection}, running for {format_time_span(operation.duration_s)}"
+    duration = format_rounded_duration(operation.duration_s)
+    subject = f"the {operation.command} on {operation.collection}, running for {duration}"
     client = " ".join(filter(None, (operation.application, operation.client)))
     return Plan(
         title=title,
         checks=(_check_operation(operation),),
         steps=(step,),
         impact=checks.assess_online_change(snapshot, PARTIAL_WRITE_WARNING) if operation.may_write else read_impact,
-        fingerprint=((f"{target} operation", "write" if operation.may_write else "read"),),
+        state_fingerprint=((f"{target} operation", "write" if operation.may_write else "read"),),
         notes=(f"Ends {subject}. Its client ({client}) gets an error, and may try again.",),
     )
 
@@ -86,7 +88,7 @@ def _check_operation(operation: RunningOperation | None) -> Check:
         else "not found: it has ended, or the member was restarted"
     )
     is_allowed = operation is not None and not operation.protection_reason
-    return Check(name="operation", ok=is_allowed, value=found, limit="a running operation of a client")
+    return Check(name="operation", ok=is_allowed, actual_value=found, expected_value="a running operation of a client")
 
 
 def _add_id(request: InspectionRequest, parameters: Mapping[str, ParameterValue]) -> InspectionRequest | None:
@@ -103,7 +105,7 @@ ACTION = Action(
     find_reversal=None,
     capabilities=(EndsOperations,),
     inspection_topic=InspectionTopic.OPERATION,
-    narrow_request=_add_id,
+    add_inspection_parameters=_add_id,
     parameters=(Parameter(name="id", value_type=str, default="", description="Its ID in the list of operations"),),
     list_targets=checks.list_data_members,
     is_destructive=True,

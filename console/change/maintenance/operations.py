@@ -3,7 +3,7 @@
 from msgspec import field
 from msgspec.structs import replace
 
-from console.change.model.operation import Inspected, Operation
+from console.change.model.operation import InspectionOnlyMixin, Operation
 from console.cluster.analysis.simulation import simulate_node_started, simulate_node_stopped
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
@@ -44,7 +44,7 @@ class MoveData(Immutable, Operation, tag="MoveData"):
         return simulate_node_started(simulate_node_stopped(emptied, self.member), self.member)
 
 
-class DeleteOldData(Immutable, Inspected, Operation, tag="DeleteOldData"):
+class DeleteOldData(Immutable, InspectionOnlyMixin, Operation, tag="DeleteOldData"):
     """Delete the files that a resync has moved aside."""
 
     causes_election = False
@@ -59,7 +59,7 @@ class DeleteOldData(Immutable, Inspected, Operation, tag="DeleteOldData"):
         return plugins.require_capability(MovesData).delete_old_data_command(self.member, self.directory)
 
 
-class ResizeOplog(Immutable, Inspected, Operation, tag="ResizeOplog"):
+class ResizeOplog(Immutable, InspectionOnlyMixin, Operation, tag="ResizeOplog"):
     """Set the size and the minimum retention of a running member's oplog; None: unchanged."""
 
     causes_election = False
@@ -76,7 +76,7 @@ class ResizeOplog(Immutable, Inspected, Operation, tag="ResizeOplog"):
         )
 
 
-class SaveOplogRetention(Immutable, Inspected, Operation, tag="StoreRetention"):
+class SaveOplogRetention(Immutable, InspectionOnlyMixin, Operation, tag="StoreRetention"):
     """Write the minimum retention to a member's configuration file; None removes it."""
 
     causes_election = False
@@ -85,10 +85,10 @@ class SaveOplogRetention(Immutable, Inspected, Operation, tag="StoreRetention"):
     hours: float | None
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.require_capability(ResizesOplog).store_retention(self.member, self.path, self.hours)
+        await plugins.require_capability(ResizesOplog).save_oplog_retention(self.member, self.path, self.hours)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require_capability(ResizesOplog).store_retention_command(self.member, self.path, self.hours)
+        return plugins.require_capability(ResizesOplog).save_oplog_retention_command(self.member, self.path, self.hours)
 
 
 class SetCompatibilityVersion(Immutable, Operation, tag="SetCompatibility"):
@@ -98,17 +98,19 @@ class SetCompatibilityVersion(Immutable, Operation, tag="SetCompatibility"):
     release_series: str = field(name="series")
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.require_capability(SetsCompatibilityVersion).set_compatibility(self.release_series)
+        await plugins.require_capability(SetsCompatibilityVersion).set_compatibility_version(self.release_series)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require_capability(SetsCompatibilityVersion).set_compatibility_command(self.release_series)
+        return plugins.require_capability(SetsCompatibilityVersion).set_compatibility_version_command(
+            self.release_series
+        )
 
     def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         members = tuple(replace(member, compatibility=self.release_series) for member in snapshot.replica_set.members)
         return replace(snapshot, replica_set=replace(snapshot.replica_set, members=members))
 
 
-class RotateCertificates(Immutable, Inspected, Operation, tag="RotateCertificates"):
+class RotateCertificates(Immutable, InspectionOnlyMixin, Operation, tag="RotateCertificates"):
     """Let a member load its certificate file, if that still has the certificate that was checked."""
 
     causes_election = False
@@ -122,29 +124,29 @@ class RotateCertificates(Immutable, Inspected, Operation, tag="RotateCertificate
         return plugins.require_capability(RotatesCertificates).rotate_certificates_command(self.member)
 
 
-class EndOperation(Immutable, Inspected, Operation, tag="EndOperation"):
+class EndOperation(Immutable, InspectionOnlyMixin, Operation, tag="EndOperation"):
     """End the operation of a client that has this ID."""
 
     causes_election = False
     member: str
-    operation: str
+    operation_id: str = field(name="operation")
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.require_capability(EndsOperations).end_operation(self.member, self.operation)
+        await plugins.require_capability(EndsOperations).end_operation(self.member, self.operation_id)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require_capability(EndsOperations).end_operation_command(self.member, self.operation)
+        return plugins.require_capability(EndsOperations).end_operation_command(self.member, self.operation_id)
 
 
-class ReleaseBackupLock(Immutable, Inspected, Operation, tag="ReleaseBackupLock"):
+class ReleaseBackupLock(Immutable, InspectionOnlyMixin, Operation, tag="ReleaseBackupLock"):
     """Release the backup lock that has this ID."""
 
     causes_election = False
     member: str
-    lock: str
+    lock_id: str = field(name="lock")
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.require_capability(ReleasesBackupLocks).release_backup_lock(self.member, self.lock)
+        await plugins.require_capability(ReleasesBackupLocks).release_backup_lock(self.member, self.lock_id)
 
     def format_command(self, plugins: PluginInstances) -> str:
         return plugins.require_capability(ReleasesBackupLocks).release_backup_lock_command(self.member)

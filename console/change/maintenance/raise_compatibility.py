@@ -17,7 +17,7 @@ from console.change.members import configuration as members
 from console.change.members.configuration_proofs import was_seen_within
 from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import Check, Plan, Step
-from console.change.model.proof import Proof, ProofResult, report_no_data
+from console.change.model.proof import Proof, ProofResult, make_no_data_result
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -28,7 +28,7 @@ from console.ports.protocols import SetsCompatibilityVersion
 STEP_TIMEOUT_S = 300.0
 
 
-class AllMembersHaveRelease(Immutable, Proof, tag="MembersRunSeries"):
+class AllMembersRunVersion(Immutable, Proof, tag="MembersRunSeries"):
     """Every member runs this series; MongoDB would accept the command anyway, and cut off the others."""
 
     release_series: str = field(name="series")
@@ -54,11 +54,11 @@ class HasCompatibilityVersion(Immutable, Proof, tag="HasCompatibility"):
         copies = [member for member in list_configured_members(snapshot) if member.data_bearing and not member.delay_s]
         for member in copies:
             if not was_seen_within(member, since_s) or not member.compatibility:
-                return report_no_data(f"from {member.name}")
+                return make_no_data_result(f"from {member.name}")
             if member.compatibility != self.release_series:
                 return ProofResult(False, f"{member.name} reports compatibility version {member.compatibility}")
         if not copies:
-            return report_no_data("from any member")
+            return make_no_data_result("from any member")
         return ProofResult(True, f"compatibility version {self.release_series} on {join_names(m.name for m in copies)}")
 
 
@@ -73,14 +73,14 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         target=name,
         checks=(members.check_primary(snapshot.replica_set, name), *_check_members(snapshot, series)),
         impact=assess_online_change(snapshot),
-        fingerprint=(("compatibility", current), *((f"{m.name} version", m.version) for m in configured)),
+        state_fingerprint=(("compatibility", current), *((f"{m.name} version", m.version) for m in configured)),
     )
     if current == series or not series:
         return plan
     problem = snapshot.get_inspection(InspectionRequest(InspectionTopic.COMPATIBILITY, "")).problem
     step = Step(
         description=f"set the feature compatibility version to {series}",
-        precondition=AllMembersHaveRelease(series),
+        precondition=AllMembersRunVersion(series),
         op=SetCompatibilityVersion(series),
         proof=HasCompatibilityVersion(series),
         undo_note="none; to return to the previous series, restore a backup",
@@ -91,8 +91,13 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         plan,
         checks=(
             *plan.checks,
-            Check(name="compatibility version", ok=is_lower, value=current or "unknown", limit=f"below {series}"),
-            Check(name="permission to change it", ok=not problem, value=problem or "yes", limit="yes"),
+            Check(
+                name="compatibility version",
+                ok=is_lower,
+                actual_value=current or "unknown",
+                expected_value=f"below {series}",
+            ),
+            Check(name="permission to change it", ok=not problem, actual_value=problem or "yes", expected_value="yes"),
         ),
         steps=(step,),
         impact=assess_online_change(snapshot, f"versions before {series} will no longer start on this data"),

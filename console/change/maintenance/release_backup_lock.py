@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 
+from msgspec import field
 from msgspec.structs import replace
 
 from console.change.maintenance import checks
@@ -21,33 +22,33 @@ class BackupLockReleased(Immutable, Proof, tag="BackupLockReleased"):
     """The member no longer has this lock."""
 
     member: str
-    lock: str
+    lock_id: str = field(name="lock")
 
     @property
     def description(self) -> str:
         return f"the backup lock of {self.member} is released"
 
     @property
-    def inspection(self) -> InspectionRequest:
+    def inspection_request(self) -> InspectionRequest:
         return InspectionRequest(InspectionTopic.BACKUP_LOCK, self.member)
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        inspection = snapshot.get_inspection(self.inspection)
+        inspection = snapshot.get_inspection(self.inspection_request)
         if inspection.problem or is_outdated(inspection.age_s, since_s):
-            return checks.report_failed_inspection(inspection)
-        if inspection.backup_lock == self.lock:
+            return checks.make_failed_inspection_result(inspection)
+        if inspection.backup_lock_id == self.lock_id:
             return ProofResult(False, f"{self.member} is still locked")
-        return ProofResult(True, self.description + ("; a newer lock stays" if inspection.backup_lock else ""))
+        return ProofResult(True, self.description + ("; a newer lock stays" if inspection.backup_lock_id else ""))
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """One step, which always needs a typed confirmation; none without a lock."""
     member, title = checks.find_data_member(snapshot, target), f"Release the backup lock of {target}"
     inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.BACKUP_LOCK, target))
-    lock = inspection.backup_lock
-    check = replace(checks.check_inspection(inspection, "held" if lock else "none"), limit="can be released")
+    lock = inspection.backup_lock_id
+    check = replace(checks.check_inspection(inspection, "held" if lock else "none"), expected_value="can be released")
     if check.ok and member.backup_lock and not lock:
-        check = replace(check, ok=False, value="it has just changed", fix="try again")
+        check = replace(check, ok=False, actual_value="it has just changed", fix="try again")
     if not lock:
         return Plan(title=title, checks=(check,), impact=checks.assess_online_change(snapshot))
     step = Step(
@@ -67,7 +68,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         checks=(check,),
         steps=(step,),
         impact=checks.assess_online_change(snapshot, loss, step.op.predict_snapshot(snapshot)),
-        fingerprint=((f"{target} backup lock", lock),),
+        state_fingerprint=((f"{target} backup lock", lock),),
         notes=tuple(notes),
     )
 

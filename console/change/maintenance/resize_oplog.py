@@ -8,12 +8,12 @@ from msgspec import field
 from console.change.maintenance import checks
 from console.change.maintenance.operations import ResizeOplog, SaveOplogRetention
 from console.change.members import configuration as members
-from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, ParameterValue, Reversal
+from console.change.model.action import Action, CurrentValue, CurrentValues, Parameter, ParameterValue, Reversal
 from console.change.model.plan import Check, Plan, PlanError, Step
 from console.change.model.proof import Proof, ProofResult, is_outdated
 from console.cluster.analysis.oplog import MIN_WINDOW_S, WINDOW_SAFETY_FACTOR
 from console.cluster.base.bytesize import ByteSize, format_bytes
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -51,7 +51,7 @@ class HasOplogLimits(Immutable, Proof, tag="HasOplogLimits"):
     retention_hours: float | None = field(name="hours")
 
     @property
-    def inspection(self) -> InspectionRequest:
+    def inspection_request(self) -> InspectionRequest:
         return InspectionRequest(InspectionTopic.OPLOG, self.member)
 
     @property
@@ -59,9 +59,9 @@ class HasOplogLimits(Immutable, Proof, tag="HasOplogLimits"):
         return f"{self.member} reports an oplog with {_format_limits(self.size_bytes, self.retention_hours)}"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        inspection = snapshot.get_inspection(self.inspection)
+        inspection = snapshot.get_inspection(self.inspection_request)
         if (oplog := inspection.oplog) is None or is_outdated(inspection.age_s, since_s):
-            return checks.report_failed_inspection(inspection)
+            return checks.make_failed_inspection_result(inspection)
         holds = self.size_bytes in (None, _round_up(oplog.size_bytes)) and self.retention_hours in (
             None,
             oplog.retention_hours,
@@ -76,7 +76,7 @@ class HasStoredRetention(Immutable, Proof, tag="HasStoredRetention"):
     hours: float | None
 
     @property
-    def inspection(self) -> InspectionRequest:
+    def inspection_request(self) -> InspectionRequest:
         return InspectionRequest(InspectionTopic.OPLOG, self.member)
 
     @property
@@ -84,9 +84,9 @@ class HasStoredRetention(Immutable, Proof, tag="HasStoredRetention"):
         return f"the configuration file of {self.member} has {_format_limits(None, self.hours or 0.0)}"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        inspection = snapshot.get_inspection(self.inspection)
+        inspection = snapshot.get_inspection(self.inspection_request)
         if (oplog := inspection.oplog) is None or is_outdated(inspection.age_s, since_s):
-            return checks.report_failed_inspection(inspection)
+            return checks.make_failed_inspection_result(inspection)
         if oplog.config_problem:
             return ProofResult(False, oplog.config_problem, is_data_missing=True)
         found = HasStoredRetention(self.member, oplog.configured_retention_hours)
@@ -123,7 +123,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         impact=checks.assess_online_change(
             snapshot, "the oldest entries may be deleted permanently" if shrinks else ""
         ),
-        fingerprint=((f"{target} oplog", f"{oplog.size_bytes} bytes, {oplog.retention_hours:g} h"),),
+        state_fingerprint=((f"{target} oplog", f"{oplog.size_bytes} bytes, {oplog.retention_hours:g} h"),),
         notes=("Each member has its own oplog: repeat this for the others.",),
     )
 
@@ -147,8 +147,8 @@ def _check_config(name: str, oplog: OplogInfo, required: bool) -> Check:
     return Check(
         name=f"configuration file of {name}",
         ok=not oplog.config_problem,
-        value=oplog.config_problem or oplog.config_path,
-        limit="writable, as a restart would forget the hours",
+        actual_value=oplog.config_problem or oplog.config_path,
+        expected_value="writable, as a restart would forget the hours",
         is_warning_only=not required,
     )
 
@@ -159,7 +159,9 @@ def _check_disk(member: Member, oplog: OplogInfo, size_bytes: int, hours: float)
         return
     name, rate = f"free disk space of {member.name}", _estimate_bytes_per_s(member, oplog)
     if member.disk_bytes is None or member.disk_used_bytes is None or rate is None:
-        yield Check(name=name, ok=False, value="the disk or the rate of writes is not measured", limit="known")
+        yield Check(
+            name=name, ok=False, actual_value="the disk or the rate of writes is not measured", expected_value="known"
+        )
         return
     growth_bytes = max(0, max(size_bytes, int(rate * hours * 3600)) - oplog.used_bytes)
     free_bytes, reserve_bytes = (
@@ -169,8 +171,9 @@ def _check_disk(member: Member, oplog: OplogInfo, size_bytes: int, hours: float)
     yield Check(
         name=name,
         ok=free_bytes >= growth_bytes + reserve_bytes,
-        value=format_bytes(free_bytes),
-        limit=f"{format_bytes(growth_bytes)} more for the oplog, and a reserve of {format_bytes(reserve_bytes)}",
+        actual_value=format_bytes(free_bytes),
+        expected_value=f"{format_bytes(growth_bytes)} more for the oplog, "
+        f"and a reserve of {format_bytes(reserve_bytes)}",
         fix="choose less, or enlarge the disk first",
     )
 
@@ -181,12 +184,17 @@ def _check_shrinking(
     """No member may lose the entries that it has yet to copy."""
     copies = [other for other in snapshot.replica_set.members if other.configured and other.data_bearing]
     absent = [m.name for m in copies if m.lag_s is None or not members.check_member_state(m, checks.SERVING_STATES).ok]
-    yield Check(name="members that do not replicate", ok=not absent, value=join_names(absent), limit="none")
+    yield Check(
+        name="members that do not replicate", ok=not absent, actual_value=join_names(absent), expected_value="none"
+    )
     rate = _estimate_bytes_per_s(member, oplog)
     window_s = max(hours * 3600, size_bytes / rate if rate else 0.0)
     needed_s = max(MIN_WINDOW_S, *(WINDOW_SAFETY_FACTOR * max(other.lag_s or 0.0, other.delay_s) for other in copies))
-    value, limit = format_time_span(window_s) if window_s else "unknown", f"at least {format_time_span(needed_s)}"
-    yield Check(name="oplog window afterwards", ok=window_s >= needed_s, value=value, limit=limit)
+    value, limit = (
+        format_rounded_duration(window_s) if window_s else "unknown",
+        f"at least {format_rounded_duration(needed_s)}",
+    )
+    yield Check(name="oplog window afterwards", ok=window_s >= needed_s, actual_value=value, expected_value=limit)
 
 
 def _make_steps(name: str, oplog: OplogInfo, size_bytes: int, hours: float, stores: bool) -> Iterator[Step]:
@@ -229,13 +237,13 @@ def _format_limits(size_bytes: int | None, hours: float | None) -> str:
     return " and ".join(filter(None, (size, retention)))
 
 
-def _read_settings(snapshot: Snapshot, target: str, given: Mapping[str, ParameterValue]) -> CurrentSettings:
+def _read_settings(snapshot: Snapshot, target: str, given: Mapping[str, ParameterValue]) -> CurrentValues:
     oplog = snapshot.get_inspection(InspectionRequest(InspectionTopic.OPLOG, target)).oplog
     if oplog is None:
-        return {p.name: CurrentSetting(value="", range_hint="", display_text="unknown") for p in PARAMETERS}
+        return {p.name: CurrentValue(value="", range_hint="", display_text="unknown") for p in PARAMETERS}
     return {
-        "size": CurrentSetting(value=oplog.size_bytes, range_hint="at least 990 MiB"),
-        "hours": CurrentSetting(value=oplog.retention_hours, range_hint="kept even beyond the size; 0: none"),
+        "size": CurrentValue(value=oplog.size_bytes, range_hint="at least 990 MiB"),
+        "hours": CurrentValue(value=oplog.retention_hours, range_hint="kept even beyond the size; 0: none"),
     }
 
 
@@ -259,5 +267,5 @@ ACTION = Action(
     inspection_topic=InspectionTopic.OPLOG,
     parameters=PARAMETERS,
     list_targets=checks.list_data_members,
-    read_settings=_read_settings,
+    read_current_values=_read_settings,
 )

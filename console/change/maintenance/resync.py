@@ -6,7 +6,12 @@ from math import inf
 from msgspec.structs import replace
 
 from console.change.maintenance.checks import check_inspection, find_data_member, list_data_members
-from console.change.maintenance.data_proofs import DataIsRedundant, HasOldData, MemberResynced, check_data_is_redundant
+from console.change.maintenance.data_proofs import (
+    DataIsRedundant,
+    HasOldDataState,
+    MemberResynced,
+    check_data_is_redundant,
+)
 from console.change.maintenance.operations import MoveData
 from console.change.members import configuration as members
 from console.change.members.candidate import estimate_sync_duration_s
@@ -19,7 +24,7 @@ from console.change.nodes.service import MIN_STOP_TIMEOUT_S, START_TIMEOUT_S, fi
 from console.cluster.analysis.simulation import simulate_member_down
 from console.cluster.analysis.whatif import SafetyGrade, assess_impact
 from console.cluster.base.bytesize import format_bytes
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.snapshot import Health, Member, MemberState, Node, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.inspection import DataDirectoryInfo, InspectionRequest, InspectionTopic, OldDataState
@@ -42,7 +47,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     """Stop, move the data aside, start, and wait for the initial sync."""
     member, node = find_data_member(snapshot, target), find_node(snapshot, target)
     inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.DATA, target))
-    data = inspection.data
+    data = inspection.data_directory
     impact = assess_impact(snapshot, simulate_member_down(snapshot, target), tier="replica_set")
     return Plan(
         title=f"Resync {target}",
@@ -58,7 +63,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             grade=SafetyGrade.DEGRADED if impact.grade is SafetyGrade.SAFE else impact.grade,
             summary=f"{target} has no data until its sync ends; {impact.summary}",
         ),
-        fingerprint=(*members.make_state_fingerprint(snapshot), (f"{target} process", member.process_id)),
+        state_fingerprint=(*members.make_state_fingerprint(snapshot), (f"{target} process", member.process_id)),
         notes=tuple(_list_notes(snapshot, member)),
     )
 
@@ -71,23 +76,43 @@ def _check_node(member: Member, node: Node) -> Iterator[Check]:
     yield from check_service_permission(node)
     if set(node.roles) != {"member"}:
         fix = "its service may not be mongod: give the member a node of its own in the cluster file"
-        yield Check(name=f"roles of {node.name}", ok=False, value=", ".join(node.roles), limit="only member", fix=fix)
+        yield Check(
+            name=f"roles of {node.name}",
+            ok=False,
+            actual_value=", ".join(node.roles),
+            expected_value="only member",
+            fix=fix,
+        )
 
 
 def _check_directory(name: str, data: DataDirectoryInfo) -> Iterator[Check]:
-    if data.old_data is not OldDataState.NONE:
+    if data.old_data_state is not OldDataState.NONE:
         fix = f"run `delete-old-data {name}` first"
-        yield Check(name="data of an earlier resync", ok=False, value=data.old_data.value, limit="none", fix=fix)
+        yield Check(
+            name="data of an earlier resync",
+            ok=False,
+            actual_value=data.old_data_state.value,
+            expected_value="none",
+            fix=fix,
+        )
     yield _check_free_space(name, data)
 
 
 def _check_free_space(name: str, data: DataDirectoryInfo) -> Check:
     label, free = f"free disk space of {name}", format_bytes(data.free_bytes)
     if data.primary_data_bytes is None:
-        return Check(name=label, ok=False, value=free, limit="the size of the Primary's data, which is unknown")
+        return Check(
+            name=label, ok=False, actual_value=free, expected_value="the size of the Primary's data, which is unknown"
+        )
     needed_bytes = int(data.primary_data_bytes * DISK_SAFETY_FACTOR) + PREALLOCATED_JOURNAL_BYTES
     limit = f"at least {format_bytes(needed_bytes)}, as the old data stays"
-    return Check(name=label, ok=data.free_bytes >= needed_bytes, value=free, limit=limit, fix="enlarge the disk first")
+    return Check(
+        name=label,
+        ok=data.free_bytes >= needed_bytes,
+        actual_value=free,
+        expected_value=limit,
+        fix="enlarge the disk first",
+    )
 
 
 def _make_steps(node: Node, data: DataDirectoryInfo, deadline_s: float) -> Iterator[Step]:
@@ -99,23 +124,23 @@ def _make_steps(node: Node, data: DataDirectoryInfo, deadline_s: float) -> Itera
         proof=HasServiceState(name, ServiceState.STOPPED),
         undo=ControlService(name, "start"),
         undo_proof=HasServiceState(name, ServiceState.RUNNING),
-        stops_rollback=True,
+        undo_failure_stops_rollback=True,
         timeout_s=max(MIN_STOP_TIMEOUT_S, node.stop_timeout_s or 0.0),
     )
     yield Step(
         description=f"move the data of {name} to {data.old_data_path}",
         precondition=DataIsRedundant(name, must_be_stopped=True),
         op=MoveData(name, directory),
-        proof=HasOldData(name, directory, OldDataState.MOVED),
+        proof=HasOldDataState(name, directory, OldDataState.MOVED),
         undo=MoveData(name, directory, is_restore=True),
-        undo_proof=HasOldData(name, directory, OldDataState.NONE),
-        stops_rollback=True,
+        undo_proof=HasOldDataState(name, directory, OldDataState.NONE),
+        undo_failure_stops_rollback=True,
         timeout_s=DATA_MOVE_TIMEOUT_S,
     )
     yield Step(
         description=f"start the service of {name}",
         op=ControlService(name, "start"),
-        proof=HasOldData(name, directory, OldDataState.MOVED, must_be_running=True),
+        proof=HasOldDataState(name, directory, OldDataState.MOVED, must_be_running=True),
         undo_note="none, as the new data may hold acknowledged writes; the old data is kept",
         timeout_s=START_TIMEOUT_S,
     )
@@ -129,7 +154,7 @@ def _list_notes(snapshot: Snapshot, member: Member) -> Iterator[str]:
     name, primary = member.name, snapshot.replica_set.primary
     yield f"There is no rollback once {name} has started again. Its old data stays until `delete-old-data {name}`."
     if (estimate_s := estimate_sync_duration_s(snapshot.replica_set)) is not None:
-        yield f"Estimated time: {format_time_span(estimate_s)}. It puts load on the member from which it copies."
+        yield f"Estimated time: {format_rounded_duration(estimate_s)}. It puts load on the member from which it copies."
     yield "Its oplog starts again with the size in its configuration: repeat an earlier `resize-oplog --size`."
     if primary and member.priority > primary.priority:
         yield f"{name} has a higher priority than {primary.name}: it becomes Primary by an election after the sync."
@@ -137,12 +162,14 @@ def _list_notes(snapshot: Snapshot, member: Member) -> Iterator[str]:
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     """The directory must be that of the plan; the steps that stop and move check the other members themselves."""
-    proof = next(step.proof for step in plan.steps if isinstance(step.proof, HasOldData))
-    result, data = proof.evaluate(snapshot, inf), snapshot.get_inspection(proof.inspection).data
+    proof = next(step.proof for step in plan.steps if isinstance(step.proof, HasOldDataState))
+    result, data = proof.evaluate(snapshot, inf), snapshot.get_inspection(proof.inspection_request).data_directory
     name = f"data directory of {plan.target}"
-    directory = Check(name=name, ok=not result.is_data_missing, value=result.message, limit="that of the plan")
+    directory = Check(
+        name=name, ok=not result.is_data_missing, actual_value=result.message, expected_value="that of the plan"
+    )
     node = find_node(snapshot, plan.target)
-    has_started = result.is_satisfied and node.service is ServiceState.RUNNING
+    has_started = result.is_satisfied and node.service_state is ServiceState.RUNNING
     # Without a Primary the size is unknown, and the member must be able to start: its vote may be needed.
     if has_started or data is None or data.primary_data_bytes is None:
         return check_service(node), directory

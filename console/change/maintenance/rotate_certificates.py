@@ -28,7 +28,7 @@ class ServesCertificate(Immutable, Proof, tag="ServesCertificate"):
     fingerprint: str
 
     @property
-    def inspection(self) -> InspectionRequest:
+    def inspection_request(self) -> InspectionRequest:
         return InspectionRequest(InspectionTopic.CERTIFICATE, self.member)
 
     @property
@@ -39,9 +39,9 @@ class ServesCertificate(Immutable, Proof, tag="ServesCertificate"):
         )
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        inspection = snapshot.get_inspection(self.inspection)
+        inspection = snapshot.get_inspection(self.inspection_request)
         if inspection.certificate is None or is_outdated(inspection.age_s, since_s):
-            return checks.report_failed_inspection(inspection)
+            return checks.make_failed_inspection_result(inspection)
         served = inspection.certificate.in_use
         message = f"a new connection to {self.member} gets certificate {_describe(served)}"
         return ProofResult(served.fingerprint == self.fingerprint, message)
@@ -82,7 +82,10 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         checks=(*plan.checks, *_check_file(facts)),
         steps=(step,),
         impact=checks.assess_online_change(snapshot, risk),
-        fingerprint=((f"{target} certificate", facts.in_use.fingerprint), (facts.path, facts.on_disk.fingerprint)),
+        state_fingerprint=(
+            (f"{target} certificate", facts.in_use.fingerprint),
+            (facts.path, facts.on_disk.fingerprint),
+        ),
         notes=("Open connections continue. Keep the old file until your applications have connected again.",),
     )
 
@@ -92,18 +95,29 @@ def _check_file(facts: CertificateInfo) -> Iterator[Check]:
     yield Check(
         name=f"new certificate in {facts.path}",
         ok=not facts.defects,
-        value="; ".join(facts.defects) or _describe(stored),
-        limit="valid, trusted, for this host, with its key",
+        actual_value="; ".join(facts.defects) or _describe(stored),
+        expected_value="valid, trusted, for this host, with its key",
         fix="replace the file now: a restart would load it too",
     )
     if stored.issuer != served.issuer:
         fix = "all members and clients must trust the new one; CAFile is loaded too, and must keep the old one"
         yield Check(
-            name="its issuer", ok=False, value=stored.issuer, limit=served.issuer, fix=fix, is_warning_only=True
+            name="its issuer",
+            ok=False,
+            actual_value=stored.issuer,
+            expected_value=served.issuer,
+            fix=fix,
+            is_warning_only=True,
         )
     if stored.expires_at < served.expires_at:
         value = format_time(stored.expires_at, "minutes")
-        yield Check(name="its expiry", ok=False, value=value, limit="later than the current one", is_warning_only=True)
+        yield Check(
+            name="its expiry",
+            ok=False,
+            actual_value=value,
+            expected_value="later than the current one",
+            is_warning_only=True,
+        )
 
 
 def _describe(certificate: Certificate) -> str:

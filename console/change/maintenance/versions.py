@@ -39,21 +39,21 @@ def list_configured_members(snapshot: Snapshot) -> list[Member]:
 
 def check_member_version(snapshot: Snapshot, name: str, version: str) -> Check:
     """A member runs this series or release, and replicates."""
-    member = snapshot.member(name) or Member(name=name, address=name)
+    member = snapshot.find_member(name) or Member(name=name, address=name)
     fault = _describe_fault(member)
     return Check(
         name=f"version of {name}",
         ok=_runs_version(member, version) and not fault,
-        value=", ".join(filter(None, (member.version or "unknown", fault))),
-        limit=f"{version or 'known'}, up and caught up",
+        actual_value=", ".join(filter(None, (member.version or "unknown", fault))),
+        expected_value=f"{version or 'known'}, up and caught up",
     )
 
 
 def check_all_versions(snapshot: Snapshot, version: str) -> Check:
     """The first member that does not run this version, if there is one."""
     results = [check_member_version(snapshot, member.name, version) for member in list_configured_members(snapshot)]
-    found = join_names(result.value for result in results)
-    summary = Check(name="version of every member", ok=bool(results), value=found, limit=version)
+    found = join_names(result.actual_value for result in results)
+    summary = Check(name="version of every member", ok=bool(results), actual_value=found, expected_value=version)
     return next((result for result in results if not result.ok), summary)
 
 
@@ -61,7 +61,12 @@ def check_upgrade_path(snapshot: Snapshot, version: str) -> Check:
     """Every member is healthy, and can start this version on its data; some may run it already."""
     problem = next(_list_obstacles(snapshot, version), "")
     running = join_names(member.version for member in list_configured_members(snapshot))
-    return Check(name=f"upgrade to {version}", ok=not problem, value=problem or f"from {running}", limit="supported")
+    return Check(
+        name=f"upgrade to {version}",
+        ok=not problem,
+        actual_value=problem or f"from {running}",
+        expected_value="supported",
+    )
 
 
 def _list_obstacles(snapshot: Snapshot, version: str) -> Iterator[str]:
@@ -100,5 +105,5 @@ def _runs_version(member: Member, version: str) -> bool:
 def _describe_fault(member: Member) -> str:
     state = members.check_member_state(member, members.HEALTHY_STATES)
     if not state.ok:
-        return state.value
+        return state.actual_value
     return "" if member.arbiter or is_caught_up(member) else "behind the Primary"

@@ -15,7 +15,7 @@ from console.change.model.action import (
 from console.change.model.plan import Check, Plan, PlanError, Step, make_wait_step
 from console.cluster.analysis.simulation import simulate_member_added
 from console.cluster.analysis.whatif import Impact, assess_impact
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.configuration import MemberConfigs
 from console.cluster.snapshot import Snapshot, SpareMember
 from console.cluster.snapshot.activity import Effect
@@ -55,7 +55,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         checks=checks,
         steps=_make_steps(snapshot, spare, votes, float(parameters["deadline"])),
         impact=_assess_impact(snapshot, spare, votes),
-        fingerprint=(*members.make_state_fingerprint(snapshot), (f"{spare.name} process", spare.process_id)),
+        state_fingerprint=(*members.make_state_fingerprint(snapshot), (f"{spare.name} process", spare.process_id)),
         notes=_list_notes(snapshot, spare),
     )
 
@@ -65,7 +65,7 @@ def _find_spare(snapshot: Snapshot, name: str) -> SpareMember:
     spare = next((s for s in snapshot.spare_members if name in (s.name, s.address)), None)
     if spare is None:
         spares = [s.name for s in snapshot.spare_members]
-        member = snapshot.member(name)
+        member = snapshot.find_member(name)
         if member and member.configured:
             names = ", ".join(spares) or "none"
             raise PlanError(f"{name} is already a member of the replica set; spare members: {names}")
@@ -75,7 +75,7 @@ def _find_spare(snapshot: Snapshot, name: str) -> SpareMember:
 
 
 def _make_steps(snapshot: Snapshot, spare: SpareMember, votes: int, deadline_s: float) -> tuple[Step, ...]:
-    before, without_vote = members.read_config(snapshot), _without_vote(snapshot, spare)
+    before, without_vote = members.get_member_configs(snapshot), _without_vote(snapshot, spare)
     add_step = members.make_reconfig_step(
         f"add {spare.name} ({spare.address}) without a vote",
         f"{spare.name} is in the configuration, without a vote",
@@ -97,7 +97,7 @@ def _make_steps(snapshot: Snapshot, spare: SpareMember, votes: int, deadline_s: 
 
 def _without_vote(snapshot: Snapshot, spare: SpareMember) -> MemberConfigs:
     """The configuration with the member in it, without a vote."""
-    return (*members.read_config(snapshot), MemberConfig(address=spare.address, votes=0, priority=0.0))
+    return (*members.get_member_configs(snapshot), MemberConfig(address=spare.address, votes=0, priority=0.0))
 
 
 def _with_vote(without_vote: MemberConfigs, address: str, votes: int) -> MemberConfigs:
@@ -133,7 +133,9 @@ def _assess_impact(snapshot: Snapshot, spare: SpareMember, votes: int) -> Impact
 def _list_notes(snapshot: Snapshot, spare: SpareMember) -> tuple[str, ...]:
     estimate = ""
     if (estimate_s := estimate_sync_duration_s(snapshot.replica_set)) is not None:
-        estimate = f" Estimated time: {format_time_span(estimate_s)}. It puts load on the member from which it copies."
+        estimate = (
+            f" Estimated time: {format_rounded_duration(estimate_s)}. It puts load on the member from which it copies."
+        )
     data_note = (
         f"{spare.name} was a member of this set: it continues from its data if the oplog still reaches back far enough."
         if spare.former
@@ -146,9 +148,9 @@ def _list_notes(snapshot: Snapshot, spare: SpareMember) -> tuple[str, ...]:
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     """After it was added, only the checks of the replica set; before, those of a new plan."""
-    member = snapshot.member(plan.target)
+    member = snapshot.find_member(plan.target)
     if member and member.configured:
-        after = _with_vote(members.read_config(snapshot), member.address, int(plan.parameters["votes"]))
+        after = _with_vote(members.get_member_configs(snapshot), member.address, int(plan.parameters["votes"]))
         return members.check_reconfig(snapshot.replica_set, after)
     return make_plan(snapshot, plan.target, plan.parameters).checks
 

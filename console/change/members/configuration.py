@@ -8,7 +8,7 @@ from console.change.members.configuration_proofs import HasConfiguration
 from console.change.members.operations import Reconfigure
 from console.change.model.plan import Check, PlanError, Step
 from console.change.model.proof import Proof
-from console.cluster.analysis.absence import is_lost
+from console.cluster.analysis.absence import is_unreachable_by_all
 from console.cluster.analysis.primary import explain_unknown_primary
 from console.cluster.analysis.reachability import describe_network_partition, is_applying_writes
 from console.cluster.analysis.redundancy import measure_quorum
@@ -18,7 +18,7 @@ from console.cluster.analysis.write_concern import (
     SET_WRITE_CONCERN_COMMAND,
     find_write_concern_change,
 )
-from console.cluster.base.freshness import MAX_AGE_S, describe_age, describe_last_observation, is_fresh
+from console.cluster.base.freshness import MAX_OBSERVATION_AGE_S, describe_age, describe_last_observation, is_fresh
 from console.cluster.configuration import MemberConfigs, list_changed_addresses, list_member_configs
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
 from console.cluster.text import join_names, pluralize
@@ -41,13 +41,13 @@ def list_secondaries(snapshot: Snapshot) -> tuple[str, ...]:
 
 def find_member(snapshot: Snapshot, name: str) -> Member:
     """The configured member with this name or address. Raises PlanError with the closest name."""
-    member = snapshot.member(name)
+    member = snapshot.find_member(name)
     if member is None or not member.configured:
         raise PlanError.from_unknown_name("member", name, list_member_names(snapshot))
     return member
 
 
-def read_config(snapshot: Snapshot) -> MemberConfigs:
+def get_member_configs(snapshot: Snapshot) -> MemberConfigs:
     """The current configuration."""
     return list_member_configs(snapshot.replica_set)
 
@@ -63,7 +63,7 @@ def make_state_fingerprint(snapshot: Snapshot) -> tuple[tuple[str, str], ...]:
     """The state that a plan is valid for: Primary, term and configuration, but not the configuration's version."""
     replica_set = snapshot.replica_set
     state = [("Primary", replica_set.primary.name if replica_set.primary else "none"), ("term", str(replica_set.term))]
-    for member in read_config(snapshot):
+    for member in get_member_configs(snapshot):
         settings = (f"votes {member.votes} priority {member.priority:g}", *member.options)
         state.append((f"{member.address} in the configuration", " ".join(settings)))
     return tuple(state)
@@ -101,7 +101,7 @@ def check_reconfig(replica_set: ReplicaSet, *after: MemberConfigs) -> tuple[Chec
     """The checks before the configuration is changed to each of these in turn."""
     return (
         check_primary(replica_set),
-        check_permission(replica_set),
+        check_operator_privileges(replica_set),
         *check_reconfig_permission(replica_set),
         check_quorum(replica_set),
         *check_backup_lock(replica_set.primary),
@@ -122,7 +122,9 @@ def check_write_concern(replica_set: ReplicaSet, *after: MemberConfigs, forced: 
     fix = f"set it first: {SET_WRITE_CONCERN_COMMAND}"
     if forced:  # setting a default needs a Primary, which this replica set does not have
         fix = "restart a lost member, or start an empty mongod at its address"
-    return (Check(name="implicit default write concern", ok=False, value=value, limit="unchanged", fix=fix),)
+    return (
+        Check(name="implicit default write concern", ok=False, actual_value=value, expected_value="unchanged", fix=fix),
+    )
 
 
 def check_writes_without_member(member: Member, after: ReplicaSet) -> tuple[Check, ...]:
@@ -135,17 +137,25 @@ def check_writes_without_member(member: Member, after: ReplicaSet) -> tuple[Chec
         return ()
     name, value = f"writes without {member.name}", remaining.write_concern_description
     fix = f"start or add a member, or lower the default first: {LOWER_WRITE_CONCERN_COMMAND}"
-    is_idle = not is_applying_writes(member) and (member.health is Health.UP or not member.may_vote or is_lost(member))
-    return (Check(name=name, ok=False, value=value, limit="acknowledged", fix=fix, is_warning_only=is_idle),)
+    is_idle = not is_applying_writes(member) and (
+        member.health is Health.UP or not member.may_vote or is_unreachable_by_all(member)
+    )
+    return (
+        Check(name=name, ok=False, actual_value=value, expected_value="acknowledged", fix=fix, is_warning_only=is_idle),
+    )
 
 
-def check_election(after: ReplicaSet) -> tuple[Check, ...]:
+def check_election_possible(after: ReplicaSet) -> tuple[Check, ...]:
     """A failed check if broken links keep every member of a new configuration from being elected."""
     split = describe_network_partition(after)
     if not split:
         return ()
     limit, fix = "an electable member reaches a majority", "repair the network first"
-    return (Check(name="network between the remaining members", ok=False, value=split, limit=limit, fix=fix),)
+    return (
+        Check(
+            name="network between the remaining members", ok=False, actual_value=split, expected_value=limit, fix=fix
+        ),
+    )
 
 
 def check_backup_lock(member: Member | None) -> tuple[Check, ...]:
@@ -153,27 +163,33 @@ def check_backup_lock(member: Member | None) -> tuple[Check, ...]:
     if member is None or not member.backup_lock:
         return ()
     fix = f"wait for the end of the backup, or run `release-backup-lock {member.name}`"
-    return (Check(name=f"backup lock on {member.name}", ok=False, value="locked", limit="none", fix=fix),)
+    return (
+        Check(name=f"backup lock on {member.name}", ok=False, actual_value="locked", expected_value="none", fix=fix),
+    )
 
 
-def check_permission(replica_set: ReplicaSet) -> Check:
+def check_operator_privileges(replica_set: ReplicaSet) -> Check:
     """This console may change the replica set; without access control it needs no user for that."""
     labels = {True: "yes", False: "no", None: "unknown"}
-    no_auth = replica_set.access_control is False
+    no_auth = replica_set.has_access_control is False
     return Check(
         name="permission to change the replica set",
-        ok=replica_set.can_operate is True,
-        value=labels[replica_set.can_operate] + (", access control is off" if no_auth else ""),
-        limit="yes" if no_auth else "yes, through a [replica_set.operator] user as `config roles` prints it",
+        ok=replica_set.has_operator_privileges is True,
+        actual_value=labels[replica_set.has_operator_privileges] + (", access control is off" if no_auth else ""),
+        expected_value="yes" if no_auth else "yes, through a [replica_set.operator] user as `config roles` prints it",
     )
 
 
 def check_reconfig_permission(replica_set: ReplicaSet) -> tuple[Check, ...]:
     """A failed check if the operator's user may change the state of members, but not the configuration."""
-    if replica_set.can_reconfigure or not replica_set.can_operate:
+    if replica_set.can_reconfigure or not replica_set.has_operator_privileges:
         return ()
     fix = "`watchkeeper config roles --use administrator` prints the missing permissions"
-    return (Check(name="permission to change the configuration", ok=False, value="no", limit="yes", fix=fix),)
+    return (
+        Check(
+            name="permission to change the configuration", ok=False, actual_value="no", expected_value="yes", fix=fix
+        ),
+    )
 
 
 def check_member_state(member: Member, states: Sequence[MemberState]) -> Check:
@@ -183,8 +199,8 @@ def check_member_state(member: Member, states: Sequence[MemberState]) -> Check:
     return Check(
         name=f"state of {member.name}",
         ok=member.health is Health.UP and is_fresh(member.age_s) and member.state in states,
-        value=describe_last_observation(state, member.age_s, member.reason),
-        limit=f"{wanted}, seen within {MAX_AGE_S:g} s",
+        actual_value=describe_last_observation(state, member.age_s, member.reason),
+        expected_value=f"{wanted}, seen within {MAX_OBSERVATION_AGE_S:g} s",
     )
 
 
@@ -193,8 +209,8 @@ def check_voter_count_is_odd(before: int, after: int) -> Check:
     return Check(
         name="number of voters afterwards",
         ok=after % 2 == 1,
-        value=f"{after}, {describe_quorum(after)}; now {before}, {describe_quorum(before)}",
-        limit="odd, as an even number tolerates no more failures than one less",
+        actual_value=f"{after}, {describe_quorum(after)}; now {before}, {describe_quorum(before)}",
+        expected_value="odd, as an even number tolerates no more failures than one less",
         is_warning_only=True,
     )
 
@@ -228,8 +244,8 @@ def check_primary(replica_set: ReplicaSet, target: str = "") -> Check:
     return Check(
         name="Primary",
         ok=matches and primary is not None and len(writable) == 1 and is_fresh(primary.age_s),
-        value=value,
-        limit=f"{target or 'one member'}, seen within {MAX_AGE_S:g} s",
+        actual_value=value,
+        expected_value=f"{target or 'one member'}, seen within {MAX_OBSERVATION_AGE_S:g} s",
     )
 
 
@@ -239,8 +255,8 @@ def check_quorum(replica_set: ReplicaSet) -> Check:
     return Check(
         name="votes up",
         ok=replica_set.majority > 0 and votes >= replica_set.majority,
-        value=f"{votes} of {replica_set.votes}, seen within {MAX_AGE_S:g} s",
-        limit=f"at least {replica_set.majority}",
+        actual_value=f"{votes} of {replica_set.votes}, seen within {MAX_OBSERVATION_AGE_S:g} s",
+        expected_value=f"at least {replica_set.majority}",
     )
 
 
@@ -250,7 +266,7 @@ def check_config_versions(replica_set: ReplicaSet) -> Check:
     return Check(
         name="configuration version of the members",
         ok=bool(versions) and not outdated,
-        value=", ".join(f"{version} on {name}" for name, version in outdated.items())
+        actual_value=", ".join(f"{version} on {name}" for name, version in outdated.items())
         or f"{replica_set.config_version} on {pluralize(len(versions), 'member')}",
-        limit=f"{replica_set.config_version} on every member that answers",
+        expected_value=f"{replica_set.config_version} on every member that answers",
     )

@@ -2,8 +2,8 @@
 
 from msgspec import field
 
-from console.change.model.proof import Proof, ProofResult, is_outdated, report_no_data
-from console.cluster.analysis.candidates import LAG_LIMIT_S
+from console.change.model.proof import Proof, ProofResult, is_outdated, make_no_data_result
+from console.cluster.analysis.candidates import MAX_CAUGHT_UP_LAG_S
 from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.configuration import difference, list_member_configs
 from console.cluster.diagnoses.progress import describe_sync_progress
@@ -27,7 +27,7 @@ class HasConfiguration(Immutable, Proof, tag="ConfigurationIs"):
         replica_set = snapshot.replica_set
         reachable = [m for m in replica_set.members if m.configured and was_seen_within(m, since_s)]
         if not reachable:
-            return report_no_data("from any member")
+            return make_no_data_result("from any member")
         actual = self._select_compared(list_member_configs(replica_set))
         if mismatch := difference(self._select_compared(self.members), actual):
             return ProofResult(False, f"the configuration still differs: {mismatch}")
@@ -35,7 +35,7 @@ class HasConfiguration(Immutable, Proof, tag="ConfigurationIs"):
         if behind:
             versions = f"{behind.config_version}, not yet {replica_set.config_version}"
             return ProofResult(False, f"{behind.name} has configuration version {versions}")
-        voter = snapshot.member(self.required_voter) if self.required_voter else None
+        voter = snapshot.find_member(self.required_voter) if self.required_voter else None
         if self.required_voter and (voter is None or not voter.voting):
             return ProofResult(False, f"the vote of {voter.name if voter else self.required_voter} is not active yet")
         if self.needs_primary and replica_set.primary not in reachable:
@@ -57,11 +57,11 @@ class MemberSynced(Immutable, Proof, tag="Synced"):
 
     @property
     def description(self) -> str:
-        return f"{self.member} is SECONDARY and at most {LAG_LIMIT_S:g} s behind"
+        return f"{self.member} is SECONDARY and at most {MAX_CAUGHT_UP_LAG_S:g} s behind"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         """Reports the progress; the initial sync is finished only when the member is SECONDARY."""
-        member = snapshot.member(self.address)
+        member = snapshot.find_member(self.address)
         if member is None or not member.configured:
             return ProofResult(False, f"{self.member} is not in the configuration")
         if not was_seen_within(member, since_s):
@@ -70,7 +70,7 @@ class MemberSynced(Immutable, Proof, tag="Synced"):
         if member.state is not MemberState.SECONDARY:
             progress = describe_sync_progress(member.progress)
             return ProofResult(False, f"{self.member} is {member.state}" + (f": {progress}" if progress else ""))
-        if member.lag_s is None or member.lag_s > LAG_LIMIT_S:
+        if member.lag_s is None or member.lag_s > MAX_CAUGHT_UP_LAG_S:
             behind = "lag unknown" if member.lag_s is None else f"{member.lag_s:.0f} s behind"
             return ProofResult(False, f"{self.member} is SECONDARY, {behind}")
         return ProofResult(True, f"{self.member} is SECONDARY, {member.lag_s:.0f} s behind")
@@ -91,7 +91,7 @@ class MemberRemoved(Immutable, Proof, tag="Outside"):
         result = HasConfiguration(f"{self.member} is removed", self.members).evaluate(snapshot, since_s)
         if not result.is_satisfied:
             return result
-        member = snapshot.member(self.address)
+        member = snapshot.find_member(self.address)
         if member and member.health is Health.UP and member.state is not MemberState.REMOVED:
             return ProofResult(False, f"{self.member} still reports {member.state}")
         spare = next((s for s in snapshot.spare_members if s.address == self.address), None)
@@ -110,9 +110,9 @@ class StaysSecondary(Immutable, Proof, tag="StaysSecondary"):
         return f"MongoDB accepted the command, and {self.member} is SECONDARY (a freeze cannot be read back)"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        member = snapshot.member(self.member)
+        member = snapshot.find_member(self.member)
         if member is None or not was_seen_within(member, since_s):
-            return report_no_data(f"from {self.member}")
+            return make_no_data_result(f"from {self.member}")
         if member.state is not MemberState.SECONDARY:
             return ProofResult(False, f"{self.member} is {member.state}")
         return ProofResult(True, self.description)

@@ -4,12 +4,12 @@ from msgspec import field
 
 from console.change.members.configuration_proofs import was_seen_within
 from console.change.model.proof import Proof, ProofResult
-from console.cluster.analysis.candidates import LAG_LIMIT_S, list_candidates, list_up_to_date_members
+from console.cluster.analysis.candidates import MAX_CAUGHT_UP_LAG_S, list_candidates, list_up_to_date_members
 from console.cluster.analysis.redundancy import measure_quorum
 from console.cluster.base.immutable import Immutable
 from console.cluster.merging.elections import describe_time_without_primary
 from console.cluster.snapshot import MemberState, Snapshot
-from console.cluster.text import choose_is_or_are, join_names, pluralize
+from console.cluster.text import format_count_with_verb, join_names, pluralize
 
 
 class CanHandOver(Immutable, Proof, tag="CanHandOver"):
@@ -21,7 +21,7 @@ class CanHandOver(Immutable, Proof, tag="CanHandOver"):
     @property
     def description(self) -> str:
         subject = self.successor or "an electable secondary"
-        return f"{subject} and a majority of the members are at most {LAG_LIMIT_S:g} s behind"
+        return f"{subject} and a majority of the members are at most {MAX_CAUGHT_UP_LAG_S:g} s behind"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         needed = measure_quorum(snapshot.replica_set).write_majority
@@ -33,7 +33,7 @@ class CanHandOver(Immutable, Proof, tag="CanHandOver"):
         current = list_up_to_date_members(snapshot.replica_set)
         if len(current) < needed:
             subject = pluralize(len(current), "member has", "members have")
-            return ProofResult(False, f"{subject} the newest writes, {choose_is_or_are(needed)} needed")
+            return ProofResult(False, f"{subject} the newest writes, {format_count_with_verb(needed)} needed")
         return ProofResult(True, self.description)
 
 

@@ -12,7 +12,7 @@ from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import Check, Plan, Step
 from console.cluster.analysis.simulation import simulate_member_removed
 from console.cluster.analysis.whatif import Impact, SafetyGrade, assess_impact
-from console.cluster.base.freshness import MAX_AGE_S, describe_age, is_fresh
+from console.cluster.base.freshness import MAX_OBSERVATION_AGE_S, describe_age, is_fresh
 from console.cluster.configuration import MemberConfigs
 from console.cluster.diagnoses.replica_set import find_peers_that_reach_member
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
@@ -26,7 +26,7 @@ ELECTION_TIMEOUT_S = 60.0
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """One forced reconfiguration on the target that keeps every member that answers. It cannot be rolled back."""
-    survivor, before = members.find_member(snapshot, target), members.read_config(snapshot)
+    survivor, before = members.find_member(snapshot, target), members.get_member_configs(snapshot)
     lost = [m for m in snapshot.replica_set.members if m.configured and not _is_up(m)]
     removed = {member.address for member in lost}
     after = tuple(member for member in before if member.address not in removed)
@@ -36,17 +36,17 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=f"Force {snapshot.replica_set.name} to continue with only {join_names(kept)}",
         checks=(
             _check_survivor(survivor),
-            members.check_permission(snapshot.replica_set),
+            members.check_operator_privileges(snapshot.replica_set),
             *members.check_reconfig_permission(snapshot.replica_set),
             *_check_lost_members(snapshot, lost),
             _check_electable(after),
             *members.check_backup_lock(survivor),
-            *members.check_election(predicted.replica_set),
+            *members.check_election_possible(predicted.replica_set),
             *members.check_write_concern(snapshot.replica_set, after, forced=True),
         ),
         steps=(_make_step(survivor, lost, before, after),),
         impact=_assess_impact(snapshot, predicted, lost),
-        fingerprint=(
+        state_fingerprint=(
             *members.make_state_fingerprint(snapshot),
             *((f"{m.name} answers", "yes" if _is_up(m) else "no") for m in snapshot.replica_set.members),
         ),
@@ -86,29 +86,30 @@ def _check_lost_members(snapshot: Snapshot, lost: list[Member]) -> tuple[Check, 
         Check(
             name="votes that answer",
             ok=votes < replica_set.majority and bool(lost),
-            value=f"{votes} of {replica_set.votes}",
-            limit=f"fewer than {replica_set.majority}",
+            actual_value=f"{votes} of {replica_set.votes}",
+            expected_value=f"fewer than {replica_set.majority}",
             fix="with a majority no force is needed",
         ),
-        Check(name="Primary", ok=not writable, value=join_names(writable), limit="none"),
+        Check(name="Primary", ok=not writable, actual_value=join_names(writable), expected_value="none"),
         Check(
             name="lost members",
             ok=not outdated,
-            value="; ".join(f"{m.name}: {m.reason or m.health}, {describe_age(m.age_s)}" for m in lost) or "none",
-            limit=f"no answer, checked within {MAX_AGE_S:g} s",
+            actual_value="; ".join(f"{m.name}: {m.reason or m.health}, {describe_age(m.age_s)}" for m in lost)
+            or "none",
+            expected_value=f"no answer, checked within {MAX_OBSERVATION_AGE_S:g} s",
         ),
         Check(
             name="lost members that other members can reach",
             ok=not reached_by,
-            value="; ".join(f"{name}, reached by {peers}" for name, peers in reached_by.items()) or "none",
-            limit="none",
+            actual_value="; ".join(f"{name}, reached by {peers}" for name, peers in reached_by.items()) or "none",
+            expected_value="none",
             fix="otherwise only this console has lost the connection",
         ),
         Check(
             name="lost members that may still be running",
             ok=all(m.health is Health.DOWN for m in lost),
-            value=join_names(m.name for m in lost if m.health is not Health.DOWN),
-            limit="none",
+            actual_value=join_names(m.name for m in lost if m.health is not Health.DOWN),
+            expected_value="none",
             fix="make sure on each host that mongod is stopped",
             is_warning_only=True,
         ),
@@ -120,8 +121,8 @@ def _check_electable(after: MemberConfigs) -> Check:
     return Check(
         name="remaining members that can become Primary",
         ok=bool(electable),
-        value=join_names(electable),
-        limit="at least 1, with a vote and a priority above 0",
+        actual_value=join_names(electable),
+        expected_value="at least 1, with a vote and a priority above 0",
     )
 
 

@@ -41,11 +41,11 @@ def plan_unfreeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Para
         title=f"Unfreeze {member.name}",
         checks=(
             members.check_member_state(member, (MemberState.SECONDARY,)),
-            members.check_permission(snapshot.replica_set),
+            members.check_operator_privileges(snapshot.replica_set),
         ),
         steps=(step,),
         impact=assess_impact(snapshot, snapshot, tier="replica_set"),
-        fingerprint=((f"{member.name} state", str(member.state)),),
+        state_fingerprint=((f"{member.name} state", str(member.state)),),
         notes=("Whether the member is frozen cannot be read back. If it is not, this changes nothing.",),
     )
 

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from console.change.members.configuration_proofs import HasConfiguration
 from console.change.model.operation import Operation
 from console.change.model.proof import Proof
-from console.cluster.analysis.candidates import can_take_over, rank_for_election
+from console.cluster.analysis.candidates import can_become_primary, rank_for_election
 from console.cluster.analysis.simulation import simulate_election, simulate_new_primary
 from console.cluster.base.immutable import Immutable
 from console.cluster.configuration import MemberConfigs, list_changed_addresses
@@ -23,7 +23,7 @@ class StepDown(Immutable, Operation, tag="StepDown"):
 
     causes_election = True
     address: str
-    period_s: int
+    step_down_period_s: int = field(name="period_s")
     catch_up_timeout_s: int = field(name="catch_up_s")
     term: int
     sync_sources: tuple[tuple[str, str], ...] = field(name="follow", default=())
@@ -33,7 +33,7 @@ class StepDown(Immutable, Operation, tag="StepDown"):
         """Send the command once; a lost answer raises Unclear, and the command is never repeated."""
         await plugins.require_capability(StepsDown).step_down(
             self.address,
-            period_s=self.period_s,
+            period_s=self.step_down_period_s,
             catch_up_s=self.catch_up_timeout_s,
             term=self.term,
             follow=self.sync_sources,
@@ -41,18 +41,18 @@ class StepDown(Immutable, Operation, tag="StepDown"):
 
     def format_command(self, plugins: PluginInstances) -> str:
         return plugins.require_capability(StepsDown).step_down_command(
-            self.address, period_s=self.period_s, catch_up_s=self.catch_up_timeout_s, follow=self.sync_sources
+            self.address, period_s=self.step_down_period_s, catch_up_s=self.catch_up_timeout_s, follow=self.sync_sources
         )
 
     def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         """The expected successor is Primary; without one, the member most likely to be elected."""
-        ready = (m for m in snapshot.replica_set.members if can_take_over(m) and m.address != self.address)
+        ready = (m for m in snapshot.replica_set.members if can_become_primary(m) and m.address != self.address)
         favourite = next((m.address for m in sorted(ready, key=rank_for_election)), "")
         successor = self.sync_sources[0][0] if self.sync_sources else favourite
         return replace(snapshot, replica_set=simulate_new_primary(snapshot.replica_set, successor))
 
     def list_election_freezes(self) -> tuple[tuple[str, int], ...]:
-        return ((self.address, self.period_s),)
+        return ((self.address, self.step_down_period_s),)
 
     def make_lasting_effect_proof(self, proof: Proof) -> None:
         return None  # any later election may move the Primary

@@ -6,7 +6,7 @@ from console.change.members import configuration as members
 from console.change.members.configuration_proofs import MemberRemoved
 from console.change.model.action import Action, ParameterValue, make_reversal_finder
 from console.change.model.plan import Check, Plan
-from console.cluster.analysis.candidates import can_take_over, list_electable_members
+from console.cluster.analysis.candidates import can_become_primary, list_electable_members
 from console.cluster.analysis.redundancy import measure_redundancy
 from console.cluster.analysis.simulation import simulate_member_removed
 from console.cluster.analysis.whatif import assess_impact
@@ -17,7 +17,7 @@ from console.ports.protocols import Reconfigures
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """One reconfiguration; the rollback adds the member again with its previous settings."""
-    member, before = members.find_member(snapshot, target), members.read_config(snapshot)
+    member, before = members.find_member(snapshot, target), members.get_member_configs(snapshot)
     after = tuple(config for config in before if config.address != member.address)
     predicted = simulate_member_removed(snapshot, member.name)
     votes = predicted.replica_set.votes
@@ -33,7 +33,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         ),
         steps=(members.make_reconfig_step(title, "", before, after, term=snapshot.replica_set.term, proof=proof),),
         impact=members.warn_if_even_voters(result, votes) if member.voting else result,
-        fingerprint=members.make_state_fingerprint(snapshot),
+        state_fingerprint=members.make_state_fingerprint(snapshot),
         notes=(
             *([f"{member.name} keeps running with its data but no longer serves clients."] if member.up else ()),
             f"Clients with {member.name} in their connection string use the other members; remove it there too.",
@@ -46,8 +46,8 @@ def _check_not_primary(snapshot: Snapshot, member: Member) -> Check:
     return Check(
         name=f"state of {member.name}",
         ok=not is_primary,
-        value="PRIMARY" if is_primary else str(member.state),
-        limit="not PRIMARY",
+        actual_value="PRIMARY" if is_primary else str(member.state),
+        expected_value="not PRIMARY",
         fix=f"run `step-down {member.name}` first" if is_primary else "",
     )
 
@@ -59,22 +59,22 @@ def _check_remaining(after: Snapshot, member: Member, primary: Member | None) ->
         Check(
             name=f"votes up without {member.name}",
             ok=remaining.votes_up >= remaining.majority,
-            value=f"{remaining.votes_up} of {after.replica_set.votes}",
-            limit=f"at least {remaining.majority}",
+            actual_value=f"{remaining.votes_up} of {after.replica_set.votes}",
+            expected_value=f"at least {remaining.majority}",
         ),
         Check(
             name=f"voting members with data up without {member.name}",
             ok=remaining.data_voters_up >= remaining.write_majority,
-            value=str(remaining.data_voters_up),
-            limit=f"at least {remaining.write_majority}",
+            actual_value=str(remaining.data_voters_up),
+            expected_value=f"at least {remaining.write_majority}",
         ),
         *members.check_writes_without_member(member, after.replica_set),
-        *members.check_election(after.replica_set),
+        *members.check_election_possible(after.replica_set),
         Check(
             name="other members that can become Primary",
-            ok=bool(others) or not can_take_over(member),
-            value=", ".join(others) or "none",
-            limit=f"at least 1, unless {member.name} cannot become Primary either",
+            ok=bool(others) or not can_become_primary(member),
+            actual_value=", ".join(others) or "none",
+            expected_value=f"at least 1, unless {member.name} cannot become Primary either",
         ),
     )
 

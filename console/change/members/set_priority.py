@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 
 from console.change.members import configuration as members
-from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, ParameterValue, Reversal
+from console.change.model.action import Action, CurrentValue, CurrentValues, Parameter, ParameterValue, Reversal
 from console.change.model.plan import Check, Plan
 from console.cluster.analysis.candidates import list_electable_members
 from console.cluster.analysis.simulation import simulate_priority
@@ -27,7 +27,7 @@ PARAMETERS = (
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """One reconfiguration; the rollback restores the previous value."""
     member, priority = members.find_member(snapshot, target), float(parameters["priority"])
-    before = members.read_config(snapshot)
+    before = members.get_member_configs(snapshot)
     after = members.update_member(before, member.address, priority=priority)
     title = f"set the priority of {member.name} to {priority:g} (now {member.priority:g})"
     expected = f"{member.name} has priority {priority:g}"
@@ -37,19 +37,19 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         checks=(*members.check_reconfig(snapshot.replica_set, after), *_check_priority(snapshot, member, priority)),
         steps=() if member.priority == priority else (step,),
         impact=assess_impact(snapshot, simulate_priority(snapshot, member.name, priority), tier="replica_set"),
-        fingerprint=members.make_state_fingerprint(snapshot),
+        state_fingerprint=members.make_state_fingerprint(snapshot),
         notes=_list_notes(snapshot, member, priority),
     )
 
 
-def read_settings(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentSettings:
+def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentValues:
     """Its priority, and that of the Primary."""
     member, primary = members.find_member(snapshot, target), snapshot.replica_set.primary
     if primary is None or primary is member:
         hint = "above 0, up to 1000"
     else:
         hint = f"0 (never Primary) to 1000; {primary.name} has {primary.priority:g}"
-    return {"priority": CurrentSetting(value=member.priority, range_hint=hint)}
+    return {"priority": CurrentValue(value=member.priority, range_hint=hint)}
 
 
 def _check_priority(snapshot: Snapshot, member: Member, priority: float) -> tuple[Check, ...]:
@@ -60,15 +60,15 @@ def _check_priority(snapshot: Snapshot, member: Member, priority: float) -> tupl
         Check(
             name=f"type of {member.name}",
             ok=priority == 0 or not special,
-            value=", ".join(special) or "full member with a vote",
-            limit="full member with a vote",
+            actual_value=", ".join(special) or "full member with a vote",
+            expected_value="full member with a vote",
             fix="any other must have priority 0",
         ),
         Check(
             name="priority of the Primary afterwards",
             ok=not (is_primary and priority == 0),
-            value=f"{priority:g}" if is_primary else "unchanged",
-            limit="above 0",
+            actual_value=f"{priority:g}" if is_primary else "unchanged",
+            expected_value="above 0",
             fix=f"for 0 run `step-down {member.name}` first" if is_primary else "",
         ),
     )
@@ -90,7 +90,7 @@ def _list_notes(snapshot: Snapshot, member: Member, priority: float) -> tuple[st
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
-    member = before.member(plan.target)
+    member = before.find_member(plan.target)
     if member is None:
         return None
     return Reversal(action=plan.action, target=plan.target, parameters=(("priority", member.priority),))
@@ -105,6 +105,6 @@ ACTION = Action(
     find_reversal=_find_reversal,
     capabilities=(Reconfigures,),
     parameters=PARAMETERS,
-    read_settings=read_settings,
+    read_current_values=read_current_values,
     list_targets=members.list_member_names,
 )

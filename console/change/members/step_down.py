@@ -6,10 +6,10 @@ from console.change.members import configuration as members
 from console.change.members import step_down_to
 from console.change.members.election_proofs import CanHandOver, HasNewPrimary
 from console.change.members.operations import StepDown
-from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, ParameterValue, Reversal
+from console.change.model.action import Action, CurrentValue, CurrentValues, Parameter, ParameterValue, Reversal
 from console.change.model.plan import Check, Plan, PlanError, Step
 from console.cluster.analysis.candidates import (
-    LAG_LIMIT_S,
+    MAX_CAUGHT_UP_LAG_S,
     Candidate,
     ignore_transient_lag,
     list_candidates,
@@ -52,10 +52,10 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     """One step; the proof is one new writable Primary in a higher term, confirmed by every reachable member."""
     replica_set = snapshot.replica_set
     primary = replica_set.primary
-    if not snapshot.member(target) and target == replica_set.name:
+    if not snapshot.find_member(target) and target == replica_set.name:
         target = ""  # the target of a plan that was made without a Primary
     target = target or (primary.name if primary else "")
-    if target and snapshot.member(target) is None:
+    if target and snapshot.find_member(target) is None:
         names = ", ".join(member.name for member in replica_set.members)
         raise PlanError(f"no member '{target}'; there are: {names or 'none'}", unknown_name=target)
     chosen = members.find_member(snapshot, str(parameters["to"])).name if parameters["to"] else ""
@@ -69,7 +69,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=f"Step down {target}" if target else "Step down the Primary",
         checks=(
             members.check_primary(replica_set, target),
-            members.check_permission(replica_set),
+            members.check_operator_privileges(replica_set),
             members.check_quorum(replica_set),
             *(members.check_backup_lock(primary) or [_check_majority(replica_set, later.replica_set)]),
             *(() if chosen or not successors else _check_cut_off(replica_set, successors[0])),
@@ -78,7 +78,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         ),
         steps=steps,
         impact=assess_impact(snapshot, snapshot, tier="replica_set"),
-        fingerprint=make_state_fingerprint(replica_set),
+        state_fingerprint=make_state_fingerprint(replica_set),
         notes=_list_notes(replica_set, successors, parameters),
     )
     return step_down_to.add_handover_steps(plan, snapshot, chosen, candidates, ready_soon) if chosen else plan
@@ -89,7 +89,7 @@ def _make_step(primary: Member, parameters: Mapping[str, ParameterValue], source
         description=f"ask {primary.name} to step down and hand over",
         op=StepDown(
             address=primary.address,
-            period_s=int(parameters["period"]),
+            step_down_period_s=int(parameters["period"]),
             catch_up_timeout_s=int(parameters["catch-up"]),
             term=primary.term or 0,
             sync_sources=sources,
@@ -129,8 +129,8 @@ def _check_majority(replica_set: ReplicaSet, later: ReplicaSet) -> Check:
     return Check(
         name="members with the newest writes",
         ok=len(current) >= needed,
-        value=join_names(m.name for m in current),
-        limit=f"at least {needed}, at most {LAG_LIMIT_S:g} s behind",
+        actual_value=join_names(m.name for m in current),
+        expected_value=f"at least {needed}, at most {MAX_CAUGHT_UP_LAG_S:g} s behind",
         is_warning_only=len(current) < needed <= len(list_up_to_date_members(later)),
     )
 
@@ -143,7 +143,11 @@ def _check_cut_off(replica_set: ReplicaSet, successor: str) -> tuple[Check, ...]
     if not names:
         return ()
     value, fix = join_names(names), f"repair the network, or run `step-down --to {successor}`"
-    return (Check(name="possible successors that are cut off", ok=False, value=value, limit="none", fix=fix),)
+    return (
+        Check(
+            name="possible successors that are cut off", ok=False, actual_value=value, expected_value="none", fix=fix
+        ),
+    )
 
 
 def _check_eligible(candidates: list[Candidate], ready_soon: list[str]) -> Check:
@@ -152,8 +156,8 @@ def _check_eligible(candidates: list[Candidate], ready_soon: list[str]) -> Check
     return Check(
         name="secondaries that can take over",
         ok=bool(eligible),
-        value=join_names(eligible) if eligible else f"none ({reasons or 'there is no other member'})",
-        limit="at least 1",
+        actual_value=join_names(eligible) if eligible else f"none ({reasons or 'there is no other member'})",
+        expected_value="at least 1",
         is_warning_only=not eligible and bool(ready_soon),
     )
 
@@ -162,8 +166,8 @@ def _check_candidate(candidate: Candidate) -> Check:
     return Check(
         name=f"candidate {candidate.member}",
         ok=candidate.is_eligible,
-        value=", ".join(f"{p.name} {p.value}" for p in candidate.criteria),
-        limit=", ".join(f"{p.name} {p.limit}" for p in candidate.criteria if p.limit),
+        actual_value=", ".join(f"{p.name} {p.value}" for p in candidate.criteria),
+        expected_value=", ".join(f"{p.name} {p.limit}" for p in candidate.criteria if p.limit),
         is_warning_only=True,
     )
 
@@ -206,12 +210,12 @@ def _list_targets(snapshot: Snapshot) -> tuple[str, ...]:
     return (primary.name,) if primary else ()
 
 
-def _read_settings(snapshot: Snapshot, _: str, given: Mapping[str, ParameterValue]) -> CurrentSettings:
+def _read_settings(snapshot: Snapshot, _: str, given: Mapping[str, ParameterValue]) -> CurrentValues:
     """The Primary, and which members can take over."""
     primary = snapshot.replica_set.primary
     eligible = [candidate.member for candidate in list_candidates(snapshot) if candidate.is_eligible]
     hint = f"{join_names(eligible, 'or')}; empty: by election" if eligible else "no member can take over"
-    return {"to": CurrentSetting(value="", range_hint=hint, display_text=primary.name if primary else "none")}
+    return {"to": CurrentValue(value="", range_hint=hint, display_text=primary.name if primary else "none")}
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
@@ -233,6 +237,6 @@ ACTION = Action(
     parameters=PARAMETERS,
     list_targets=_list_targets,
     needs_target=False,
-    read_settings=_read_settings,
+    read_current_values=_read_settings,
     check_resume=_check_resume,
 )

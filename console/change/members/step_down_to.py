@@ -60,7 +60,7 @@ def add_handover_steps(
             *(check for check in reconfig_checks if not check.ok),
         ),
         steps=steps,
-        fingerprint=(*plan.fingerprint, *members.make_state_fingerprint(snapshot)),
+        state_fingerprint=(*plan.state_fingerprint, *members.make_state_fingerprint(snapshot)),
         notes=(*plan.notes, *(_list_notes(successor, highest) if len(steps) > 1 else ())),
     )
 
@@ -74,7 +74,7 @@ def _require_successor(step: Step, chosen: str) -> Step:
 def _raise_priority_around(
     steps: tuple[Step, ...], snapshot: Snapshot, member: Member, priority: float
 ) -> tuple[Step, ...]:
-    name, original, before = member.name, f"{member.priority:g}", members.read_config(snapshot)
+    name, original, before = member.name, f"{member.priority:g}", members.get_member_configs(snapshot)
     during, term = members.update_member(before, member.address, priority=priority), snapshot.replica_set.term
     title = f"raise the priority of {name} to {priority:g} for the handover (now {original})"
     first = members.make_reconfig_step(title, f"{name} has priority {priority:g}", before, during, term=term)
@@ -89,8 +89,8 @@ def _check_eligible(candidates: list[Candidate], chosen: str, soon: list[str]) -
     return Check(
         name=f"chosen successor {chosen}",
         ok=match is not None and match.is_eligible,
-        value=(match.rejection_reason or "can take over") if match else "not a candidate",
-        limit="can take over",
+        actual_value=(match.rejection_reason or "can take over") if match else "not a candidate",
+        expected_value="can take over",
         is_warning_only=match is not None and not match.is_eligible and chosen in soon,
     )
 
@@ -100,8 +100,8 @@ def _check_stays_primary(successor: Member, rivals: list[Member]) -> Check:
     return Check(
         name=f"members with a higher priority than {successor.name}",
         ok=not higher,
-        value=", ".join(f"{m.name} with {m.priority:g}" for m in higher) or "none",
-        limit=f"none above {successor.priority:g}",
+        actual_value=", ".join(f"{m.name} with {m.priority:g}" for m in higher) or "none",
+        expected_value=f"none above {successor.priority:g}",
         fix=f"otherwise run `set-priority {successor.name}` first",
     )
 
@@ -110,8 +110,8 @@ def _check_priority_limit(highest: float) -> Check:
     return Check(
         name="highest priority of the other members",
         ok=highest + 1 <= MAX_PRIORITY,
-        value=f"{highest:g}",
-        limit=f"at most {MAX_PRIORITY - 1:g}",
+        actual_value=f"{highest:g}",
+        expected_value=f"at most {MAX_PRIORITY - 1:g}",
     )
 
 
@@ -120,8 +120,8 @@ def _check_election_timeout(timeout_s: float) -> Check:
     return Check(
         name="election timeout",
         ok=timeout_s >= HANDOVER_DURATION_S,
-        value=f"{timeout_s:g} s",
-        limit=f"at least {HANDOVER_DURATION_S:g} s, the time for the handover",
+        actual_value=f"{timeout_s:g} s",
+        expected_value=f"at least {HANDOVER_DURATION_S:g} s, the time for the handover",
     )
 
 

@@ -2,7 +2,7 @@
 
 from console.change.members import configuration as members
 from console.change.model.plan import Check
-from console.cluster.analysis.absence import is_lost, list_other_voters, list_unready_voters
+from console.cluster.analysis.absence import is_unreachable_by_all, list_other_voters, list_unready_voters
 from console.cluster.analysis.candidates import ignore_transient_lag
 from console.cluster.analysis.reachability import describe_broken_links
 from console.cluster.analysis.redundancy import measure_quorum, measure_redundancy
@@ -17,27 +17,27 @@ def check_member_can_stop(snapshot: Snapshot, member: Member, absence_s: float) 
     voters, behind = list_other_voters(snapshot, member.name), list_unready_voters(snapshot, member.name)
     after, later = measure_redundancy(simulate_member_down(snapshot, member.name)), ignore_transient_lag(snapshot)
     state = members.check_member_state(member, members.HEALTHY_STATES)
-    quorum = _format_quorum(after.votes_up, after.data_voters_up, after.electable)
+    quorum = _format_quorum(after.votes_up, after.data_voters_up, after.electable_count)
     return [
         members.check_primary(snapshot.replica_set),
         Check(
             name=f"state of {member.name}",
-            ok=state.ok or is_lost(member),
-            value=state.value,
-            limit="PRIMARY, SECONDARY or ARBITER, or no answer to any other member",
+            ok=state.ok or is_unreachable_by_all(member),
+            actual_value=state.actual_value,
+            expected_value="PRIMARY, SECONDARY or ARBITER, or no answer to any other member",
         ),
         Check(
             name="other voting members",
             ok=not behind and bool(voters),
-            value=f"down or behind: {', '.join(behind)}" if behind else f"{len(voters)} up and caught up",
-            limit="all up and caught up",
+            actual_value=f"down or behind: {', '.join(behind)}" if behind else f"{len(voters)} up and caught up",
+            expected_value="all up and caught up",
             is_warning_only=bool(behind) and not list_unready_voters(later, member.name),
         ),
         Check(
             name=f"majority writes without {member.name}",
             ok=after.is_majority_met,
-            value="; ".join((quorum, *_list_obstacles(snapshot))),
-            limit=f"at least {_format_quorum(after.majority, after.write_majority, 1)}",
+            actual_value="; ".join((quorum, *_list_obstacles(snapshot))),
+            expected_value=f"at least {_format_quorum(after.majority, after.write_majority, 1)}",
             is_warning_only=not after.is_majority_met
             and measure_redundancy(simulate_member_down(later, member.name)).is_majority_met,
         ),
@@ -47,7 +47,7 @@ def check_member_can_stop(snapshot: Snapshot, member: Member, absence_s: float) 
 
 def check_data_safety(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
     """The failed checks for stopping a member with or without a vote: backup, default write concern, index builds."""
-    member = snapshot.member(name)
+    member = snapshot.find_member(name)
     if member is None:
         return ()
     if not member.configured:
@@ -76,7 +76,7 @@ def _check_index_builds(snapshot: Snapshot, member: Member) -> tuple[Check, ...]
     if not collections:
         return ()
     value = f"running on {join_names(collections)}; a build may not finish until {member.name} is back"
-    return (Check(name="index builds", ok=False, value=value, limit="none", is_warning_only=True),)
+    return (Check(name="index builds", ok=False, actual_value=value, expected_value="none", is_warning_only=True),)
 
 
 def _list_obstacles(snapshot: Snapshot) -> list[str]:
@@ -95,7 +95,7 @@ def _check_oplog(snapshot: Snapshot, member: Member, absence_s: float) -> Check:
     return Check(
         name="oplog window of the other members",
         ok=coverage.ok,
-        value=coverage.value,
-        limit=coverage.limit if suffices and not coverage.ok else f"{coverage.limit}, twice the absence",
+        actual_value=coverage.value,
+        expected_value=coverage.limit if suffices and not coverage.ok else f"{coverage.limit}, twice the absence",
         is_warning_only=suffices and not coverage.ok,
     )

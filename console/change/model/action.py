@@ -97,7 +97,7 @@ def make_deadline_parameters(
     )
 
 
-class CurrentSetting(Immutable, kw_only=True):
+class CurrentValue(Immutable, kw_only=True):
     """The current value of what a parameter changes."""
 
     value: ParameterValue
@@ -109,7 +109,7 @@ class CurrentSetting(Immutable, kw_only=True):
     """The value that it gets if the parameter is not given, because another parameter changes it."""
 
 
-CurrentSettings = Mapping[str, CurrentSetting]
+CurrentValues = Mapping[str, CurrentValue]
 """By the names of their parameters."""
 
 
@@ -144,18 +144,20 @@ class Action(Immutable, kw_only=True):
     """The protocols that the plugins of its tier must have."""
     inspection_topic: InspectionTopic | None = None
     """What is read from its target only for its plans."""
-    narrow_request: Callable[[InspectionRequest, Mapping[str, ParameterValue]], InspectionRequest | None] | None = None
+    add_inspection_parameters: (
+        Callable[[InspectionRequest, Mapping[str, ParameterValue]], InspectionRequest | None] | None
+    ) = None
     """Adds the given parameters to that request; returns None if they are invalid."""
     needs_target: bool = True
     parameters: tuple[Parameter, ...] = ()
     list_targets: Callable[[Snapshot], tuple[str, ...]]
-    read_settings: Callable[[Snapshot, str, Mapping[str, ParameterValue]], CurrentSettings] = (
+    read_current_values: Callable[[Snapshot, str, Mapping[str, ParameterValue]], CurrentValues] = (
         lambda snapshot, target, given: {}
     )
     """What it changes on a target, with the given parameters; empty if that is unknown, or if it needs no value."""
     repairs_target: Callable[[Snapshot, str], bool] = lambda snapshot, target: False
     """Whether it repairs a target, as `ready` does for a drained server: preselected in menus."""
-    is_live: Callable[[Plan], bool] = lambda plan: False
+    keeps_target_in_service: Callable[[Plan], bool] = lambda plan: False
     """Whether this plan keeps its target in service; its effect is then OTHER, so a loss does not count as planned."""
     is_destructive: bool = False
     """Removes or forces something: last in menus, and never preselected."""
@@ -179,22 +181,24 @@ class Action(Immutable, kw_only=True):
         }
         kept = {name: value for name, value in values.items() if (name, value) not in omitted}
         target, cluster = draft.target or target, snapshot.cluster
-        effect = Effect.OTHER if self.is_live(draft) else self.effect
+        effect = Effect.OTHER if self.keeps_target_in_service(draft) else self.effect
         return replace(draft, action=self.name, effect=effect, target=target, parameters=kept, cluster=cluster)
 
-    def make_request(self, target: str, given: Mapping[str, ParameterValue] | None = None) -> InspectionRequest | None:
+    def make_inspection_request(
+        self, target: str, given: Mapping[str, ParameterValue] | None = None
+    ) -> InspectionRequest | None:
         """The inspection that a plan for this target needs."""
         if self.inspection_topic is None or (self.needs_target and not target):
             return None
         request = InspectionRequest(self.inspection_topic, target if self.needs_target else "")
-        return self.narrow_request(request, given or {}) if self.narrow_request else request
+        return self.add_inspection_parameters(request, given or {}) if self.add_inspection_parameters else request
 
     def list_parameters(self, snapshot: Snapshot, target: str) -> tuple[Parameter, ...]:
         """The parameters that apply to this target."""
         roles = {
-            "app": snapshot.app_server(target),
-            "replica_set": snapshot.member(target),
-            "balancer": snapshot.balancer(target),
+            "app": snapshot.find_app_server(target),
+            "replica_set": snapshot.find_member(target),
+            "balancer": snapshot.find_balancer(target),
         }
         of_tier = (p for p in self.parameters if p.tier is None or roles.get(p.tier) or not any(roles.values()))
         return tuple(p for p in of_tier if p.applies_to(snapshot, target))
@@ -203,7 +207,7 @@ class Action(Immutable, kw_only=True):
         self, snapshot: Snapshot, target: str, given: Mapping[str, ParameterValue]
     ) -> dict[str, ParameterValue]:
         """The given parameters; if they change no setting, also the current value of each one."""
-        settings = self.read_settings(snapshot, target, {})
+        settings = self.read_current_values(snapshot, target, {})
         if settings.keys() & given.keys():
             return dict(given)
         defaults = {parameter.name: parameter.default for parameter in self.parameters}

@@ -10,8 +10,8 @@ class EventKind(StrEnum):
     """Kinds of events; part of the command-line interface."""
 
     REFUSED = "refused"
-    DOING = "doing"
-    PROVED = "proved"
+    STEP_STARTED = "doing"
+    STEP_VERIFIED = "proved"
     FAILED = "failed"
     UNDOING = "undoing"
     UNDONE = "undone"
@@ -41,7 +41,7 @@ class Event(Immutable, kw_only=True):
     """One thing that happened in a run."""
 
     at: datetime
-    run: str
+    run_id: str
     kind: EventKind
     step: int | None
     """Counted from 1; None for the run as a whole."""

@@ -46,7 +46,7 @@ class Operation:
         return proof
 
 
-class Inspected:
+class InspectionOnlyMixin:
     """For an operation whose effect only an inspection shows."""
 
     __slots__ = ()

@@ -18,7 +18,7 @@ from console.cluster.analysis.whatif import Impact, SafetyGrade
 from console.cluster.base.immutable import Immutable, list_compared_fields
 from console.cluster.snapshot import Admin
 from console.cluster.snapshot.activity import Effect
-from console.cluster.text import suggest_name
+from console.cluster.text import format_name_suggestion
 from console.ports.config.editing import NewNode
 from console.ports.system.error import OperatorError
 
@@ -34,7 +34,7 @@ class PlanError(OperatorError):
     @classmethod
     def from_unknown_name(cls, kind: str, name: str, names: Sequence[str], advice: str = "") -> "PlanError":
         """The error for a name that is not among `names`."""
-        choices = f"{suggest_name(name, names)}there are: {', '.join(names) or 'none'}"
+        choices = f"{format_name_suggestion(name, names)}there are: {', '.join(names) or 'none'}"
         return cls(f"no {kind} '{name}'; {choices}{advice}", unknown_name=name)
 
 
@@ -43,8 +43,8 @@ class Check(Immutable, kw_only=True):
 
     name: str = field(name="says")
     ok: bool
-    value: str
-    limit: str
+    actual_value: str = field(name="value")
+    expected_value: str = field(name="limit")
     fix: str = ""
     is_warning_only: bool = field(name="warns", default=False)
     skipped_balancer: str = ""
@@ -53,12 +53,12 @@ class Check(Immutable, kw_only=True):
     @property
     def requirement(self) -> str:
         """The limit with its fix."""
-        return f"{self.limit}; {self.fix}" if self.fix else self.limit
+        return f"{self.expected_value}; {self.fix}" if self.fix else self.expected_value
 
     @property
     def expected(self) -> str:
         """The limit; with its fix if the check has failed."""
-        return self.limit if self.ok else self.requirement
+        return self.expected_value if self.ok else self.requirement
 
     @property
     def result(self) -> str:
@@ -67,7 +67,7 @@ class Check(Immutable, kw_only=True):
 
     def describe(self) -> str:
         """`NAME: FOUND (expected: EXPECTED)`."""
-        return f"{self.name}: {self.value}" + (f" (expected: {self.expected})" if self.expected else "")
+        return f"{self.name}: {self.actual_value}" + (f" (expected: {self.expected})" if self.expected else "")
 
 
 class Step(Immutable, kw_only=True):
@@ -89,7 +89,7 @@ class Step(Immutable, kw_only=True):
     """Time for which the proof must keep holding."""
     timeout_choices: tuple[str, ...] = field(name="asks", default=())
     """Choices for the operator at the timeout; empty: the plan is rolled back."""
-    stops_rollback: bool = field(name="bears", default=False)
+    undo_failure_stops_rollback: bool = field(name="bears", default=False)
     """If the rollback of this step fails, earlier steps are not rolled back."""
     end_sessions_operation: Operation | None = field(name="ends", default=None)
     """Operation of the choice `end-sessions`."""
@@ -127,7 +127,7 @@ class Plan(Immutable, kw_only=True):
     checks: tuple[Check, ...] = ()
     steps: tuple[Step, ...] = ()
     impact: Impact
-    fingerprint: tuple[tuple[str, str], ...] = ()
+    state_fingerprint: tuple[tuple[str, str], ...] = field(default=(), name="fingerprint")
     """The state that it was made from: (key, value). It is stored and hashed, so its keys must not be reworded."""
     notes: tuple[str, ...] = ()
     """Facts to know before confirming, such as what a drain does not stop."""
@@ -160,15 +160,15 @@ class Plan(Immutable, kw_only=True):
         else:
             steps = [_list_values((step.op, step.command, step.proof, step.timeout_s)) for step in self.steps]
         request = {"action": self.action, "target": self.target, "parameters": dict(self.parameters)}
-        return _hash_json({**request, "steps": steps, "fingerprint": self.fingerprint})
+        return _hash_json({**request, "steps": steps, "fingerprint": self.state_fingerprint})
 
     @property
     def fingerprint_hash(self) -> str:
         """Identity of the state alone."""
-        return _hash_json([list(pair) for pair in self.fingerprint])
+        return _hash_json([list(pair) for pair in self.state_fingerprint])
 
     @property
-    def refusals(self) -> tuple[Check, ...]:
+    def blocking_checks(self) -> tuple[Check, ...]:
         """Failed checks; a plan with any is not run."""
         return tuple(check for check in self.checks if not check.ok and not check.is_warning_only)
 
@@ -178,7 +178,7 @@ class Plan(Immutable, kw_only=True):
         return self.impact.grade is SafetyGrade.SAFE and not all(check.ok for check in self.checks)
 
     @property
-    def confirm_text(self) -> str | None:
+    def text_to_type(self) -> str | None:
         """What must be typed: nothing for a safe plan, the target for a degraded one, the cluster for an unsafe one."""
         texts = {
             SafetyGrade.SAFE: self.target if self.hold_owner else None,
@@ -188,7 +188,7 @@ class Plan(Immutable, kw_only=True):
         return texts[self.impact.grade]
 
     @property
-    def confirmation_reason(self) -> str:
+    def risk_description(self) -> str:
         """Completes "This plan …"."""
         if self.hold_owner:
             return f"ends the stop or hold of {self.target} by {self.hold_owner}"
@@ -197,11 +197,11 @@ class Plan(Immutable, kw_only=True):
     @property
     def confirm_option(self) -> str:
         """The option of the command line that confirms it."""
-        return "--yes" if self.confirm_text is None else f"--confirm {shlex.quote(self.confirm_text)}"
+        return "--yes" if self.text_to_type is None else f"--confirm {shlex.quote(self.text_to_type)}"
 
     def describe_difference(self, other: "Plan") -> str:
         """How the state of `other` differs from that of this plan, as text; if it is the same, how the steps differ."""
-        before, after = dict(self.fingerprint), dict(other.fingerprint)
+        before, after = dict(self.state_fingerprint), dict(other.state_fingerprint)
         changes = [
             f"{key} was {before.get(key, 'absent')}, is {after.get(key, 'absent')}"
             for key in sorted(before.keys() | after.keys())
@@ -234,7 +234,7 @@ def _diff_step(before: Step, after: Step) -> Iterator[str]:
         yield f"timeout was {before.timeout_s:g} s, is {after.timeout_s:g} s"
 
 
-def describe_refusals(checks: Iterable[Check]) -> str:
+def describe_blocking_checks(checks: Iterable[Check]) -> str:
     return "; ".join(check.describe() for check in checks)
 
 

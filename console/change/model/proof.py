@@ -16,7 +16,7 @@ class ProofResult(Immutable):
     """The state is still that from before the operation."""
     is_data_missing: bool = False
     """There is no data yet to decide it."""
-    is_final: bool = False
+    is_permanent_failure: bool = False
     """It cannot hold any more: waiting is pointless."""
 
 
@@ -25,7 +25,7 @@ def is_outdated(age_s: float | None, since_s: float) -> bool:
     return age_s is None or age_s > since_s
 
 
-def report_no_data(source: str) -> ProofResult:
+def make_no_data_result(source: str) -> ProofResult:
     """The result while data is missing or outdated; `source` is a phrase such as `from db1`."""
     return ProofResult(False, f"no new data {source} yet", is_data_missing=True)
 
@@ -41,7 +41,7 @@ class Proof:
         """The expected state, as the plan shows it."""
 
     @property
-    def inspection(self) -> InspectionRequest | None:
+    def inspection_request(self) -> InspectionRequest | None:
         """What must be read for it, beside the usual sources."""
         return None
 

@@ -26,16 +26,19 @@ class ExitDetector:
 
     def describe_exit(self, snapshot: Snapshot) -> str:
         """The failure, if the service has exited; otherwise empty."""
-        node = snapshot.node(self._node)
+        node = snapshot.find_node(self._node)
         if node is None or node.service_state_age_s is None:
             return ""
         read_after_s = time.monotonic() - node.service_state_age_s - self._answered_s
         if read_after_s < 0:
             return ""
-        self._has_run |= node.service is ServiceState.RUNNING
+        self._has_run |= node.service_state is ServiceState.RUNNING
         should_run = self._has_run or (self._confirmed and read_after_s >= STARTUP_GRACE_S)
-        if should_run and (node.service in (ServiceState.STOPPED, ServiceState.PARTIAL) or node.service_restarting):
-            return f"the service of {node.name} exited during its start ({node.service_state_reason or node.service})"
+        if should_run and (
+            node.service_state in (ServiceState.STOPPED, ServiceState.PARTIAL) or node.service_restarting
+        ):
+            reason = node.service_state_reason or node.service_state
+            return f"the service of {node.name} exited during its start ({reason})"
         return ""
 
 

@@ -14,24 +14,24 @@ from console.cluster.snapshot.installation import ComparedItemKind, Installation
 from console.ports.instances import PluginInstances
 from console.ports.protocols import DescribesApplication
 
-NO_SHELL = "the cluster file gives no SSH access to it"
+NO_SSH_ACCESS_REASON = "the cluster file gives no SSH access to it"
 EXPECTED_VALUE_TEXT = "the same on all servers"
 EFFECTS_THAT_ADD_TRAFFIC = (Effect.READY, Effect.ADD, Effect.START)
 
 
 def add_installation_checks(snapshot: Snapshot, plan: Plan, plugins: PluginInstances) -> Plan:
     """The plan of an application server with the checks of its installation."""
-    if not plugins.installations:
+    if not plugins.installation_readers:
         if plan.effect is Effect.ADD and isinstance(plugins.health, DescribesApplication):
-            return replace(plan, notes=(_describe_unchecked_key(plan.target, NO_SHELL), *plan.notes))
+            return replace(plan, notes=(_describe_unchecked_key(plan.target, NO_SSH_ACCESS_REASON), *plan.notes))
         return plan
-    unread = NOT_READ_YET_REASON if plan.target in plugins.installations else NO_SHELL
+    unread = NOT_READ_YET_REASON if plan.target in plugins.installation_readers else NO_SSH_ACCESS_REASON
     own = snapshot.find_installation(plan.target) or Installation(node=plan.target, reason=unread)
     if own.runs_background_tasks and any(step.op == ControlService(plan.target, "stop") for step in plan.steps):
         return replace(plan, checks=(*plan.checks, _check_other_task_servers(snapshot, plan.target)))
     if not _gives_traffic(snapshot, plan):
         return plan
-    absent = [item for item in own.items if item.is_optional and not list_servers_with_item(snapshot, item)]
+    absent = [item for item in own.items if item.is_default_path_missing and not list_servers_with_item(snapshot, item)]
     notes = [_describe_unchecked_key(own.node, reason) for reason in _list_key_problems(snapshot, own)]
     checks = _check_items(snapshot, replace(own, items=tuple(item for item in own.items if item not in absent)))
     return replace(plan, checks=(*plan.checks, *checks), notes=(*notes, *plan.notes))
@@ -45,12 +45,12 @@ def _describe_unchecked_key(server: str, reason: str) -> str:
 def _list_key_problems(snapshot: Snapshot, own: Installation) -> Iterator[str]:
     """Why a key of this server was not compared with that of another one."""
     if own.reason and any(
-        item.kind is ComparedItemKind.KEY for other in snapshot.installations for item in other.items
+        item.kind is ComparedItemKind.KEY_FILE for other in snapshot.installations for item in other.items
     ):
         yield own.reason
-    for item in (item for item in own.items if item.kind is ComparedItemKind.KEY):
+    for item in (item for item in own.items if item.kind is ComparedItemKind.KEY_FILE):
         servers = list_servers_with_item(snapshot, item)
-        if item.is_optional and not servers:
+        if item.is_default_path_missing and not servers:
             yield f"no server has {item.path}"
         elif item.problem or servers == [own.node]:
             yield item.problem or "it was not read on any other server"
@@ -59,7 +59,7 @@ def _list_key_problems(snapshot: Snapshot, own: Installation) -> Iterator[str]:
 def _gives_traffic(snapshot: Snapshot, plan: Plan) -> bool:
     if plan.effect is not Effect.START:
         return plan.effect in EFFECTS_THAT_ADD_TRAFFIC
-    server = snapshot.app_server(plan.target)
+    server = snapshot.find_app_server(plan.target)
     return bool(server and plan.steps and (plan.hold or Admin.READY in server.admin_states))
 
 
@@ -70,21 +70,26 @@ def _check_items(snapshot: Snapshot, own: Installation) -> Iterator[Check]:
     for item in own.items:
         name, difference = f"{item.title} of {own.node}", differences.get(item.title)
         equal = [other.node for other in snapshot.installations if other.node != own.node and item in other.items]
-        if difference and item.kind is ComparedItemKind.KEY and not difference.is_expected_value_unknown:
+        if difference and item.kind is ComparedItemKind.KEY_FILE and not difference.is_expected_value_unknown:
             fix = "save the wrong key, then replace it with the one that the data was written with"
-            yield Check(name=name, ok=False, value=difference.description, limit=EXPECTED_VALUE_TEXT, fix=fix)
+            yield Check(
+                name=name, ok=False, actual_value=difference.description, expected_value=EXPECTED_VALUE_TEXT, fix=fix
+            )
         elif difference:
             yield _make_warning(name, difference.description)
         elif item.problem or not equal:
             yield _make_warning(name, f"not checked: {item.problem or 'not read on another server in service'}")
         else:
             yield Check(
-                name=name, ok=True, value=f"the same as on {join_server_names(equal)}", limit=EXPECTED_VALUE_TEXT
+                name=name,
+                ok=True,
+                actual_value=f"the same as on {join_server_names(equal)}",
+                expected_value=EXPECTED_VALUE_TEXT,
             )
 
 
 def _make_warning(name: str, value: str) -> Check:
-    return Check(name=name, ok=False, value=value, limit=EXPECTED_VALUE_TEXT, is_warning_only=True)
+    return Check(name=name, ok=False, actual_value=value, expected_value=EXPECTED_VALUE_TEXT, is_warning_only=True)
 
 
 def _check_other_task_servers(snapshot: Snapshot, target: str) -> Check:
@@ -93,7 +98,9 @@ def _check_other_task_servers(snapshot: Snapshot, target: str) -> Check:
     return Check(
         name="other servers that run the background tasks",
         ok=bool(others),
-        value=join_server_names(others) if others else f"none known; the tasks may not run until {target} is back",
-        limit="at least 1",
+        actual_value=join_server_names(others)
+        if others
+        else f"none known; the tasks may not run until {target} is back",
+        expected_value="at least 1",
         is_warning_only=True,
     )

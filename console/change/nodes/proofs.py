@@ -1,10 +1,10 @@
 """Proofs that read the service, size and health of a node."""
 
 from console.change.members.stop_checks import check_data_safety
-from console.change.model.plan import describe_refusals
-from console.change.model.proof import Proof, ProofResult, is_outdated, report_no_data
-from console.cluster.analysis.absence import is_lost, list_unready_voters
-from console.cluster.analysis.candidates import LAG_LIMIT_S
+from console.change.model.plan import describe_blocking_checks
+from console.change.model.proof import Proof, ProofResult, is_outdated, make_no_data_result
+from console.cluster.analysis.absence import is_unreachable_by_all, list_unready_voters
+from console.cluster.analysis.candidates import MAX_CAUGHT_UP_LAG_S
 from console.cluster.analysis.redundancy import measure_redundancy
 from console.cluster.analysis.simulation import simulate_member_down
 from console.cluster.base.bytesize import format_exact_bytes
@@ -24,10 +24,10 @@ class HasServiceState(Immutable, Proof, tag="ServiceIs"):
         return f"the service of {self.node} is {self.state}"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        node = snapshot.node(self.node)
+        node = snapshot.find_node(self.node)
         if node is None or is_outdated(node.service_state_age_s, since_s):
-            return report_no_data(f"on the service of {self.node}")
-        return ProofResult(node.service is self.state, f"the service of {self.node} is {node.service_status}")
+            return make_no_data_result(f"on the service of {self.node}")
+        return ProofResult(node.service_state is self.state, f"the service of {self.node} is {node.service_state_text}")
 
 
 class HasSize(Immutable, Proof, tag="SizeIs"):
@@ -41,9 +41,9 @@ class HasSize(Immutable, Proof, tag="SizeIs"):
         return f"size read inside {self.node}: {format_size(self.size)}"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        node = snapshot.node(self.node)
+        node = snapshot.find_node(self.node)
         if node is None or is_outdated(node.size_reading_age_s, since_s):
-            return report_no_data(f"on the size of {self.node}")
+            return make_no_data_result(f"on the size of {self.node}")
         if node.size is None:
             reason = node.size_read_error or "no reason given"
             return ProofResult(False, f"the size of {self.node} cannot be read: {reason}")
@@ -51,7 +51,7 @@ class HasSize(Immutable, Proof, tag="SizeIs"):
             wanted, actual = getattr(self.size, name), getattr(node.size, name)
             if wanted is not None and actual != wanted:
                 return ProofResult(False, f"{self.node} has {format_size(node.size)}, not yet {format_size(self.size)}")
-        member = snapshot.member(self.node)
+        member = snapshot.find_member(self.node)
         cache_bytes = member.cache_bytes if member and member.health is Health.UP else None
         if cache_bytes is not None and self.size.cache_bytes not in (None, cache_bytes):
             return ProofResult(False, f"{self.node} reports a cache of {format_exact_bytes(cache_bytes)}")
@@ -71,7 +71,7 @@ class ServerHealthy(Immutable, Proof, tag="Healthy"):
         servers = (*snapshot.app_servers, *snapshot.spare_servers)
         server = next((s for s in servers if s.name == self.server), None)
         if server is None or is_outdated(server.age_s, since_s):
-            return report_no_data(f"from {self.server}")
+            return make_no_data_result(f"from {self.server}")
         if server.health is not Health.UP:
             return ProofResult(False, f"{self.server} is {server.health}: {server.reason or 'no reason given'}")
         return ProofResult(True, self.description)
@@ -84,18 +84,18 @@ class MemberCaughtUp(Immutable, Proof, tag="Replicates"):
 
     @property
     def description(self) -> str:
-        return f"{self.member} is SECONDARY, at most {LAG_LIMIT_S:g} s behind"
+        return f"{self.member} is SECONDARY, at most {MAX_CAUGHT_UP_LAG_S:g} s behind"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        member = snapshot.member(self.member)
+        member = snapshot.find_member(self.member)
         if member is None or is_outdated(member.age_s, since_s):
-            return report_no_data(f"from {self.member}")
+            return make_no_data_result(f"from {self.member}")
         working = (MemberState.ARBITER,) if member.arbiter else (MemberState.SECONDARY, MemberState.PRIMARY)
         if member.health is not Health.UP or member.state not in working:
             return ProofResult(False, f"{self.member} is {member.state}: {member.reason or member.health}")
         if member.arbiter:
             return ProofResult(True, f"{self.member} is {member.state}")
-        if member.lag_s is None or member.lag_s > LAG_LIMIT_S + member.delay_s:
+        if member.lag_s is None or member.lag_s > MAX_CAUGHT_UP_LAG_S + member.delay_s:
             lag = "unknown" if member.lag_s is None else f"{member.lag_s:.0f} s"
             return ProofResult(False, f"lag of {self.member}: {lag}")
         return ProofResult(True, f"{self.member} is {member.state}, {member.lag_s:.0f} s behind")
@@ -111,13 +111,15 @@ class MemberRejoined(Immutable, Proof, tag="Rejoined"):
         return f"{self.member} is SECONDARY or PRIMARY"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        member = snapshot.member(self.member)
+        member = snapshot.find_member(self.member)
         if member is None or is_outdated(member.age_s, since_s):
-            return report_no_data(f"from {self.member}")
+            return make_no_data_result(f"from {self.member}")
         if member.health is not Health.UP:
             return ProofResult(False, f"{self.member} is {member.health}: {member.reason or 'no reason given'}")
         if member.too_stale:
-            return ProofResult(False, f"{self.member} is too stale to catch up and needs a full resync", is_final=True)
+            return ProofResult(
+                False, f"{self.member} is too stale to catch up and needs a full resync", is_permanent_failure=True
+            )
         working = (MemberState.SECONDARY, MemberState.PRIMARY, MemberState.ARBITER)
         return ProofResult(member.state in working, f"{self.member} is {member.state}")
 
@@ -132,13 +134,13 @@ class MemberCanStop(Immutable, Proof, tag="Spared"):
         return f"{self.member} is not Primary, and the replica set accepts writes without it"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        member = snapshot.member(self.member)
+        member = snapshot.find_member(self.member)
         if member is None or (member.votes and not _is_state_known(snapshot, member, since_s)):
             return ProofResult(False, f"no data from {self.member} for {since_s:g} s", is_data_missing=True)
         if member.writable:
             return ProofResult(False, f"{self.member} is Primary")
         if failed := [check for check in check_data_safety(snapshot, self.member) if not check.is_warning_only]:
-            return ProofResult(False, describe_refusals(failed))
+            return ProofResult(False, describe_blocking_checks(failed))
         if not member.votes:
             return ProofResult(True, self.description)
         if behind := list_unready_voters(snapshot, self.member):
@@ -154,7 +156,7 @@ class MemberCanStop(Immutable, Proof, tag="Spared"):
 
 def _is_state_known(snapshot: Snapshot, member: Member, since_s: float) -> bool:
     """Its state was read, or all other members have reported that it does not answer."""
-    peers = [snapshot.member(name) for name, _ in member.seen_by] if is_lost(member) else [member]
+    peers = [snapshot.find_member(name) for name, _ in member.seen_by] if is_unreachable_by_all(member) else [member]
     return all(peer is not None and not is_outdated(peer.age_s, since_s) for peer in peers)
 
 

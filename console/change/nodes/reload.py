@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping
 from msgspec.structs import replace
 
 from console.change.balancers import handover
-from console.change.balancers.checks import check_handover, check_writable, find_balancer
+from console.change.balancers.checks import check_balancer_writable, check_handover, find_balancer
 from console.change.balancers.operations import ReloadBalancer, RestorePools, get_worker_id
 from console.change.balancers.pool_state import list_disabled_servers, make_balancer_view
 from console.change.balancers.proofs import BalancerReloaded
@@ -55,7 +55,9 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         (f"{target} out of service", join_names(map(str, restore.disabled_servers))),
         ("impact", str(plan.impact.grade)),
     )
-    return replace(plan, fingerprint=(*plan.fingerprint, *state), impact=replace(plan.impact, is_temporary=True))
+    return replace(
+        plan, state_fingerprint=(*plan.state_fingerprint, *state), impact=replace(plan.impact, is_temporary=True)
+    )
 
 
 def _protect_closed_servers(snapshot: Snapshot, plan: Plan, restore: RestorePools) -> Plan:
@@ -67,13 +69,13 @@ def _protect_closed_servers(snapshot: Snapshot, plan: Plan, restore: RestorePool
         find_balancer(snapshot, name).failover,
         join_names(entry.server for entry in restore.disabled_servers),
     )
-    plan = replace(plan, checks=(*plan.checks, *check_writable(snapshot, name)))
+    plan = replace(plan, checks=(*plan.checks, *check_balancer_writable(snapshot, name)))
     if edits:
         first = make_write_step(f"disable {servers} in the configuration of {name}", edits)
         reverse = [LineEdit(edit.location, edit.after, edit.before) for edit in edits]
         return replace(plan, steps=(first, *plan.steps, make_write_step(f"restore the lines of {servers}", reverse)))
     if own and own.is_known and not own.held_addresses:
-        return replace(plan, fingerprint=handover.make_state_fingerprint(snapshot, name))
+        return replace(plan, state_fingerprint=handover.make_state_fingerprint(snapshot, name))
     fix = f"allow this console to write the configuration of {name}, as for --persist"
     if own and handover.can_hand_over(snapshot, own):
         first_steps = handover.make_address_release_steps(snapshot, own)
@@ -82,7 +84,7 @@ def _protect_closed_servers(snapshot: Snapshot, plan: Plan, restore: RestorePool
             checks=(*plan.checks, *check_handover(snapshot, own)),
             steps=(*first_steps, plan.steps[0], *handover.make_rejoin_steps(snapshot, own, restore)),
             impact=handover.assess_downtime(snapshot, own),
-            fingerprint=handover.make_state_fingerprint(snapshot, name),
+            state_fingerprint=handover.make_state_fingerprint(snapshot, name),
             notes=(
                 f"The address moves so that no request reaches {servers}. To avoid the move, {fix}.",
                 *handover.list_plan_notes(own),
@@ -105,7 +107,7 @@ def _list_line_edits(snapshot: Snapshot, restore: RestorePools) -> list[LineEdit
     }
     edits = []
     for entry in restore.disabled_servers:
-        backend = snapshot.backend(restore.balancer, entry.backend)
+        backend = snapshot.find_backend(restore.balancer, entry.backend)
         written = backend.line_written(entry.server) if backend else None
         is_disabled = written.line == written.maint if written else (entry.backend, entry.server) in removed
         if is_disabled or (backend and backend.lasts):
@@ -124,7 +126,12 @@ def _check_reload(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
         snapshot.get_inspection(InspectionRequest(InspectionTopic.RELOAD, name)).problem,
     )
     return (
-        Check(name=f"configuration of {name}", ok=not problem, value=problem or "valid", limit="can be loaded"),
+        Check(
+            name=f"configuration of {name}",
+            ok=not problem,
+            actual_value=problem or "valid",
+            expected_value="can be loaded",
+        ),
         check_service(find_node(snapshot, name), (ServiceState.RUNNING,)),
         # Its state can be unknown just because it has not loaded its files.
         replace(check_health(balancer), is_warning_only=balancer.health is Health.UNKNOWN),
@@ -143,8 +150,8 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     unchanged = Check(
         name=f"servers out of service on {plan.target}",
         ok=step.op == ReloadBalancer(plan.target, closed),
-        value=join_names(map(str, closed)),
-        limit="as when it was planned",
+        actual_value=join_names(map(str, closed)),
+        expected_value="as when it was planned",
         fix="roll this run back, and reload again",
     )
     return *_check_reload(snapshot, plan.target), unchanged
@@ -160,7 +167,13 @@ def _check_resets(view: BalancerView) -> Iterator[Check]:
     }
     if emptied := {entry.backend for entry in serving} - kept - {pool.name for pool in view.pools if pool.missing}:
         value, fix = f"none in {join_names(emptied)}", "add the servers that are in service to the configuration"
-        yield Check(name="servers in service after the reload", ok=False, value=value, limit="at least 1", fix=fix)
+        yield Check(
+            name="servers in service after the reload",
+            ok=False,
+            actual_value=value,
+            expected_value="at least 1",
+            fix=fix,
+        )
     changes = [
         *(f"disables {entry.server}" for entry in serving if (entry.backend, entry.server) in disabled),
         *(f"removes {entry.server}" for entry in view.servers if entry.dynamic),
@@ -170,12 +183,16 @@ def _check_resets(view: BalancerView) -> Iterator[Check]:
     if changes:
         value = f"the configuration {join_names(changes)}"
         yield Check(
-            name=f"changes of the pools of {view.balancer}", ok=False, value=value, limit="none", is_warning_only=True
+            name=f"changes of the pools of {view.balancer}",
+            ok=False,
+            actual_value=value,
+            expected_value="none",
+            is_warning_only=True,
         )
 
 
 def _list_targets(snapshot: Snapshot) -> tuple[str, ...]:
-    nodes = (snapshot.node(balancer.name) for balancer in snapshot.balancers)
+    nodes = (snapshot.find_node(balancer.name) for balancer in snapshot.balancers)
     return tuple(node.name for node in nodes if node and node.has_service and node.roles == ("balancer",))
 
 

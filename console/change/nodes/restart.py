@@ -13,13 +13,13 @@ from console.cluster.snapshot.activity import Effect
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Drain the server or step down the Primary, then stop, start, verify, and put back into service."""
-    roles = service.find_roles(snapshot, target)
+    roles = service.find_node_components(snapshot, target)
     return Plan(
         title=f"Restart {target}",
         checks=check_stop(snapshot, roles, parameters),
         steps=service.make_restart_steps(snapshot, roles, parameters),
         impact=service.assess_downtime(snapshot, roles, parameters),
-        fingerprint=service.make_state_fingerprint(snapshot, roles),
+        state_fingerprint=service.make_state_fingerprint(snapshot, roles),
         notes=service.list_plan_notes(snapshot, roles),
     )
 

@@ -21,14 +21,14 @@ from console.change.nodes.proofs import HasServiceState, MemberCanStop, MemberCa
 from console.change.pools import abilities, drain
 from console.change.pools import servers as pool
 from console.change.pools.proofs import HasAdminState
-from console.cluster.analysis.absence import is_lost
+from console.cluster.analysis.absence import is_unreachable_by_all
 from console.cluster.analysis.simulation import simulate_member_down, simulate_server_in_maint
 from console.cluster.analysis.virtual_addresses import find_failover
 from console.cluster.analysis.whatif import Impact, assess_impact
 from console.cluster.base.duration import Duration
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, AppServer, Health, Member, Node, ServiceState, Snapshot
-from console.cluster.snapshot.failover import Failover
+from console.cluster.snapshot.failover import FailoverStatus
 
 MIN_STOP_TIMEOUT_S = 60.0
 """The shortest time limit for a clean stop, in which mongod writes and closes its files."""
@@ -50,7 +50,7 @@ PARAMETERS = (
 )
 
 
-class NodeRoles(Immutable, kw_only=True):
+class NodeComponents(Immutable, kw_only=True):
     """A node with its server and its member in the cluster."""
 
     node: Node
@@ -60,7 +60,7 @@ class NodeRoles(Immutable, kw_only=True):
     """Set if it has a vote or can become Primary."""
     in_replica_set: bool = False
     """It is in the configuration of the replica set, also without a vote."""
-    failover: Failover | None = None
+    failover: FailoverStatus | None = None
     """Set if it is a load balancer."""
 
     @property
@@ -70,38 +70,40 @@ class NodeRoles(Immutable, kw_only=True):
 
 def list_targets(snapshot: Snapshot) -> tuple[str, ...]:
     """The nodes that can be restarted."""
-    return tuple(node.name for node in snapshot.nodes if node.has_service and can_move_clients(snapshot, node))
+    return tuple(node.name for node in snapshot.nodes if node.has_service and can_redirect_traffic(snapshot, node))
 
 
-def can_move_clients(snapshot: Snapshot, node: Node) -> bool:
+def can_redirect_traffic(snapshot: Snapshot, node: Node) -> bool:
     """False for a load balancer without a virtual address, or whose service may be that of another role."""
     return "balancer" not in node.roles or (len(node.roles) == 1 and find_failover(snapshot, node.name) is not None)
 
 
 def is_down(snapshot: Snapshot, name: str) -> bool:
     """It is seen to be down as an application server, a load balancer or a member."""
-    member = snapshot.member(name)
-    roles = (snapshot.app_server(name), snapshot.balancer(name), member)
-    return any(role and role.health is Health.DOWN for role in roles) or (member is not None and is_lost(member))
+    member = snapshot.find_member(name)
+    roles = (snapshot.find_app_server(name), snapshot.find_balancer(name), member)
+    return any(role and role.health is Health.DOWN for role in roles) or (
+        member is not None and is_unreachable_by_all(member)
+    )
 
 
 def find_node(snapshot: Snapshot, name: str) -> Node:
     """The node with this name. Raises PlanError with the closest name."""
-    node = snapshot.node(name)
+    node = snapshot.find_node(name)
     if node is None:
         raise PlanError.from_unknown_name("node", name, [node.name for node in snapshot.nodes])
     return node
 
 
-def find_roles(snapshot: Snapshot, name: str) -> NodeRoles:
+def find_node_components(snapshot: Snapshot, name: str) -> NodeComponents:
     """The node with this name and its roles. Raises PlanError with the closest name, or if it cannot stop."""
     node = find_node(snapshot, name)
-    if not can_move_clients(snapshot, node):
+    if not can_redirect_traffic(snapshot, node):
         fix = "To move them first, give it a [[nodes]] table with `failover` and without other roles"
         raise PlanError(f"{name} is a load balancer: stopping it would disconnect its clients. {fix}")
-    server = snapshot.app_server(name)
-    member = snapshot.member(name)
-    return NodeRoles(
+    server = snapshot.find_app_server(name)
+    member = snapshot.find_member(name)
+    return NodeComponents(
         node=node,
         server=server if server and server.entries else None,
         member=member if member and (member.votes or member.priority) else None,
@@ -112,7 +114,7 @@ def find_roles(snapshot: Snapshot, name: str) -> NodeRoles:
 
 def make_restart_steps(
     snapshot: Snapshot,
-    roles: NodeRoles,
+    roles: NodeComponents,
     parameters: Mapping[str, ParameterValue],
     between: tuple[Step, ...] = (),
     after_start: tuple[Step, ...] = (),
@@ -123,7 +125,9 @@ def make_restart_steps(
     return (*stop_steps, *between, _make_start_step(roles, between), *after_start, *last_steps)
 
 
-def make_stop_steps(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[str, ParameterValue]) -> tuple[Step, ...]:
+def make_stop_steps(
+    snapshot: Snapshot, roles: NodeComponents, parameters: Mapping[str, ParameterValue]
+) -> tuple[Step, ...]:
     """Take it out of service and stop it."""
     deadline_s = float(parameters["deadline"])
     handover = plan_step_down(snapshot, roles)
@@ -135,7 +139,7 @@ def make_stop_steps(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[st
     )
 
 
-def _make_start_step(roles: NodeRoles, between: tuple[Step, ...]) -> Step:
+def _make_start_step(roles: NodeComponents, between: tuple[Step, ...]) -> Step:
     """Start the service; it is stopped again only to roll back the steps `between`."""
     name = roles.node.name
     step = Step(
@@ -143,7 +147,7 @@ def _make_start_step(roles: NodeRoles, between: tuple[Step, ...]) -> Step:
         op=ControlService(name, "start"),
         proof=make_availability_proof(roles),
         undo=ControlService(name, "stop"),
-        stops_rollback=True,
+        undo_failure_stops_rollback=True,
         undo_proof=HasServiceState(name, ServiceState.STOPPED),
         timeout_s=START_TIMEOUT_S,
         stable_for_s=MIN_STABLE_TIME_S,
@@ -151,7 +155,7 @@ def _make_start_step(roles: NodeRoles, between: tuple[Step, ...]) -> Step:
     return step if between else replace(step, undo=Wait(), undo_proof=None, undo_note="the service keeps running")
 
 
-def list_plan_notes(snapshot: Snapshot, roles: NodeRoles) -> tuple[str, ...]:
+def list_plan_notes(snapshot: Snapshot, roles: NodeComponents) -> tuple[str, ...]:
     """Notes on sticky sessions, on the next Primary, and on virtual addresses."""
     if roles.failover:
         return tuple(addresses.list_plan_notes(roles.failover))
@@ -166,7 +170,7 @@ def list_plan_notes(snapshot: Snapshot, roles: NodeRoles) -> tuple[str, ...]:
     )
 
 
-def assess_downtime(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[str, ParameterValue]) -> Impact:
+def assess_downtime(snapshot: Snapshot, roles: NodeComponents, parameters: Mapping[str, ParameterValue]) -> Impact:
     """The impact while the node is out of service."""
     if roles.failover:
         return addresses.assess_downtime(snapshot, roles.failover)
@@ -179,9 +183,12 @@ def assess_downtime(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[st
     )
 
 
-def make_state_fingerprint(snapshot: Snapshot, roles: NodeRoles) -> tuple[tuple[str, str], ...]:
+def make_state_fingerprint(snapshot: Snapshot, roles: NodeComponents) -> tuple[tuple[str, str], ...]:
     """The state that the plan is valid for."""
-    state = [(f"{roles.node.name} service", str(roles.node.service)), (f"{roles.node.name} size", str(roles.node.size))]
+    state = [
+        (f"{roles.node.name} service", str(roles.node.service_state)),
+        (f"{roles.node.name} size", str(roles.node.size)),
+    ]
     if roles.server:
         state += pool.make_state_fingerprint(roles.server)
     if roles.member:
@@ -191,7 +198,7 @@ def make_state_fingerprint(snapshot: Snapshot, roles: NodeRoles) -> tuple[tuple[
     return tuple(state)
 
 
-def make_availability_proof(roles: NodeRoles) -> Proof:
+def make_availability_proof(roles: NodeComponents) -> Proof:
     """The proof that the node is in service again; for a spare member, that its service is running."""
     if roles.member:
         return MemberCaughtUp(roles.node.name)
@@ -204,14 +211,14 @@ def make_availability_proof(roles: NodeRoles) -> Proof:
     return HasServiceState(roles.node.name, ServiceState.RUNNING)
 
 
-def plan_step_down(snapshot: Snapshot, roles: NodeRoles) -> Plan | None:
+def plan_step_down(snapshot: Snapshot, roles: NodeComponents) -> Plan | None:
     """The plan that makes another member Primary before this one is stopped; None if it is not Primary."""
     if not roles.is_primary:
         return None
     return step_down.make_plan(snapshot, roles.node.name, step_down.ACTION.parse_parameters({}))
 
 
-def _make_stop_step(roles: NodeRoles) -> Step:
+def _make_stop_step(roles: NodeComponents) -> Step:
     name = roles.node.name
     return Step(
         description=f"stop the service of {name}",
@@ -219,13 +226,13 @@ def _make_stop_step(roles: NodeRoles) -> Step:
         precondition=_make_stop_precondition(roles),
         proof=HasServiceState(name, ServiceState.STOPPED),
         undo=ControlService(name, "start"),
-        stops_rollback=True,
+        undo_failure_stops_rollback=True,
         undo_proof=make_availability_proof(roles),
         timeout_s=max(MIN_STOP_TIMEOUT_S, roles.node.stop_timeout_s or 0.0),
     )
 
 
-def _make_stop_precondition(roles: NodeRoles) -> Proof | None:
+def _make_stop_precondition(roles: NodeComponents) -> Proof | None:
     """The condition right before the stop, because the steps before may have taken long."""
     if roles.member or (roles.in_replica_set and not roles.server):
         return MemberCanStop(roles.node.name)
@@ -234,7 +241,7 @@ def _make_stop_precondition(roles: NodeRoles) -> Proof | None:
     return OtherBalancersCanServe(roles.node.name, is_after_handover=True) if roles.failover else None
 
 
-def _make_restore_steps(snapshot: Snapshot, roles: NodeRoles) -> tuple[Step, ...]:
+def _make_restore_steps(snapshot: Snapshot, roles: NodeComponents) -> tuple[Step, ...]:
     """Restore the previous state in each backend; if all were ready, the proof is every health check."""
     name, server = roles.node.name, roles.server
     if roles.failover:

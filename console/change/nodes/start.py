@@ -12,7 +12,7 @@ from console.change.model.proof import Proof
 from console.change.nodes.checks import check_service
 from console.change.nodes.operations import ControlService
 from console.change.nodes.proofs import HasServiceState, MemberRejoined, ServerHealthy
-from console.change.nodes.service import can_move_clients, is_down
+from console.change.nodes.service import can_redirect_traffic, is_down
 from console.change.nodes.start_checks import NodeToStart, check_start, find_node_to_start
 from console.change.pools import ready, reload
 from console.change.pools import servers as pool
@@ -51,7 +51,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         checks=tuple(check_start(snapshot, roles)),
         steps=(*start_steps, *([ready_step] if ready_step else [])),
         impact=_assess_impact(snapshot, roles),
-        fingerprint=((f"{target} service", str(roles.node.service)), *admin_states),
+        state_fingerprint=((f"{target} service", str(roles.node.service_state)), *admin_states),
         notes=tuple(_list_notes(snapshot, roles)),
         hold=PlannedHold(admin_state=Admin.READY) if roles.server_to_enable or (has_stop and not roles.hold) else None,
     )
@@ -65,7 +65,7 @@ def _make_start_steps(roles: NodeToStart, deadline_s: float) -> Iterator[Step]:
         description=f"start the service of {name}",
         op=ControlService(name, "start"),
         precondition=None
-        if roles.node.service is ServiceState.PARTIAL
+        if roles.node.service_state is ServiceState.PARTIAL
         else HasServiceState(name, ServiceState.STOPPED),
         proof=HasServiceState(name, ServiceState.RUNNING),
         undo=ControlService(name, "stop"),
@@ -100,7 +100,7 @@ def _assess_impact(snapshot: Snapshot, roles: NodeToStart) -> Impact:
     if roles.member:
         summary = f"{pluralize(redundancy.votes_up, 'vote')} will be up, {redundancy.majority} are needed"
     else:
-        summary = f"{redundancy.servers_up} of {redundancy.app_servers} application servers will serve"
+        summary = f"{redundancy.servers_up} of {redundancy.regular_server_count} application servers will serve"
     return replace(result, grade=SafetyGrade.SAFE, summary=f"nothing is taken out of service; {summary}")
 
 
@@ -131,10 +131,10 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
-    node = before.node(plan.target)
-    if node and not can_move_clients(before, node):
+    node = before.find_node(plan.target)
+    if node and not can_redirect_traffic(before, node):
         return None
-    if node and node.service is ServiceState.RUNNING:
+    if node and node.service_state is ServiceState.RUNNING:
         return pool.find_state_reversal(plan, before)  # it was only put back into its pools
     return Reversal(action="stop", target=plan.target)
 

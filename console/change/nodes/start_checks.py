@@ -6,7 +6,7 @@ from console.change.model.plan import Check
 from console.change.nodes.checks import check_service, check_service_permission
 from console.change.nodes.service import find_node
 from console.change.pools.checks import check_backends, check_health
-from console.cluster.analysis.absence import is_lost
+from console.cluster.analysis.absence import is_unreachable_by_all
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Hold, Member, Node, ServiceState, Snapshot
 from console.cluster.text import join_names
@@ -24,11 +24,11 @@ class NodeToStart(Immutable, kw_only=True):
 
     @property
     def is_running(self) -> bool:
-        return self.node.service is ServiceState.RUNNING
+        return self.node.service_state is ServiceState.RUNNING
 
     @property
     def is_stopped(self) -> bool:
-        return self.node.service is ServiceState.STOPPED
+        return self.node.service_state is ServiceState.STOPPED
 
     @property
     def server_to_enable(self) -> AppServer | None:
@@ -39,12 +39,12 @@ class NodeToStart(Immutable, kw_only=True):
 def find_node_to_start(snapshot: Snapshot, name: str) -> NodeToStart:
     """The node with this name and its parts. Raises PlanError with the closest name."""
     spares = (server for server in snapshot.spare_servers if server.name == name)
-    member = snapshot.member(name)
+    member = snapshot.find_member(name)
     return NodeToStart(
         node=find_node(snapshot, name),
-        server=snapshot.app_server(name) or next(spares, None),
+        server=snapshot.find_app_server(name) or next(spares, None),
         member=member if member and member.configured else None,
-        balancer=snapshot.balancer(name),
+        balancer=snapshot.find_balancer(name),
         hold=next((hold for hold in snapshot.holds if hold.target == name and not hold.stopped), None),
     )
 
@@ -56,22 +56,24 @@ def check_start(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
         up = node.health is Health.UP
         value = f"{node.health}" + (f": {node.reason}" if node.reason else "")
         # A stopped container or virtual machine does not answer, but its platform can start it.
-        yield Check(name=f"host of {node.name}", ok=up, value=value, limit="up", is_warning_only=True)
+        yield Check(name=f"host of {node.name}", ok=up, actual_value=value, expected_value="up", is_warning_only=True)
     yield check_service(node)
     yield from check_service_permission(node)
-    if node.service not in (ServiceState.RUNNING, ServiceState.PARTIAL):
+    if node.service_state not in (ServiceState.RUNNING, ServiceState.PARTIAL):
         yield from _check_other_process(snapshot, roles)
     if roles.server_to_enable:
         yield from check_backends(snapshot, roles.server_to_enable)
         if roles.is_running:
             yield check_health(roles.server_to_enable)
-    if "member" in node.roles and not roles.member and not node.spare and snapshot.replica_set.known:
+    if "member" in node.roles and not roles.member and not node.is_spare and snapshot.replica_set.is_known:
         # Removed members still have the old configuration, and could elect a Primary of their own.
         name, fix = f"{node.name} in the replica set", "to add it again, set `spare = true` in its [[nodes]] table"
-        yield Check(name=name, ok=False, value="not configured", limit="configured", fix=fix)
+        yield Check(name=name, ok=False, actual_value="not configured", expected_value="configured", fix=fix)
     if roles.hold:
         name = f"reason why {node.name} is out of service"
-        yield Check(name=name, ok=False, value=roles.hold.describe(), limit="none", is_warning_only=True)
+        yield Check(
+            name=name, ok=False, actual_value=roles.hold.describe(), expected_value="none", is_warning_only=True
+        )
 
 
 def _check_other_process(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
@@ -81,13 +83,13 @@ def _check_other_process(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Che
     for role in (roles.member, roles.server, roles.balancer, spare):
         if role is not None:
             health, reason = role.health, role.reason
-            if isinstance(role, Member) and health is Health.UNKNOWN and is_lost(role):  # not read yet
+            if isinstance(role, Member) and health is Health.UNKNOWN and is_unreachable_by_all(role):  # not read yet
                 health, reason = Health.DOWN, f"no answer to {join_names(peer for peer, _ in role.seen_by)}"
             answers = {Health.UP: "yes", Health.DOWN: "no", Health.UNKNOWN: "unknown"}[health]
             yield Check(
                 name=f"another process answers at {role.address}",
                 ok=health is Health.DOWN,
-                value=f"{answers} ({reason})" if reason else answers,
-                limit="no",
+                actual_value=f"{answers} ({reason})" if reason else answers,
+                expected_value="no",
                 is_warning_only=health is Health.UNKNOWN,
             )

@@ -16,8 +16,8 @@ from console.cluster.snapshot.activity import Effect
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Drain the server or step down the Primary, then stop the service; nothing if it is stopped already."""
-    roles = service.find_roles(snapshot, target)
-    stopped = roles.node.service is ServiceState.STOPPED
+    roles = service.find_node_components(snapshot, target)
+    stopped = roles.node.service_state is ServiceState.STOPPED
     held = any(hold.target == target and not hold.stopped for hold in snapshot.holds)  # for another reason, which stays
     checks = () if stopped else check_stop(snapshot, roles, parameters)
     steps = () if stopped else service.make_stop_steps(snapshot, roles, parameters)
@@ -29,7 +29,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         checks=checks,
         steps=steps,
         impact=service.assess_downtime(snapshot, roles, parameters),
-        fingerprint=service.make_state_fingerprint(snapshot, roles),
+        state_fingerprint=service.make_state_fingerprint(snapshot, roles),
         notes=(
             *service.list_plan_notes(snapshot, roles),
             f"It stays out of service until `start {target}`.",
@@ -40,8 +40,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
-    node, server = before.node(plan.target), before.app_server(plan.target)
-    was_stopped = node is not None and node.service is ServiceState.STOPPED
+    node, server = before.find_node(plan.target), before.find_app_server(plan.target)
+    was_stopped = node is not None and node.service_state is ServiceState.STOPPED
     # `start` makes a server ready, so it only reverses a stop of a server that was ready.
     if was_stopped or (server and not server.admin_states <= {Admin.READY}):
         return None

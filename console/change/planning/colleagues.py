@@ -2,7 +2,7 @@
 
 from msgspec.structs import replace
 
-from console.change.journal.record import format_owner
+from console.change.journal.record import format_user_at_host
 from console.change.model.plan import Check, Plan
 from console.cluster.snapshot import Admin, Hold, Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -14,11 +14,13 @@ def add_hold_warning(snapshot: Snapshot, plan: Plan) -> Plan:
     if hold is None or not plan.steps:
         return plan
     plan = replace(plan, notes=(f"{hold.target} is out of service: {hold.describe()}", *plan.notes))
-    colleague = next((owner for owner in _list_overruled_owners(plan, hold) if owner != format_owner()), "")
+    colleague = next((owner for owner in _list_overruled_owners(plan, hold) if owner != format_user_at_host()), "")
     if not colleague:
         return plan
     name, fix = f"work of other operators on {hold.target}", f"ask {colleague} first"
-    check = Check(name=name, ok=False, value=hold.describe(), limit="none", fix=fix, is_warning_only=True)
+    check = Check(
+        name=name, ok=False, actual_value=hold.describe(), expected_value="none", fix=fix, is_warning_only=True
+    )
     return replace(plan, hold_owner=colleague, checks=(*plan.checks, check))
 
 

@@ -53,24 +53,24 @@ class FreshDataWaiter:
             fresh = self._planner(renewed, plan.action, plan.target, plan.parameters)
         except PlanError:
             return False
-        return not fresh.refusals and _summarize(fresh) != _summarize(plan)
+        return not fresh.blocking_checks and _summarize(fresh) != _summarize(plan)
 
 
 def find_unread_inspection(plan: Plan, snapshot: Snapshot) -> InspectionRequest | None:
     """The inspection that the plan needs, if its first read has not ended."""
-    request = find_action(plan.action).make_request(plan.target, plan.parameters)
-    node = snapshot.node(plan.target)
+    request = find_action(plan.action).make_inspection_request(plan.target, plan.parameters)
+    node = snapshot.find_node(plan.target)
     if (
         request
         and request.topic is InspectionTopic.SIZE
-        and not (node and (node.has_disk or needs_separate_cache_resize(snapshot, node)))
+        and not (node and (node.has_disk_config or needs_separate_cache_resize(snapshot, node)))
     ):
         return None
     return None if any(inspection.request == request for inspection in snapshot.inspections) else request
 
 
 def _summarize(plan: Plan) -> tuple[bool, SafetyGrade, bool]:
-    return bool(plan.refusals), plan.impact.grade, plan.has_warnings
+    return bool(plan.blocking_checks), plan.impact.grade, plan.has_warnings
 
 
 def _reset_ages(parts: tuple[ClusterComponentT, ...]) -> tuple[ClusterComponentT, ...]:
@@ -79,16 +79,18 @@ def _reset_ages(parts: tuple[ClusterComponentT, ...]) -> tuple[ClusterComponentT
 
 def _has_unread_parts(plan: Plan, snapshot: Snapshot) -> bool:
     """A refusal may be caused by something whose first read has not ended."""
-    if not plan.refusals:
+    if not plan.blocking_checks:
         return False
     if find_unread_inspection(plan, snapshot):
         return True
-    if node := snapshot.node(plan.target):
-        if node.has_service and node.service is ServiceState.UNKNOWN and node.service_state_age_s is None:
+    if node := snapshot.find_node(plan.target):
+        if node.has_service and node.service_state is ServiceState.UNKNOWN and node.service_state_age_s is None:
             return True
-        if node.has_size and node.size is None and node.size_reading_age_s is None:
+        if node.has_size_config and node.size is None and node.size_reading_age_s is None:
             return True
-    if snapshot.balancer(plan.target) and any(b.failover and is_not_read_yet(b.failover) for b in snapshot.balancers):
+    if snapshot.find_balancer(plan.target) and any(
+        b.failover and is_not_read_yet(b.failover) for b in snapshot.balancers
+    ):
         return True
     targets = (snapshot.app_servers, snapshot.spare_servers, snapshot.spare_members)
     if any(is_not_read_yet(part) for tier in targets for part in tier if part.name == plan.target):

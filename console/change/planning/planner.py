@@ -34,12 +34,14 @@ def make_plan(
     checks = (*plan.checks, *check_capabilities(snapshot, plan, action.capabilities), *_check_common(snapshot, plan))
     plan = add_hold_warning(snapshot, replace(plan, checks=checks))
     plan = _warn_of_neighbours(snapshot, plan)
-    if (node := snapshot.node(plan.target)) and "app" in node.roles:
+    if (node := snapshot.find_node(plan.target)) and "app" in node.roles:
         plan = add_installation_checks(snapshot, plan, plugins)
     try:
         steps = tuple(replace(step, command=step.op.format_command(plugins)) for step in plan.steps)
     except Refused as refusal:
-        unsupported = Check(name="commands for all steps", ok=False, value=str(refusal), limit="supported")
+        unsupported = Check(
+            name="commands for all steps", ok=False, actual_value=str(refusal), expected_value="supported"
+        )
         return replace(plan, checks=(*plan.checks, unsupported))
     return replace(plan, steps=steps)
 
@@ -56,7 +58,7 @@ def find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
 
 def _warn_of_neighbours(snapshot: Snapshot, plan: Plan) -> Plan:
     """Add the other nodes with the target's address that keep serving: a warning if they do so in other backends."""
-    server = snapshot.app_server(plan.target)
+    server = snapshot.find_app_server(plan.target)
     if server is None or not (plan.effect.takes_out_of_service or plan.effect.is_temporary):
         return plan
     serving = {
@@ -75,14 +77,22 @@ def _warn_of_neighbours(snapshot: Snapshot, plan: Plan) -> Plan:
         return replace(plan, notes=(*plan.notes, f"{fact} at the address of {server.name}."))
     fix = "take them out too, or give the machine one node without `port` in the cluster file"
     label = f"other nodes with the address of {server.name}"
-    check = Check(name=label, ok=False, value=fact, limit="none in service", fix=fix, is_warning_only=True)
+    check = Check(
+        name=label, ok=False, actual_value=fact, expected_value="none in service", fix=fix, is_warning_only=True
+    )
     return replace(plan, checks=(*plan.checks, check))
 
 
 def check_lease_takeover(holder: Lease | Holder) -> Check:
     """The warning that a plan takes over the expired lease of an unfinished change."""
     value = f"{clean(holder.says)} by {holder.owner} (run {holder.run}); its expired lease will be taken over"
-    return Check(name="unfinished changes of other consoles", ok=False, value=value, limit="none", is_warning_only=True)
+    return Check(
+        name="unfinished changes of other consoles",
+        ok=False,
+        actual_value=value,
+        expected_value="none",
+        is_warning_only=True,
+    )
 
 
 def _check_common(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
@@ -90,16 +100,28 @@ def _check_common(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     checks = [check_lease_takeover(snapshot.expired_lease)] if snapshot.expired_lease else []
     if (lease := snapshot.lease) and not lease.ours:
         value = f"{lease.says} by {lease.owner} (run {lease.run}, {snapshot.lease_expiry_text})"
-        checks.append(Check(name="other running changes", ok=False, value=value, limit="none", is_warning_only=True))
-    if (node := snapshot.node(plan.target)) and node.identity_problem:
+        checks.append(
+            Check(
+                name="other running changes", ok=False, actual_value=value, expected_value="none", is_warning_only=True
+            )
+        )
+    if (node := snapshot.find_node(plan.target)) and node.identity_problem:
         label = f"member or pool server of {node.name}"
-        checks.append(Check(name=label, ok=False, value=node.identity_problem, limit="exactly one"))
+        checks.append(Check(name=label, ok=False, actual_value=node.identity_problem, expected_value="exactly one"))
     if snapshot.lease_error:
         checks.append(
-            Check(name="lease", ok=False, value=snapshot.lease_error, limit="available", is_warning_only=True)
+            Check(
+                name="lease",
+                ok=False,
+                actual_value=snapshot.lease_error,
+                expected_value="available",
+                is_warning_only=True,
+            )
         )
     if plan.causes_election:
         elections = snapshot.replica_set.elections_last_minute
         is_stable, limit = elections <= MAX_RECENT_ELECTIONS, f"at most {MAX_RECENT_ELECTIONS}"
-        checks.append(Check(name="elections in the last minute", ok=is_stable, value=str(elections), limit=limit))
+        checks.append(
+            Check(name="elections in the last minute", ok=is_stable, actual_value=str(elections), expected_value=limit)
+        )
     return tuple(checks)

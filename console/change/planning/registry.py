@@ -16,7 +16,7 @@ from console.change.model.plan import PlanError
 from console.change.nodes import reload, restart, start, stop
 from console.change.pools import add_server, drain, maint, ready, remove_server, set_weight
 from console.change.sizes import resize
-from console.cluster.text import suggest_name
+from console.cluster.text import format_name_suggestion
 
 ACTIONS: tuple[Action, ...] = (
     drain.ACTION,
@@ -53,4 +53,4 @@ def find_action(name: str) -> Action:
     by_name = {action.name: action for action in ACTIONS}
     if name in by_name:
         return by_name[name]
-    raise PlanError(f"no action '{name}'; {suggest_name(name, by_name)}there are: {', '.join(by_name)}")
+    raise PlanError(f"no action '{name}'; {format_name_suggestion(name, by_name)}there are: {', '.join(by_name)}")

@@ -15,25 +15,25 @@ from console.ports.protocols.declaration import CAPABILITIES
 
 def can_drain(snapshot: Snapshot, entry: PoolMember | BackendServer) -> bool:
     """Whether a server can be drained there; assumed until the backend has been read."""
-    backend = snapshot.backend(entry.balancer, entry.backend)
+    backend = snapshot.find_backend(entry.balancer, entry.backend)
     return backend is None or not backend.refuses_drain
 
 
-def survives_reload(snapshot: Snapshot, pool: PoolMember) -> bool:
+def keeps_changes_on_reload(snapshot: Snapshot, pool: PoolMember) -> bool:
     """Whether runtime changes there survive a reload without being written to the configuration."""
-    backend = snapshot.backend(pool.balancer, pool.backend)
+    backend = snapshot.find_backend(pool.balancer, pool.backend)
     return backend is not None and backend.lasts
 
 
 def check_capabilities(snapshot: Snapshot, plan: Plan, protocols: Iterable[type]) -> Iterator[Check]:
     """A failed check for each capability that a backend of the plan lacks; without steps, a backend of its target."""
-    server = snapshot.app_server(plan.target)
+    server = snapshot.find_app_server(plan.target)
     entries = list(list_backend_servers(plan.steps)) or (server.known_pool_entries if server else [])
     backends = dict.fromkeys((entry.balancer, entry.backend) for entry in entries)
     for protocol, (balancer, backend) in product(protocols, backends):
-        if reason := find_unsupported_reason(snapshot.backend(balancer, backend), protocol):
+        if reason := find_unsupported_reason(snapshot.find_backend(balancer, backend), protocol):
             name = f"{balancer} can {CAPABILITIES[protocol].action_description} in {backend} without a reload"
-            yield Check(name=name, ok=False, value=reason, limit="yes")
+            yield Check(name=name, ok=False, actual_value=reason, expected_value="yes")
 
 
 def check_drain_support(snapshot: Snapshot, server: AppServer) -> tuple[Check, ...]:
@@ -42,12 +42,12 @@ def check_drain_support(snapshot: Snapshot, server: AppServer) -> tuple[Check, .
         Check(
             name=f"drain in backend {pool.backend} on {pool.balancer}",
             ok=False,
-            value=f"not supported: {backend.refuses_drain}. Use `maint {server.name}`: it stops new requests and lets "
-            "requests in flight finish",
-            limit="supported",
+            actual_value=f"not supported: {backend.refuses_drain}. Use `maint {server.name}`: "
+            "it stops new requests and lets requests in flight finish",
+            expected_value="supported",
         )
         for pool in server.entries
-        if (backend := snapshot.backend(pool.balancer, pool.backend)) and backend.refuses_drain
+        if (backend := snapshot.find_backend(pool.balancer, pool.backend)) and backend.refuses_drain
     )
 
 
@@ -55,7 +55,7 @@ def list_drain_unsupported_notes(snapshot: Snapshot, server: AppServer) -> tuple
     """The backends in which maintenance starts without a drain or without a count of sessions, and why."""
     undrained: dict[str, list[PoolMember]] = {}
     for pool in server.entries:
-        if (backend := snapshot.backend(pool.balancer, pool.backend)) and backend.refuses_drain:
+        if (backend := snapshot.find_backend(pool.balancer, pool.backend)) and backend.refuses_drain:
             undrained.setdefault(backend.refuses_drain, []).append(pool)
     uncounted = [pool for pool in server.entries if pool.sessions is None]
     notes = [

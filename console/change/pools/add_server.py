@@ -21,7 +21,7 @@ from console.cluster.base.duration import Duration
 from console.cluster.observed import split
 from console.cluster.snapshot import Admin, AppServer, Health, Snapshot, WrittenLine
 from console.cluster.snapshot.activity import Effect
-from console.cluster.text import join_names, suggest_name
+from console.cluster.text import format_name_suggestion, join_names
 from console.ports.protocols import AddsServers
 
 PARAMETERS = (
@@ -52,7 +52,7 @@ def format_server_line(
     """The existing configuration line, or a new one in the format of the load balancer; None if unknown."""
     if configured:
         return configured.line
-    backend = snapshot.backend(location.balancer, location.backend)
+    backend = snapshot.find_backend(location.balancer, location.backend)
     [entry] = [entry for entry in entries if entry.location == location]
     return backend.line_of(location.server, entry.address, entry.weight) if backend else None
 
@@ -63,7 +63,7 @@ def list_backend_notes(snapshot: Snapshot, entries: tuple[ServerSpec, ...], *, p
     lines: dict[tuple[str, str], list[str]] = {}
     for entry in entries:
         location = entry.location
-        config = snapshot.backend(location.balancer, location.backend)
+        config = snapshot.find_backend(location.balancer, location.backend)
         if config is None:
             continue
         for note in config.notes:
@@ -97,11 +97,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             _check_missing(server, entries),
             check_health(server),
             *check_balancers(snapshot),
-            *persist.check_writable(snapshot, locations, parameters),
+            *persist.check_config_writable(snapshot, locations, parameters),
         ),
         steps=(*ramp_steps, *persist_steps),
         impact=assess_impact(snapshot, simulate_server_added(snapshot, after), tier="app"),
-        fingerprint=(
+        state_fingerprint=(
             *pool.make_state_fingerprint(server),
             *((str(entry.location), "absent") for entry in entries),
             *((f"{balancer.name} process", str(balancer.process_id)) for balancer in snapshot.balancers),
@@ -115,7 +115,7 @@ def list_missing_backends(snapshot: Snapshot, name: str) -> list[tuple[str, str]
     """The (balancer, backend) pairs that have other servers of the cluster file, but not this one."""
     nodes = {node.name for node in snapshot.nodes}
     backends = {(e.balancer, e.backend) for s in snapshot.app_servers if s.name in nodes for e in s.entries}
-    server = snapshot.app_server(name)
+    server = snapshot.find_app_server(name)
     return sorted(backends - {(e.balancer, e.backend) for e in (server.entries if server else ())})
 
 
@@ -145,7 +145,7 @@ def _find_candidate(snapshot: Snapshot, name: str) -> AppServer:
     if name in servers:
         return servers[name]
     names = [spare.name for spare in snapshot.spare_servers]
-    hint = suggest_name(name, names) or suggest_name(name, servers)
+    hint = format_name_suggestion(name, names) or format_name_suggestion(name, servers)
     choices = f"there are: {', '.join(names)}" if names else "none has `spare = true` in the cluster file"
     advice = "For a new host whose name does not resolve, give NAME=ADDRESS"
     raise PlanError(f"no spare application server '{name}'; {hint}{choices}. {advice}", unknown_name=name)
@@ -155,7 +155,7 @@ def _make_entries(snapshot: Snapshot, server: AppServer, weight: int) -> tuple[S
     """The final entry for each backend in which the server is missing."""
     entries = []
     for name, backend in list_missing_backends(snapshot, server.name):
-        config = snapshot.backend(name, backend)
+        config = snapshot.find_backend(name, backend)
         entries.append(
             ServerSpec(
                 location=BackendServer(name, backend, server.name),
@@ -185,12 +185,14 @@ def _resolve_address(snapshot: Snapshot, server: AppServer, balancer: str, backe
 def _check_missing(server: AppServer, entries: tuple[ServerSpec, ...]) -> Check:
     present = join_names(f"{entry.backend} on {entry.balancer}" for entry in server.entries)
     value = str(len(entries)) if entries else f"none, it is already in {present}"
-    return Check(name=f"backends without {server.name}", ok=bool(entries), value=value, limit="at least 1")
+    return Check(
+        name=f"backends without {server.name}", ok=bool(entries), actual_value=value, expected_value="at least 1"
+    )
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
     # `remove-server` would also delete the server from the pools that it was already in.
-    server = before.app_server(plan.target)
+    server = before.find_app_server(plan.target)
     return None if server and server.entries else Reversal(action="remove-server", target=plan.target)
 
 

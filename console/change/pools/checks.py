@@ -5,7 +5,13 @@ from collections.abc import Iterable, Iterator
 from console.change.model.plan import Check
 from console.change.pools.down_balancers import find_skipped_balancers
 from console.cluster.analysis.serving import BackendKey, ServerEntry, group_by_backend, is_serving, list_standby_backups
-from console.cluster.base.freshness import MAX_AGE_S, describe_age, describe_last_observation, get_reason, is_fresh
+from console.cluster.base.freshness import (
+    MAX_OBSERVATION_AGE_S,
+    describe_age,
+    describe_last_observation,
+    get_reason,
+    is_fresh,
+)
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, PoolMember, Snapshot
 from console.cluster.text import join_names
 
@@ -16,7 +22,12 @@ MAX_SUGGESTED_SERVERS = 3
 def check_backends(snapshot: Snapshot, server: AppServer) -> tuple[Check, ...]:
     """The server is in a backend, and every load balancer is up and accepts changes."""
     count = len({pool.backend for pool in server.entries})
-    present = Check(name=f"backends with {server.name}", ok=bool(server.entries), value=str(count), limit="at least 1")
+    present = Check(
+        name=f"backends with {server.name}",
+        ok=bool(server.entries),
+        actual_value=str(count),
+        expected_value="at least 1",
+    )
     return (present, *check_balancers(snapshot))
 
 
@@ -28,13 +39,20 @@ def check_balancers(snapshot: Snapshot) -> Iterator[Check]:
         if name in skipped:
             value = f"down, so it is not changed: {get_reason(balancer)}"
             health = Check(
-                name=health.name, ok=False, value=value, limit="up", is_warning_only=True, skipped_balancer=name
+                name=health.name,
+                ok=False,
+                actual_value=value,
+                expected_value="up",
+                is_warning_only=True,
+                skipped_balancer=name,
             )
         yield health
         if health.ok:
             reason = balancer.read_only_reason or "the socket is read-only"
             access = {True: "yes", False: f"no: {reason}", None: "unknown"}[balancer.writable]
-            yield Check(name=f"{name} accepts changes", ok=balancer.writable is True, value=access, limit="yes")
+            yield Check(
+                name=f"{name} accepts changes", ok=balancer.writable is True, actual_value=access, expected_value="yes"
+            )
 
 
 def check_health(server: AppServer | Balancer) -> Check:
@@ -42,8 +60,8 @@ def check_health(server: AppServer | Balancer) -> Check:
     return Check(
         name=f"health of {server.name}",
         ok=_is_healthy(server),
-        value=describe_last_observation(server.health, server.age_s, server.reason),
-        limit=f"up, seen within {MAX_AGE_S:g} s",
+        actual_value=describe_last_observation(server.health, server.age_s, server.reason),
+        expected_value=f"up, seen within {MAX_OBSERVATION_AGE_S:g} s",
     )
 
 
@@ -69,8 +87,10 @@ def check_capacity(snapshot: Snapshot, server: AppServer, admin: Admin = Admin.D
         name=f"other servers in service in every backend of {server.name}",
         ok=not unread and (fewest is None or fewest >= 1),
         is_warning_only=fewest == 0 and all_fail,
-        value="unknown" if unread else backups or value + (f" (not counted: {join_names(ignored)})" if ignored else ""),
-        limit="at least 1",
+        actual_value="unknown"
+        if unread
+        else backups or value + (f" (not counted: {join_names(ignored)})" if ignored else ""),
+        expected_value="at least 1",
         fix=_suggest_ready_commands(server, [pools[key] for key, serving in others.items() if not serving]),
     )
 

@@ -22,14 +22,14 @@ class WriteConfigLines(Immutable, Operation, tag="WriteLines"):
     """Write the lines of servers to the configuration of their load balancers, without a reload."""
 
     causes_election = False
-    lines: tuple[LineEdit, ...]
+    edits: tuple[LineEdit, ...] = field(name="lines")
     best_effort: bool = field(name="thorough", default=False)
     """Continue after a refusal; for a rollback."""
 
     @property
     def inverse(self) -> "WriteConfigLines":
         """The operation that restores the previous lines."""
-        edits = tuple(LineEdit(line.location, line.after, line.before) for line in self.lines)
+        edits = tuple(LineEdit(line.location, line.after, line.before) for line in self.edits)
         return WriteConfigLines(edits, best_effort=True)
 
     async def apply(self, plugins: PluginInstances) -> None:
@@ -47,14 +47,14 @@ class WriteConfigLines(Immutable, Operation, tag="WriteLines"):
         )
 
     def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
-        for line in self.lines:
+        for line in self.edits:
             if line.after is None:
                 snapshot = mark_server_missing(snapshot, line.location, missing=False)
         return snapshot
 
     def _group_changes(self) -> dict[str, list[LineChange]]:
         changes: dict[str, list[LineChange]] = {}
-        for line in self.lines:
+        for line in self.edits:
             change = LineChange(line.location.backend, line.location.server, line.before, line.after)
             changes.setdefault(line.location.balancer, []).append(change)
         return changes

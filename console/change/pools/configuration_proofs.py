@@ -56,7 +56,7 @@ def _read_line(snapshot: Snapshot, entry: BackendServer, since_s: float) -> tupl
     """The current line of a server, or the reason why it is unknown."""
     if reason := explain_missing_data(snapshot, entry, since_s):
         return None, reason
-    backend = snapshot.backend(entry.balancer, entry.backend)
+    backend = snapshot.find_backend(entry.balancer, entry.backend)
     if backend is None or backend.refuses_lines:
         reason = backend.refuses_lines if backend else "no such backend"
         return None, f"cannot read the configuration of {entry}: {reason}"

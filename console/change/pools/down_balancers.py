@@ -49,7 +49,7 @@ def skip_down_balancers(planner: PlanFactory) -> PlanFactory:
     return make_plan
 
 
-def adapt_stored_plan(plan: Plan, snapshot: Snapshot, plugins: PluginInstances) -> Plan:
+def drop_down_balancers_from_plan(plan: Plan, snapshot: Snapshot, plugins: PluginInstances) -> Plan:
     """The plan of an interrupted run without the load balancers that have gone down since it was made."""
     used = set(_list_balancers(plan.steps))
     skipped = tuple(name for name in find_skipped_balancers(snapshot) if name in used)
@@ -71,7 +71,7 @@ def _mark_skipped(plan: Plan, skipped: tuple[str, ...]) -> Plan:
         plan,
         steps=tuple(_mark_step(step, skipped) for step in plan.steps),
         impact=replace(plan.impact, grade=grade, summary=summary),
-        fingerprint=(*plan.fingerprint, *((f"{name} health", "down") for name in skipped)),
+        state_fingerprint=(*plan.state_fingerprint, *((f"{name} health", "down") for name in skipped)),
         notes=(note, *plan.notes),
     )
 

@@ -43,14 +43,14 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         ),
         steps=tuple(step for step in (drain_step, wait_step) if step) if drain_step else (),
         impact=assess_impact(snapshot, simulate_server_in_maint(snapshot, target)),
-        fingerprint=pool.make_state_fingerprint(server),
+        state_fingerprint=pool.make_state_fingerprint(server),
         notes=(
             *([kept_note] if kept else ()),
             *pool.list_drain_notes(drained, then_maint=False),
             *until.list_plan_notes(str(parameters["until"])),
             *reload.list_state_notes(snapshot, server, Admin.DRAIN, parameters),
         ),
-        hold=PlannedHold(admin_state=Admin.DRAIN, duration_s=until.parse_seconds(str(parameters["until"]))),
+        hold=PlannedHold(admin_state=Admin.DRAIN, duration_s=until.parse_duration_s(str(parameters["until"]))),
     )
 
 

@@ -96,7 +96,7 @@ class ServesWithoutErrors(Immutable, Proof, tag="ServesWell"):
         for pool in filter(None, (find_pool_member(snapshot, entry) for entry in entries)):
             if pool.errors or pool.errors_s:  # counted since the server was added
                 failed = f"{pool.errors} of {pool.requests} requests to {self.server} failed"
-                return ProofResult(False, f"{failed} in {pool.backend} on {pool.balancer}", is_final=True)
+                return ProofResult(False, f"{failed} in {pool.backend} on {pool.balancer}", is_permanent_failure=True)
         if failure := find_health_failure(snapshot, self.server, entries, Admin.READY, since_s):
             return failure
         fixed_weights = tuple(pair for pair in self.weights if pair[0] not in self.servers_with_agent_check)
@@ -112,7 +112,7 @@ class ServesWithoutErrors(Immutable, Proof, tag="ServesWell"):
 
 def _read_latency_ms(snapshot: Snapshot, name: str) -> tuple[float | None, float | None]:
     """The latency of the server's health check, and its limit; None where unknown."""
-    server = snapshot.app_server(name)
+    server = snapshot.find_app_server(name)
     others = [s.latency_ms for s in snapshot.app_servers if s.name != name and s.latency_ms is not None]
     limit_ms = MAX_LATENCY_FACTOR * median(others) + LATENCY_MARGIN_MS if others else None
     return (server.latency_ms if server else None), limit_ms

@@ -28,10 +28,10 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         checks=(
             *check_backends(snapshot, server),
             check_capacity(snapshot, server, Admin.MAINT),
-            *persist.check_writable(snapshot, entries, parameters),
+            *persist.check_config_writable(snapshot, entries, parameters),
         ),
         steps=(*maint_steps, *persist_steps),
-        hold=PlannedHold(admin_state=Admin.MAINT, duration_s=until.parse_seconds(str(parameters["until"]))),
+        hold=PlannedHold(admin_state=Admin.MAINT, duration_s=until.parse_duration_s(str(parameters["until"]))),
         notes=(
             *pool.list_drain_notes(server),
             *until.list_plan_notes(str(parameters["until"])),

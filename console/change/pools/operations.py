@@ -191,7 +191,7 @@ class DeleteServers(Immutable, Operation, tag="DeleteServers"):
             if (entry := BackendServer(pool.balancer, pool.backend, pool.server)) in self.backend_servers:
                 snapshot = mark_server_missing(snapshot, entry, missing=True)
         snapshot = update_pool_members(snapshot, lambda entry, pool: None if entry in self.backend_servers else pool)
-        spare = {node.name for node in snapshot.nodes if node.spare}
+        spare = {node.name for node in snapshot.nodes if node.is_spare}
         removed = tuple(server for server in snapshot.app_servers if not server.entries and server.name in spare)
         kept = tuple(server for server in snapshot.app_servers if server not in removed)
         return replace(snapshot, app_servers=kept, spare_servers=(*snapshot.spare_servers, *removed))

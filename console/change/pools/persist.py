@@ -39,7 +39,7 @@ def is_persist_requested(parameters: Mapping[str, ParameterValue]) -> bool:
     return parameters.get(PERSIST_PARAMETER.name) == YES
 
 
-def check_writable(
+def check_config_writable(
     snapshot: Snapshot, entries: Iterable[BackendServer], parameters: Mapping[str, ParameterValue]
 ) -> tuple[Check, ...]:
     """The configuration of every load balancer can be written, if --persist was given."""
@@ -49,8 +49,8 @@ def check_writable(
         Check(
             name=f"{entry.balancer} can write the configuration of backend {entry.backend}",
             ok=not backend.refuses_lines,
-            value=backend.refuses_lines or "yes",
-            limit="yes",
+            actual_value=backend.refuses_lines or "yes",
+            expected_value="yes",
         )
         for entry, backend in _list_volatile_backends(snapshot, entries)
     )
@@ -75,7 +75,7 @@ def make_steps(
 
 def make_write_step(description: str, lines: Iterable[LineEdit]) -> Step:
     op = WriteConfigLines(tuple(lines))
-    new_lines = tuple((line.location, line.after) for line in op.lines)
+    new_lines = tuple((line.location, line.after) for line in op.edits)
     return Step(
         description=description,
         op=op,
@@ -90,5 +90,5 @@ def _list_volatile_backends(
     snapshot: Snapshot, entries: Iterable[BackendServer]
 ) -> list[tuple[BackendServer, Backend]]:
     """The backends that lose runtime changes at a reload."""
-    backends = ((e, snapshot.backend(e.balancer, e.backend) or Backend(name=e.backend)) for e in entries)
+    backends = ((e, snapshot.find_backend(e.balancer, e.backend) or Backend(name=e.backend)) for e in entries)
     return [(entry, backend) for entry, backend in backends if not backend.lasts]

@@ -30,7 +30,7 @@ class HasAdminState(Immutable, Proof, tag="AdminIs"):
         return ", ".join((*clauses, *(f"{name} is still down" for name in self.down_balancers)))
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        for balancer in filter(None, map(snapshot.balancer, self.down_balancers)):
+        for balancer in filter(None, map(snapshot.find_balancer, self.down_balancers)):
             if balancer.health is not Health.DOWN:
                 return ProofResult(False, f"{balancer.name} is no longer down and lacks this change: run it again")
         for entry, admin in self.states:
@@ -45,7 +45,7 @@ class HasAdminState(Immutable, Proof, tag="AdminIs"):
 class NoSessions(Immutable, Proof, tag="NoSessions"):
     """The server has no session and no queued request left, and receives no new traffic.
 
-    A snapshot shows only counted sessions; during a run, `SessionWait` adds the others.
+    A snapshot shows only counted sessions; during a run, `SessionDrainMonitor` adds the others.
     """
 
     backend_servers: tuple[BackendServer, ...] = field(name="places")
@@ -133,7 +133,7 @@ def find_health_failure(
     snapshot: Snapshot, name: str, entries: tuple[BackendServer, ...], admin: Admin, since_s: float
 ) -> ProofResult | None:
     """The first reason why the server is not healthy in this state; None if it is."""
-    server = snapshot.app_server(name)
+    server = snapshot.find_app_server(name)
     if server is None or server.health is not Health.UP:
         reason = (server.reason or server.health) if server else "not found"
         return ProofResult(False, f"{name} is not healthy: {reason}")
@@ -160,7 +160,7 @@ def format_backends(entries: Iterable[BackendServer]) -> str:
 
 def explain_missing_data(snapshot: Snapshot, entry: BackendServer, since_s: float) -> str:
     """Why there is no new data on this backend; empty if there is."""
-    balancer = snapshot.balancer(entry.balancer)
+    balancer = snapshot.find_balancer(entry.balancer)
     if balancer is None or balancer.health is not Health.UP:
         return f"{entry.balancer} cannot be read: {balancer.reason if balancer else 'not in the cluster file'}"
     return f"no new data from {entry.balancer} yet" if is_outdated(balancer.age_s, since_s) else ""

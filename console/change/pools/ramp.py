@@ -75,7 +75,9 @@ def _make_trial_step(name: str, entries: tuple[BackendServer, ...]) -> Step:
 
 def _list_agent_entries(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> tuple[BackendServer, ...]:
     """The backends in which an agent check sets the weight."""
-    pools = ((entry.location, snapshot.backend(entry.location.balancer, entry.location.backend)) for entry in entries)
+    pools = (
+        (entry.location, snapshot.find_backend(entry.location.balancer, entry.location.backend)) for entry in entries
+    )
     return tuple(location for location, pool in pools if pool and pool.agents)
 
 

@@ -35,11 +35,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         checks=(
             *check_backends(snapshot, server),
             check_health(server),
-            *persist.check_writable(snapshot, entries, parameters),
+            *persist.check_config_writable(snapshot, entries, parameters),
         ),
         steps=(*([step] if step else []), *persist_steps),
         impact=assess_impact(snapshot, simulate_server_ready(snapshot, target)),
-        fingerprint=pool.make_state_fingerprint(server),
+        state_fingerprint=pool.make_state_fingerprint(server),
         notes=(*_list_notes(server), *reload.list_state_notes(snapshot, server, Admin.READY, parameters)),
         hold=PlannedHold(admin_state=Admin.READY),
     )

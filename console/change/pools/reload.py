@@ -52,12 +52,16 @@ def list_weight_notes(
 
 def _list_volatile_entries(snapshot: Snapshot, server: AppServer) -> list[PoolMember]:
     """The entries that a reload resets to the configuration; those that are not in it are removed instead."""
-    return [entry for entry in server.entries if not entry.dynamic and not abilities.survives_reload(snapshot, entry)]
+    return [
+        entry
+        for entry in server.entries
+        if not entry.dynamic and not abilities.keeps_changes_on_reload(snapshot, entry)
+    ]
 
 
 def _read_configured_state(snapshot: Snapshot, entry: PoolMember) -> Admin:
     """The state after a reload; ready if the configuration cannot be read."""
-    backend = snapshot.backend(entry.balancer, entry.backend)
+    backend = snapshot.find_backend(entry.balancer, entry.backend)
     config = backend.line_written(entry.server) if backend else None
     return Admin.MAINT if config and config.line == config.maint else Admin.READY
 
@@ -66,6 +70,6 @@ def _suggest_persist(
     snapshot: Snapshot, entries: Iterable[PoolMember], parameters: Mapping[str, ParameterValue]
 ) -> str:
     """How to keep the change, if the action and the load balancers support it."""
-    backends = [snapshot.backend(entry.balancer, entry.backend) for entry in entries]
+    backends = [snapshot.find_backend(entry.balancer, entry.backend) for entry in entries]
     writable = all(backend and not backend.refuses_lines for backend in backends)
     return " `--persist` prevents this." if writable and persist.PERSIST_PARAMETER.name in parameters else ""

@@ -35,10 +35,14 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     return replace(
         maint_plan,
         title=f"Remove {target} from the pools",
-        checks=(*maint_plan.checks, *_check_deletable(server), *persist.check_writable(snapshot, entries, parameters)),
+        checks=(
+            *maint_plan.checks,
+            *_check_deletable(server),
+            *persist.check_config_writable(snapshot, entries, parameters),
+        ),
         steps=(*steps, _make_delete_step(server), *persist_steps) if server.entries else (),
         impact=assess_impact(snapshot, simulate_server_removed(snapshot, target), tier="app"),
-        fingerprint=(*maint_plan.fingerprint, *weights),
+        state_fingerprint=(*maint_plan.state_fingerprint, *weights),
         notes=(
             *pool.list_drain_notes(server),
             *abilities.list_drain_unsupported_notes(snapshot, server),
@@ -54,7 +58,9 @@ def _check_deletable(server: AppServer) -> Iterator[Check]:
     for entry in server.entries:
         if entry.refuses_deletion:
             name = f"{entry.balancer} can delete {entry.backend}/{entry.server} without a reload"
-            yield Check(name=name, ok=False, value=f"no: {entry.refuses_deletion}. {advice}", limit="yes")
+            yield Check(
+                name=name, ok=False, actual_value=f"no: {entry.refuses_deletion}. {advice}", expected_value="yes"
+            )
 
 
 def _make_delete_step(server: AppServer) -> Step:
@@ -80,7 +86,7 @@ def _make_delete_step(server: AppServer) -> Step:
 
 
 def _list_reload_notes(snapshot: Snapshot, server: AppServer) -> Iterator[str]:
-    volatile = [entry for entry in server.entries if not abilities.survives_reload(snapshot, entry)]
+    volatile = [entry for entry in server.entries if not abilities.keeps_changes_on_reload(snapshot, entry)]
     if static := [f"{entry.backend} on {entry.balancer}" for entry in volatile if entry.dynamic is False]:
         yield f"The next reload adds {server.name} again: it is in the configuration of {join_names(static)}."
     if unknown := [f"{entry.backend} on {entry.balancer}" for entry in volatile if entry.dynamic is None]:
@@ -92,7 +98,7 @@ def _list_reload_notes(snapshot: Snapshot, server: AppServer) -> Iterator[str]:
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     """After the deletion, only the lines in the configuration are left to remove."""
-    server = snapshot.app_server(plan.target)
+    server = snapshot.find_app_server(plan.target)
     return make_plan(snapshot, plan.target, plan.parameters).checks if server and server.entries else ()
 
 

@@ -26,7 +26,7 @@ def list_servers(snapshot: Snapshot) -> tuple[str, ...]:
 
 def find_server(snapshot: Snapshot, name: str) -> AppServer:
     """The application server with this name. Raises PlanError with the closest name."""
-    server = snapshot.app_server(name)
+    server = snapshot.find_app_server(name)
     if server is None:
         raise PlanError.from_unknown_name("application server", name, [server.name for server in snapshot.app_servers])
     return server
@@ -144,7 +144,7 @@ def make_session_wait_step(
     endable = tuple(
         to_backend_server(pool)
         for pool in counted
-        if (backend := snapshot.backend(pool.balancer, pool.backend)) is None or not backend.refuses_ending
+        if (backend := snapshot.find_backend(pool.balancer, pool.backend)) is None or not backend.refuses_ending
     )
     uncounted = tuple(to_backend_server(pool) for pool in pools if pool.sessions is None)
     return make_wait_step(
@@ -161,7 +161,7 @@ def make_session_wait_step(
 
 def find_state_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
     """The action that is named after the previous state of the server; None if its pools differed."""
-    server = before.app_server(plan.target)
+    server = before.find_app_server(plan.target)
     if server is None or len(server.admin_states) != 1:
         return None
     return Reversal(action=server.entries[0].admin.value, target=plan.target)

@@ -26,7 +26,7 @@ class WaitReason(Immutable):
     must_wait: bool
 
 
-class SessionWait:
+class SessionDrainMonitor:
     """The reads of one step that waits for sessions; old workers are read at no other time."""
 
     def __init__(self, proof: NoSessions, plugins: PluginInstances, deadline_s: float) -> None:

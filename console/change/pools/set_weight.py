@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 
-from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, ParameterValue, Reversal
+from console.change.model.action import Action, CurrentValue, CurrentValues, Parameter, ParameterValue, Reversal
 from console.change.model.plan import Plan, Step
 from console.change.pools import persist, reload
 from console.change.pools import servers as pool
@@ -62,11 +62,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         checks=(
             *check_backends(snapshot, server),
             *((check_capacity(snapshot, server),) if wanted == 0 else ()),
-            *persist.check_writable(snapshot, entries, parameters),
+            *persist.check_config_writable(snapshot, entries, parameters),
         ),
         steps=(*([step] if before != after else []), *persist_steps),
         impact=assess_impact(snapshot, simulate_weight(snapshot, target, 0) if wanted == 0 else snapshot, tier="app"),
-        fingerprint=(
+        state_fingerprint=(
             *pool.make_state_fingerprint(server),
             *((f"{entry} weight", str(weight)) for entry, weight in before),
         ),
@@ -77,7 +77,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     )
 
 
-def read_settings(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentSettings:
+def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentValues:
     """Its weight, and that of the others; where its weights differ, the lowest one."""
     pools = pool.find_server(snapshot, target).entries
     weights = sorted({entry.weight for entry in pools})
@@ -85,7 +85,7 @@ def read_settings(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValu
         return {}
     others = sorted({pool.find_median_weight(snapshot, entry.balancer, entry.backend, target) for entry in pools})
     hint = f"0 to 256; other servers: {join_names(map(str, others))}"
-    return {"weight": CurrentSetting(value=weights[0], range_hint=hint, display_text=join_names(map(str, weights)))}
+    return {"weight": CurrentValue(value=weights[0], range_hint=hint, display_text=join_names(map(str, weights)))}
 
 
 def _list_notes(server: AppServer, after: Mapping[BackendServer, int]) -> Iterator[str]:
@@ -102,7 +102,7 @@ def _list_notes(server: AppServer, after: Mapping[BackendServer, int]) -> Iterat
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
-    server = before.app_server(plan.target)
+    server = before.find_app_server(plan.target)
     weights = {pool.weight for pool in server.entries} if server else set()
     if len(weights) != 1:
         return None
@@ -118,6 +118,6 @@ ACTION = Action(
     find_reversal=_find_reversal,
     capabilities=(SetsWeight,),
     parameters=PARAMETERS,
-    read_settings=read_settings,
+    read_current_values=read_current_values,
     list_targets=pool.list_servers,
 )

@@ -15,7 +15,7 @@ UNTIL_PARAMETER = Parameter(
 )
 
 
-def parse_seconds(text: str) -> float | None:
+def parse_duration_s(text: str) -> float | None:
     """`2h30m` in seconds; None for `open`. Raises PlanError."""
     if text.strip().lower() == NO_END_TIME:
         return None
@@ -31,5 +31,5 @@ def parse_seconds(text: str) -> float | None:
 
 def list_plan_notes(text: str) -> tuple[str, ...]:
     """The duration as it was understood; none for `open`."""
-    seconds = parse_seconds(text)
+    seconds = parse_duration_s(text)
     return () if seconds is None else (f"Out of service for {format_duration(seconds)}; other operators see this.",)

@@ -7,8 +7,8 @@ from statistics import fmean, median
 from console.change.model.action import Reversal
 from console.change.model.plan import Plan
 from console.change.planning.planner import find_reversal
-from console.cluster.analysis.candidates import LAG_LIMIT_S
-from console.cluster.base.duration import format_time_span
+from console.cluster.analysis.candidates import MAX_CAUGHT_UP_LAG_S
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.base.immutable import Immutable
 from console.cluster.history.samples import SAMPLE_INTERVAL_S, Sample
 from console.cluster.service.meter import RATE_WINDOW_S
@@ -88,9 +88,9 @@ def compare_with_baseline(
 
 def _judge(metrics: tuple[MetricChange, ...], before_s: float, after_s: float) -> tuple[ChangeVerdict, str]:
     if before_s < MIN_COMPARISON_WINDOW_S or after_s < MIN_COMPARISON_WINDOW_S:
-        data = f"{format_time_span(before_s)} before the change and {format_time_span(after_s)} after it"
+        data = f"{format_rounded_duration(before_s)} before the change and {format_rounded_duration(after_s)} after it"
         return ChangeVerdict.UNKNOWN, f"effect unknown, because there is too little data: {data}"
-    period = f"in the {format_time_span(after_s)} after the change"
+    period = f"in the {format_rounded_duration(after_s)} after the change"
     if worse := [metric for metric in metrics if metric.is_worse]:
         return ChangeVerdict.WORSE, f"worse {period}: {', '.join(map(str, worse))}"
     if missing := [metric.name for metric in metrics if metric.before is not None and metric.after is None]:
@@ -118,7 +118,7 @@ def _compare_metrics(before: list[Sample], after: list[Sample]) -> tuple[MetricC
     return (
         compare("errors", "/s", lambda sample: sample.errors_per_s, fmean, lambda old: 2 * old + ERROR_RATE_MARGIN),
         compare("latency", " ms", lambda sample: sample.latency_ms, median, lambda old: old * 1.5 + LATENCY_MARGIN_MS),
-        compare("lag", " s", lambda sample: sample.lag_s, max, lambda old: old + LAG_LIMIT_S),
+        compare("lag", " s", lambda sample: sample.lag_s, max, lambda old: old + MAX_CAUGHT_UP_LAG_S),
         compare("elections", "", lambda sample: sample.term, _count_elections, lambda _: 0.0),
     )
 

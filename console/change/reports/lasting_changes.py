@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable, Iterator
 from datetime import datetime
 
-from console.change.engine.cluster_lock import format_owner
+from console.change.engine.cluster_lock import format_user_at_host
 from console.change.engine.run import Run
 from console.change.journal import PastChange, identify_operator
 from console.change.model.events import EventKind, Outcome
@@ -59,9 +59,9 @@ def _iter_lasting_changes(changes: Iterable[PastChange], snapshot: Snapshot, sto
         if change.cluster != snapshot.cluster:
             continue
         since = format_time(change.at, "minutes", snapshot.at)
-        unfinished = change.outcome in ("interrupted", "unknown") or change.run in stopped
+        unfinished = change.outcome in ("interrupted", "unknown") or change.run_id in stopped
         if unfinished and change.operator == identify_operator():
-            yield f"{change.subject} of {since} is not finished ({change.outcome})"
+            yield f"{change.action_and_target} of {since} is not finished ({change.outcome})"
         state, ends_state = (
             change.effect.resulting_state,
             change.effect.returns_to_service or change.effect is Effect.UNFREEZE,
@@ -70,7 +70,7 @@ def _iter_lasting_changes(changes: Iterable[PastChange], snapshot: Snapshot, sto
             continue
         seen.add(change.target)
         hold = next((hold for hold in snapshot.holds if hold.target == change.target), None)
-        is_own = change.operator == identify_operator() and (hold is None or hold.owner == format_owner())
+        is_own = change.operator == identify_operator() and (hold is None or hold.owner == format_user_at_host())
         if is_own and state and _is_in_effect(change, snapshot):
             until = _find_expiry(change, hold, snapshot)
             ends = f", until {format_time(until, 'minutes', snapshot.at)}" if until else ""
@@ -82,15 +82,15 @@ def _is_in_effect(change: PastChange, snapshot: Snapshot) -> bool:
     if change.effect is Effect.FREEZE:
         return _find_expiry(change, None, snapshot) is not None
     if change.effect is Effect.STOP:
-        node = snapshot.node(change.target)
-        return node is not None and node.service is not ServiceState.RUNNING
-    server = snapshot.app_server(change.target)
+        node = snapshot.find_node(change.target)
+        return node is not None and node.service_state is not ServiceState.RUNNING
+    server = snapshot.find_app_server(change.target)
     return server is not None and bool(server.admin_states - {Admin.READY})
 
 
 def _find_expiry(change: PastChange, hold: Hold | None, snapshot: Snapshot) -> datetime | None:
     if change.effect is not Effect.FREEZE:
         return hold.until if hold else None
-    member = snapshot.member(change.target)
+    member = snapshot.find_member(change.target)
     ends = (bar.until for bar in snapshot.election_freezes if member and bar.address == member.address)
     return next((until for until in ends if until > snapshot.at), None)

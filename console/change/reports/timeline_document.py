@@ -50,7 +50,7 @@ def _render_incident(incident: Incident) -> Iterator[str]:
             *((action.at, action.describe()) for action in incident.actions),
             *(
                 (gap.started_at, f"not observed for {gap.duration_s:.0f} s: {gap.reason}")
-                for gap in incident.unobserved
+                for gap in incident.unobserved_periods
             ),
         ]
     else:

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from datetime import UTC, datetime
 
-from console.change.engine.cluster_lock import format_owner
+from console.change.engine.cluster_lock import format_user_at_host
 from console.change.model.plan import PlanError
 from console.change.runbook.context import require_journal
 from console.change.runbook.error import StageError
@@ -23,7 +23,7 @@ async def request_approval(
     """Request approval, wait for it, and return who gave it. Raises StageError with the reason if there is none."""
     if store is None:
         raise StageError("another operator must approve, but this cluster cannot store approvals")
-    request = Approval(id=id, owner=format_owner(), says=title, reason=reason, since=datetime.now(UTC))
+    request = Approval(id=id, owner=format_user_at_host(), says=title, reason=reason, since=datetime.now(UTC))
     left_s = APPROVAL_TIMEOUT_S
     try:
         await store.ask(request)
@@ -49,7 +49,7 @@ async def answer_approval(session: RunbookSession, run: str, *, approve: bool) -
     if store is None or request is None:
         runs = ", ".join(approval.run for approval in waiting) or "none"
         raise PlanError(f"run '{run}' does not wait for approval; waiting runs: {runs}")
-    approver = format_owner()
+    approver = format_user_at_host()
     if _parse_user(request.owner) == _parse_user(approver):
         raise PlanError(f"{request.owner} requested this approval: another user must approve, and you are {approver}")
     detail = {"asked": request.id, "by": request.owner, "says": request.says, "agrees": approve}

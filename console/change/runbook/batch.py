@@ -11,7 +11,7 @@ from console.change.runbook.format import Runbook
 from console.change.runbook.parameters import NUMERIC_TYPES
 from console.cluster.snapshot import Snapshot
 
-PARAMETER_TYPES = {value_type: name for name, value_type in NUMERIC_TYPES.items()}
+TYPE_NAME_BY_TYPE = {value_type: name for name, value_type in NUMERIC_TYPES.items()}
 PURPOSE_TEMPLATE = "Runs {name} on {number} targets in turn; each is checked after the previous one."
 
 
@@ -48,7 +48,7 @@ def _render_toml(name: str, targets: Sequence[str], shared: Sequence[Parameter])
         yield "\n[[parameters]]"
         default, description = _make_field(parameter)
         yield f"name = {_quote(parameter.name)}"
-        yield f"type = {_quote(PARAMETER_TYPES.get(parameter.value_type, 'text'))}"
+        yield f"type = {_quote(TYPE_NAME_BY_TYPE.get(parameter.value_type, 'text'))}"
         yield f"says = {_quote(description)}"
         yield f"default = {default}"
         if parameter.choices:

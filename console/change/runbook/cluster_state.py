@@ -8,13 +8,13 @@ import msgspec
 from console.cluster.base.freshness import is_fresh
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Member, MemberState, PoolMember, Snapshot
 
-SERVING_STATE, ANSWERING_STATE = "serves", "answers"
-HEALTHY_STATES = (SERVING_STATE, ANSWERING_STATE, MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)
+SERVING_STATE, BALANCER_UP_STATE = "serves", "answers"
+HEALTHY_STATES = (SERVING_STATE, BALANCER_UP_STATE, MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)
 """A change to any other state is reported."""
 MISSING_STATE = "missing"
 STATE_LABELS: Mapping[str, str] = {
     SERVING_STATE: "serving",
-    ANSWERING_STATE: "up",
+    BALANCER_UP_STATE: "up",
     Admin.READY: "not serving",
     Admin.DRAIN: "drained",
     Admin.MAINT: "in maintenance",
@@ -80,7 +80,7 @@ def _format_state(state: str) -> str:
 
 
 def _describe_server(server: AppServer) -> str:
-    if server.serving and is_fresh(server.age_s):
+    if server.is_serving and is_fresh(server.age_s):
         return SERVING_STATE
     if not server.entries:
         return f"in no pool, {server.health}"
@@ -96,7 +96,7 @@ def _describe_member(member: Member) -> str:
 
 
 def _describe_balancer(balancer: Balancer) -> str:
-    return ANSWERING_STATE if balancer.health is Health.UP and is_fresh(balancer.age_s) else str(balancer.health)
+    return BALANCER_UP_STATE if balancer.health is Health.UP and is_fresh(balancer.age_s) else str(balancer.health)
 
 
 def _describe_pools(server: AppServer) -> dict[str, str]:
@@ -111,7 +111,7 @@ def _read_counters(balancer: Balancer, pools: Iterable[PoolMember]) -> dict[str,
     """Counters of one load balancer by server; None if it does not answer."""
     own = [pool for pool in pools if pool.balancer == balancer.name]
     entries = {f"{pool.backend}/{pool.server}": [pool.requests, pool.errors] for pool in own}
-    is_answering = _describe_balancer(balancer) == ANSWERING_STATE
+    is_answering = _describe_balancer(balancer) == BALANCER_UP_STATE
     return {"process": balancer.process_id, "entries": entries if is_answering else None}
 
 

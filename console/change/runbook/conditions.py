@@ -5,9 +5,9 @@ from functools import partial
 
 from console.change.maintenance.versions import check_all_versions, check_member_version, check_upgrade_path
 from console.change.model.plan import Check
-from console.cluster.analysis.candidates import LAG_LIMIT_S
+from console.cluster.analysis.candidates import MAX_CAUGHT_UP_LAG_S
 from console.cluster.analysis.redundancy import count_serving_servers, measure_quorum
-from console.cluster.base.freshness import MAX_AGE_S, is_fresh
+from console.cluster.base.freshness import MAX_OBSERVATION_AGE_S, is_fresh
 from console.cluster.snapshot import Health, MemberState, Severity, Snapshot, SuccessState
 
 Condition = Callable[[Snapshot], Check]
@@ -17,15 +17,15 @@ TargetCondition = Callable[[Snapshot, str, str], Check]
 
 def _check_servers(snapshot: Snapshot) -> Check:
     servers = [server for server in snapshot.app_servers if server.entries]
-    healthy = [server for server in servers if server.serving and is_fresh(server.age_s)]
+    healthy = [server for server in servers if server.is_serving and is_fresh(server.age_s)]
     unhealthy = ", ".join(server.name for server in servers if server not in healthy)
     if not unhealthy and snapshot.service.requests.is_failing:
         return _check_answer("requests", snapshot)
     return Check(
         name="application servers in service",
         ok=bool(servers) and len(healthy) == len(servers),
-        value=f"{len(healthy)} of {len(servers)}" + (f"; missing: {unhealthy}" if unhealthy else ""),
-        limit=f"all, seen within {MAX_AGE_S:g} s",
+        actual_value=f"{len(healthy)} of {len(servers)}" + (f"; missing: {unhealthy}" if unhealthy else ""),
+        expected_value=f"all, seen within {MAX_OBSERVATION_AGE_S:g} s",
     )
 
 
@@ -36,7 +36,7 @@ def _check_members(snapshot: Snapshot) -> Check:
         for member in members
         if member.health is Health.UP
         and member.state in (MemberState.PRIMARY, MemberState.SECONDARY)
-        and (member.writable or (member.lag_s is not None and member.lag_s <= LAG_LIMIT_S))
+        and (member.writable or (member.lag_s is not None and member.lag_s <= MAX_CAUGHT_UP_LAG_S))
     ]
     unhealthy = ", ".join(f"{member.name} {member.state}" for member in members if member not in healthy)
     if not unhealthy and snapshot.service.writes.is_failing:
@@ -44,43 +44,55 @@ def _check_members(snapshot: Snapshot) -> Check:
     return Check(
         name="members that are PRIMARY or up to date",
         ok=bool(members) and len(healthy) == len(members),
-        value=f"{len(healthy)} of {len(members)}" + (f"; missing: {unhealthy}" if unhealthy else ""),
-        limit=f"all, lag at most {LAG_LIMIT_S:g} s",
+        actual_value=f"{len(healthy)} of {len(members)}" + (f"; missing: {unhealthy}" if unhealthy else ""),
+        expected_value=f"all, lag at most {MAX_CAUGHT_UP_LAG_S:g} s",
     )
 
 
 def _check_one_primary(snapshot: Snapshot) -> Check:
     primaries = [member.name for member in snapshot.replica_set.members if member.writable]
-    return Check(name="Primary", ok=len(primaries) == 1, value=", ".join(primaries) or "none", limit="exactly one")
+    return Check(
+        name="Primary",
+        ok=len(primaries) == 1,
+        actual_value=", ".join(primaries) or "none",
+        expected_value="exactly one",
+    )
 
 
 def _check_no_primary(snapshot: Snapshot) -> Check:
     writable = any(member.writable for member in snapshot.replica_set.members)
-    return Check(name="Primary", ok=not writable, value=_check_one_primary(snapshot).value, limit="none")
+    return Check(
+        name="Primary", ok=not writable, actual_value=_check_one_primary(snapshot).actual_value, expected_value="none"
+    )
 
 
 def _check_member_redundancy(snapshot: Snapshot) -> Check:
     spare = measure_quorum(snapshot.replica_set).tolerated_losses
     name = "members that can fail while writes continue"
-    return Check(name=name, ok=spare >= 1, value=str(spare), limit="at least 1")
+    return Check(name=name, ok=spare >= 1, actual_value=str(spare), expected_value="at least 1")
 
 
 def _check_server_redundancy(snapshot: Snapshot) -> Check:
     spare = max(0, count_serving_servers(snapshot) - 1)
     name = "application servers that can fail while service continues"
-    return Check(name=name, ok=spare >= 1, value=str(spare), limit="at least 1")
+    return Check(name=name, ok=spare >= 1, actual_value=str(spare), expected_value="at least 1")
 
 
 def _check_findings(snapshot: Snapshot) -> Check:
     critical = [finding.message for finding in snapshot.findings if finding.severity is Severity.CRITICAL]
     critical = critical or [answer.evidence for answer in snapshot.service.by_name.values() if answer.is_failing]
     value = "; ".join(critical) or "none"
-    return Check(name="critical findings", ok=not critical, value=value, limit="none")
+    return Check(name="critical findings", ok=not critical, actual_value=value, expected_value="none")
 
 
 def _check_answer(name: str, snapshot: Snapshot) -> Check:
     answer = snapshot.service.by_name[name]
-    return Check(name=f"{name} succeed", ok=answer.result is SuccessState.YES, value=answer.describe(), limit="yes")
+    return Check(
+        name=f"{name} succeed",
+        ok=answer.result is SuccessState.YES,
+        actual_value=answer.describe(),
+        expected_value="yes",
+    )
 
 
 def _check_balancers(snapshot: Snapshot) -> Check:
@@ -88,31 +100,34 @@ def _check_balancers(snapshot: Snapshot) -> Check:
     return Check(
         name="load balancers that answer",
         ok=bool(snapshot.balancers) and not unhealthy,
-        value=f"missing: {', '.join(unhealthy)}" if unhealthy else f"all {len(snapshot.balancers)}",
-        limit=f"all, seen within {MAX_AGE_S:g} s",
+        actual_value=f"missing: {', '.join(unhealthy)}" if unhealthy else f"all {len(snapshot.balancers)}",
+        expected_value=f"all, seen within {MAX_OBSERVATION_AGE_S:g} s",
     )
 
 
 def _check_host(snapshot: Snapshot, target: str, boot_id: str) -> Check:
-    node = snapshot.node(target)
+    node = snapshot.find_node(target)
     if node is None or not node.has_shell:
         ok, value = True, "not read: no shell is configured for it"
     elif node.health is not Health.UP:
         ok, value = False, f"{node.health}: {node.reason or 'no reason given'}"
     else:
-        rebooted = _check_rebooted(snapshot, target, boot_id).value
+        rebooted = _check_rebooted(snapshot, target, boot_id).actual_value
         ok, value = True, f"answers; rebooted: {rebooted}" if boot_id else "answers"
-    return Check(name=f"host of {target}", ok=ok, value=value, limit="answers")
+    return Check(name=f"host of {target}", ok=ok, actual_value=value, expected_value="answers")
 
 
 def _check_rebooted(snapshot: Snapshot, target: str, boot_id: str) -> Check:
-    node = snapshot.node(target)
+    node = snapshot.find_node(target)
     current = node.boot_id if node else ""
     value = "yes" if current != boot_id else "no, its boot ID is unchanged"
     if not current or not boot_id:
         value = f"unknown, its boot ID {'cannot be read' if not current else 'was not read before'}"
     return Check(
-        name=f"host of {target} rebooted", ok=bool(current and boot_id) and current != boot_id, value=value, limit="yes"
+        name=f"host of {target} rebooted",
+        ok=bool(current and boot_id) and current != boot_id,
+        actual_value=value,
+        expected_value="yes",
     )
 
 
@@ -138,10 +153,10 @@ TARGET_CONDITIONS: Mapping[str, TargetCondition] = {
 }
 """Conditions of the current target: only within an `each`."""
 VERSION_PARAMETER = "version"
-MEMBER_UPGRADED, ALL_UPGRADED = "the member runs the version", "every member runs the version"
+MEMBER_UPGRADED_CONDITION, ALL_UPGRADED_CONDITION = "the member runs the version", "every member runs the version"
 VERSION_CONDITIONS: Mapping[str, Callable[[Snapshot, str, str], Check]] = {
     "the upgrade path is supported": lambda snapshot, target, version: check_upgrade_path(snapshot, version),
-    MEMBER_UPGRADED: check_member_version,
-    ALL_UPGRADED: lambda snapshot, target, version: check_all_versions(snapshot, version),
+    MEMBER_UPGRADED_CONDITION: check_member_version,
+    ALL_UPGRADED_CONDITION: lambda snapshot, target, version: check_all_versions(snapshot, version),
 }
 """Only in a runbook with the parameter `version`; they take the current target, and the value of that parameter."""

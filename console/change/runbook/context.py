@@ -7,7 +7,7 @@ from console.change.journal import Journal
 from console.change.model.plan import PlanError
 from console.change.runbook.cluster_state import capture_state
 from console.change.runbook.operator import Answer, Operator, RunbookEvent, RunbookSession, Task
-from console.change.runbook.progress import STAGE_ENDED, TARGETS_CHOSEN, Progress
+from console.change.runbook.progress import STAGE_ENDED_EVENT, TARGETS_CHOSEN_EVENT, RunbookProgress
 from console.change.runbook.selectors import select_nodes
 from console.cluster.base.immutable import Immutable
 
@@ -17,7 +17,7 @@ class RunbookContext(Immutable):
 
     session: RunbookSession
     operator: Operator
-    progress: Progress
+    progress: RunbookProgress
 
     @property
     def journal(self) -> Journal:
@@ -39,17 +39,17 @@ class RunbookContext(Immutable):
         """The targets of a selector, chosen when the stage is first reached; a resumed run keeps them."""
         if key not in self.progress.targets:
             targets = select_nodes(await self.session.refresh(), selector, only)
-            await self.record(TARGETS_CHOSEN, stage=key, targets=list(targets))
+            await self.record(TARGETS_CHOSEN_EVENT, stage=key, targets=list(targets))
         return self.progress.targets[key]
 
-    async def record_end(self, task: Task, outcome: str, message: str = "", changed: Iterable[str] = ()) -> None:
+    async def record_stage_end(self, task: Task, outcome: str, message: str = "", changed: Iterable[str] = ()) -> None:
         """Record the end of a stage and the state of the cluster; `changed` are the nodes changed by hand."""
         names, state = sorted(filter(None, changed)), self.cluster_state
-        await self.record(STAGE_ENDED, stage=task.key, outcome=outcome, says=message, ours=names, seen=state)
+        await self.record(STAGE_ENDED_EVENT, stage=task.key, outcome=outcome, says=message, ours=names, seen=state)
 
     async def record_skip(self, task: Task, answer: Answer) -> RunbookEvent:
         """Record that the operator skipped a stage, and why."""
-        await self.record_end(task, "skipped", answer.reason)
+        await self.record_stage_end(task, "skipped", answer.reason)
         return RunbookEvent(kind="skipped", task=task, message=f"skipped: {answer.reason}")
 
 

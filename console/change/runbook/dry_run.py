@@ -6,13 +6,13 @@ from typing import Literal
 from msgspec.structs import replace
 
 from console.change.model.action import ParameterValue, Tier
-from console.change.model.plan import Check, Plan, PlanError, describe_refusals
+from console.change.model.plan import Check, Plan, PlanError, describe_blocking_checks
 from console.change.planning.prediction import predict_snapshot
 from console.change.planning.registry import find_action
-from console.change.runbook.conditions import ALL_UPGRADED, HOST_REBOOTED_CONDITION, MEMBER_UPGRADED
+from console.change.runbook.conditions import ALL_UPGRADED_CONDITION, HOST_REBOOTED_CONDITION, MEMBER_UPGRADED_CONDITION
 from console.change.runbook.format import Runbook, StageTable, fill_placeholders
 from console.change.runbook.operator import Task, expand_tasks
-from console.change.runbook.progress import Progress
+from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import SELECTORS, select_nodes
 from console.change.runbook.stage_keys import list_stages
 from console.change.runbook.target import check_condition
@@ -50,7 +50,7 @@ def dry_run(
     values: Mapping[str, ParameterValue],
     snapshot: Snapshot,
     planner: PlanFactory,
-    progress: Progress | None = None,
+    progress: RunbookProgress | None = None,
 ) -> tuple[DryRunStage, ...]:
     """Every stage in order; none is reached after a refused one.
 
@@ -85,7 +85,7 @@ def _find_error(task: Task, snapshot: Snapshot, planner: PlanFactory) -> tuple[s
         except PlanError as error:
             if error.parameter:
                 return f"with.{error.parameter}", error.problem
-            if snapshot.balancer(target) and target not in find_action(task.stage.action).list_targets(snapshot):
+            if snapshot.find_balancer(target) and target not in find_action(task.stage.action).list_targets(snapshot):
                 return "on", error.problem  # no earlier stage changes that
             known = _list_names(snapshot, find_action(task.stage.action).tier)
             for field, name in (("on", target), *((f"with.{name}", str(value)) for name, value in parameters.items())):
@@ -142,7 +142,7 @@ def _predict_stages(
     values: Mapping[str, ParameterValue],
     snapshot: Snapshot,
     planner: PlanFactory,
-    progress: Progress | None,
+    progress: RunbookProgress | None,
 ) -> Iterator[DryRunStage]:
     reached, current, done = True, snapshot, list[Plan]()
     for number, stage in list_stages(runbook, values):
@@ -171,14 +171,18 @@ def _list_remaining(done: Iterable[Plan], before: Snapshot, now: Snapshot) -> tu
 
 
 def _get_state(snapshot: Snapshot, name: str) -> object:
-    server, member, node = snapshot.app_server(name), snapshot.member(name), snapshot.node(name)
+    server, member, node = snapshot.find_app_server(name), snapshot.find_member(name), snapshot.find_node(name)
     entries = {(pool.balancer, pool.backend, pool.admin, pool.weight) for pool in server.entries} if server else set()
     votes = (member.state, member.health, member.votes, member.priority) if member else None
     return entries, votes, node.size if node else None
 
 
 def _list_tasks(
-    key: str, stage: StageTable, values: Mapping[str, ParameterValue], snapshot: Snapshot, progress: Progress | None
+    key: str,
+    stage: StageTable,
+    values: Mapping[str, ParameterValue],
+    snapshot: Snapshot,
+    progress: RunbookProgress | None,
 ) -> Iterator[Task]:
     if not stage.each:
         yield Task(key=key, stage=stage, values=values)
@@ -190,7 +194,7 @@ def _list_tasks(
 
 
 def _predict_task(
-    task: Task, snapshot: Snapshot, planner: PlanFactory, progress: Progress | None
+    task: Task, snapshot: Snapshot, planner: PlanFactory, progress: RunbookProgress | None
 ) -> Iterator[tuple[DryRunStage, Snapshot]]:
     """Predicted results of one stage, one per target, each with the snapshot after it."""
     stage = task.stage
@@ -199,10 +203,10 @@ def _predict_task(
     elif condition := stage.check or stage.wait:
         check = check_condition(condition, snapshot, task, progress)
         status: DryRunStatus = "ok" if check.ok else "refused"
-        message = f"{check.name}: {check.value}" if check.ok else describe_refusals([check])
+        message = f"{check.name}: {check.actual_value}" if check.ok else describe_blocking_checks([check])
         if condition == HOST_REBOOTED_CONDITION and not check.ok:
             status, message = "asked", f"reboot the host of {task.target}"
-        elif stage.wait in (MEMBER_UPGRADED, ALL_UPGRADED) and not check.ok:
+        elif stage.wait in (MEMBER_UPGRADED_CONDITION, ALL_UPGRADED_CONDITION) and not check.ok:
             status, message = "asked", "depends on the packages that you install"
         yield DryRunStage(key=task.key, title=task.title, status=status, message=message, check=check), snapshot
     elif stage.action:
@@ -223,8 +227,8 @@ def _predict_action(task: Task, target: str, snapshot: Snapshot, planner: PlanFa
         plan = planner(snapshot, task.stage.action, target, task.parameters)
     except PlanError as error:
         return make_result("refused", str(error)), snapshot
-    if plan.refusals:
-        return make_result("refused", describe_refusals(plan.refusals), plan), snapshot
+    if plan.blocking_checks:
+        return make_result("refused", describe_blocking_checks(plan.blocking_checks), plan), snapshot
     if not plan.steps:
         return make_result("so already", plan.title, plan), snapshot
     after = predict_snapshot(_drop_ended_hold(snapshot, plan), plan)

@@ -9,15 +9,15 @@ from console.change.journal import Record
 from console.change.model.action import ParameterValue
 from console.change.runbook.format import Runbook, StageTable, fill_placeholders
 from console.change.runbook.progress import (
-    CHANGE_STARTED,
-    STAGE_ENDED,
-    STAGE_REACHED,
-    TARGETS_CHOSEN,
+    CHANGE_STARTED_EVENT,
+    STAGE_ENDED_EVENT,
+    STAGE_REACHED_EVENT,
+    TARGETS_CHOSEN_EVENT,
     list_runbook_runs,
 )
 from console.change.runbook.selectors import SELECTORS, select_nodes
 from console.change.runbook.stage_keys import StagePosition, find_position, get_selector, list_positions, list_stages
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 
@@ -174,15 +174,15 @@ def _read_stage_durations(
         id, key = str(record.detail.get("runbook_run", "")), str(record.detail.get("stage", ""))
         if id not in runs:
             continue
-        if record.kind == STAGE_REACHED:
+        if record.kind == STAGE_REACHED_EVENT:
             reached[id, key] = record.at
-        elif record.kind == TARGETS_CHOSEN:
+        elif record.kind == TARGETS_CHOSEN_EVENT:
             counts[get_selector(runs[id], key)] = len(record.detail.get("targets") or ())
-        elif record.kind == STAGE_ENDED:
+        elif record.kind == STAGE_ENDED_EVENT:
             at, position = reached.pop((id, key), None), find_position(runs[id], key)
             if at and position and record.detail.get("outcome") == "done":
                 durations[_identify_stage(position)].append((record.at - at).total_seconds())
-        elif record.kind != CHANGE_STARTED:
+        elif record.kind != CHANGE_STARTED_EVENT:
             # A stage that was paused, stopped or resumed gives no useful duration.
             reached = {stage: at for stage, at in reached.items() if stage[0] != id}
     return durations, counts
@@ -193,14 +193,14 @@ def _read_action_durations(records: Iterable[Record]) -> dict[str, list[float]]:
     started: dict[str, datetime] = {}
     durations = defaultdict[str, list[float]](list)
     for record in records:
-        if not record.run:
+        if not record.run_id:
             continue
         if record.kind == "plan.confirmed":
-            started[record.run] = record.at
+            started[record.run_id] = record.at
         elif record.kind in ("plan.resumed", "plan.undoing"):
-            started.pop(record.run, None)
-        elif record.kind == "plan.finished" and record.outcome == "done" and record.run in started:
-            durations[record.action or ""].append((record.at - started.pop(record.run)).total_seconds())
+            started.pop(record.run_id, None)
+        elif record.kind == "plan.finished" and record.outcome == "done" and record.run_id in started:
+            durations[record.action or ""].append((record.at - started.pop(record.run_id)).total_seconds())
     return durations
 
 
@@ -211,4 +211,4 @@ def _format_range(min_s: float, max_s: float) -> str:
 
 
 def _format_seconds(seconds: float) -> str:
-    return format_time_span(seconds) if seconds >= 1 else "under 1 s"
+    return format_rounded_duration(seconds) if seconds >= 1 else "under 1 s"

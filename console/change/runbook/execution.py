@@ -35,21 +35,21 @@ from console.change.runbook.operator import (
     expand_tasks,
 )
 from console.change.runbook.progress import (
-    PROBLEM_ANSWERED,
-    ROLLBACK_STARTED,
-    RUN_BEGAN,
-    RUN_CONTINUED,
-    RUN_FINISHED,
-    RUN_PAUSED,
-    RUN_RESUMED,
-    STAGE_PROBLEM,
+    PROBLEM_ANSWERED_EVENT,
+    ROLLBACK_STARTED_EVENT,
+    RUN_BEGAN_EVENT,
+    RUN_FINISHED_EVENT,
+    RUN_PAUSED_EVENT,
+    RUN_RESUMED_EVENT,
+    RUN_UNPAUSED_EVENT,
+    STAGE_PROBLEM_EVENT,
     STAGE_REPEATED_EVENT,
-    Progress,
+    RunbookProgress,
     get_runbook_run,
-    read_changes,
+    read_change_records,
     read_progress,
 )
-from console.change.runbook.rollback import find_reverted_change, list_newest_changes, list_rollbacks
+from console.change.runbook.rollback import explain_reverted_change, list_newest_changes, list_rollbacks
 from console.change.runbook.selectors import list_unavailable_nodes
 from console.change.runbook.stage import StageRunner
 from console.change.runbook.stage_keys import list_stages
@@ -59,7 +59,7 @@ from console.change.team.sharing import RunTakenOver
 class RunbookRun:
     """One run of a runbook, new or resumed."""
 
-    def __init__(self, session: RunbookSession, operator: Operator, progress: Progress) -> None:
+    def __init__(self, session: RunbookSession, operator: Operator, progress: RunbookProgress) -> None:
         self.progress = progress
         self._context = RunbookContext(session, operator, progress)
         self._stage = StageRunner(self._context)
@@ -80,7 +80,7 @@ class RunbookRun:
         """Start a new run and journal it. Raises JournalError or PlanError."""
         journal, id, file = require_journal(session), secrets.token_hex(4), runbook.path.name
         detail = {"runbook_run": id, "runbook": runbook.name, "file": file, "text": runbook.text, "values": values}
-        record = await journal.append(RUN_BEGAN, reason=reason, detail=detail)
+        record = await journal.append(RUN_BEGAN_EVENT, reason=reason, detail=detail)
         return cls(session, operator, get_runbook_run([record], id))
 
     @classmethod
@@ -95,10 +95,10 @@ class RunbookRun:
         if progress.is_finished:
             raise PlanError(f"{progress.summary}. It has ended and cannot be resumed")
         if progress.is_running_elsewhere:
-            pid = progress.owner.get("process.pid")
+            pid = progress.owner_process.get("process.pid")
             raise PlanError(f"{progress.summary}. It is running in another console: process {pid}")
         run = cls(session, operator, progress)
-        await run._context.record(RUN_RESUMED)
+        await run._context.record(RUN_RESUMED_EVENT)
         return run
 
     def stop(self, source: str) -> None:
@@ -147,7 +147,7 @@ class RunbookRun:
                     async for event in self._run_stages():
                         yield event
                 except RollbackRequested as reason:
-                    await self._context.record(ROLLBACK_STARTED, says=str(reason))
+                    await self._context.record(ROLLBACK_STARTED_EVENT, says=str(reason))
                     self._stage.cancelled = bool(self._stopped_by)  # a rollback is confirmed like any other change
             if self.progress.is_rolling_back:
                 yield RunbookEvent(kind="unwinding", message="rolling back completed changes, newest first")
@@ -171,7 +171,7 @@ class RunbookRun:
         async for event in self._recheck_changes():
             yield event
         try:
-            for number, stage in list_stages(self.progress.runbook, self.progress.values):
+            for number, stage in list_stages(self.progress.runbook, self.progress.parameter_values):
                 async for task in self._list_tasks(str(number), stage):
                     async for event in self._run_stage(task):
                         yield event
@@ -181,7 +181,7 @@ class RunbookRun:
 
     async def _roll_back(self) -> AsyncIterator[RunbookEvent]:
         """Roll back in reverse order: an interrupted run as such, a completed one with the reverse action."""
-        records = read_changes(self._context.journal, self.progress)
+        records = read_change_records(self._context.journal, self.progress)
         for rollback in list_rollbacks(self.progress, records):
             if rollback.task is None:
                 yield RunbookEvent(kind="left out", message=rollback.description)
@@ -193,12 +193,12 @@ class RunbookRun:
         """Check the newest completed change of each target; repeat those that are no longer in effect."""
         if not self.progress.run_ids:
             return
-        started_s, records = time.monotonic(), read_changes(self._context.journal, self.progress)
+        started_s, records = time.monotonic(), read_change_records(self._context.journal, self.progress)
         newest = list(list_newest_changes(self.progress, records))  # an interrupted change is resumed by its own stage
         snapshot = await self._context.session.refresh(*(target for _, target, _ in newest))
         since_s = time.monotonic() - started_s
         for key, target, plan in newest:
-            if reason := find_reverted_change(plan, self.progress, snapshot, since_s):
+            if reason := explain_reverted_change(plan, self.progress, snapshot, since_s):
                 stages = self._list_repeated_stages(key)
                 await self._context.record(STAGE_REPEATED_EVENT, stage=key, target=target, stages=stages, says=reason)
                 message = f"{plan.title} (stage {key}) is no longer in effect: {reason}. The stage is repeated"
@@ -211,7 +211,7 @@ class RunbookRun:
         return list(takewhile(lambda ended: ended == key or ended not in changing, later))
 
     async def _list_tasks(self, key: str, stage: StageTable) -> AsyncIterator[Task]:
-        values = self.progress.values
+        values = self.progress.parameter_values
         if not stage.each:
             yield Task(key=key, stage=stage, values=values)
             return
@@ -237,7 +237,7 @@ class RunbookRun:
             except StageError as problem:
                 message = f"{task.title}: {problem}"
                 detail = {"says": str(problem), "differences": problem.differences, "seen": self._context.cluster_state}
-                await self._context.record(STAGE_PROBLEM, stage=task.key, **detail)
+                await self._context.record(STAGE_PROBLEM_EVENT, stage=task.key, **detail)
                 yield RunbookEvent(kind="problem", task=task, message=message)
                 async for event in self._resolve(task, problem, message):
                     yield event
@@ -245,10 +245,10 @@ class RunbookRun:
     async def _handle_requests(self, task: Task) -> AsyncIterator[RunbookEvent]:
         """Pause, stop or roll back before a stage, if requested. Raises RunStopped or RollbackRequested."""
         if self.paused:
-            await self._context.record(RUN_PAUSED, stage=task.key)
+            await self._context.record(RUN_PAUSED_EVENT, stage=task.key)
             yield RunbookEvent(kind="paused", task=task, message=f"paused before {task.title}")
             await self._unpaused.wait()
-            await self._context.record(RUN_CONTINUED, stage=task.key)
+            await self._context.record(RUN_UNPAUSED_EVENT, stage=task.key)
             yield RunbookEvent(kind="continued", task=task)
         if self._rollback_by and not self.progress.is_rolling_back:
             raise RollbackRequested(f"requested by {self._rollback_by} before {task.title}")
@@ -274,7 +274,7 @@ class RunbookRun:
         detail: dict[str, object] = {"way": answer.choice, "reason": answer.reason}
         if problem.differences and answer.choice == "skip":  # the operator has read the differences: show them once
             detail |= {"compared": True, "seen": self._context.cluster_state}
-        await self._context.record(PROBLEM_ANSWERED, stage=task.key, **detail)
+        await self._context.record(PROBLEM_ANSWERED_EVENT, stage=task.key, **detail)
         if answer.choice == "stop":
             raise RunStopped(message)
         if answer.choice == "unwind":
@@ -287,4 +287,4 @@ class RunbookRun:
             raise RecheckRequested
 
     async def _record_end(self, outcome: str, message: str = "") -> None:
-        await self._context.record(RUN_FINISHED, outcome=outcome, says=message, seen=self._context.cluster_state)
+        await self._context.record(RUN_FINISHED_EVENT, outcome=outcome, says=message, seen=self._context.cluster_state)

@@ -19,9 +19,9 @@ from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import PlanError
 from console.change.planning.registry import find_action
 from console.change.runbook.conditions import (
-    ALL_UPGRADED,
+    ALL_UPGRADED_CONDITION,
     CONDITIONS,
-    MEMBER_UPGRADED,
+    MEMBER_UPGRADED_CONDITION,
     TARGET_CONDITIONS,
     VERSION_CONDITIONS,
     VERSION_PARAMETER,
@@ -32,8 +32,8 @@ from console.change.runbook.parameters import ParameterTable
 from console.change.runbook.selectors import NODE_LIST_PARAMETER_TYPES, SELECTORS
 from console.change.runbook.toml_lines import describe_path, find_line
 from console.cluster.snapshot import Snapshot
-from console.cluster.text import suggest_name
-from console.ports.system.files import check_world_writable, read_limited
+from console.cluster.text import format_name_suggestion
+from console.ports.system.files import describe_world_writable, read_limited
 from console.ports.toml.decode import InvalidValueError, decode_table, restore_key_alias
 from console.ports.toml.textfile import decode_text, parse_toml
 
@@ -142,7 +142,7 @@ class Runbook:
     def read(cls, path: Path) -> "Runbook":
         """Read and validate a file. Raises RunbookError."""
         try:
-            if insecure := check_world_writable(path):
+            if insecure := describe_world_writable(path):
                 raise RunbookError(f"Runbook {path} changes the cluster, but {insecure}")
             runbook = cls.decode(path.stem, decode_text(read_limited(path, MAX_FILE_BYTES)), path)
         except OSError as error:
@@ -166,7 +166,7 @@ class Runbook:
         try:
             if path.suffix == MARKDOWN_SUFFIX:
                 tables, sections = split_front_matter(text)
-            lines = {section.path: section.line for section in sections}
+            lines = {section.error_location: section.line for section in sections}
             raw = parse_toml(tables)
             table = decode_table(raw, RunbookTable, "$")
             lines |= _add_descriptions(table, sections)
@@ -188,17 +188,18 @@ class Runbook:
     def can_be_rehearsed(self) -> bool:
         """Not if it waits for another version of the database, which cannot be installed in the lab."""
         return all(
-            stage.wait not in (MEMBER_UPGRADED, ALL_UPGRADED) for _, stage in _walk_stages("$", self.table.stages)
+            stage.wait not in (MEMBER_UPGRADED_CONDITION, ALL_UPGRADED_CONDITION)
+            for _, stage in _walk_stages("$", self.table.stages)
         )
 
     def make_error(self, field: str, message: str) -> RunbookError:
         """An error in the field at a path such as `$.stages[1].on`, with its line."""
         return _locate_error(self.path, find_line(self.text, field), field, message)
 
-    def check_names(self, values: Mapping[str, ParameterValue], snapshot: Snapshot) -> None:
+    def check_node_names(self, values: Mapping[str, ParameterValue], snapshot: Snapshot) -> None:
         """Check node names in parameters. Raises RunbookError with the nearest name."""
         for parameter in self.table.parameters:
-            parameter.check_name(values[parameter.name], snapshot)
+            parameter.check_node_name(values[parameter.name], snapshot)
 
     def resolve_rehearsal_values(
         self, given: Mapping[str, ParameterValue], snapshot: Snapshot
@@ -216,7 +217,7 @@ class Runbook:
         given = {name if name in known else older.get(name, name): value for name, value in given.items()}
         for name in given:
             if name not in known:
-                hint = suggest_name(name, known)
+                hint = format_name_suggestion(name, known)
                 raise RunbookError(f"{self.name} has no parameter '{name}'; {hint}it has: {', '.join(known) or 'none'}")
         return {name: parameter.resolve_value(given) for name, parameter in known.items()}
 
@@ -260,20 +261,21 @@ def _add_descriptions(table: RunbookTable, sections: Iterable[TextSection]) -> d
     for section in sections:
         if not section.heading:
             if table.about:
-                raise InvalidValueError(section.path, "is both in the TOML and below it; delete one")
+                raise InvalidValueError(section.error_location, "is both in the TOML and below it; delete one")
             table.about = section.text
             continue
         matches = [(at, stage) for at, stage in stages if stage.name == section.heading]
         if not matches:
             names = [stage.name for _, stage in stages]
-            hint = suggest_name(section.heading, names).rstrip() or "use ### for headings within a text"
-            raise InvalidValueError(section.path, f"no stage has that name; {hint}")
+            hint = format_name_suggestion(section.heading, names).rstrip() or "use ### for headings within a text"
+            raise InvalidValueError(section.error_location, f"no stage has that name; {hint}")
         if len(matches) > 1:
-            raise InvalidValueError(section.path, f"{len(matches)} stages have that name; use unique names")
+            raise InvalidValueError(section.error_location, f"{len(matches)} stages have that name; use unique names")
         [(at, stage)] = matches
         if stage.says:
             raise InvalidValueError(
-                section.path, f"duplicate text: here and in {describe_path(f'{at}.says')}, or twice here; delete one"
+                section.error_location,
+                f"duplicate text: here and in {describe_path(f'{at}.says')}, or twice here; delete one",
             )
         stage.says = section.text
         lines[f"{at}.says"] = section.line
@@ -324,7 +326,9 @@ def _check_stage(stage: StageTable, path: str, names: set[str]) -> None:
 def _list_conditions(parameters: Collection[str]) -> set[str]:
     """The conditions that a stage with these parameters can use."""
     general = {*CONDITIONS, *(VERSION_CONDITIONS if VERSION_PARAMETER in parameters else ())}
-    return general | TARGET_CONDITIONS.keys() if TARGET_PARAMETER in parameters else general - {MEMBER_UPGRADED}
+    return (
+        general | TARGET_CONDITIONS.keys() if TARGET_PARAMETER in parameters else general - {MEMBER_UPGRADED_CONDITION}
+    )
 
 
 def _check_group(stage: StageTable, path: str, names: set[str]) -> None:
@@ -370,5 +374,5 @@ def _check_known(path: str, name: str, names: Collection[str], kind: str) -> Non
     if (kind, name) in LOOP_ONLY_NAMES and path.startswith("$.stages"):
         fix = "write [[stages.stages]] above this stage if it is one of them"
         raise InvalidValueError(path, f"the {kind} '{name}' exists only in the stages of an `each`; {fix}")
-    hint = suggest_name(name, names).rstrip() or f"there are: {', '.join(sorted(names)) or 'none'}"
+    hint = format_name_suggestion(name, names).rstrip() or f"there are: {', '.join(sorted(names)) or 'none'}"
     raise InvalidValueError(path, f"no {kind} '{name}'; {hint}")

@@ -4,7 +4,7 @@ from pathlib import Path
 
 from console.change.runbook.error import RunbookError
 from console.change.runbook.format import Runbook
-from console.cluster.text import suggest_name
+from console.cluster.text import format_name_suggestion
 from console.ports.config.locations import find_files
 
 BUNDLED_DIR = Path(__file__).resolve().parents[2] / "runbooks"
@@ -24,4 +24,4 @@ def load_runbook(name: str, config_dir: Path) -> Runbook:
         return Runbook.read(paths[name])
     if name.endswith(FILE_SUFFIXES) or "/" in name:
         return Runbook.read(Path(name))
-    raise RunbookError(f"no runbook '{name}'; {suggest_name(name, paths)}there are: {', '.join(paths)}")
+    raise RunbookError(f"no runbook '{name}'; {format_name_suggestion(name, paths)}there are: {', '.join(paths)}")

@@ -26,7 +26,7 @@ class TextSection(Immutable):
     """Line in the file, counted from 1."""
 
     @property
-    def path(self) -> str:
+    def error_location(self) -> str:
         """Identifies the section in error messages."""
         return f"## {self.heading}" if self.heading else "$.about"
 

@@ -16,9 +16,9 @@ ServerCounters = dict[str, tuple[int | None, int | None]]
 class BalancerCounters(msgspec.Struct, kw_only=True):
     """Counters of one load balancer since its start."""
 
-    process: int | None = None
+    process_id: int | None = msgspec.field(default=None, name="process")
     """Changes when it is restarted."""
-    entries: ServerCounters | None = None
+    server_counters: ServerCounters | None = msgspec.field(default=None, name="entries")
     """None: no answer."""
 
 
@@ -87,12 +87,12 @@ class RequestCounter(msgspec.Struct):
             self._add_balancer(name, before.counters.get(name), after.counters.get(name))
 
     def _add_balancer(self, name: str, before: BalancerCounters | None, after: BalancerCounters | None) -> None:
-        if not before or not after or before.entries is None or after.entries is None:
+        if not before or not after or before.server_counters is None or after.server_counters is None:
             self.missing_data_notes.add(f"{name} did not answer")
-        elif before.process != after.process:
+        elif before.process_id != after.process_id:
             self.missing_data_notes.add(f"{name} was restarted")
         else:
-            self._add_entries(name, before.entries, after.entries)
+            self._add_entries(name, before.server_counters, after.server_counters)
 
     def _add_entries(self, name: str, before: ServerCounters, after: ServerCounters) -> None:
         for entry in sorted(before.keys() - after.keys()):

@@ -9,7 +9,7 @@ from console.change.model.action import ParameterValue
 from console.change.model.events import Event
 from console.change.model.plan import Check, Plan
 from console.change.runbook.format import TARGET_PARAMETER, StageTable, fill_placeholders
-from console.change.team.sharing import WorkSharing
+from console.change.team.sharing import RunSharing
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 from console.ports.protocols import LeaseStore
@@ -107,11 +107,11 @@ class StageQuestion(Immutable, kw_only=True):
     """What to know about the target of a manual task."""
 
     @property
-    def confirm_text(self) -> str | None:
+    def text_to_type(self) -> str | None:
         """The name to type to confirm the plan; None if no name is required."""
         if self.plan is None:
             return None
-        return self.plan.cluster if self.task.stage.without_lease else self.plan.confirm_text
+        return self.plan.cluster if self.task.stage.without_lease else self.plan.text_to_type
 
 
 class Answer(Immutable, kw_only=True):
@@ -150,7 +150,7 @@ class RunbookSession(Protocol):
     @property
     def team(self) -> TeamBoard: ...
     @property
-    def sharing(self) -> WorkSharing | None: ...
+    def sharing(self) -> RunSharing | None: ...
     async def refresh(self, *nodes: str) -> Snapshot: ...
     async def refresh_for_plan(
         self, action: str, target: str, parameters: Mapping[str, ParameterValue]

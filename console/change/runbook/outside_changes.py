@@ -9,8 +9,8 @@ from console.change.journal import JournalError
 from console.change.runbook.cluster_state import list_regressions
 from console.change.runbook.context import RunbookContext
 from console.change.runbook.operator import Answer, NoticeDisplay, RunbookEvent, StageQuestion, Task
-from console.change.runbook.progress import CHANGE_NOTICED, QUESTION_ANSWERED, read_changes
-from console.change.runbook.rollback import find_reverted_change, list_newest_changes
+from console.change.runbook.progress import OUTSIDE_CHANGE_EVENT, QUESTION_ANSWERED_EVENT, read_change_records
+from console.change.runbook.rollback import explain_reverted_change, list_newest_changes
 from console.change.team.sharing import RunTakenOver
 from console.cluster.snapshot import Admin
 from console.cluster.text import clean
@@ -29,22 +29,24 @@ class OutsideChangeWatcher:
         self._reported: set[str] = set()
         self._regressions: set[str] = set()
         progress, snapshot = context.progress, context.session.snapshot
-        records = [] if task.stage.action else read_changes(context.journal, progress)
+        records = [] if task.stage.action else read_change_records(context.journal, progress)
         self._holding_plans = [
             plan
             for _, _, plan in list_newest_changes(progress, records)
-            if plan.effect.takes_out_of_service and not find_reverted_change(plan, progress, snapshot, math.inf)
+            if plan.effect.takes_out_of_service and not explain_reverted_change(plan, progress, snapshot, math.inf)
         ]
         """The changes of this run that keep nodes out of service."""
 
-    async def ask(self, question: StageQuestion) -> Answer:
+    async def ask_while_watching(self, question: StageQuestion) -> Answer:
         """Ask the operator, show changes until the answer, and record both. Raises JournalError or RunTakenOver."""
         watching = asyncio.create_task(self._keep_reporting())
         try:
             answer = await self._context.operator.answer(question)
         finally:
             watching.cancel()
-        await self._context.record(QUESTION_ANSWERED, stage=self._task.key, says=question.message, way=answer.choice)
+        await self._context.record(
+            QUESTION_ANSWERED_EVENT, stage=self._task.key, says=question.message, way=answer.choice
+        )
         return answer
 
     async def read_conflicts(self) -> tuple[str, ...]:
@@ -58,9 +60,9 @@ class OutsideChangeWatcher:
     def _may_be_started(self, name: str) -> bool:
         """A package that the operator installs may start the service; a server must still be out of its pools."""
         snapshot = self._context.session.snapshot
-        if not self._task.stage.manual or name not in self._own_nodes or snapshot.balancer(name):
+        if not self._task.stage.manual or name not in self._own_nodes or snapshot.find_balancer(name):
             return False
-        server = snapshot.app_server(name)
+        server = snapshot.find_app_server(name)
         return server is None or all(entry.admin is Admin.MAINT for entry in server.entries)
 
     async def _keep_reporting(self) -> None:
@@ -80,7 +82,7 @@ class OutsideChangeWatcher:
                 self._reported.add(text)
                 if isinstance(context.operator, NoticeDisplay):
                     context.operator.show_notice(RunbookEvent(kind="changed", task=self._task, message=text))
-                await context.record(CHANGE_NOTICED, stage=self._task.key, says=text)
+                await context.record(OUTSIDE_CHANGE_EVENT, stage=self._task.key, says=text)
 
     async def _read_lasting_regressions(self) -> list[str]:
         """What is worse in two checks in a row, on fresh data: an idle console has old data, which looks worse."""
@@ -100,5 +102,5 @@ class OutsideChangeWatcher:
     def _list_lost_effects(self, ignored_nodes: Collection[str] = ()) -> Iterator[str]:
         snapshot = self._context.session.snapshot
         for plan in (plan for plan in self._holding_plans if plan.target not in ignored_nodes):
-            if reason := find_reverted_change(plan, self._context.progress, snapshot, math.inf, needs_data=True):
+            if reason := explain_reverted_change(plan, self._context.progress, snapshot, math.inf, needs_data=True):
                 yield f"{plan.title} is no longer in effect: {reason}"

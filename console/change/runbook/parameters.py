@@ -8,8 +8,8 @@ import msgspec
 from console.change.model.action import INPUT_HINT_BY_TYPE, ParameterValue
 from console.change.runbook.error import RunbookError
 from console.change.runbook.selectors import (
-    ALL_NODES,
-    NO_NODES,
+    ALL_NODES_KEYWORD,
+    NO_NODES_KEYWORD,
     NODE_LIST_PARAMETER_TYPES,
     SELECTOR_BY_PARAMETER_TYPE,
     split_names,
@@ -17,7 +17,7 @@ from console.change.runbook.selectors import (
 from console.cluster.base.bytesize import ByteSize
 from console.cluster.base.duration import Duration
 from console.cluster.snapshot import Snapshot
-from console.cluster.text import suggest_name
+from console.cluster.text import format_name_suggestion
 
 
 def _parse_names(raw: ParameterValue) -> ParameterValue:
@@ -105,7 +105,7 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
             raise ValueError(f"expected one of {', '.join(self.choices)}, got '{raw}'")
         return value
 
-    def check_name(self, raw: ParameterValue, snapshot: Snapshot) -> None:
+    def check_node_name(self, raw: ParameterValue, snapshot: Snapshot) -> None:
         """Check that each named node exists. Raises RunbookError with the nearest name."""
         known = self.list_nodes(snapshot)
         named = (
@@ -116,16 +116,16 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
             else ()
         )
         kind = f"available {self.type.removesuffix('s')}" if self.type in NODE_LIST_PARAMETER_TYPES else self.type
-        if self.type in NODE_LIST_PARAMETER_TYPES and raw in (ALL_NODES, NO_NODES):
+        if self.type in NODE_LIST_PARAMETER_TYPES and raw in (ALL_NODES_KEYWORD, NO_NODES_KEYWORD):
             return
         for name in named:
             if name not in known:
-                hint, names = suggest_name(str(name), known), ", ".join(known) or "none"
+                hint, names = format_name_suggestion(str(name), known), ", ".join(known) or "none"
                 raise ParameterError(f"--param {self.name}", f"no {kind} '{name}'; {hint}there are: {names}")
 
     def suggest_node(self, snapshot: Snapshot) -> ParameterValue | None:
         """The first possible node; None if there is none, or if the value can be left out."""
-        return None if self.default in ("", NO_NODES) else next(iter(self.list_nodes(snapshot)), None)
+        return None if self.default in ("", NO_NODES_KEYWORD) else next(iter(self.list_nodes(snapshot)), None)
 
     def list_nodes(self, snapshot: Snapshot) -> tuple[str, ...]:
         """Possible nodes; empty for other types."""

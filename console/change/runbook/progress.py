@@ -10,7 +10,7 @@ import msgspec
 
 from console.change.journal import Journal, Record
 from console.change.journal.open_runs import FINAL_RUNBOOK_OUTCOMES
-from console.change.journal.process import is_alive
+from console.change.journal.process import is_writer_alive
 from console.change.model.action import ParameterValue, Reversal
 from console.change.model.plan import PlanError
 from console.change.runbook.error import RunbookError
@@ -18,25 +18,41 @@ from console.change.runbook.format import Runbook
 from console.cluster.base.times import format_time
 from console.ports.protocols import MALFORMED
 
-RUN_BEGAN, RUN_RESUMED, TARGETS_CHOSEN, STAGE_REACHED, CHANGE_STARTED, STAGE_ENDED, RUN_FINISHED = (
-    f"runbook.{name}" for name in ("began", "resumed", "targets", "reached", "started", "ended", "finished")
-)
-STAGE_PROBLEM, PROBLEM_ANSWERED, RUN_PAUSED, RUN_CONTINUED, APPROVAL_ASKED, STAGE_APPROVED, ROLLBACK_STARTED = (
-    f"runbook.{name}" for name in ("problem", "answered", "paused", "continued", "asked", "approved", "unwinding")
-)
+(
+    RUN_BEGAN_EVENT,
+    RUN_RESUMED_EVENT,
+    TARGETS_CHOSEN_EVENT,
+    STAGE_REACHED_EVENT,
+    CHANGE_STARTED_EVENT,
+    STAGE_ENDED_EVENT,
+    RUN_FINISHED_EVENT,
+) = (f"runbook.{name}" for name in ("began", "resumed", "targets", "reached", "started", "ended", "finished"))
+(
+    STAGE_PROBLEM_EVENT,
+    PROBLEM_ANSWERED_EVENT,
+    RUN_PAUSED_EVENT,
+    RUN_UNPAUSED_EVENT,
+    APPROVAL_REQUESTED_EVENT,
+    STAGE_APPROVED_EVENT,
+    ROLLBACK_STARTED_EVENT,
+) = (f"runbook.{name}" for name in ("problem", "answered", "paused", "continued", "asked", "approved", "unwinding"))
 STAGE_MEASURED_EVENT = "runbook.measured"
-RUN_TAKEN_OVER, QUESTION_ANSWERED, CHANGE_NOTICED = "runbook.taken_over", "runbook.replied", "runbook.noticed"
+RUN_TAKEN_OVER_EVENT, QUESTION_ANSWERED_EVENT, OUTSIDE_CHANGE_EVENT = (
+    "runbook.taken_over",
+    "runbook.replied",
+    "runbook.noticed",
+)
 STAGE_REPEATED_EVENT = "runbook.repeated"
 """A completed change is no longer in effect: its stage, and the checks after it, are repeated."""
 COMPLETED_OUTCOMES = ("done", "skipped", "left out")
 
 
-class Progress(msgspec.Struct, kw_only=True):
+class RunbookProgress(msgspec.Struct, kw_only=True):
     """One run of a runbook."""
 
     id: str
     runbook: Runbook
-    values: dict[str, ParameterValue]
+    parameter_values: dict[str, ParameterValue]
     cluster: str
     operator: str
     reason: str
@@ -51,7 +67,7 @@ class Progress(msgspec.Struct, kw_only=True):
     """The newest run, by stage key and target."""
     reversals: dict[tuple[str, str], Reversal | None] = msgspec.field(default_factory=dict)
     """The action that restores the state before the stage, by stage key and target; None: impossible."""
-    last_state: Mapping[str, Any] = msgspec.field(default_factory=dict)
+    last_cluster_state: Mapping[str, Any] = msgspec.field(default_factory=dict)
     """State of the cluster at the last comparison."""
     changed_nodes: set[str] = msgspec.field(default_factory=set)
     """Nodes that this run has changed since then."""
@@ -59,7 +75,7 @@ class Progress(msgspec.Struct, kw_only=True):
     """Key of the newest stage that was reached."""
     boot_ids: dict[str, str] = msgspec.field(default_factory=dict)
     """Boot ID of each target's host when its first stage was reached; empty: unknown."""
-    changed_at: dict[str, datetime] = msgspec.field(default_factory=dict)
+    changed_at_by_target: dict[str, datetime] = msgspec.field(default_factory=dict)
     """When the last change of each target began."""
     drill_summaries: list[str] = msgspec.field(default_factory=list)
     """The results of the stages with `measure`."""
@@ -67,7 +83,7 @@ class Progress(msgspec.Struct, kw_only=True):
     """Outcome of the run; empty while it has not ended."""
     is_rolling_back: bool = False
     """The run is being rolled back."""
-    owner: Mapping[str, Any] = msgspec.field(default_factory=dict)
+    owner_process: Mapping[str, Any] = msgspec.field(default_factory=dict)
     """The process that started or resumed it."""
 
     @property
@@ -82,42 +98,46 @@ class Progress(msgspec.Struct, kw_only=True):
     def apply_record(self, kind: str, detail: Mapping[str, Any], at: datetime) -> None:
         """Update the progress from one record, when it is written or read."""
         key, target = str(detail.get("stage", "")), str(detail.get("target", ""))
-        if kind == TARGETS_CHOSEN:
+        if kind == TARGETS_CHOSEN_EVENT:
             self.targets[key] = tuple(map(str, detail.get("targets") or ()))
-        elif kind == STAGE_REACHED:
+        elif kind == STAGE_REACHED_EVENT:
             self.current_stage = key
             self.stage_outcomes.pop(key, None)
             if "boot_id" in detail:
                 self.boot_ids[key.partition("/")[2].removesuffix("/1")] = str(detail["boot_id"])
-        elif kind == CHANGE_STARTED:
+        elif kind == CHANGE_STARTED_EVENT:
             self.run_ids.pop((key, target), None)  # keeps the order in which they ran
             self.run_ids[key, target] = str(detail.get("run", ""))
             self.reversals.setdefault((key, target), _decode_reversal(detail.get("way_back")))
-            self.changed_at[target] = at
+            self.changed_at_by_target[target] = at
         elif kind == STAGE_REPEATED_EVENT:
             self.run_ids.pop((key, target), None)
             repeated = set(detail.get("stages") or ())
             self.stage_outcomes = {key: outcome for key, outcome in self.stage_outcomes.items() if key not in repeated}
-        elif kind == STAGE_ENDED:
+        elif kind == STAGE_ENDED_EVENT:
             self.stage_outcomes[key] = str(detail.get("outcome", ""))
-        elif kind in (RUN_FINISHED, RUN_RESUMED, RUN_TAKEN_OVER):
+        elif kind in (RUN_FINISHED_EVENT, RUN_RESUMED_EVENT, RUN_TAKEN_OVER_EVENT):
             self.outcome = str(detail.get("outcome", ""))
         elif kind == STAGE_MEASURED_EVENT:
             self.drill_summaries.append(str(detail.get("says", "")))
-        self.is_rolling_back |= kind == ROLLBACK_STARTED
+        self.is_rolling_back |= kind == ROLLBACK_STARTED_EVENT
         self.changed_nodes.update(map(str, detail.get("ours") or ()))
         if detail.get("compared"):
-            self.last_state, self.changed_nodes = detail.get("seen") or {}, set()
+            self.last_cluster_state, self.changed_nodes = detail.get("seen") or {}, set()
 
     @property
     def is_resumable(self) -> bool:
         """Whether it was interrupted or stopped, and no console runs it now."""
-        return not self.is_finished and (bool(self.outcome) or not is_alive(self.owner))
+        return not self.is_finished and (bool(self.outcome) or not is_writer_alive(self.owner_process))
 
     @property
     def is_running_elsewhere(self) -> bool:
         """Whether it is running in another console."""
-        return not self.outcome and is_alive(self.owner) and self.owner.get("process.pid") != os.getpid()
+        return (
+            not self.outcome
+            and is_writer_alive(self.owner_process)
+            and self.owner_process.get("process.pid") != os.getpid()
+        )
 
     @property
     def summary(self) -> str:
@@ -128,14 +148,14 @@ class Progress(msgspec.Struct, kw_only=True):
         return f"{self.id}: {self.runbook.name} on {self.cluster} by {self.operator}, {started}: {state}"
 
 
-def list_runbook_runs(records: Iterable[Record]) -> list[Progress]:
+def list_runbook_runs(records: Iterable[Record]) -> list[RunbookProgress]:
     """All runbook runs in the journal, oldest first, without unreadable ones."""
-    runs: dict[str, Progress] = {}
+    runs: dict[str, RunbookProgress] = {}
     for record in records:
         if not record.kind.startswith("runbook.") or record.corruption_reason:
             continue
         id = str(record.detail.get("runbook_run", ""))
-        if record.kind == RUN_BEGAN and (run := _make_progress(id, record)):
+        if record.kind == RUN_BEGAN_EVENT and (run := _make_progress(id, record)):
             runs[id] = run
         elif id in runs:
             try:
@@ -143,12 +163,12 @@ def list_runbook_runs(records: Iterable[Record]) -> list[Progress]:
             except MALFORMED:
                 del runs[id]
                 continue
-            if record.kind == RUN_RESUMED:
-                runs[id].owner = record.body
+            if record.kind == RUN_RESUMED_EVENT:
+                runs[id].owner_process = record.body
     return list(runs.values())
 
 
-def get_runbook_run(records: Iterable[Record], id: str) -> Progress:
+def get_runbook_run(records: Iterable[Record], id: str) -> RunbookProgress:
     """The run with this id. Raises PlanError with the ids of unfinished runs."""
     runs = {run.id: run for run in list_runbook_runs(records)}
     if id not in runs:
@@ -157,17 +177,17 @@ def get_runbook_run(records: Iterable[Record], id: str) -> Progress:
     return runs[id]
 
 
-def read_progress(journal: Journal, id: str) -> Progress:
+def read_progress(journal: Journal, id: str) -> RunbookProgress:
     """Find a run; the whole journal is read only if it is not among the open ones. Raises PlanError or JournalError."""
     unfinished = (run for run in list_runbook_runs(journal.read_open_records()) if run.id == id)
     return next(unfinished, None) or get_runbook_run(journal.read_records(), id)
 
 
-def read_changes(journal: Journal, run: Progress) -> list[Record]:
+def read_change_records(journal: Journal, run: RunbookProgress) -> list[Record]:
     """The records of the changes of a run, also of older ones that it has resumed. Raises JournalError."""
     ids = set(run.run_ids.values())
-    records = [record for record in journal.read_records(run.first_record_number) if record.run in ids]
-    older_ids = ids - {record.run for record in records if record.kind == "plan.confirmed"}
+    records = [record for record in journal.read_records(run.first_record_number) if record.run_id in ids]
+    older_ids = ids - {record.run_id for record in records if record.kind == "plan.confirmed"}
     return [
         record for id in older_ids for record in journal.read_run(id) if record.seq <= run.first_record_number
     ] + records
@@ -181,22 +201,22 @@ def decode_runbook(start: Record) -> Runbook:
     return Runbook.decode(name, str(detail.get("text", "")), file)
 
 
-def _make_progress(id: str, record: Record) -> Progress | None:
+def _make_progress(id: str, record: Record) -> RunbookProgress | None:
     detail = record.detail
     try:
         runbook, values = decode_runbook(record), dict(detail.get("values") or {})
     except (RunbookError, *MALFORMED):  # from another version: cannot be resumed
         return None
-    return Progress(
+    return RunbookProgress(
         id=id,
         runbook=runbook,
-        values=values,
+        parameter_values=values,
         cluster=str(record.body.get("cluster", "")),
         operator=record.user,
         reason=record.reason or "",
         started_at=record.at,
         first_record_number=record.seq,
-        owner=record.body,
+        owner_process=record.body,
     )
 
 

@@ -10,23 +10,23 @@ from console.change.model.plan import Check, PlanError
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.measurements import count_requests, find_primary_change, read_state
 from console.change.runbook.progress import (
-    APPROVAL_ASKED,
-    CHANGE_NOTICED,
-    CHANGE_STARTED,
-    PROBLEM_ANSWERED,
-    QUESTION_ANSWERED,
-    ROLLBACK_STARTED,
-    RUN_BEGAN,
-    RUN_CONTINUED,
-    RUN_FINISHED,
-    RUN_PAUSED,
-    RUN_RESUMED,
-    RUN_TAKEN_OVER,
-    STAGE_APPROVED,
-    STAGE_ENDED,
+    APPROVAL_REQUESTED_EVENT,
+    CHANGE_STARTED_EVENT,
+    OUTSIDE_CHANGE_EVENT,
+    PROBLEM_ANSWERED_EVENT,
+    QUESTION_ANSWERED_EVENT,
+    ROLLBACK_STARTED_EVENT,
+    RUN_BEGAN_EVENT,
+    RUN_FINISHED_EVENT,
+    RUN_PAUSED_EVENT,
+    RUN_RESUMED_EVENT,
+    RUN_TAKEN_OVER_EVENT,
+    RUN_UNPAUSED_EVENT,
+    STAGE_APPROVED_EVENT,
+    STAGE_ENDED_EVENT,
     STAGE_MEASURED_EVENT,
-    STAGE_PROBLEM,
-    STAGE_REACHED,
+    STAGE_PROBLEM_EVENT,
+    STAGE_REACHED_EVENT,
     decode_runbook,
     get_runbook_run,
 )
@@ -38,18 +38,18 @@ from console.ports.protocols import MALFORMED
 
 MAX_TEXT_LENGTH = 1000
 EVENT_LABELS = {
-    RUN_RESUMED: "resumed by",
+    RUN_RESUMED_EVENT: "resumed by",
     STAGE_MEASURED_EVENT: "measured",
-    STAGE_PROBLEM: "problem",
-    PROBLEM_ANSWERED: "answer",
-    QUESTION_ANSWERED: "answer",
-    CHANGE_NOTICED: "changed meanwhile",
-    RUN_TAKEN_OVER: "takeover",
-    RUN_PAUSED: "paused",
-    RUN_CONTINUED: "continued",
-    APPROVAL_ASKED: "approval requested",
-    STAGE_APPROVED: "approved by",
-    ROLLBACK_STARTED: "rollback started",
+    STAGE_PROBLEM_EVENT: "problem",
+    PROBLEM_ANSWERED_EVENT: "answer",
+    QUESTION_ANSWERED_EVENT: "answer",
+    OUTSIDE_CHANGE_EVENT: "changed meanwhile",
+    RUN_TAKEN_OVER_EVENT: "takeover",
+    RUN_PAUSED_EVENT: "paused",
+    RUN_UNPAUSED_EVENT: "continued",
+    APPROVAL_REQUESTED_EVENT: "approval requested",
+    STAGE_APPROVED_EVENT: "approved by",
+    ROLLBACK_STARTED_EVENT: "rollback started",
 }
 """Events besides the stages themselves."""
 VALUE_LABELS = {"go on": "continue", "again": "retry", "unwind": "roll back", "unwound": "rolled back"}
@@ -59,7 +59,7 @@ VALUE_LABELS = {"go on": "continue", "again": "retry", "unwind": "roll back", "u
 def read_report(records: Sequence[Record], id: str) -> RunReport:
     """Read the report of a run. Raises PlanError if the journal does not have it."""
     own = [record for record in records if record.detail.get("runbook_run") == id]
-    if not own or own[0].kind != RUN_BEGAN:
+    if not own or own[0].kind != RUN_BEGAN_EVENT:
         get_runbook_run(records, id)  # raises with the known ids
     try:
         return _make_report(records, own, id)
@@ -70,12 +70,12 @@ def read_report(records: Sequence[Record], id: str) -> RunReport:
 
 def _make_report(records: Sequence[Record], own: Sequence[Record], id: str) -> RunReport:
     first, last = own[0], own[-1]
-    if last.kind == CHANGE_STARTED:  # it was interrupted during this change
-        last = next((r for r in reversed(records) if r.run == last.detail.get("run") and r.seq > last.seq), last)
+    if last.kind == CHANGE_STARTED_EVENT:  # it was interrupted during this change
+        last = next((r for r in reversed(records) if r.run_id == last.detail.get("run") and r.seq > last.seq), last)
     runbook, values = _read_runbook(first), first.detail.get("values")
     name = _clean(first.detail.get("runbook", ""))
-    end = next((r for r in reversed(own) if r.kind in (RUN_FINISHED, RUN_RESUMED)), None)
-    end = end if end and end.kind == RUN_FINISHED else None
+    end = next((r for r in reversed(own) if r.kind in (RUN_FINISHED_EVENT, RUN_RESUMED_EVENT)), None)
+    end = end if end and end.kind == RUN_FINISHED_EVENT else None
     between = [record for record in records if first.seq <= record.seq <= last.seq]
     states = [state for record in own if (state := read_state(record.detail))]
     return RunReport(
@@ -115,14 +115,14 @@ def _group_stages(runbook: Runbook | None, own: Iterable[Record], between: Seque
     """Group records in order: a stage from its start to its end, or to its next start."""
     stage: StageReport | None = None
     for record in own:
-        if record.kind not in (STAGE_REACHED, STAGE_ENDED, *EVENT_LABELS):
+        if record.kind not in (STAGE_REACHED_EVENT, STAGE_ENDED_EVENT, *EVENT_LABELS):
             continue
         key = _clean(record.detail.get("stage", ""))
-        if stage and (stage.key != key or (record.kind == STAGE_REACHED and stage.start_record_number)):
+        if stage and (stage.key != key or (record.kind == STAGE_REACHED_EVENT and stage.start_record_number)):
             yield _add_changes(stage, between, record.seq)
             stage = None
         stage = stage or StageReport(key=key, title=_clean(_format_title(runbook, key)), started_at=record.at)
-        if record.kind == STAGE_REACHED:
+        if record.kind == STAGE_REACHED_EVENT:
             stage.start_record_number, stage.before = record.seq, read_state(record.detail)
             continue
         stage.after = read_state(record.detail) or stage.after
@@ -146,7 +146,11 @@ def _add_changes(stage: StageReport, between: Sequence[Record], last_seq: int) -
 
 def _list_interruptions(own: Iterable[Record]) -> Iterator[tuple[str, str]]:
     """Who has stopped the run, taken it over, or requested its rollback."""
-    labels = {RUN_FINISHED: "stopped by", RUN_TAKEN_OVER: "taken over by", ROLLBACK_STARTED: "rollback requested by"}
+    labels = {
+        RUN_FINISHED_EVENT: "stopped by",
+        RUN_TAKEN_OVER_EVENT: "taken over by",
+        ROLLBACK_STARTED_EVENT: "rollback requested by",
+    }
     for record in own:
         if record.kind in labels and record.detail.get("outcome", "stopped") == "stopped":
             reason = record.reason or record.detail.get("says")
@@ -166,14 +170,14 @@ def _format_title(runbook: Runbook | None, key: str) -> str:
 def _read_changes(between: Sequence[Record], first: int, last: int) -> Iterator[ChangeReport]:
     """Runs that a stage started or resumed, each with its records."""
     within = [record for record in between if first <= record.seq <= last]
-    runs = dict.fromkeys(str(record.detail.get("run")) for record in within if record.kind == CHANGE_STARTED)
+    runs = dict.fromkeys(str(record.detail.get("run")) for record in within if record.kind == CHANGE_STARTED_EVENT)
     for id in runs:
-        lines = [record for record in within if record.run == id]
+        lines = [record for record in within if record.run_id == id]
         plan: Mapping[str, Any] = next(
             (r.detail["plan"] for r in lines if isinstance(r.detail.get("plan"), Mapping)), {}
         )
         # The title of a resumed run is in its first records, from the interrupted stage.
-        history = [record for record in between if record.run == id]
+        history = [record for record in between if record.run_id == id]
         start = next((record for record in history if record.action), None)
         title = next((str(r.detail["title"]) for r in history if r.detail.get("title")), "")
         yield ChangeReport(
@@ -192,7 +196,7 @@ def _read_checks(plan: Mapping[str, Any]) -> Iterator[Check]:
         if isinstance(check, Mapping):
             ok, warns = check.get("ok") is True, check.get("warns") is True
             label, value, limit, fix = (_clean(check.get(name, "")) for name in ("says", "value", "limit", "fix"))
-            yield Check(name=label, value=value, limit=limit, fix=fix, ok=ok, is_warning_only=warns)
+            yield Check(name=label, actual_value=value, expected_value=limit, fix=fix, ok=ok, is_warning_only=warns)
 
 
 def _list_figures(runbook: Runbook | None, own: Sequence[Record]) -> Iterator[ReportFigure]:
@@ -200,18 +204,18 @@ def _list_figures(runbook: Runbook | None, own: Sequence[Record]) -> Iterator[Re
     number, changed = 0, False
     for record in own:
         key = str(record.detail.get("stage", ""))
-        changed = record.kind == CHANGE_STARTED or (changed and record.kind != STAGE_REACHED)
+        changed = record.kind == CHANGE_STARTED_EVENT or (changed and record.kind != STAGE_REACHED_EVENT)
         name, label = {
-            STAGE_REACHED: ("before", "before the first stage") if not number else ("", ""),
-            STAGE_ENDED: (f"after-{key}", "after") if changed else ("", ""),
-            STAGE_PROBLEM: (f"problem-{key}", "problem at"),
-            RUN_FINISHED: ("end", "end"),
+            STAGE_REACHED_EVENT: ("before", "before the first stage") if not number else ("", ""),
+            STAGE_ENDED_EVENT: (f"after-{key}", "after") if changed else ("", ""),
+            STAGE_PROBLEM_EVENT: (f"problem-{key}", "problem at"),
+            RUN_FINISHED_EVENT: ("end", "end"),
         }.get(record.kind, ("", ""))
         if not name or not (state := read_state(record.detail)):
             continue
         number += 1
         title = " ".join(filter(None, (label, key, _format_title(runbook, key)))) if number > 1 else label
-        message = record.detail.get("says" if record.kind == STAGE_PROBLEM else "outcome", "")
+        message = record.detail.get("says" if record.kind == STAGE_PROBLEM_EVENT else "outcome", "")
         file = re.sub(r"[^a-zA-Z0-9]", "-", f"{record.detail.get('runbook_run')}-{number:02}-{name}")
         yield ReportFigure(
             file_name=f"{file[:80]}.svg",
@@ -226,14 +230,14 @@ def _make_line(record: Record) -> ReportLine:
     detail = record.detail
     values = [detail.get(name) for name in ("does", "says", "seen", "answer", "way", "by", "reason", "title")]
     texts = [VALUE_LABELS.get(value, value) for value in values if value and isinstance(value, str)]
-    message = ": ".join(texts if record.kind == PROBLEM_ANSWERED else texts[:1])
-    if record.kind == QUESTION_ANSWERED:
+    message = ": ".join(texts if record.kind == PROBLEM_ANSWERED_EVENT else texts[:1])
+    if record.kind == QUESTION_ANSWERED_EVENT:
         message = f'{_format_value(detail.get("way"))}, by {_format_operator(record)}, to "{detail.get("says")}"'
-    elif record.kind in (PROBLEM_ANSWERED, RUN_TAKEN_OVER, ROLLBACK_STARTED, "plan.taken_over"):
+    elif record.kind in (PROBLEM_ANSWERED_EVENT, RUN_TAKEN_OVER_EVENT, ROLLBACK_STARTED_EVENT, "plan.taken_over"):
         message = f"{message}, by {_format_operator(record)}"
     command = "; ".join(str(detail.get("command") or "").splitlines())
     kind = EVENT_LABELS.get(record.kind, _clean(record.kind))
-    if record.kind == RUN_RESUMED:
+    if record.kind == RUN_RESUMED_EVENT:
         kind = f"{kind} {_format_operator(record)}"
     return ReportLine(
         at=record.at,
@@ -249,7 +253,7 @@ def _make_line(record: Record) -> ReportLine:
 
 def _format_operator(record: Record) -> str:
     """User and host, and where they logged in from."""
-    body = record.writer
+    body = record.writer_fields
     host, origin, sudo = (str(body.get(name) or "") for name in ("host.name", "source.ip", "user.sudo"))
     stated = f"stated: {name}" if (name := body.get("user.stated")) else ""
     details = ", ".join(filter(None, (stated, sudo and f"by sudo from {sudo}", origin and f"over SSH from {origin}")))

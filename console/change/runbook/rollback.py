@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
-from console.change.journal import Record, find_confirmed_plan, find_run, list_completed_runs
+from console.change.journal import Record, find_completed_run_ids, find_confirmed_plan, find_run
 from console.change.model.action import Reversal
 from console.change.model.plan import Plan
 from console.change.nodes.operations import ControlService
@@ -12,7 +12,7 @@ from console.change.planning.registry import find_action
 from console.change.runbook.conditions import HOST_REBOOTED_CONDITION, TARGET_CONDITIONS
 from console.change.runbook.format import StageTable
 from console.change.runbook.operator import Task
-from console.change.runbook.progress import Progress
+from console.change.runbook.progress import RunbookProgress
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import ServiceState, Snapshot
 
@@ -29,21 +29,21 @@ class PendingRollback(Immutable, kw_only=True):
 
 def list_changed_nodes(plan: Plan, target: str, snapshot: Snapshot) -> set[str]:
     """Nodes that a plan changes: its target, and members whose configuration it changes."""
-    members = (snapshot.member(address) for step in plan.steps for address in step.op.list_reconfigured_members())
+    members = (snapshot.find_member(address) for step in plan.steps for address in step.op.list_reconfigured_members())
     return {target, *(member.name for member in members if member)}
 
 
-def list_newest_changes(progress: Progress, records: Sequence[Record]) -> Iterator[tuple[str, str, Plan]]:
+def list_newest_changes(progress: RunbookProgress, records: Sequence[Record]) -> Iterator[tuple[str, str, Plan]]:
     """Stage, target and plan of the newest change of each target, if it is completed."""
-    completed = list_completed_runs(records)
+    completed = find_completed_run_ids(records)
     for target, (key, id) in {target: (key, id) for (key, target), id in progress.run_ids.items()}.items():
         if id in completed:
             with suppress(PlanDecodeError):
                 yield key, target, decode_plan(find_confirmed_plan(records, id))
 
 
-def find_reverted_change(
-    plan: Plan, progress: Progress, snapshot: Snapshot, since_s: float, *, needs_data: bool = False
+def explain_reverted_change(
+    plan: Plan, progress: RunbookProgress, snapshot: Snapshot, since_s: float, *, needs_data: bool = False
 ) -> str:
     """Why the lasting effect of a completed plan is gone, on data read within `since_s`; empty if it is not.
 
@@ -53,9 +53,9 @@ def find_reverted_change(
     rebooted = TARGET_CONDITIONS[HOST_REBOOTED_CONDITION](snapshot, plan.target, boot_id).ok or (
         needs_data and not boot_id
     )
-    node, stop = snapshot.node(plan.target), ControlService(plan.target, "stop")
+    node, stop = snapshot.find_node(plan.target), ControlService(plan.target, "stop")
     ends_stopped = bool(plan.steps) and plan.steps[-1].op == stop
-    if ends_stopped and not rebooted and node and node.service is ServiceState.RUNNING:
+    if ends_stopped and not rebooted and node and node.service_state is ServiceState.RUNNING:
         return f"the service of {plan.target} is running"
     steps = [step for step in plan.steps if step.op != stop]  # a reboot may start a service again
     proof = steps[-1].op.make_lasting_effect_proof(steps[-1].proof) if steps else None
@@ -63,7 +63,7 @@ def find_reverted_change(
     return "" if result is None or result.is_satisfied or (needs_data and result.is_data_missing) else result.message
 
 
-def list_rollbacks(progress: Progress, records: Sequence[Record]) -> Iterator[PendingRollback]:
+def list_rollbacks(progress: RunbookProgress, records: Sequence[Record]) -> Iterator[PendingRollback]:
     """The changes of a run and how to roll each back, newest first."""
     first: dict[tuple[str, str], tuple[str, str, str]] = {}
     for (key, target), id in progress.run_ids.items():

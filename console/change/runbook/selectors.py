@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping
 
 from console.cluster.snapshot import MemberState, Snapshot
 
-ALL_NODES, NO_NODES = "all", "none"
+ALL_NODES_KEYWORD, NO_NODES_KEYWORD = "all", "none"
 """Values of a parameter for several nodes."""
 
 
@@ -75,11 +75,11 @@ def split_names(text: str) -> tuple[str, ...]:
 
 def select_nodes(snapshot: Snapshot, selector: str, only: str) -> tuple[str, ...]:
     """The nodes of a selector, limited to the names in `only` if it has any."""
-    named = () if only == ALL_NODES and not snapshot.node(only) else split_names(only)
+    named = () if only == ALL_NODES_KEYWORD and not snapshot.find_node(only) else split_names(only)
     return tuple(name for name in SELECTORS[selector](snapshot) if not named or name in named)
 
 
 def list_unavailable_nodes(snapshot: Snapshot, only: str) -> tuple[str, ...]:
     """The names in `only` that no selector finds now, for example of a member that is down."""
-    available = (*NODE_LIST_PARAMETER_TYPES["nodes"](snapshot), *_list_balancers(snapshot), ALL_NODES)
+    available = (*NODE_LIST_PARAMETER_TYPES["nodes"](snapshot), *_list_balancers(snapshot), ALL_NODES_KEYWORD)
     return tuple(name for name in split_names(only) if name not in available)

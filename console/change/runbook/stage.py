@@ -11,7 +11,7 @@ from console.change.engine.run import Confirmation, Run
 from console.change.journal import find_run
 from console.change.model.events import Outcome
 from console.change.model.operation import Wait
-from console.change.model.plan import Check, Plan, PlanError, describe_refusals
+from console.change.model.plan import Check, Plan, PlanError, describe_blocking_checks
 from console.change.planning.planner import find_reversal
 from console.change.runbook.approval import request_approval
 from console.change.runbook.cluster_state import capture_state, list_regressions
@@ -21,13 +21,13 @@ from console.change.runbook.format import PLACEHOLDER_PATTERN
 from console.change.runbook.operator import DEFAULT_CHOICES, Answer, OperatorChoice, RunbookEvent, StageQuestion, Task
 from console.change.runbook.outside_changes import OutsideChangeWatcher
 from console.change.runbook.progress import (
-    APPROVAL_ASKED,
-    CHANGE_STARTED,
-    STAGE_APPROVED,
+    APPROVAL_REQUESTED_EVENT,
+    CHANGE_STARTED_EVENT,
+    STAGE_APPROVED_EVENT,
     STAGE_MEASURED_EVENT,
-    STAGE_REACHED,
+    STAGE_REACHED_EVENT,
     encode_reversal,
-    read_changes,
+    read_change_records,
 )
 from console.change.runbook.rollback import list_changed_nodes
 from console.change.runbook.selectors import SELECTORS
@@ -55,20 +55,20 @@ class StageRunner:
     async def execute(self, task: Task, undo_id: str) -> AsyncIterator[RunbookEvent]:
         """Run one stage. Raises StageError, RunStopped or RollbackRequested."""
         stage, progress = task.stage, self._progress
-        compares = bool(stage.action) or not progress.last_state
+        compares = bool(stage.action) or not progress.last_cluster_state
         snapshot = await (self._compare(task) if stage.action else self._session.refresh())
         state = capture_state(snapshot)
         boot: dict[str, object] = {}
         if task.is_first_for_target:
-            node = snapshot.node(task.target)
+            node = snapshot.find_node(task.target)
             boot["boot_id"] = node.boot_id if node else ""
         await self._context.record(
-            STAGE_REACHED, stage=task.key, name=task.title, compared=compares, seen=state, **boot
+            STAGE_REACHED_EVENT, stage=task.key, name=task.title, compared=compares, seen=state, **boot
         )
         yield RunbookEvent(kind="stage", task=task, message=task.fill_placeholders(stage.says))
         if stage.unless and (check := check_condition(stage.unless, snapshot, task, progress)).ok:
-            await self._context.record_end(task, "left out", f"{check.name}: {check.value}")
-            yield RunbookEvent(kind="left out", task=task, message=f"left out: {check.name}: {check.value}")
+            await self._context.record_stage_end(task, "left out", f"{check.name}: {check.actual_value}")
+            yield RunbookEvent(kind="left out", task=task, message=f"left out: {check.name}: {check.actual_value}")
             return
         message, changed = "", set[str]()
         if stage.action:
@@ -78,7 +78,7 @@ class StageRunner:
                     return
         elif stage.check or stage.wait:
             check = await self._check(task)
-            message = f"{check.name}: {check.value}"
+            message = f"{check.name}: {check.actual_value}"
             yield RunbookEvent(kind="check", task=task, check=check)
         else:
             named = (str(task.values.get(name, "")) for name in PLACEHOLDER_PATTERN.findall(stage.manual))
@@ -89,7 +89,7 @@ class StageRunner:
                 return
             async for event in self._get_approval(task, task.fill_placeholders(stage.question or stage.manual)):
                 yield event
-        await self._context.record_end(task, "done", message, changed)
+        await self._context.record_stage_end(task, "done", message, changed)
         yield RunbookEvent(kind="done", task=task, message=task.title)
 
     async def _compare(self, task: Task) -> Snapshot:
@@ -97,7 +97,9 @@ class StageRunner:
         deadline_s, progress = time.monotonic() + RECOVERY_TIMEOUT_S, self._progress
         while True:
             snapshot = await self._session.refresh()
-            worse = tuple(list_regressions(progress.last_state, capture_state(snapshot), progress.changed_nodes))
+            worse = tuple(
+                list_regressions(progress.last_cluster_state, capture_state(snapshot), progress.changed_nodes)
+            )
             if not worse or self.state_accepted:
                 self.state_accepted = False
                 return snapshot
@@ -123,7 +125,7 @@ class StageRunner:
             if since_s is not None and now_s - since_s >= stage.steady_s:
                 return check
             if self.cancelled or (now_s >= deadline_s and not (stage.check and check.ok)):
-                raise StageError(describe_refusals([check]))
+                raise StageError(describe_blocking_checks([check]))
             await asyncio.sleep(POLL_INTERVAL_S)
 
     async def _ask(self, task: Task, own_nodes: set[str]) -> Answer:
@@ -133,7 +135,7 @@ class StageRunner:
         facts = describe_target(self._session.snapshot, task, self._progress)
         question = StageQuestion(kind=kind, task=task, message=text, choices=self._choices, target_details=facts)
         watch = OutsideChangeWatcher(self._context, task, own_nodes)
-        answer = _raise_if_ended(task, await watch.ask(question))
+        answer = _raise_if_ended(task, await watch.ask_while_watching(question))
         if answer.choice != "skip" and (conflicts := await watch.read_conflicts()):
             raise ClusterChangedWhileAsking("the cluster has changed while the question was open: ", conflicts)
         return answer
@@ -160,20 +162,20 @@ class StageRunner:
         while answer.choice == "again":
             await self._session.refresh_for_plan(task.stage.action, target, task.parameters)
             plan, resume_id = self._make_plan(task, target, undo_id)
-            if not resume_id and not plan.steps and not plan.refusals:
+            if not resume_id and not plan.steps and not plan.blocking_checks:
                 return  # no change needed
             message = f"resume run {resume_id}" if resume_id else plan.title
             yield RunbookEvent(kind="plan", task=task, plan=plan, message=message)
-            if plan.refusals and not resume_id:
-                raise StageError(describe_refusals(plan.refusals))
+            if plan.blocking_checks and not resume_id:
+                raise StageError(describe_blocking_checks(plan.blocking_checks))
             if not resume_id and not task.stage.without_lease and _only_ends_own_hold(plan, self._session.snapshot):
-                confirmation = Confirmation(self._progress.reason, plan.confirm_text, plan_hash=plan.hash)
+                confirmation = Confirmation(self._progress.reason, plan.text_to_type, plan_hash=plan.hash)
                 async for event in self._follow_change(task, target, self._session.start(plan, confirmation)):
                     yield event
                 return
             choices: tuple[OperatorChoice, ...] = ("again", *self._choices)
             question = StageQuestion(kind="plan", task=task, message=plan.title, plan=plan, choices=choices)
-            answer = _raise_if_ended(task, await OutsideChangeWatcher(self._context, task).ask(question))
+            answer = _raise_if_ended(task, await OutsideChangeWatcher(self._context, task).ask_while_watching(question))
         if answer.choice == "skip" or answer.confirmation is None:
             yield await self._context.record_skip(task, answer)
             return
@@ -209,12 +211,12 @@ class StageRunner:
         snapshot = self._session.snapshot
         reversal, changed = find_reversal(plan, snapshot), list_changed_nodes(plan, target, snapshot)
         detail = {"way_back": encode_reversal(reversal), "ours": sorted(changed), "is_new_run": is_new}
-        await self._context.record(CHANGE_STARTED, stage=task.key, target=target, run=run.id, **detail)
+        await self._context.record(CHANGE_STARTED_EVENT, stage=task.key, target=target, run=run.id, **detail)
 
     def _has_run(self, task: Task, target: str) -> bool:
         """Whether the change was done before an interruption. Raises JournalError."""
         id = self._progress.run_ids.get((task.key, target), "")
-        run = find_run(read_changes(self._context.journal, self._progress), id) if id else None
+        run = find_run(read_change_records(self._context.journal, self._progress), id) if id else None
         return run is not None and run.outcome == "done"
 
     async def _select_targets(self, task: Task) -> tuple[str, ...]:
@@ -228,7 +230,7 @@ class StageRunner:
                 return self._session.load_interrupted_plan(undo_id), undo_id
             for run in self._session.list_unfinished_runs():
                 if run.blocks_target and (run.action, run.target) == (task.stage.action, target):
-                    return self._session.load_interrupted_plan(run.run), run.run
+                    return self._session.load_interrupted_plan(run.run_id), run.run_id
             return self._session.make_plan(task.stage.action, target, task.parameters), ""
         except PlanError as error:
             raise StageError(str(error)) from None
@@ -240,9 +242,9 @@ class StageRunner:
         id, reason, store = self._progress.id, self._progress.reason, self._session.lease_store
         message = f"waiting for another operator to run `watchkeeper runbook approve {id}`"
         yield RunbookEvent(kind="approval", task=task, message=message)
-        await self._context.record(APPROVAL_ASKED, stage=task.key, says=title)
+        await self._context.record(APPROVAL_REQUESTED_EVENT, stage=task.key, says=title)
         approver = await request_approval(store, f"{id}/{task.key}", title, reason, lambda: self.cancelled)
-        await self._context.record(STAGE_APPROVED, stage=task.key, by=approver)
+        await self._context.record(STAGE_APPROVED_EVENT, stage=task.key, by=approver)
         yield RunbookEvent(kind="approval", task=task, message=f"approved by {approver}")
 
 

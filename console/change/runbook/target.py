@@ -12,14 +12,14 @@ from console.change.runbook.conditions import (
     VERSION_PARAMETER,
 )
 from console.change.runbook.operator import Task
-from console.change.runbook.progress import Progress
+from console.change.runbook.progress import RunbookProgress
 from console.cluster.analysis import oplog
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import Snapshot
 
 
-def check_condition(condition: str, snapshot: Snapshot, task: Task, progress: Progress | None = None) -> Check:
+def check_condition(condition: str, snapshot: Snapshot, task: Task, progress: RunbookProgress | None = None) -> Check:
     """The result of a condition, for the target of this stage."""
     if condition in CONDITIONS:
         return CONDITIONS[condition](snapshot)
@@ -29,25 +29,26 @@ def check_condition(condition: str, snapshot: Snapshot, task: Task, progress: Pr
     return TARGET_CONDITIONS[condition](snapshot, task.target, boot_id)
 
 
-def describe_target(snapshot: Snapshot, task: Task, progress: Progress) -> tuple[str, ...]:
+def describe_target(snapshot: Snapshot, task: Task, progress: RunbookProgress) -> tuple[str, ...]:
     """What the operator needs to know about the target during a manual task."""
     return tuple(_list_facts(snapshot, task, progress)) if task.target else ()
 
 
-def _list_facts(snapshot: Snapshot, task: Task, progress: Progress) -> Iterator[str]:
-    target, since = task.target, progress.changed_at.get(task.target)
+def _list_facts(snapshot: Snapshot, task: Task, progress: RunbookProgress) -> Iterator[str]:
+    target, since = task.target, progress.changed_at_by_target.get(task.target)
     cluster = capture_state(snapshot)
     state = cluster["members"].get(target) or cluster["servers"].get(target) or cluster["balancers"].get(target)
     if since and state and state not in HEALTHY_STATES:
         absence_s = max(0.0, (snapshot.at - since).total_seconds())
         yield (
-            f"{target} has been out of service for {format_time_span(absence_s)}, since {format_time(since, 'minutes')}"
+            f"{target} has been out of service for {format_rounded_duration(absence_s)}, "
+            f"since {format_time(since, 'minutes')}"
         )
-        member = snapshot.member(target)
+        member = snapshot.find_member(target)
         others = [other for other in snapshot.replica_set.members if other is not member]
         if member and member.data_bearing and (window_s := oplog.find_max_window_s(others)) is not None:
-            window = format_time_span(window_s)
+            window = format_rounded_duration(window_s)
             yield f"the oplog covers {window}: if {target} is down for longer, it must copy all data again"
     rebooted = check_condition(HOST_REBOOTED_CONDITION, snapshot, task, progress)
     if rebooted.ok or task.stage.unless == HOST_REBOOTED_CONDITION:
-        yield f"{rebooted.name}: {rebooted.value}"
+        yield f"{rebooted.name}: {rebooted.actual_value}"

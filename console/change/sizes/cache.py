@@ -7,7 +7,7 @@ from console.change.sizes.operations import SaveCacheSize, SetCacheSize
 from console.change.sizes.proofs import HasCacheSize, HasStoredCacheSize
 from console.cluster.base.bytesize import format_exact_bytes
 from console.cluster.base.immutable import Immutable
-from console.cluster.sizing import compute_default_cache_bytes, compute_max_cache
+from console.cluster.sizing import compute_default_cache_bytes, compute_max_cache_bytes
 from console.cluster.snapshot import Health, Member, Node, Size, Snapshot
 from console.cluster.snapshot.inspection import CacheFacts, InspectionRequest, InspectionTopic
 
@@ -32,25 +32,30 @@ class CacheChange(Immutable, kw_only=True):
 
 def needs_separate_cache_resize(snapshot: Snapshot, node: Node) -> bool:
     """Whether the node is a member with data whose size plugin does not set its cache."""
-    member = snapshot.member(node.name)
+    member = snapshot.find_member(node.name)
     return member is not None and not member.arbiter and node.size is not None and node.size.cache_bytes is None
 
 
 def find_cache_bytes(snapshot: Snapshot, name: str) -> int | None:
     """The cache of a running member."""
-    facts, member = snapshot.get_inspection(InspectionRequest(InspectionTopic.CACHE, name)).cache, snapshot.member(name)
+    facts, member = (
+        snapshot.get_inspection(InspectionRequest(InspectionTopic.CACHE, name)).cache,
+        snapshot.find_member(name),
+    )
     return facts.size_bytes if facts else member.cache_bytes if member else None
 
 
 def plan_cache_resize(snapshot: Snapshot, node: Node, wanted: Size) -> CacheChange:
     """The change for the requested cache, or else for the new memory."""
-    member = snapshot.member(node.name)
+    member = snapshot.find_member(node.name)
     new_bytes = wanted.cache_bytes or (wanted.memory_bytes and compute_default_cache_bytes(wanted.memory_bytes))
     if member is None or not new_bytes:
         return CacheChange()
     inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.CACHE, node.name))
     facts, old_bytes = inspection.cache, find_cache_bytes(snapshot, node.name)
-    is_stored = facts is None or facts.stored_bytes == new_bytes or not (facts.stored_bytes or wanted.memory_bytes)
+    is_stored = (
+        facts is None or facts.configured_bytes == new_bytes or not (facts.configured_bytes or wanted.memory_bytes)
+    )
     if new_bytes == old_bytes and is_stored:
         return CacheChange(old_bytes=old_bytes)
     if facts is None or facts.problem:
@@ -62,7 +67,7 @@ def plan_cache_resize(snapshot: Snapshot, node: Node, wanted: Size) -> CacheChan
         old_bytes=old_bytes,
         new_bytes=new_bytes,
         freed_bytes=max(0, min(facts.size_bytes, int(facts.used_bytes * CACHE_OVERHEAD_FACTOR)) - new_bytes),
-        checks=(Check(name=f"cache of {node.name}", ok=True, value=found, limit="changeable"),),
+        checks=(Check(name=f"cache of {node.name}", ok=True, actual_value=found, expected_value="changeable"),),
         steps=tuple(_make_steps(node.name, facts, new_bytes)),
     )
 
@@ -81,16 +86,22 @@ def _plan_without_access(
     ):
         new_bytes = compute_default_cache_bytes(memory)
         value = f"left to mongod, which chooses it at its start, because it cannot be changed: {problem}"
-        check = Check(name=f"cache of {node.name}", ok=False, value=value, limit="changeable", is_warning_only=True)
+        check = Check(
+            name=f"cache of {node.name}",
+            ok=False,
+            actual_value=value,
+            expected_value="changeable",
+            is_warning_only=True,
+        )
         freed_bytes = max(0, old_bytes - new_bytes)
         return CacheChange(old_bytes=old_bytes, new_bytes=new_bytes, freed_bytes=freed_bytes, checks=(check,))
-    largest_bytes = max(old_bytes or 0, (facts and facts.stored_bytes) or 0)
-    fits = memory >= old_memory or (member.health is Health.UP and largest_bytes <= compute_max_cache(memory))
+    largest_bytes = max(old_bytes or 0, (facts and facts.configured_bytes) or 0)
+    fits = memory >= old_memory or (member.health is Health.UP and largest_bytes <= compute_max_cache_bytes(memory))
     check = Check(
         name=f"cache of {node.name}",
         ok=False,
-        value=f"cannot be changed{f' from {format_exact_bytes(old_bytes)}' if old_bytes else ''}: {problem}",
-        limit="changeable",
+        actual_value=f"cannot be changed{f' from {format_exact_bytes(old_bytes)}' if old_bytes else ''}: {problem}",
+        expected_value="changeable",
         is_warning_only=fits and wanted.cache_bytes in (None, old_bytes),
     )
     return CacheChange(old_bytes=old_bytes, checks=(check,))
@@ -99,7 +110,7 @@ def _plan_without_access(
 def _is_automatic(cache_bytes: int, memory_bytes: int, facts: CacheFacts | None) -> bool:
     """Whether mongod seems to derive its cache from this memory; a step proves it after the start."""
     lowest = compute_default_cache_bytes(int(memory_bytes * MIN_VISIBLE_MEMORY_FRACTION))
-    return not (facts and facts.is_fixed) and lowest <= cache_bytes <= compute_default_cache_bytes(memory_bytes)
+    return not (facts and facts.is_size_explicit) and lowest <= cache_bytes <= compute_default_cache_bytes(memory_bytes)
 
 
 def _make_steps(name: str, facts: CacheFacts, size_bytes: int) -> Iterator[Step]:
@@ -112,16 +123,16 @@ def _make_steps(name: str, facts: CacheFacts, size_bytes: int) -> Iterator[Step]
             proof=HasCacheSize(name, size_bytes),
             undo=SetCacheSize(name, facts.size_bytes),
             undo_proof=HasCacheSize(name, facts.size_bytes),
-            stops_rollback=True,
+            undo_failure_stops_rollback=True,
             timeout_s=STEP_TIMEOUT_S,
         )
-    if size_bytes != facts.stored_bytes:
+    if size_bytes != facts.configured_bytes:
         yield Step(
             description=f"write a cache of {size} to {facts.config_path} on {name}",
             op=SaveCacheSize(name, size_bytes),
             proof=HasStoredCacheSize(name, size_bytes),
-            undo=SaveCacheSize(name, facts.stored_bytes),
-            undo_proof=HasStoredCacheSize(name, facts.stored_bytes),
-            stops_rollback=True,
+            undo=SaveCacheSize(name, facts.configured_bytes),
+            undo_proof=HasStoredCacheSize(name, facts.configured_bytes),
+            undo_failure_stops_rollback=True,
             timeout_s=STEP_TIMEOUT_S,
         )

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from math import isclose
 
 from console.change.maintenance.checks import check_inspection
-from console.change.model.action import CurrentSetting
+from console.change.model.action import CurrentValue
 from console.change.model.plan import Check, PlanError, Step
 from console.change.sizes.operations import GrowStorageLayer
 from console.change.sizes.proofs import HasLayerSize
@@ -16,7 +16,7 @@ from console.cluster.snapshot.disk import DiskFacts, LayerKind, LayerSize
 from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
 
 MAX_DISK_BYTES = 2**50
-MAX_UNUSED_LAYER_BYTES = 16 * MIB
+LAYER_OVERHEAD_BYTES = 16 * MIB
 """What a layer may leave unused at the end of the one below: for alignment, or a copy of the partition table."""
 MAX_USUAL_GROWTH_FACTOR = 10
 """More growth than this may be a mistake in the unit."""
@@ -39,9 +39,11 @@ def plan_disk_resize(snapshot: Snapshot, node: Node, size_bytes: int) -> DiskCha
         raise PlanError(f"expected a size up to 1024 TiB, got {format_bytes(size_bytes)}", parameter="disk")
     if not size_bytes:
         return DiskChange()
-    if not node.has_disk:
+    if not node.has_disk_config:
         limit = "configured with `disk` in its [[nodes]] table"
-        return DiskChange((Check(name=f"disk of {node.name}", ok=False, value="not configured", limit=limit),))
+        return DiskChange(
+            (Check(name=f"disk of {node.name}", ok=False, actual_value="not configured", expected_value=limit),)
+        )
     inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.DISK, node.name))
     if (facts := inspection.disk) is None:
         return DiskChange((check_inspection(inspection, ""),))
@@ -57,13 +59,13 @@ def plan_disk_resize(snapshot: Snapshot, node: Node, size_bytes: int) -> DiskCha
     return DiskChange(checks, tuple(_make_step(node.name, found, needed) for found, needed in growing))
 
 
-def read_disk_setting(snapshot: Snapshot, name: str) -> CurrentSetting:
+def read_current_disk_size(snapshot: Snapshot, name: str) -> CurrentValue:
     """The field starts empty, because even the current size can enlarge a partition."""
     facts = snapshot.get_inspection(InspectionRequest(InspectionTopic.DISK, name)).disk
     if facts is None:
-        return CurrentSetting(value="", range_hint="can only grow", display_text="unknown")
+        return CurrentValue(value="", range_hint="can only grow", display_text="unknown")
     hint = f"{format_bytes(facts.used_bytes)} in use; can only grow"
-    return CurrentSetting(value="", range_hint=hint, display_text=format_bytes(facts.resize_target_layer.size_bytes))
+    return CurrentValue(value="", range_hint=hint, display_text=format_bytes(facts.resize_target_layer.size_bytes))
 
 
 def _compute_targets(facts: DiskFacts, size_bytes: int) -> TargetLayerSizes:
@@ -72,7 +74,7 @@ def _compute_targets(facts: DiskFacts, size_bytes: int) -> TargetLayerSizes:
         size_bytes = _round_up(size_bytes, max(MIB, sized.extent_bytes))
     position, targets = facts.layers.index(sized), [(sized, size_bytes)]
     for found in facts.layers[position + 1 :]:
-        targets.append((found, targets[-1][1] - found.offset_bytes - MAX_UNUSED_LAYER_BYTES))
+        targets.append((found, targets[-1][1] - found.offset_bytes - LAYER_OVERHEAD_BYTES))
     # The layers below a logical volume grow only by what its group lacks.
     missing_bytes = size_bytes - sized.size_bytes - sized.free_bytes
     if position and missing_bytes > 0:
@@ -80,7 +82,7 @@ def _compute_targets(facts: DiskFacts, size_bytes: int) -> TargetLayerSizes:
         for found in reversed(facts.layers[:position]):
             is_new_disk_size = found.layer.kind is LayerKind.DISK and needed > found.size_bytes
             targets.insert(0, (found, _round_up(needed, GIB) if is_new_disk_size else needed))
-            needed += found.offset_bytes + MAX_UNUSED_LAYER_BYTES
+            needed += found.offset_bytes + LAYER_OVERHEAD_BYTES
     return targets
 
 
@@ -88,29 +90,33 @@ def _check_size(sized: LayerSize, size_bytes: int) -> Iterator[Check]:
     name, value, current = f"new size of {sized.layer}", format_exact_bytes(size_bytes), sized.size_bytes
     is_smaller = _round_up(size_bytes, max(MIB, sized.extent_bytes)) < current
     limit = f"at least {format_exact_bytes(current)}, its current size"
-    yield Check(name=name, ok=not is_smaller, value=value, limit=limit, fix="a disk is never made smaller")
+    yield Check(
+        name=name, ok=not is_smaller, actual_value=value, expected_value=limit, fix="a disk is never made smaller"
+    )
     if size_bytes > MAX_USUAL_GROWTH_FACTOR * current:
         limit = f"at most {MAX_USUAL_GROWTH_FACTOR} times its current size"
-        yield Check(name=name, ok=False, value=value, limit=limit, fix="check the unit", is_warning_only=True)
+        yield Check(
+            name=name, ok=False, actual_value=value, expected_value=limit, fix="check the unit", is_warning_only=True
+        )
 
 
 def _check_identity(snapshot: Snapshot, name: str, facts: DiskFacts, growing: TargetLayerSizes) -> Iterator[Check]:
     """mongod, the node and the hypervisor mean the same storage."""
-    member, (lowest, needed) = snapshot.member(name), growing[0]
+    member, (lowest, needed) = snapshot.find_member(name), growing[0]
     if member and member.health is Health.UP and member.disk_bytes:
         yield Check(
             name=f"file system of {facts.path}",
             ok=isclose(member.disk_bytes, facts.usable_bytes, rel_tol=0.01),
-            value=format_bytes(facts.usable_bytes),
-            limit=f"{format_bytes(member.disk_bytes)}, as mongod reports",
+            actual_value=format_bytes(facts.usable_bytes),
+            expected_value=f"{format_bytes(member.disk_bytes)}, as mongod reports",
             fix="set `data_path` of the node to mongod's data directory; after a resize, wait a minute",
         )
-    if facts.volume_bytes is not None and lowest.layer.kind is LayerKind.DISK:
+    if facts.hypervisor_disk_bytes is not None and lowest.layer.kind is LayerKind.DISK:
         yield Check(
             name="size of the drive on the hypervisor",
-            ok=facts.volume_bytes in (lowest.size_bytes, needed),
-            value=format_exact_bytes(facts.volume_bytes),
-            limit=f"{format_exact_bytes(lowest.size_bytes)}, as {lowest.layer.name} inside {name}",
+            ok=facts.hypervisor_disk_bytes in (lowest.size_bytes, needed),
+            actual_value=format_exact_bytes(facts.hypervisor_disk_bytes),
+            expected_value=f"{format_exact_bytes(lowest.size_bytes)}, as {lowest.layer.name} inside {name}",
             fix="check that its `disk` table names the right machine and drive",
         )
 
@@ -119,7 +125,13 @@ def _check_limits(growing: TargetLayerSizes) -> Iterator[Check]:
     for found, needed in growing:
         if found.max_bytes is not None and needed > found.max_bytes:
             name, limit = f"room for {found.layer}", f"at least {format_bytes(needed)}"
-            yield Check(name=name, ok=False, value=format_bytes(found.max_bytes), limit=limit, fix=found.limit_reason)
+            yield Check(
+                name=name,
+                ok=False,
+                actual_value=format_bytes(found.max_bytes),
+                expected_value=limit,
+                fix=found.limit_reason,
+            )
 
 
 def _make_step(name: str, found: LayerSize, size_bytes: int) -> Step:

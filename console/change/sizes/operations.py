@@ -2,7 +2,7 @@
 
 from msgspec.structs import replace
 
-from console.change.model.operation import Inspected, Operation
+from console.change.model.operation import InspectionOnlyMixin, Operation
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.disk import Layer
@@ -10,7 +10,7 @@ from console.ports.instances import PluginInstances
 from console.ports.protocols import ResizesCache
 
 
-class SetCacheSize(Immutable, Inspected, Operation, tag="SetCache"):
+class SetCacheSize(Immutable, InspectionOnlyMixin, Operation, tag="SetCache"):
     """Set the cache of a running member, until its next start."""
 
     causes_election = False
@@ -18,10 +18,10 @@ class SetCacheSize(Immutable, Inspected, Operation, tag="SetCache"):
     size_bytes: int
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.require_capability(ResizesCache).set_cache(self.member, self.size_bytes)
+        await plugins.require_capability(ResizesCache).set_cache_size(self.member, self.size_bytes)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require_capability(ResizesCache).set_cache_command(self.member, self.size_bytes)
+        return plugins.require_capability(ResizesCache).set_cache_size_command(self.member, self.size_bytes)
 
     def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         members = (
@@ -31,7 +31,7 @@ class SetCacheSize(Immutable, Inspected, Operation, tag="SetCache"):
         return replace(snapshot, replica_set=replace(snapshot.replica_set, members=tuple(members)))
 
 
-class SaveCacheSize(Immutable, Inspected, Operation, tag="StoreCache"):
+class SaveCacheSize(Immutable, InspectionOnlyMixin, Operation, tag="StoreCache"):
     """Write the size of the cache to a member's configuration file; None removes it."""
 
     causes_election = False
@@ -39,13 +39,13 @@ class SaveCacheSize(Immutable, Inspected, Operation, tag="StoreCache"):
     size_bytes: int | None
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.require_capability(ResizesCache).store_cache(self.member, self.size_bytes)
+        await plugins.require_capability(ResizesCache).save_cache_size(self.member, self.size_bytes)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require_capability(ResizesCache).store_cache_command(self.member, self.size_bytes)
+        return plugins.require_capability(ResizesCache).save_cache_size_command(self.member, self.size_bytes)
 
 
-class GrowStorageLayer(Immutable, Inspected, Operation, tag="GrowLayer"):
+class GrowStorageLayer(Immutable, InspectionOnlyMixin, Operation, tag="GrowLayer"):
     """Enlarge a disk or a logical volume to this size; any other layer fills the one below, and gets at least this."""
 
     causes_election = False
@@ -54,7 +54,7 @@ class GrowStorageLayer(Immutable, Inspected, Operation, tag="GrowLayer"):
     size_bytes: int
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.get_disk(self.node).grow(self.layer, self.size_bytes)
+        await plugins.get_disk_plugin(self.node).grow(self.layer, self.size_bytes)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.get_disk(self.node).grow_command(self.layer, self.size_bytes)
+        return plugins.get_disk_plugin(self.node).grow_command(self.layer, self.size_bytes)

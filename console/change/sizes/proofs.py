@@ -1,7 +1,7 @@
 """Proofs that read the cache of a member, and the storage inside a node."""
 
-from console.change.maintenance.checks import report_failed_inspection
-from console.change.model.proof import Proof, ProofResult, is_outdated, report_no_data
+from console.change.maintenance.checks import make_failed_inspection_result
+from console.change.model.proof import Proof, ProofResult, is_outdated, make_no_data_result
 from console.cluster.base.bytesize import format_bytes, format_exact_bytes
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
@@ -16,7 +16,7 @@ class HasCacheSize(Immutable, Proof, tag="HasCache"):
     size_bytes: int
 
     @property
-    def inspection(self) -> InspectionRequest:
+    def inspection_request(self) -> InspectionRequest:
         return InspectionRequest(InspectionTopic.CACHE, self.member)
 
     @property
@@ -24,9 +24,9 @@ class HasCacheSize(Immutable, Proof, tag="HasCache"):
         return f"{self.member} reports a cache of {format_exact_bytes(self.size_bytes)}"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        inspection = snapshot.get_inspection(self.inspection)
+        inspection = snapshot.get_inspection(self.inspection_request)
         if inspection.cache is None or is_outdated(inspection.age_s, since_s):
-            return report_failed_inspection(inspection)
+            return make_failed_inspection_result(inspection)
         found = HasCacheSize(self.member, inspection.cache.size_bytes)
         return ProofResult(found == self, found.description)
 
@@ -38,7 +38,7 @@ class HasStoredCacheSize(Immutable, Proof, tag="HasStoredCache"):
     size_bytes: int | None
 
     @property
-    def inspection(self) -> InspectionRequest:
+    def inspection_request(self) -> InspectionRequest:
         return InspectionRequest(InspectionTopic.CACHE, self.member)
 
     @property
@@ -47,12 +47,12 @@ class HasStoredCacheSize(Immutable, Proof, tag="HasStoredCache"):
         return f"the configuration file of {self.member} has {cache}"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        inspection = snapshot.get_inspection(self.inspection)
+        inspection = snapshot.get_inspection(self.inspection_request)
         if inspection.cache is None or is_outdated(inspection.age_s, since_s):
-            return report_failed_inspection(inspection)
+            return make_failed_inspection_result(inspection)
         if not inspection.cache.config_path:
             return ProofResult(False, inspection.cache.problem, is_data_missing=True)
-        found = HasStoredCacheSize(self.member, inspection.cache.stored_bytes)
+        found = HasStoredCacheSize(self.member, inspection.cache.configured_bytes)
         return ProofResult(found == self, found.description)
 
 
@@ -67,14 +67,14 @@ class CacheWithinLimit(Immutable, Proof, tag="CacheFits"):
         return f"{self.member} has started with a cache of at most {format_exact_bytes(self.max_bytes)}"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        member = snapshot.member(self.member)
+        member = snapshot.find_member(self.member)
         if member is None or member.cache_bytes is None or is_outdated(member.age_s, since_s):
-            return report_no_data(f"on the cache of {self.member}")
+            return make_no_data_result(f"on the cache of {self.member}")
         found = f"{self.member} has started with a cache of {format_exact_bytes(member.cache_bytes)}"
         if member.cache_bytes <= self.max_bytes:
             return ProofResult(True, found)
         fix = f"limit it to {format_exact_bytes(self.max_bytes)} in the configuration file that it uses"
-        return ProofResult(False, f"{found}: {fix}", is_final=True)
+        return ProofResult(False, f"{found}: {fix}", is_permanent_failure=True)
 
 
 class HasLayerSize(Immutable, Proof, tag="HasLayerSize"):
@@ -85,7 +85,7 @@ class HasLayerSize(Immutable, Proof, tag="HasLayerSize"):
     min_bytes: int
 
     @property
-    def inspection(self) -> InspectionRequest:
+    def inspection_request(self) -> InspectionRequest:
         return InspectionRequest(InspectionTopic.DISK, self.node)
 
     @property
@@ -93,12 +93,15 @@ class HasLayerSize(Immutable, Proof, tag="HasLayerSize"):
         return f"inside {self.node}, {self.layer} has at least {format_bytes(self.min_bytes)}"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        inspection = snapshot.get_inspection(self.inspection)
+        inspection = snapshot.get_inspection(self.inspection_request)
         if inspection.disk is None or is_outdated(inspection.age_s, since_s):
-            return report_failed_inspection(inspection)
+            return make_failed_inspection_result(inspection)
         if (found := inspection.disk.find_layer(self.layer)) is None:
             return ProofResult(
-                False, f"{inspection.disk.path} is no longer on {self.layer}", is_data_missing=True, is_final=True
+                False,
+                f"{inspection.disk.path} is no longer on {self.layer}",
+                is_data_missing=True,
+                is_permanent_failure=True,
             )
         message = f"inside {self.node}, {self.layer} has {format_bytes(found.size_bytes)}"
         return ProofResult(found.size_bytes >= self.min_bytes, message)

@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping
 from msgspec.structs import replace
 
 from console.change.members.configuration import check_backup_lock
-from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, ParameterValue, Reversal
+from console.change.model.action import Action, CurrentValue, CurrentValues, Parameter, ParameterValue, Reversal
 from console.change.model.plan import Check, Plan, PlanError, Step, make_wait_step
 from console.change.nodes import service
 from console.change.nodes.checks import check_resume, check_stop
@@ -14,11 +14,11 @@ from console.change.nodes.proofs import HasServiceState, HasSize, format_size
 from console.change.pools.down_balancers import skip_down_balancers
 from console.change.sizes.cache import CacheChange, find_cache_bytes, needs_separate_cache_resize, plan_cache_resize
 from console.change.sizes.checks import check_memory_in_use, check_size
-from console.change.sizes.disk import plan_disk_resize, read_disk_setting
+from console.change.sizes.disk import plan_disk_resize, read_current_disk_size
 from console.change.sizes.proofs import CacheWithinLimit
 from console.cluster.analysis.whatif import Impact, SafetyGrade, assess_impact
 from console.cluster.base.bytesize import ByteSize, format_bytes, format_exact_bytes
-from console.cluster.sizing import MIB, compute_default_cache_bytes, compute_max_cache
+from console.cluster.sizing import MIB, compute_default_cache_bytes, compute_max_cache_bytes
 from console.cluster.snapshot import Node, ServiceState, Size, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
@@ -26,7 +26,7 @@ from console.cluster.snapshot.inspection import InspectionRequest, InspectionTop
 
 def _has_cache(snapshot: Snapshot, target: str) -> bool:
     """Also true while its size is unknown."""
-    node = snapshot.node(target)
+    node = snapshot.find_node(target)
     return (
         node is None
         or node.size is None
@@ -36,7 +36,7 @@ def _has_cache(snapshot: Snapshot, target: str) -> bool:
 
 
 def _has_workers(snapshot: Snapshot, target: str) -> bool:
-    node = snapshot.node(target)
+    node = snapshot.find_node(target)
     return node is None or node.size is None or node.size.workers is not None
 
 
@@ -83,7 +83,7 @@ PARAMETERS = (
         default=0,
         description="Disk or logical volume of the data directory, such as 200GiB; it can only grow",
         default_description="unchanged",
-        applies_to=lambda snapshot, target: (node := snapshot.node(target)) is None or node.has_disk,
+        applies_to=lambda snapshot, target: (node := snapshot.find_node(target)) is None or node.has_disk_config,
         omit_default_from_plan=True,
     ),
     *service.PARAMETERS,
@@ -92,10 +92,10 @@ PARAMETERS = (
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """The disk comes first: a restart may rename its devices, and needs free space."""
-    roles, disk_bytes = service.find_roles(snapshot, target), int(parameters["disk"])
+    roles, disk_bytes = service.find_node_components(snapshot, target), int(parameters["disk"])
     node, wanted = roles.node, _compute_size_change(roles, parameters)
     disk, cache = plan_disk_resize(snapshot, node, disk_bytes), None
-    is_only_disk = wanted == Size() and (disk_bytes or (node.has_disk and not node.has_size))
+    is_only_disk = wanted == Size() and (disk_bytes or (node.has_disk_config and not node.has_size_config))
     title_size = wanted
     if needs_separate_cache_resize(snapshot, node):
         cache = plan_cache_resize(snapshot, node, wanted)
@@ -104,18 +104,18 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     needs_release = _needs_release(node, wanted, cache)
     is_live = node.can_resize_live and wanted.cache_bytes is None and not needs_release
     # Before a value is entered, the checks of a restart are shown only if every change would need one.
-    restart = not is_live and (wanted != Size() or not (disk_bytes or node.has_disk or cache))
+    restart = not is_live and (wanted != Size() or not (disk_bytes or node.has_disk_config or cache))
     sizes = (_format_title_size(title_size, parameters), disk_bytes and f"{format_exact_bytes(disk_bytes)} of disk")
     return Plan(
         title=f"Resize {target}" + (f" to {', '.join(str(size) for size in sizes if size)}" if any(sizes) else ""),
         checks=(
             *(() if is_only_disk else check_size(node, wanted, cache)),
             *disk.checks,
-            *(check_stop(snapshot, roles, parameters) if restart else check_backup_lock(snapshot.member(target))),
+            *(check_stop(snapshot, roles, parameters) if restart else check_backup_lock(snapshot.find_member(target))),
         ),
         steps=(*disk.steps, *_make_steps(snapshot, roles, parameters, wanted, cache or CacheChange(), restart=restart)),
         impact=_assess_impact(snapshot, roles, parameters, restart=restart, grows_disk=bool(disk.steps)),
-        fingerprint=service.make_state_fingerprint(snapshot, roles),
+        state_fingerprint=service.make_state_fingerprint(snapshot, roles),
         notes=(*(service.list_plan_notes(snapshot, roles) if restart else ()), *_list_notes(wanted, needs_release)),
     )
 
@@ -129,7 +129,7 @@ def _needs_release(node: Node, wanted: Size, cache: CacheChange | None) -> bool:
 
 def _assess_impact(
     snapshot: Snapshot,
-    roles: service.NodeRoles,
+    roles: service.NodeComponents,
     parameters: Mapping[str, ParameterValue],
     *,
     restart: bool,
@@ -160,14 +160,14 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
         return check_resume(snapshot, plan)
     node, sizes = service.find_node(snapshot, plan.target), (s.op.size for s in plan.steps if isinstance(s.op, Resize))
     in_use = (check_memory_in_use(node, size.memory_bytes) for size in sizes if size.memory_bytes)
-    return (*in_use, *check_backup_lock(snapshot.member(plan.target)))
+    return (*in_use, *check_backup_lock(snapshot.find_member(plan.target)))
 
 
-def read_settings(snapshot: Snapshot, target: str, given: Mapping[str, ParameterValue]) -> CurrentSettings:
+def read_current_values(snapshot: Snapshot, target: str, given: Mapping[str, ParameterValue]) -> CurrentValues:
     """The current size, and how far each value can be changed."""
-    host = service.find_roles(snapshot, target).node
+    host = service.find_node_components(snapshot, target).node
     size, limit, settings = host.size, host.max_size, {}
-    disk = {"disk": read_disk_setting(snapshot, target)} if host.has_disk else {}
+    disk = {"disk": read_current_disk_size(snapshot, target)} if host.has_disk_config else {}
     if size is None:
         return disk
     if needs_separate_cache_resize(snapshot, host):
@@ -176,18 +176,18 @@ def read_settings(snapshot: Snapshot, target: str, given: Mapping[str, Parameter
         used = "" if host.service_memory_bytes is None else f"{format_bytes(host.service_memory_bytes)} in use; "
         hint = used + _describe_limit(limit.memory_bytes, host.memory_bytes, size.memory_bytes, format_bytes)
         text = format_bytes(size.memory_bytes)
-        settings["memory"] = CurrentSetting(value=size.memory_bytes, range_hint=hint, display_text=text)
+        settings["memory"] = CurrentValue(value=size.memory_bytes, range_hint=hint, display_text=text)
     if size.cpus is not None:
-        settings["cpus"] = CurrentSetting(value=size.cpus, range_hint=_describe_limit(limit.cpus, host.cpus, size.cpus))
+        settings["cpus"] = CurrentValue(value=size.cpus, range_hint=_describe_limit(limit.cpus, host.cpus, size.cpus))
     if size.cache_bytes is not None:
         memory = int(given.get("memory", 0))
         derived = compute_default_cache_bytes(memory) if memory not in (0, size.memory_bytes) else None
         text = format_bytes(size.cache_bytes)
-        settings["cache"] = CurrentSetting(
+        settings["cache"] = CurrentValue(
             value=size.cache_bytes, range_hint="follows the memory", display_text=text, derived_value=derived
         )
     if size.workers is not None:
-        settings["workers"] = CurrentSetting(value=size.workers, range_hint="requests at the same time")
+        settings["workers"] = CurrentValue(value=size.workers, range_hint="requests at the same time")
     return settings | disk
 
 
@@ -207,7 +207,7 @@ def _format_title_size(wanted: Size, parameters: Mapping[str, ParameterValue]) -
     return format_size(replace(wanted, cache_bytes=cache), memory_suffix="")
 
 
-def _compute_size_change(roles: service.NodeRoles, parameters: Mapping[str, ParameterValue]) -> Size:
+def _compute_size_change(roles: service.NodeComponents, parameters: Mapping[str, ParameterValue]) -> Size:
     """The values that differ from the current ones."""
     size = roles.node.size
     memory, cache = int(parameters["memory"]), int(parameters["cache"])
@@ -232,7 +232,7 @@ def _compute_size_change(roles: service.NodeRoles, parameters: Mapping[str, Para
 
 def _make_steps(
     snapshot: Snapshot,
-    roles: service.NodeRoles,
+    roles: service.NodeComponents,
     parameters: Mapping[str, ParameterValue],
     wanted: Size,
     cache: CacheChange,
@@ -256,7 +256,7 @@ def _make_steps(
     verify = [make_wait_step(f"read the new size inside {name}", HasSize(name, wanted), 60.0)]
     shrinks = (wanted.memory_bytes or 0) < (before.memory_bytes or 0)
     if shrinks and cache.old_bytes:
-        fits = CacheWithinLimit(name, compute_max_cache(wanted.memory_bytes or 0))
+        fits = CacheWithinLimit(name, compute_max_cache_bytes(wanted.memory_bytes or 0))
         verify.append(make_wait_step(f"read the cache of {name}", fits, 60.0))
     steps = service.make_restart_steps(snapshot, roles, parameters, (resize,), tuple(verify)) if restart else (resize,)
     return (*cache.steps, *steps) if shrinks else (*steps, *cache.steps)
@@ -271,7 +271,7 @@ def _list_notes(wanted: Size, needs_release: bool) -> tuple[str, ...]:
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
-    node = before.node(plan.target)
+    node = before.find_node(plan.target)
     size = (node.size if node else None) or Size()
     previous = {"memory": size.memory_bytes, "cpus": size.cpus, "cache": size.cache_bytes, "workers": size.workers}
     cache = before.get_inspection(InspectionRequest(InspectionTopic.CACHE, plan.target)).cache
@@ -289,14 +289,16 @@ ACTION = Action(
     description="Change the memory, CPUs, cache, workers or disk of a node, taking it out of service if needed",
     tier="node",
     effect=Effect.RESIZE,
-    is_live=_is_live,
+    keeps_target_in_service=_is_live,
     draft_plan=skip_down_balancers(make_plan),
     find_reversal=_find_reversal,
     check_resume=_check_resume,
     inspection_topic=InspectionTopic.SIZE,
     parameters=PARAMETERS,
-    read_settings=read_settings,
+    read_current_values=read_current_values,
     list_targets=lambda snapshot: tuple(
-        n.name for n in snapshot.nodes if (n.has_size or n.has_disk) and service.can_move_clients(snapshot, n)
+        n.name
+        for n in snapshot.nodes
+        if (n.has_size_config or n.has_disk_config) and service.can_redirect_traffic(snapshot, n)
     ),
 )

@@ -8,7 +8,7 @@ from typing import get_args
 from msgspec.structs import astuple, replace
 
 from console.change.maintenance.operations import EndOperation, ReleaseBackupLock
-from console.change.model.plan import Plan, PlanError, describe_refusals
+from console.change.model.plan import Plan, PlanError, describe_blocking_checks
 from console.change.planning.planner import make_plan
 from console.change.pools.down_balancers import list_backend_servers
 from console.change.pools.servers import to_backend_server
@@ -28,8 +28,8 @@ def rebuild_plan(plugins: PluginInstances, cluster: str, action: str, target: st
     before = replace(given.snapshot, cluster=cluster)
     check_balancers(plugins, before)
     plan = make_plan(plugins, before, action, target, given.parameters)
-    if plan.refusals:
-        raise PlanError(describe_refusals(plan.refusals))
+    if plan.blocking_checks:
+        raise PlanError(describe_blocking_checks(plan.blocking_checks))
     if hash_steps(plan) != given.steps_hash:
         raise PlanError("this console plans other steps than the one that started it")
     return plan
@@ -45,7 +45,9 @@ def check_node_identities(plan: Plan, before: Snapshot, now: Snapshot) -> None:
     """Raises PlanError unless the plan changes only what this console knows under the same names."""
     operations = tuple((step.op, step.undo, step.end_sessions_operation) for step in plan.steps)
     entries = set(list_backend_servers(operations))
-    if entries and (missing := [balancer.name for balancer in now.balancers if not before.balancer(balancer.name)]):
+    if entries and (
+        missing := [balancer.name for balancer in now.balancers if not before.find_balancer(balancer.name)]
+    ):
         raise PlanError(f"it was planned without {join_names(missing)}")
     for server in now.app_servers:
         if server.name != plan.target and not entries.isdisjoint(map(to_backend_server, server.entries)):

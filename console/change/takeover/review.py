@@ -6,15 +6,15 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from console.change.journal import RecordedRun, find_run
-from console.change.journal.open_runs import RUN_START_RECORD_KINDS, read_run_id
+from console.change.journal.open_runs import FIRST_RECORD_KINDS, read_run_id
 from console.change.model.action import Reversal
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.plan_storage import encode_plan
 from console.change.planning.planner import find_reversal
 from console.change.runbook.cluster_state import capture_state, list_regressions
-from console.change.runbook.progress import CHANGE_STARTED, Progress, encode_reversal, list_runbook_runs
+from console.change.runbook.progress import CHANGE_STARTED_EVENT, RunbookProgress, encode_reversal, list_runbook_runs
 from console.change.takeover.replanning import check_balancers, check_node_identities, rebuild_plan
-from console.change.takeover.runbooks import check_change, check_parameters, check_runbook
+from console.change.takeover.runbooks import check_parameters, check_run_matches_stage, check_runbook_matches_local
 from console.change.team.content import (
     SHARED_RECORD_PREFIXES,
     SharedRecord,
@@ -34,7 +34,7 @@ FINAL_OUTCOMES = ("done", "failed", "abandoned")
 class ReplannedRun(Immutable):
     """One change of a shared run."""
 
-    state: RecordedRun
+    recorded_run: RecordedRun
     plan: Plan | None = None
     plan_input: PlanInput | None = None
     problem: str = ""
@@ -42,7 +42,7 @@ class ReplannedRun(Immutable):
 
     @property
     def is_unfinished(self) -> bool:
-        return self.state.outcome not in FINAL_OUTCOMES
+        return self.recorded_run.outcome not in FINAL_OUTCOMES
 
 
 class TakeoverReview:
@@ -52,7 +52,7 @@ class TakeoverReview:
         self, work: SharedRun, content: SharedRunContent, plugins: PluginInstances, snapshot: Snapshot, config_dir: Path
     ) -> None:
         self.work = work
-        self.progress: Progress | None = None
+        self.progress: RunbookProgress | None = None
         self.runs: dict[str, ReplannedRun] = {}
         self._content, self._plugins, self._snapshot = content, plugins, snapshot
         self._records = to_records(content.records, snapshot.cluster)
@@ -71,9 +71,9 @@ class TakeoverReview:
         """The shared records, with the plans and reversals of this console."""
         for record in self._content.records:
             detail = {name: value for name, value in record.detail.items() if name not in ("plan", "way_back")}
-            if record.kind in ("plan.confirmed", "plan.taken_over") and (plan := self.runs[record.run or ""].plan):
+            if record.kind in ("plan.confirmed", "plan.taken_over") and (plan := self.runs[record.run_id or ""].plan):
                 detail["plan"] = encode_plan(plan)
-            elif record.kind == CHANGE_STARTED:
+            elif record.kind == CHANGE_STARTED_EVENT:
                 detail["way_back"] = encode_reversal(self._reversals.get((detail["stage"], detail["target"])))
             yield replace(record, detail=detail)
 
@@ -81,14 +81,16 @@ class TakeoverReview:
         self.progress = next((run for run in list_runbook_runs(self._records) if run.id == self.work.id), None)
         if self.progress is None or self.progress.is_finished:
             raise PlanError("this version of Watchkeeper cannot read its runbook or its progress")
-        check_runbook(self.progress, config_dir, self._snapshot)
-        list(list_regressions(self.progress.last_state, capture_state(self._snapshot), ()))  # raises if it is malformed
-        for detail in (record.detail for record in self._records if record.kind == CHANGE_STARTED):
+        check_runbook_matches_local(self.progress, config_dir, self._snapshot)
+        list(
+            list_regressions(self.progress.last_cluster_state, capture_state(self._snapshot), ())
+        )  # raises if it is malformed
+        for detail in (record.detail for record in self._records if record.kind == CHANGE_STARTED_EVENT):
             key, target, id = detail["stage"], detail["target"], detail["run"]
-            state = find_run((record for record in self._records if record.run == id), id)
+            state = find_run((record for record in self._records if record.run_id == id), id)
             if state is None:  # it was refused
                 continue
-            check_change(self.progress, key, state, self._reversals)
+            check_run_matches_stage(self.progress, key, state, self._reversals)
             run = self.runs[id] = self.runs.get(id) or self._replan(state, key)
             if run.plan_input:
                 check_balancers(self._plugins, run.plan_input.snapshot)
@@ -97,7 +99,7 @@ class TakeoverReview:
 
     def _replan(self, state: RecordedRun, stage_key: str) -> ReplannedRun:
         try:
-            given = decompress_json(self._content.plan_inputs.get(state.run, b""), PlanInput)
+            given = decompress_json(self._content.plan_inputs.get(state.run_id, b""), PlanInput)
         except ValueError:
             return ReplannedRun(state, problem="the state before it was not shared in a format that this version reads")
         try:
@@ -112,8 +114,8 @@ class TakeoverReview:
 
     def _check_records(self) -> None:
         """Raises ValueError unless the records are those of the run in the summary, and of no other."""
-        starts = [read_run_id(record) for record in self._records if record.kind in RUN_START_RECORD_KINDS]
-        single = None if self.progress else self.runs[self.work.id].state
+        starts = [read_run_id(record) for record in self._records if record.kind in FIRST_RECORD_KINDS]
+        single = None if self.progress else self.runs[self.work.id].recorded_run
         subject = (
             f"{single.action} {single.target}" if single else f"runbook {self.progress and self.progress.runbook.name}"
         )
@@ -124,8 +126,8 @@ class TakeoverReview:
             raise ValueError(ALTERED_DOCUMENT_MESSAGE)
         for record in self._records:
             if record.kind.startswith("runbook."):
-                belongs = self.work.is_runbook and record.run is None and read_run_id(record) == self.work.id
+                belongs = self.work.is_runbook and record.run_id is None and read_run_id(record) == self.work.id
             else:
-                belongs = record.kind.startswith(SHARED_RECORD_PREFIXES) and record.run in self.runs
+                belongs = record.kind.startswith(SHARED_RECORD_PREFIXES) and record.run_id in self.runs
             if not belongs:
                 raise ValueError(ALTERED_DOCUMENT_MESSAGE)

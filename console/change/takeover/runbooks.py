@@ -13,14 +13,14 @@ from console.change.runbook.batch import is_batch_runbook
 from console.change.runbook.format import TARGET_PARAMETER
 from console.change.runbook.library import find_runbooks
 from console.change.runbook.operator import Task
-from console.change.runbook.progress import Progress
+from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import SELECTORS
 from console.change.runbook.stage_keys import find_position
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import join_names
 
 
-def check_runbook(progress: Progress, config_dir: Path, snapshot: Snapshot) -> None:
+def check_runbook_matches_local(progress: RunbookProgress, config_dir: Path, snapshot: Snapshot) -> None:
     """Raises PlanError or RunbookError unless this console has the same runbook, and knows its targets."""
     runbook = progress.runbook
     if not is_batch_runbook(runbook) and not _is_installed(runbook, config_dir):
@@ -28,16 +28,18 @@ def check_runbook(progress: Progress, config_dir: Path, snapshot: Snapshot) -> N
             f"you have no runbook with the same content as {runbook.path.name}. Get it from {progress.operator}, "
             f"and put it into {config_dir / 'runbooks'}, under another name if you already have such a runbook"
         )
-    runbook.resolve_values(progress.values)
+    runbook.resolve_values(progress.parameter_values)
     targets = {target for targets in progress.targets.values() for target in targets}
     if unknown := [
-        name for name in targets if not (snapshot.node(name) or snapshot.app_server(name) or snapshot.member(name))
+        name
+        for name in targets
+        if not (snapshot.find_node(name) or snapshot.find_app_server(name) or snapshot.find_member(name))
     ]:
         raise PlanError(f"your cluster file lacks {join_names(sorted(unknown))}")
 
 
-def check_change(
-    progress: Progress, key: str, run: RecordedRun, reversals: Mapping[tuple[str, str], Reversal | None]
+def check_run_matches_stage(
+    progress: RunbookProgress, key: str, run: RecordedRun, reversals: Mapping[tuple[str, str], Reversal | None]
 ) -> None:
     """Raises PlanError unless the stage with this key makes such a change, or rolls it back."""
     stage_key = key.removeprefix("back/").rpartition("/")[0] if key.startswith("back/") else key
@@ -50,18 +52,20 @@ def check_change(
         raise PlanError(f"stage {key} of the runbook does not run {run.action} {run.target}")
 
 
-def check_parameters(progress: Progress, key: str, plan: Plan) -> None:
+def check_parameters(progress: RunbookProgress, key: str, plan: Plan) -> None:
     """Raises PlanError if the plan has other options than its stage."""
     task, action = _find_task(progress, key), find_action(plan.action)
     if task and action.parse_parameters(task.parameters) != action.parse_parameters(plan.parameters):
         raise PlanError(f"it has other options than stage {key} of the runbook")
 
 
-def _find_task(progress: Progress, key: str) -> Task | None:
+def _find_task(progress: RunbookProgress, key: str) -> Task | None:
     position, target = find_position(progress.runbook, key), key.partition("/")[2].rpartition("/")[0]
     if position is None:
         return None
-    values = {**progress.values, TARGET_PARAMETER: target} if position.parent_stage else progress.values
+    values = (
+        {**progress.parameter_values, TARGET_PARAMETER: target} if position.parent_stage else progress.parameter_values
+    )
     return Task(key=key, stage=position.stage, target=target, values=values)
 
 

@@ -9,15 +9,15 @@ from typing import Any, Protocol
 from msgspec.structs import replace
 
 from console.change.journal import Journal, Record
-from console.change.journal.open_runs import RUN_START_RECORD_KINDS, read_run_id
-from console.change.journal.record import format_owner
+from console.change.journal.open_runs import FIRST_RECORD_KINDS, read_run_id
+from console.change.journal.record import format_user_at_host
 from console.change.model.plan import PlanError
 from console.change.planning.plan_storage import encode_plan
 from console.change.planning.registry import find_action
-from console.change.runbook.progress import RUN_TAKEN_OVER
+from console.change.runbook.progress import RUN_TAKEN_OVER_EVENT
 from console.change.takeover.review import TakeoverReview
 from console.change.team.content import SharedRunContent, decompress_json, to_records
-from console.change.team.sharing import WorkSharing
+from console.change.team.sharing import RunSharing
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.inspection import InspectionTopic
@@ -47,9 +47,9 @@ class TeamSession(Protocol):
     @property
     def plugins(self) -> PluginInstances: ...
     @property
-    def sharing(self) -> WorkSharing | None: ...
+    def sharing(self) -> RunSharing | None: ...
     @property
-    def watch(self) -> Poller: ...
+    def poller(self) -> Poller: ...
     @property
     def file(self) -> ClusterFile: ...
     async def refresh(self, *nodes: str) -> Snapshot: ...
@@ -61,7 +61,7 @@ class Takeover(Immutable):
     review: TakeoverReview
     board_entry: BoardEntry
     """The document as it was reviewed."""
-    sharing: WorkSharing
+    sharing: RunSharing
 
     @classmethod
     async def prepare(cls, session: TeamSession, work: SharedRun, config_dir: Path) -> "Takeover":
@@ -90,8 +90,9 @@ class Takeover(Immutable):
         """Raises TakeoverRefused if a single run can be neither resumed nor rolled back by this console."""
         if (run := self.review.runs.get(self.review.work.id)) and run.problem:
             raise TakeoverRefused(
-                f"Cannot plan run {run.state.run} again: {clean(run.problem, 1000)}. Correct that, or check "
-                f"{clean(run.state.target)} and close the run: `watchkeeper journal close {run.state.run}`"
+                f"Cannot plan run {run.recorded_run.run_id} again: {clean(run.problem, 1000)}. Correct that, or check "
+                f"{clean(run.recorded_run.target)} and close the run: "
+                f"`watchkeeper journal close {run.recorded_run.run_id}`"
             )
 
     async def complete(self, reason: str) -> None:
@@ -99,7 +100,11 @@ class Takeover(Immutable):
         sharing, board, old = self.sharing, self.sharing.board, self.review.work
         former_ids = (*old.former_journal_ids, old.journal_id)
         work = replace(
-            old, owner=format_owner(), journal_id="", former_journal_ids=former_ids, heartbeat_ttl_s=sharing.ttl_s
+            old,
+            owner=format_user_at_host(),
+            journal_id="",
+            former_journal_ids=former_ids,
+            heartbeat_ttl_s=sharing.ttl_s,
         )
         with _explain_errors(f"Cannot take over run {work.id}"):
             async with sharing.lock:
@@ -130,10 +135,12 @@ class Takeover(Immutable):
         shared = {record.id: record for record in review.list_records()}
         ids = {review.work.id, *review.runs, *(review.progress.run_ids.values() if review.progress else ())}
         own = [record for record in journal.read_records() if read_run_id(record) in ids]
-        if any(record.kind in RUN_START_RECORD_KINDS and record.original_hash not in shared for record in own):
+        if any(record.kind in FIRST_RECORD_KINDS and record.original_hash not in shared for record in own):
             raise ValueError(ALTERED_DOCUMENT_MESSAGE)
-        known = {record.original_hash: (record.kind, record.run, record.outcome) for record in own}
-        if any(id in known and known[id] != (record.kind, record.run, record.outcome) for id, record in shared.items()):
+        known = {record.original_hash: (record.kind, record.run_id, record.outcome) for record in own}
+        if any(
+            id in known and known[id] != (record.kind, record.run_id, record.outcome) for id, record in shared.items()
+        ):
             raise ValueError(ALTERED_DOCUMENT_MESSAGE)
         return [record.journal_fields for id, record in shared.items() if id not in known]
 
@@ -141,15 +148,19 @@ class Takeover(Immutable):
         work = self.review.work
         detail = {"says": f"taken over from {work.owner}", "from": work.owner, "takeover": number}
         for run in self.review.unfinished_runs:
-            subject = {"plan.id": run.state.run, "event.action": run.state.action, "target.name": run.state.target}
+            subject = {
+                "plan.id": run.recorded_run.run_id,
+                "event.action": run.recorded_run.action,
+                "target.name": run.recorded_run.target,
+            }
             plan = {"plan": encode_plan(run.plan)} if run.plan else {}
-            outcome = "partial" if run.state.outcome == "partial" else "unknown"
+            outcome = "partial" if run.recorded_run.outcome == "partial" else "unknown"
             yield {"event.kind": "plan.taken_over", **subject, "event.reason": reason, "detail": detail | plan}
             # This also opens the run again in a journal from which it was taken before.
             yield {"event.kind": "plan.finished", **subject, "event.outcome": outcome, "detail": detail}
         if work.is_runbook:
             detail |= {"runbook_run": work.id, "outcome": "stopped"}
-            yield {"event.kind": RUN_TAKEN_OVER, "event.reason": reason, "detail": detail}
+            yield {"event.kind": RUN_TAKEN_OVER_EVENT, "event.reason": reason, "detail": detail}
 
 
 async def read_shared_records(board: TeamBoard, id: str, cluster: str) -> list[Record]:
@@ -161,12 +172,12 @@ async def read_shared_records(board: TeamBoard, id: str, cluster: str) -> list[R
 
 async def _inspect_target(session: TeamSession, change: ChangeSummary) -> None:
     """Read what only the plan of this change needs."""
-    request = find_action(change.action).make_request(change.target)
-    await session.watch.inspect(request)
+    request = find_action(change.action).make_inspection_request(change.target)
+    await session.poller.inspect(request)
     # A stopped member cannot report its directory, and a shared path is not trusted.
     path = next((node.data_path for node in session.file.layout.nodes if node.name == change.target), "")
     if request and request.topic is InspectionTopic.DATA and path:
-        await session.watch.inspect(replace(request, path=path))
+        await session.poller.inspect(replace(request, path=path))
 
 
 async def _read_document(board: TeamBoard, id: str) -> tuple[BoardEntry, SharedRun, SharedRunContent, float]:

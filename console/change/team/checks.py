@@ -35,8 +35,8 @@ def check_cluster_files_match(board: TeamBoard, layout: Layout) -> Iterator[Chec
             yield Check(
                 name=CLUSTER_FILES_CHECK_NAME,
                 ok=False,
-                value=value,
-                limit="the same names",
+                actual_value=value,
+                expected_value="the same names",
                 fix=fix,
                 is_warning_only=True,
             )
@@ -60,5 +60,10 @@ def _check_unfinished_work(board: TeamBoard, target: str) -> Iterator[Check]:
             fix = "" if work.is_running else f"`{work.resume_command}` continues it"
             value = clean(work.summary, 1000)
             yield Check(
-                name=f"unfinished runs on {target}", ok=False, value=value, limit="none", fix=fix, is_warning_only=True
+                name=f"unfinished runs on {target}",
+                ok=False,
+                actual_value=value,
+                expected_value="none",
+                fix=fix,
+                is_warning_only=True,
             )

@@ -30,7 +30,7 @@ class SharedRecord(Immutable, kw_only=True):
     at_s: UnixTime
     writer: dict[str, str]
     kind: str
-    run: RunId | None
+    run_id: RunId | None = msgspec.field(name="run")
     action: str | None
     effect: str | None
     target: str | None
@@ -49,10 +49,12 @@ class SharedRecord(Immutable, kw_only=True):
             id=record.original_hash,
             at_s=record.at.timestamp(),
             writer={
-                name: str(value) for name, value in record.writer.items() if name.startswith(AUTHOR_FIELD_PREFIXES)
+                name: str(value)
+                for name, value in record.writer_fields.items()
+                if name.startswith(AUTHOR_FIELD_PREFIXES)
             },
             kind=record.kind,
-            run=record.run,
+            run_id=record.run_id,
             action=record.action,
             effect=record.body.get("event.effect"),
             target=record.target,
@@ -69,7 +71,7 @@ class SharedRecord(Immutable, kw_only=True):
         at = datetime.fromtimestamp(self.at_s, UTC).isoformat()
         return {
             "event.kind": self.kind,
-            "plan.id": self.run,
+            "plan.id": self.run_id,
             "event.action": self.action,
             "event.effect": self.effect,
             "target.name": self.target,

@@ -8,7 +8,7 @@ from pathlib import Path
 from console.change.journal import Journal, Record
 from console.change.journal.database import read_last_seq
 from console.change.journal.files import lock_folder, write_atomically
-from console.change.journal.open_runs import RUN_START_RECORD_KINDS, find_run_records, read_run_id
+from console.change.journal.open_runs import FIRST_RECORD_KINDS, find_run_records, read_run_id
 from console.change.team.content import MAX_COMPRESSED_BYTES, SHARED_RECORD_PREFIXES, compress_json
 from console.cluster.text import parse_digits
 from console.ports.system.files import read_limited
@@ -39,7 +39,7 @@ class Outbox:
     def read_new_records(self) -> None:
         for record in self._journal.read_records(self._seq):
             if (id := read_run_id(record)) and self._is_shared(record):
-                if record.kind in RUN_START_RECORD_KINDS:
+                if record.kind in FIRST_RECORD_KINDS:
                     self._records.setdefault(id, [])
                 elif record.detail.get("is_new_run"):  # saves a search of the whole journal
                     self._records.setdefault(str(record.detail.get("run")), [])

@@ -13,11 +13,11 @@ from msgspec.structs import replace
 
 from console.change.journal import Journal, JournalError
 from console.change.journal.open_runs import TAKEN_OVER_OUTCOME
-from console.change.journal.record import format_owner
+from console.change.journal.record import format_user_at_host
 from console.change.journal.unfinished import list_unfinished_runs
 from console.change.team.content import TAKEN_OVER_BY_KEY
 from console.change.team.outbox import Outbox
-from console.change.team.work import describe_shared_run, is_runbook_unfinished
+from console.change.team.work import is_runbook_unfinished, make_shared_run
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.protocols import Refused
@@ -27,8 +27,8 @@ from console.ports.team.board import WAIT_TIMEOUT_S, TeamBoard
 from console.ports.team.summaries import ClusterFileSummary, SharedRun
 
 SYNC_INTERVAL_S, IDLE_SYNC_INTERVAL_S = 1.0, 10.0
-FINAL_SYNC_TIMEOUT_S, RETRY_TIMEOUT_S = 2.0, 0.2
-FILE_SUMMARY_REFRESH_INTERVAL_S = 86400.0
+FINAL_SYNC_TIMEOUT_S, SYNC_TIMEOUT_AFTER_FAILURE_S = 2.0, 0.2
+CLUSTER_FILE_SHARE_INTERVAL_S = 86400.0
 RENEWALS_PER_TTL = 4
 MAX_WRITE_ATTEMPTS = 4
 
@@ -41,7 +41,7 @@ class RunTakenOver(OperatorError):
         super().__init__(f"{self.owner} has taken over run {work.id}. `watchkeeper journal team` shows its state")
 
 
-class WorkSharing:
+class RunSharing:
     """The runs of one journal on the board of the team."""
 
     def __init__(self, board: TeamBoard, journal: Journal, outbox: Outbox, get_file: Callable[[], ClusterFile]) -> None:
@@ -64,7 +64,7 @@ class WorkSharing:
     @classmethod
     async def start(
         cls, board: TeamBoard, journal: Journal, get_file: Callable[[], ClusterFile]
-    ) -> "WorkSharing | None":
+    ) -> "RunSharing | None":
         """None if the journal cannot be read, which each change reports by itself."""
         try:
             return cls(board, journal, await asyncio.to_thread(Outbox, journal), get_file)
@@ -105,7 +105,7 @@ class WorkSharing:
             self._running_ids.discard(run)
             if (entry := self.board.find_entry(self.outbox.get_shared_run_id(run))) and _is_running(entry.summary):
                 self._touched_ids.add(run)
-        await self.sync(RETRY_TIMEOUT_S if self.problem else FINAL_SYNC_TIMEOUT_S)
+        await self.sync(SYNC_TIMEOUT_AFTER_FAILURE_S if self.problem else FINAL_SYNC_TIMEOUT_S)
 
     async def close(self) -> None:
         if self.outbox.changed_ids or self._touched_ids or (self._shared_file is None and not self.board.problem):
@@ -168,7 +168,7 @@ class WorkSharing:
         for run in runs:
             del outbox.changed_ids[run]
         if has_ended:
-            outbox.forget_run(id, {run.run for run in list_unfinished_runs(outbox.read_shared_run(id))})
+            outbox.forget_run(id, {run.run_id for run in list_unfinished_runs(outbox.read_shared_run(id))})
 
     async def _write_work(self, id: str, is_running: bool) -> bool:
         """Return whether the run has ended. Raises Refused or Unclear."""
@@ -191,8 +191,8 @@ class WorkSharing:
 
     def _describe(self, id: str) -> tuple[SharedRun, bytes] | None:
         self.outbox.read_new_records()  # another console with this journal may have shared newer ones
-        return describe_shared_run(
-            id, self.outbox.read_shared_run(id), format_owner(), self.ttl_s, self.outbox.read_plan_input
+        return make_shared_run(
+            id, self.outbox.read_shared_run(id), format_user_at_host(), self.ttl_s, self.outbox.read_plan_input
         )
 
     async def _renew(self, id: str) -> None:
@@ -214,7 +214,7 @@ class WorkSharing:
             return
         ids = {line.run for line in work.all_changes}
         open_records = await asyncio.to_thread(self.journal.read_open_records)
-        records = [record for record in open_records if (record.run or record.detail.get("runbook_run")) in ids]
+        records = [record for record in open_records if (record.run_id or record.detail.get("runbook_run")) in ids]
         # Another console with this journal may just have taken it back.
         if not any(record.detail.get("takeover") == number + 1 for record in records):
             detail = {
@@ -224,7 +224,7 @@ class WorkSharing:
             }
             for run in list_unfinished_runs(records):
                 await self.journal.append(
-                    "plan.abandoned", run=run.run, action=run.action, target=run.target, detail=detail
+                    "plan.abandoned", run=run.run_id, action=run.action, target=run.target, detail=detail
                 )
             if is_runbook_unfinished(records):
                 await self.journal.append("runbook.finished", detail={"runbook_run": work.id, **detail})
@@ -236,21 +236,21 @@ class WorkSharing:
         if (
             self._shared_file
             and self._shared_file[0] is file
-            and now_s - self._shared_file[1] < FILE_SUMMARY_REFRESH_INTERVAL_S
+            and now_s - self._shared_file[1] < CLUSTER_FILE_SHARE_INTERVAL_S
         ):
             return
         summary = ClusterFileSummary(
             id=self.board.console_id,
-            owner=format_owner(),
+            owner=format_user_at_host(),
             balancers=tuple(balancer.name for balancer in file.layout.balancers),
             members=tuple(node.name for node in file.layout.role("member")),
         )
         entry = self.board.find_entry(summary.id)
-        is_current = entry and entry.summary == summary and now_s - entry.written_at_s < FILE_SUMMARY_REFRESH_INTERVAL_S
+        is_current = entry and entry.summary == summary and now_s - entry.written_at_s < CLUSTER_FILE_SHARE_INTERVAL_S
         self._shared_file = (file, now_s) if is_current or await self.board.write(summary, entry) else None
 
 
-def list_team_problems(board: TeamBoard, sharing: WorkSharing | None) -> list[str]:
+def list_team_problems(board: TeamBoard, sharing: RunSharing | None) -> list[str]:
     """Why this console and the others may not see the same runs."""
     reason = sharing.problem if sharing and sharing.outbox.changed_ids else ""
     return board.list_problems() + ([f"Other operators cannot see your newest changes yet: {reason}"] if reason else [])

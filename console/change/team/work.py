@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Sequence
 
 from console.change.journal import PastChange, Record, find_run, list_past_changes
-from console.change.journal.open_runs import FINAL_RUNBOOK_OUTCOMES, RUN_START_RECORD_KINDS, read_run_id
+from console.change.journal.open_runs import FINAL_RUNBOOK_OUTCOMES, FIRST_RECORD_KINDS, read_run_id
 from console.change.journal.unfinished import list_unfinished_runs
 from console.change.team.content import TAKEN_OVER_BY_KEY, SharedRecord, SharedRunContent, compress_json
 from console.cluster.snapshot.activity import read_effect
@@ -14,16 +14,16 @@ MAX_LISTED_CHANGES = 100
 RUNBOOK_STATE_RECORD_KINDS = ("runbook.began", "runbook.resumed", "runbook.taken_over", "runbook.finished")
 
 
-def describe_shared_run(
+def make_shared_run(
     id: str, records: Sequence[Record], owner: str, ttl_s: float, read_plan_input: Callable[[str], bytes]
 ) -> tuple[SharedRun, bytes] | None:
     """Summary and content of a run; None if it has not started."""
     start = next(
-        (record for record in records if record.kind in RUN_START_RECORD_KINDS and read_run_id(record) == id), None
+        (record for record in records if record.kind in FIRST_RECORD_KINDS and read_run_id(record) == id), None
     )
     if start is None:
         return None
-    lines = {change.run: _make_line(change) for change in reversed(list_past_changes(records))}
+    lines = {change.run_id: _make_line(change) for change in reversed(list_past_changes(records))}
     is_runbook = start.kind == "runbook.began"
     is_unfinished = is_runbook_unfinished(records) if is_runbook else bool(list_unfinished_runs(records))
     inputs = {run: packed for run in lines if is_unfinished and (packed := read_plan_input(run))}
@@ -61,7 +61,7 @@ def list_shared_changes(runs: Iterable[SharedRun]) -> list[PastChange]:
             reason=line.reason,
             outcome=line.outcome or ("" if work.is_running else "interrupted"),
             message=f"{'taken over by' if work.former_journal_ids else 'in the journal of'} {work.owner}",
-            run=line.run,
+            run_id=line.run,
         )
         for work in runs
         for line in work.all_changes
@@ -71,7 +71,7 @@ def list_shared_changes(runs: Iterable[SharedRun]) -> list[PastChange]:
 
 def _make_line(change: PastChange) -> ChangeSummary:
     return ChangeSummary(
-        run=change.run,
+        run=change.run_id,
         started_at_s=change.at.timestamp(),
         operator=change.operator,
         action=change.action,
@@ -87,4 +87,8 @@ def _describe_position(id: str, records: Sequence[Record]) -> str:
     if stage := next((record.detail for record in reversed(records) if record.kind == "runbook.reached"), None):
         return f"stage {stage.get('stage')}" + (f" ({stage['name']})" if stage.get("name") else "")
     run = find_run(records, id)
-    return f"step {run.step} of {run.step_count} ({run.last_step_description})" if run and run.step else "its start"
+    return (
+        f"step {run.last_started_step} of {run.step_count} ({run.last_step_description})"
+        if run and run.last_started_step
+        else "its start"
+    )

@@ -32,12 +32,12 @@ def adopt(member: str, domain: str, yes: bool) -> None:
     node = draft_node_table(file, "member", f"{name}{equals}{matches[0]}", domain)
     echo(node.toml_text.rstrip())
     if problem := "this session is read-only" if settings.read_only else node.write_problem:
-        echo(f"{node.path} was not changed, because {problem}: add these lines to it", err=True)
+        echo(f"{node.cluster_file_path} was not changed, because {problem}: add these lines to it", err=True)
         raise click.exceptions.Exit(3)
-    if not yes and not (sys.stdin.isatty() and click.confirm(f"Add these lines to {node.path}", err=True)):
-        echo(f"{node.path} was not changed; --yes adds these lines", err=True)
+    if not yes and not (sys.stdin.isatty() and click.confirm(f"Add these lines to {node.cluster_file_path}", err=True)):
+        echo(f"{node.cluster_file_path} was not changed; --yes adds these lines", err=True)
         raise click.exceptions.Exit(3)
     save_node(node)
-    echo(f"{node.name} was added to {node.path}", err=True)
+    echo(f"{node.name} was added to {node.cluster_file_path}", err=True)
     if settings.session:
         run_blocking(settings.session.reloader.reload())

@@ -15,7 +15,7 @@ from console.cli.output.tables import make_text, print_line, print_rows
 from console.cluster import advice
 from console.cluster.advice import Advice
 from console.cluster.advice.headroom import Headroom, measure_headroom
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.sizing import Sizing
 from console.cluster.snapshot import Load, Snapshot
 from console.ports.config.clusterfile import ClusterFile
@@ -118,8 +118,8 @@ def _read_recorded_peaks(file: ClusterFile, end: datetime, period_s: float) -> L
         return Load()
     if recorded.window_s:
         echo(
-            f"using the peaks of {format_time_span(recorded.window_s)} "
-            f"recorded in the last {format_time_span(period_s)}",
+            f"using the peaks of {format_rounded_duration(recorded.window_s)} "
+            f"recorded in the last {format_rounded_duration(period_s)}",
             err=True,
         )
     return recorded

@@ -17,7 +17,7 @@ from console.change.engine.run import Confirmation, Run
 from console.change.members.promote import PROMOTE_ACTION_NAME
 from console.change.model.action import Action, Parameter, ParameterValue
 from console.change.model.events import Event, Outcome
-from console.change.model.plan import Plan, describe_refusals
+from console.change.model.plan import Plan, describe_blocking_checks
 from console.change.planning.registry import ACTIONS, find_action
 from console.cli.commands.status import ask_operator, open_session, run_blocking
 from console.cli.common.echo import echo, echo_json, ignore_output_errors
@@ -115,11 +115,13 @@ def run() -> None:
 def confirm_from_options(plan: Plan, reason: str, yes: bool, confirm: str | None) -> Confirmation:
     """The confirmation from the options. Raises UsageError with the missing options, or Exit if the plan is refused."""
     if not yes and confirm is None:
-        if plan.refusals:
-            echo(f"{plan.title}: refused: {clean(describe_refusals(plan.refusals), limit=4000)}", err=True)
+        if plan.blocking_checks:
+            echo(
+                f"{plan.title}: refused: {clean(describe_blocking_checks(plan.blocking_checks), limit=4000)}", err=True
+            )
             raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
         options = plan.confirm_option if reason.strip() else f"{plan.confirm_option} and --reason TEXT"
-        raise UsageError(f"Not confirmed: give {options}. This plan {plan.confirmation_reason}")
+        raise UsageError(f"Not confirmed: give {options}. This plan {plan.risk_description}")
     if plan.hold_owner and plan.impact.grade is SafetyGrade.SAFE and not sys.stdin.isatty():
         confirm = plan.target  # existing scripts rely on it; they get a warning
     return Confirmation(require_reason(reason), confirm)
@@ -140,18 +142,18 @@ async def confirm_plan(plan: Plan, reason: str, yes: bool, confirm: str | None) 
         confirmation = confirm_from_options(plan, reason, yes, confirm)
         for check in plan.checks:  # the plan itself is not shown
             if check.is_warning_only and not check.ok:
-                echo(f"warning: {clean(describe_refusals([check]), limit=1000)}", err=True)
+                echo(f"warning: {clean(describe_blocking_checks([check]), limit=1000)}", err=True)
         return confirmation
     print_plan(plan)
-    if plan.refusals:
+    if plan.blocking_checks:
         raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
     reason = await ask_operator(partial(require_reason, reason))
-    expected = plan.confirm_text or "yes"
+    expected = plan.text_to_type or "yes"
     question = partial(click.prompt, f"Type {expected} to confirm", default="", show_default=False, err=True)
     if await ask_operator(question) != expected:
         echo("Not confirmed: nothing was changed", err=True)
         raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
-    return Confirmation(reason, plan.confirm_text, plan_hash=plan.hash, interactive=True)
+    return Confirmation(reason, plan.text_to_type, plan_hash=plan.hash, interactive=True)
 
 
 def _make_plan_command(action: Action) -> click.Command:
@@ -162,9 +164,9 @@ def _make_plan_command(action: Action) -> click.Command:
             echo_json(plan_to_json(new_plan))
         else:
             print_plan(new_plan)
-            if not new_plan.refusals:
+            if not new_plan.blocking_checks:
                 echo(f"options for `run`: {new_plan.confirm_option} --reason TEXT")
-        if new_plan.refusals:
+        if new_plan.blocking_checks:
             raise click.exceptions.Exit(3)
 
     return _make_command(action, command, [JSON_OPTION])
@@ -285,8 +287,8 @@ async def _run(
         started = session.start(plan, confirmation)
         exit_code = await follow_run(started, as_json)
         if (node := plan.new_node) and node.write_problem and started.outcome is not Outcome.REFUSED:
-            lines = node.toml_text if started.outcome is Outcome.DONE else node.spare_lines
-            echo(f"{node.path} was not changed, because {node.write_problem}. Add:\n{lines}", err=True)
+            lines = node.toml_text if started.outcome is Outcome.DONE else node.spare_toml_text
+            echo(f"{node.cluster_file_path} was not changed, because {node.write_problem}. Add:\n{lines}", err=True)
         if watch_after_s and session.assess_last_change() is not None:
             await _watch_aftercare(session, started, as_json, watch_after_s)
         for copy in await session.sync_journal_copies():

@@ -18,7 +18,7 @@ from console.cli.common.settings import JSON_LINES_OPTION, JSON_OPTION, get_sett
 from console.cli.output.connections import print_connection_test
 from console.ports.config.addresses import find_address_errors
 from console.ports.config.clusterfile import ClusterFileError, ClusterTable
-from console.ports.config.locations import get_site_dir
+from console.ports.config.locations import get_system_config_dir
 from console.ports.instances import PluginInstances
 from console.ports.plugins import find_bundled_dir
 from console.recording.notifications import make_receiver
@@ -37,7 +37,7 @@ def info(as_json: bool) -> None:
         "python": platform.python_version(),
         "libraries": {name: version(name) for name in REPORTED_LIBRARIES},
         "config_dir": str(current.config_dir),
-        "site_dir": str(get_site_dir()),
+        "site_dir": str(get_system_config_dir()),
         "clusters": {name: str(path) for name, path in current.find_clusters().items()},
         "state_dir": str(current.state_dir),
         "journal": str(current.state_dir / JOURNAL_FILE),

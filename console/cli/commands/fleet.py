@@ -12,7 +12,7 @@ from console.cluster.text import clean
 from console.fleet import ClusterStatus, Fleet
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.system.error import OperatorError
-from console.presentation.status_json import fault_tolerance_to_json, service_to_json
+from console.presentation.status_json import availability_to_json, fault_tolerance_to_json
 
 
 def load_fleet() -> Fleet:
@@ -54,8 +54,8 @@ def make_fleet_document(cluster: ClusterStatus) -> dict[str, object]:
         "at": cluster.at.isoformat() if cluster.at else None,
         "problem": cluster.problem or None,
         "environment": snapshot.environment if snapshot else None,
-        "tolerates": fault_tolerance_to_json(snapshot.tolerance) if snapshot else None,
-        **(service_to_json(snapshot) if snapshot else {"verdict": None, "service": None}),
+        "tolerates": fault_tolerance_to_json(snapshot.fault_tolerance) if snapshot else None,
+        **(availability_to_json(snapshot) if snapshot else {"verdict": None, "service": None}),
         "primary": snapshot.replica_set.primary.name if snapshot and snapshot.replica_set.primary else None,
         "worst": {"severity": str(finding.severity), "says": finding.message} if finding else None,
     }
@@ -64,7 +64,7 @@ def make_fleet_document(cluster: ClusterStatus) -> dict[str, object]:
 def _format_line(cluster: ClusterStatus) -> str:
     if cluster.snapshot is None:
         return f"{cluster.name}: cannot be read: {cluster.problem}"
-    tolerance = f"tolerates the loss of: {cluster.snapshot.tolerance.description}"
+    tolerance = f"tolerates the loss of: {cluster.snapshot.fault_tolerance.description}"
     answers = "; ".join(f"{name} succeed: {answer.result}" for name, answer in cluster.snapshot.service.by_name.items())
     finding = cluster.worst_finding
     worst = f"{finding.severity}: {finding.message}" if finding else "no findings"

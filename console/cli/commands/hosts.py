@@ -11,7 +11,7 @@ from console.change.journal import Journal
 from console.cli.commands.status import ask_operator, run_blocking
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_OPTION, UsageError, get_settings, with_common_options
-from console.cluster.text import clean, suggest_name
+from console.cluster.text import clean, format_name_suggestion
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.inspection.hosts import HostList, HostReport, inspect_hosts, list_hosts
 from console.ports.instances import PluginInstances
@@ -75,7 +75,7 @@ def make_host_document(report: HostReport) -> dict[str, Any]:
     """One host of `hosts --json`."""
     route, key = report.route, report.key
     return {
-        "name": report.name,
+        "name": report.label,
         "nodes": list(report.nodes),
         "user": route and route.user,
         "address": route and route.address,
@@ -97,7 +97,7 @@ def _format_host(report: HostReport) -> str:
     through = f" through {', '.join(host['jumps'])}" if host["jumps"] else ""
     key = f", host key {host['key']} ({host['fingerprint']})" if report.key else ", host key not read"
     reached = f"answers in {host['round_trip_ms']} ms" if host["reached"] else report.problem
-    lines = [f"{report.name:<10}{route}{through}{key}", f"          {reached}"]
+    lines = [f"{report.label:<10}{route}{through}{key}", f"          {reached}"]
     lines += [f"          not permitted: {command}" for command in report.missing_rights]
     return "\n".join(clean(text, limit=1000) for text in lines)
 
@@ -129,11 +129,11 @@ async def _trust(file: ClusterFile, nodes: Sequence[str], fingerprints: Sequence
 async def _select_hosts(shells: TrustsHosts, routes: HostList, nodes: Sequence[str]) -> list[str]:
     """The hosts of these nodes, each after its jump hosts. Raises UsageError with the nearest name, or ShellError."""
     by_name = {host.rpartition(",")[2]: host for host in routes.connection_order}
-    by_name |= {node: host for host, own in routes.nodes.items() for node in own}
+    by_name |= {node: host for host, own in routes.nodes_by_host.items() for node in own}
     wanted: dict[str, None] = {}
     for node in nodes:
         if node not in by_name:
-            choices = f"{suggest_name(node, by_name)}available: {', '.join(by_name)}"
+            choices = f"{format_name_suggestion(node, by_name)}available: {', '.join(by_name)}"
             raise UsageError(f"No host '{node}'; {choices}. For one outside the cluster file, connect once with `ssh`")
         for host in (*(await shells.route(by_name[node])).jumps, by_name[node]):
             wanted.setdefault(host)

@@ -23,13 +23,13 @@ from console.cli.common.echo import echo
 from console.cli.common.settings import UsageError, get_settings, with_common_options
 from console.cli.output.connections import print_connection_test
 from console.cli.setup import questions
-from console.cli.setup.discovery import discover_site
+from console.cli.setup.discovery import discover_cluster
 from console.cli.setup.secret_files import store_secrets
 from console.cluster.text import clean, pluralize
 from console.ports.config.clusterfile import MAX_FILE_BYTES, ClusterFile
 from console.ports.config.init_template import InitTemplate
 from console.ports.config.init_text import render_template
-from console.ports.config.locations import get_site_dir
+from console.ports.config.locations import get_system_config_dir
 from console.ports.protocols.written import ReadsSet, WrittenSet
 from console.ports.system.query_secrets import mask_query
 
@@ -156,13 +156,13 @@ def init(
         health_path=health_path,
         plugin_by_health_path=PLUGIN_BY_HEALTH_PATH,
         probe_urls=probes,
-        write_probe=write_probe,
+        has_write_probe=write_probe,
         logins=logins,
         health_token=questions.make_file_reference(health_token) if health_token else None,
     )
     if discover or (discover is None and asks and template.balancer_hosts):
         template = _discover(template, asks=asks)
-    template = replace(template, domains=questions.parse_domains(template, domains))
+    template = replace(template, failure_domains=questions.parse_domains(template, domains))
     if asks and template.inventories:
         template = questions.ask_for_missing_values(template)
     path = out or get_settings().config_dir / "clusters" / f"{name.replace('/', '-')}.toml"
@@ -196,7 +196,7 @@ def _report(path: Path, template: InitTemplate, test: bool | None) -> None:
 def _discover(template: InitTemplate, *, asks: bool) -> InitTemplate:
     """Read the hosts, and show the result. Raises UsageError if the operator rejects it."""
     echo("Reading the hosts over SSH. Nothing is changed there.", err=True)
-    template = run_blocking(discover_site(template, asks=asks))
+    template = run_blocking(discover_cluster(template, asks=asks))
     for line in questions.describe_discovery(template):
         echo(clean(line, limit=1000), err=True)
     if asks and not click.confirm("Use these settings", default=True, err=True):
@@ -285,7 +285,7 @@ def _write(path: Path, template: InitTemplate, force: bool) -> None:
         raise UsageError(f"{path} exists; give --force to replace it, or --out with another file")
     if references := store_secrets(template, get_settings().config_dir / "secrets", path.stem):
         text = render_template(replace(template, token_references=references))
-    mode = 0o664 if path.absolute().is_relative_to(get_site_dir()) else 0o600
+    mode = 0o664 if path.absolute().is_relative_to(get_system_config_dir()) else 0o600
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
         with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode), "w", encoding="utf-8") as file:

@@ -115,7 +115,7 @@ def unfinished(as_json: bool) -> None:
     if store is None:
         return
     with closing(store):
-        for run in store.list_unfinished():
+        for run in store.list_unfinished_runs():
             if as_json:
                 echo_json(run)
             else:
@@ -260,7 +260,7 @@ def _print_record(record: Record, as_json: bool) -> None:
     if as_json:
         echo_json(record)
         return
-    run = record.run or str(record.detail.get("runbook_run", ""))
+    run = record.run_id or str(record.detail.get("runbook_run", ""))
     subject = " ".join(filter(None, (record.action, record.target, f"step {record.step}" if record.step else "")))
     columns = (str(record.seq), format_time(record.at), record.user, run, record.kind)
     echo(clean("  ".join((*columns, *filter(None, (subject, record.outcome, summarize_record(record))))), limit=1000))
@@ -268,8 +268,8 @@ def _print_record(record: Record, as_json: bool) -> None:
 
 def _print_change(change: PastChange, as_json: bool) -> None:
     if as_json:
-        request = {"at": change.at, "who": change.operator, "what": change.subject, "why": change.reason}
-        result = {"outcome": change.outcome, "says": change.message, "run": change.run, "cluster": change.cluster}
+        request = {"at": change.at, "who": change.operator, "what": change.action_and_target, "why": change.reason}
+        result = {"outcome": change.outcome, "says": change.message, "run": change.run_id, "cluster": change.cluster}
         echo_json(request | result)
     else:
         echo(clean(summarize_change(change), limit=1000))

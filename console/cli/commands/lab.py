@@ -153,7 +153,7 @@ async def _wait_until_ready(file: ClusterFile) -> Snapshot:
 
 def _is_in_service(snapshot: Snapshot) -> bool:
     return (
-        all(server.serving for server in snapshot.app_servers)
+        all(server.is_serving for server in snapshot.app_servers)
         and all(balancer.health is Health.UP for balancer in snapshot.balancers)
         and all(member.up for member in snapshot.replica_set.members)
         and snapshot.replica_set.primary is not None

@@ -41,10 +41,10 @@ def operations(member: str, as_json: bool) -> None:
 
 async def _read(file: ClusterFile, member: str) -> list[MemberOperations]:
     async with open_session(file, once=True) as session:
-        return await read_operations(session.plugins, await session.watch.refresh(background=False), member)
+        return await read_operations(session.plugins, await session.poller.refresh(background=False), member)
 
 
 def _make_section(running: MemberOperations) -> Section:
-    rows = [present_backup_lock(running.member)] if running.backup_lock else []
+    rows = [present_backup_lock(running.member)] if running.backup_lock_id else []
     rows += [*map(present_operation, running.operations), *present_listing_problems(running)]
     return Section(running.member, rows or [make_note_row("no running operations")])

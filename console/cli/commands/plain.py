@@ -57,7 +57,7 @@ def run_plain_mode(file: ClusterFile, settings: Settings, root: click.Command, *
     background = BackgroundLoop(signals)
     settings = replace(settings, cluster=None, background_loop=background, interactive=interactive)
     try:
-        return Prompt(root, settings, signals, keep_going).run(file)
+        return PlainShell(root, settings, signals, keep_going).run(file)
     except SignalExit as request:
         return int(str(request))
     finally:
@@ -65,7 +65,7 @@ def run_plain_mode(file: ClusterFile, settings: Settings, root: click.Command, *
         signals.close()
 
 
-class Prompt:
+class PlainShell:
     """A prompt for one cluster; most of its commands are those of the command line."""
 
     def __init__(self, root: click.Command, settings: Settings, signals: SignalHandler, keep_going: bool) -> None:
@@ -243,7 +243,7 @@ class Prompt:
         snapshot = session.snapshot
         kind = f" ({session.environment})" if session.environment not in ("", session.cluster) else ""
         yield f"{session.cluster}{kind} at {format_time(snapshot.at)}"
-        yield f"tolerates the loss of: {snapshot.tolerance.description}"
+        yield f"tolerates the loss of: {snapshot.fault_tolerance.description}"
         yield from (f"{name} succeed: {answer.describe()}" for name, answer in snapshot.service.by_name.items())
         yield f"findings: {len(snapshot.findings)}"
         if session.read_only:

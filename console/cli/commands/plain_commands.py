@@ -11,26 +11,26 @@ from pathlib import Path
 import msgspec
 
 import console
-from console.change.engine.cluster_lock import format_owner
+from console.change.engine.cluster_lock import format_user_at_host
 from console.change.journal import JournalError, read_recent_changes
 from console.cli.command_list import COMMAND_MODULES
 from console.cli.commands.change import follow_run
 from console.cli.commands.status import run_blocking
-from console.cli.commands.timeline import format_timeline, read_rows
+from console.cli.commands.timeline import format_timeline, read_incidents
 from console.cli.commands.topology import print_topology
 from console.cli.common.echo import echo
 from console.cli.common.settings import UsageError
 from console.cli.output.charts import print_charts
 from console.cli.output.plan_text import print_post_change_report
 from console.cli.output.tables import print_findings, print_labelled_values, print_sections, print_tier
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_time_of_day
 from console.cluster.events.changes import Change
 from console.cluster.history.samples import Sample
 from console.cluster.history.series import NODE_LABEL_BY_TIER, make_node_series
 from console.cluster.snapshot import Snapshot
-from console.cluster.text import clean, suggest_name
+from console.cluster.text import clean, format_name_suggestion
 from console.presentation.nodes import list_components, present_node
 from console.presentation.records import summarize_change
 from console.replay.archive import Archive
@@ -81,13 +81,13 @@ def _show_node(context: PromptContext, args: list[str]) -> None:
     by_tier = {tier: sections for tier in NODE_LABEL_BY_TIER if (sections := present_node(snapshot, tier, name))}
     if not by_tier:
         known = _list_names(snapshot)
-        problem = f"unknown name '{name}'; {suggest_name(name, known)}" if name else "a name is required; "
+        problem = f"unknown name '{name}'; {format_name_suggestion(name, known)}" if name else "a name is required; "
         raise UsageError(f"show: {problem}available: {', '.join(known)}")
     for tier, (facts, *reports) in by_tier.items():
         print_lines([f"{NODE_LABEL_BY_TIER[tier]} {name}"])
         print_labelled_values(facts.rows, "  ")
         print_sections(reports, "  ")
-        print_lines(_describe_charts(context.session.history, tier, name))
+        print_lines(_describe_charts(context.session.samples, tier, name))
     own = [finding for finding in snapshot.findings if finding.subject == name]
     if own:
         print_findings(own, snapshot)
@@ -110,7 +110,7 @@ def _describe_charts(samples: Sequence[Sample], tier: str, name: str) -> Iterato
     for curve in make_node_series(samples, tier, name):
         if values := curve.known_values:
             period, newest = (
-                format_time_span(samples[-1].at_s - samples[0].at_s),
+                format_rounded_duration(samples[-1].at_s - samples[0].at_s),
                 f"{values[-1]:.4g} {curve.unit}".strip(),
             )
             yield f"  {curve.title} over {period}: now {newest}, min {min(values):.4g}, max {max(values):.4g}"
@@ -134,7 +134,7 @@ def _switch_events(context: PromptContext, args: list[str]) -> None:
 
 
 def _show_timeline(context: PromptContext, args: list[str]) -> None:
-    print_lines(format_timeline(read_rows(context.session.file, context.state_dir)))
+    print_lines(format_timeline(read_incidents(context.session.file, context.state_dir)))
 
 
 def _follow(context: PromptContext, args: list[str]) -> int:
@@ -146,7 +146,7 @@ def _follow(context: PromptContext, args: list[str]) -> int:
 def _whoami(context: PromptContext, args: list[str]) -> None:
     session = context.session
     access = f"read-only: {session.journal_problem}" if session.read_only else "changes are allowed"
-    print_lines([f"{format_owner()} on {session.cluster} ({session.environment or 'no environment'}), {access}"])
+    print_lines([f"{format_user_at_host()} on {session.cluster} ({session.environment or 'no environment'}), {access}"])
     print_lines([f"watchkeeper {console.__version__}, cluster file {session.file.path}, state in {context.state_dir}"])
 
 
@@ -249,7 +249,7 @@ def parse_line(context: PromptContext, line: str) -> tuple[CommandHandler | None
     if name in COMMAND_MODULES and name not in EXCLUDED_COMMANDS:
         return None, [name, *rest]
     known = [*(command.name for command in PLAIN_COMMANDS), *sorted(actions), *COMMAND_MODULES]
-    hint = suggest_name(name, known)
+    hint = format_name_suggestion(name, known)
     raise UsageError(f"Unknown command '{name}'; {hint}`help` lists all commands")
 
 

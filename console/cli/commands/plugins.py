@@ -130,7 +130,7 @@ def _record_test(file: ClusterFile, plugin: str, change: str, suites: list[Suite
             f"--change is not allowed on {file.table.name}, because its environment is {file.table.environment}"
         )
     with closing(Journal.open(get_settings().state_dir, file.table.name)) as journal:
-        journal.append_now("plugin.tried", target=change, detail={"plugin": plugin})
+        journal.append_blocking("plugin.tried", target=change, detail={"plugin": plugin})
 
 
 async def _run_trial(plugin: str, trial: SuiteRun, as_json: bool) -> bool:

@@ -24,7 +24,7 @@ from console.replay.player import RECENT_EVENTS_WINDOW, Player, ReplayPosition, 
 from console.replay.typed_time import parse_time
 
 MAX_PRINTED_EVENTS = 10
-COUNT_OPTION_TYPE = click.IntRange(-1000, 1000)
+OFFSET_OPTION_TYPE = click.IntRange(-1000, 1000)
 LATEST_ALLOWED_TIME = datetime(9000, 1, 1, tzinfo=UTC)
 
 
@@ -32,10 +32,10 @@ LATEST_ALLOWED_TIME = datetime(9000, 1, 1, tzinfo=UTC)
 @click.argument("path", metavar="[FILE]", type=PATH_OPTION_TYPE, required=False)
 @click.option("--at", metavar="TIME", help="Time in UTC: 03:10, 2026-11-23T03:10 or -10m (default: the end).")
 @click.option(
-    "--event", "events", type=COUNT_OPTION_TYPE, default=0, metavar="N", help="Then go N events forward, or back."
+    "--event", "events", type=OFFSET_OPTION_TYPE, default=0, metavar="N", help="Then go N events forward, or back."
 )
 @click.option(
-    "--step", "steps", type=COUNT_OPTION_TYPE, default=0, metavar="N", help="Then go N snapshots forward, or back."
+    "--step", "steps", type=OFFSET_OPTION_TYPE, default=0, metavar="N", help="Then go N snapshots forward, or back."
 )
 @click.option("--export", "target", type=PATH_OPTION_TYPE, metavar="FILE", help="Write a period to this new file.")
 @click.option("--from", "start", metavar="TIME", help="Start of that period (default: 15 minutes before --at or --to).")
@@ -71,7 +71,7 @@ def replay(
         echo("\n".join(archive.export(target, first, last)))
         return
     moment = player.seek(wanted)
-    for move, count in ((player.find_event, events), (player.step, steps)):
+    for move, count in ((player.seek_event, events), (player.step, steps)):
         for _ in range(abs(count)):
             moment = move(moment, 1 if count > 0 else -1)
     is_plain = get_settings().session or click.get_current_context().find_root().params.get("plain")

@@ -7,7 +7,7 @@ from pathlib import Path
 import click
 
 from console.cli.commands.replay import LATEST_ALLOWED_TIME, open_archive, parse_replay_time
-from console.cli.commands.timeline import read_rows
+from console.cli.commands.timeline import read_incidents
 from console.cli.common.echo import echo
 from console.cli.common.settings import PATH_OPTION_TYPE, UsageError, get_settings, with_common_options
 from console.cluster.base.times import format_time
@@ -36,7 +36,7 @@ def report(path: Path | None, at: str | None, incident_id: str | None, as_html: 
     archive, file = open_archive(path)
     wanted = parse_replay_time(at, archive) if at else None
     if file:
-        rows, now = read_rows(file, get_settings().state_dir), datetime.now(UTC)
+        rows, now = read_incidents(file, get_settings().state_dir), datetime.now(UTC)
     else:
         rows = build_timeline(archive.recording.read_incidents(), archive.read_actions()[0])
         last_frame = archive.recording.read_frame(LATEST_ALLOWED_TIME)

@@ -58,10 +58,10 @@ async def _list_permissions(file: ClusterFile, uses: Sequence[Use], unix_group: 
     groups = (
         plugins.balancers,
         plugins.services,
-        plugins.sizes,
-        plugins.disks,
-        plugins.failovers,
-        plugins.installations,
+        plugins.size_plugins,
+        plugins.disk_plugins,
+        plugins.failover_plugins,
+        plugins.installation_readers,
         plugins.journal_copies,
     )
     ports: list[object] = [plugins.replica_set, *(port for group in groups for port in group.values())]

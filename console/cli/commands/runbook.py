@@ -20,7 +20,7 @@ from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import find_runbooks, load_runbook
 from console.change.runbook.markdown_report import render_markdown
 from console.change.runbook.operator import Operator
-from console.change.runbook.progress import RUN_FINISHED, list_runbook_runs, read_progress
+from console.change.runbook.progress import RUN_FINISHED_EVENT, list_runbook_runs, read_progress
 from console.change.runbook.report_reader import read_report
 from console.change.runbook.schema import encode_schema
 from console.cli.commands.change import require_reason
@@ -39,7 +39,7 @@ from console.cli.commands.team import (
     confirm_takeover,
     prepare_takeover,
     print_unfinished_work,
-    read_foreign_records,
+    read_shared_run_records,
 )
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_LINES_OPTION, UsageError, get_settings, with_common_options
@@ -150,7 +150,7 @@ def run(
     reason = require_reason(reason)
 
     async def start(session: Session, operator: Operator) -> RunbookRun:
-        book.check_names(values, session.snapshot)
+        book.check_node_names(values, session.snapshot)
         if not targets:  # else they are checked already
             check_plans(book, values, session.snapshot, session.plan_on_snapshot)
         return await RunbookRun.start(session, operator, book, values, reason)
@@ -259,9 +259,9 @@ def report_run(run_id: str, as_html: bool, folder: Path | None) -> None:
     The run of another operator is read from the replica set.
     """
     records = _read_records()
-    ends = (r.detail for r in records if r.kind == RUN_FINISHED and r.detail.get("runbook_run") == run_id)
+    ends = (r.detail for r in records if r.kind == RUN_FINISHED_EVENT and r.detail.get("runbook_run") == run_id)
     has_ended_here = any(end.get("outcome") in ("done", "unwound") for end in ends)
-    shared = [] if has_ended_here else read_foreign_records(run_id, records)
+    shared = [] if has_ended_here else read_shared_run_records(run_id, records)
     report = replace(read_report(shared or records, run_id), is_from_shared_records=bool(shared))
     echo(render_html_report(report) if as_html else render_markdown(report), nl=False)
     if folder:
@@ -296,14 +296,16 @@ async def _print_dry_run(book: Runbook, values: Mapping[str, ParameterValue], as
     """Print the plan of every stage, assuming that the previous ones succeed; returns 3 if one would be refused."""
     async with open_session(get_settings().read_cluster_file()) as session:
         for action in filter(lambda action: action.inspection_topic, book.actions):
-            await session.watch.inspect(*map(action.make_request, action.list_targets(await session.refresh())))
+            await session.poller.inspect(
+                *map(action.make_inspection_request, action.list_targets(await session.refresh()))
+            )
         snapshot = await session.refresh(*(node.name for node in session.file.table.nodes))
-        book.check_names(values, snapshot)
+        book.check_node_names(values, snapshot)
         stages = dry_run(book, values, snapshot, session.plan_on_snapshot)
         for index in range(len(stages)):  # some inspections depend on the parameters of their stage
             plan_so_far = stages[index].plan if index < len(stages) else None
             if plan_so_far and (request := find_unread_inspection(plan_so_far, snapshot)):
-                await session.watch.inspect(request)
+                await session.poller.inspect(request)
                 snapshot = replace(snapshot, inspections=session.snapshot.inspections)
                 stages = dry_run(book, values, snapshot, session.plan_on_snapshot)
     for stage in stages:

@@ -63,7 +63,7 @@ class TerminalOperator:
     async def answer(self, question: StageQuestion) -> Answer:
         """The answer from the options, or from the terminal."""
         if question.kind == "plan" and question.plan:
-            return await self._confirm_plan(question.plan, question.confirm_text)
+            return await self._confirm_plan(question.plan, question.text_to_type)
         if question.kind == "problem":
             return await self._resolve_problem(question)
         for fact in question.target_details:
@@ -83,7 +83,7 @@ class TerminalOperator:
 
     async def _confirm_plan(self, plan: Plan, name: str | None) -> Answer:
         confirmation = Confirmation(
-            self._reason, typed_name=name, skip_cooldown=True, interactive=not self._confirm_plans
+            self._reason, typed_text=name, skip_cooldown=True, interactive=not self._confirm_plans
         )
         if self._confirm_plans:
             return Answer(choice=CONTINUE_CHOICE, confirmation=confirmation)

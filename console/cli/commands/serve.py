@@ -54,7 +54,7 @@ def serve(
     """
     try:
         from console.web.authentication import Authenticator
-        from console.web.server import ServerAddress, WebConsole
+        from console.web.server import ServerAddress, WebConsoleServer
     except ImportError as missing:
         raise UsageError(
             f"`serve` needs the package {missing.name}. To install it, run: {make_install_command('web')}"
@@ -75,7 +75,7 @@ def serve(
     authenticator = Authenticator(password, idle_min * 60.0)
     read_only = [] if allow_changes else ["--read-only"]
     options = ["--cluster", str(path), "--state-dir", str(get_settings().state_dir)]
-    server = WebConsole([sys.executable, "-P", "-m", "console", *read_only, *options], address, authenticator)
+    server = WebConsoleServer([sys.executable, "-P", "-m", "console", *read_only, *options], address, authenticator)
     try:
         asyncio.run(server.run(lambda: _print_address(address.public_url, authenticator.token, allow_changes)))
     except OSError as error:

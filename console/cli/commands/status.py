@@ -19,7 +19,7 @@ from console.cluster.diagnoses.requirements import check_requirements
 from console.cluster.events.changes import Change, ChangeTracker
 from console.cluster.snapshot import Severity, Snapshot
 from console.ports.config.clusterfile import ClusterFile
-from console.presentation.status_json import change_to_json, finding_to_json, service_to_json, status_to_json
+from console.presentation.status_json import availability_to_json, change_to_json, finding_to_json, status_to_json
 from console.session import Session
 
 ResultT = TypeVar("ResultT")
@@ -87,7 +87,7 @@ def check(as_json: bool) -> None:
     findings = sort_findings((*detect_nodes_not_read_yet(snapshot), *snapshot.findings, *check_requirements(snapshot)))
     if as_json:
         documents = [finding_to_json(finding, snapshot) for finding in findings]
-        echo_json({"cluster": snapshot.cluster, **service_to_json(snapshot), "findings": documents})
+        echo_json({"cluster": snapshot.cluster, **availability_to_json(snapshot), "findings": documents})
     else:
         print_findings(findings, snapshot)
         print_service_status(snapshot)

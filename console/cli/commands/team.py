@@ -58,7 +58,7 @@ def print_unfinished_work() -> None:
         run_blocking(print_work())
 
 
-def read_foreign_records(run: str, own_records: Sequence[Record]) -> list[Record]:
+def read_shared_run_records(run: str, own_records: Sequence[Record]) -> list[Record]:
     """The shared records of a run; empty if it belongs to this journal, or if they cannot be read."""
     journal_ids = {str(record.body.get("journal_id")) for record in own_records}
     with suppress(UsageError):  # no cluster is selected
@@ -138,12 +138,17 @@ async def _print_changes(as_json: bool) -> None:
         works = {work.id: work for work in board.list_runs()}
         for change in reversed(list_shared_changes(works.values())):
             if as_json:
-                work = works.get(change.run)
+                work = works.get(change.run_id)
                 state = {"owner": work.owner, "position": work.progress_text} if work and work.is_unfinished else None
-                request = {"at": change.at, "who": change.operator, "what": change.subject, "why": change.reason}
-                echo_json({**request, "outcome": change.outcome, "run": change.run, "unfinished": state})
+                request = {
+                    "at": change.at,
+                    "who": change.operator,
+                    "what": change.action_and_target,
+                    "why": change.reason,
+                }
+                echo_json({**request, "outcome": change.outcome, "run": change.run_id, "unfinished": state})
             else:
-                echo(clean(f"{change.run}  {summarize_change(change)}", limit=1000))
+                echo(clean(f"{change.run_id}  {summarize_change(change)}", limit=1000))
         if not works:
             echo("no changes were shared yet", err=True)
         for unfinished in board.list_unfinished_runs():
@@ -157,7 +162,7 @@ async def _print_steps(run: str, as_json: bool) -> None:
     records = await _read_team_records(run)
     if not records:
         raise UsageError(f"No shared run '{clean(run)}'; `watchkeeper journal team` lists them")
-    for record in [record for record in records if record.run == run] or records:
+    for record in [record for record in records if record.run_id == run] or records:
         if as_json:
             echo_json(record)
             continue

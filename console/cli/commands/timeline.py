@@ -54,7 +54,7 @@ def timeline(as_json: bool, as_markdown: bool, with_events: bool, seconds: float
     Incidents come from the recording, and from what the servers remember. Changes come from the journal.
     """
     file, state_dir = get_settings().read_cluster_file(), get_settings().state_dir
-    rows = read_rows(file, state_dir, seconds)
+    rows = read_incidents(file, state_dir, seconds)
     if as_markdown:
         echo(render_markdown(file.table.name, rows, datetime.now(UTC), DATA_SOURCES_NOTE), nl=False)
     elif as_json:
@@ -65,7 +65,7 @@ def timeline(as_json: bool, as_markdown: bool, with_events: bool, seconds: float
             echo(clean(line, limit=1000))
 
 
-def read_rows(file: ClusterFile, state_dir: Path, seconds: float | None = None) -> tuple[Incident, ...]:
+def read_incidents(file: ClusterFile, state_dir: Path, seconds: float | None = None) -> tuple[Incident, ...]:
     """The timeline after watching for that long. Raises OperatorError."""
     try:
         tracker = run_blocking(_observe(file, state_dir, seconds))
@@ -94,7 +94,7 @@ def format_timeline(rows: Sequence[Incident], *, with_events: bool = False) -> I
 async def _observe(file: ClusterFile, state_dir: Path, seconds: float | None) -> IncidentTracker:
     async with open_session(file, once=not seconds) as session:
         await session.refresh(*session.plugins.services)
-        await session.watch.read_replica_set_history()
+        await session.poller.read_replica_set_history()
         if problem := describe_history_problem(session.snapshot):
             _warn(problem)
         tracker = session.recorder.tracker if session.recorder else _load_tracker(file, state_dir)

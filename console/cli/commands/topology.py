@@ -9,7 +9,7 @@ from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_OPTION, get_settings, with_common_options
 from console.cli.output.tables import format_row
 from console.cluster.assessment.topology import (
-    count_balancer_servers,
+    count_serving_and_total_servers,
     describe_member_conflicts,
     describe_server_conflicts,
     get_sync_source_name,
@@ -48,7 +48,7 @@ def make_topology_document(snapshot: Snapshot) -> dict[str, Any]:
                 "domain": balancer.domain,
                 "health": str(balancer.health),
                 "reason": balancer.reason,
-                **dict(zip(("sends_to", "of"), count_balancer_servers(snapshot, balancer), strict=True)),
+                **dict(zip(("sends_to", "of"), count_serving_and_total_servers(snapshot, balancer), strict=True)),
             }
             for balancer in sort_by_domain(snapshot.balancers)
         ],

@@ -12,7 +12,9 @@ from console.presentation.rows import Row, make_note_row
 def print_plan(plan: Plan) -> None:
     """Print a plan: impact, checks with values, and steps with exact commands and rollbacks."""
     print_line(make_text(f"{plan.title} on {plan.cluster}", "bold"))
-    print_labelled_values([present_result(plan), *([Row("impact", plan.impact.summary)] if plan.refusals else [])])
+    print_labelled_values(
+        [present_result(plan), *([Row("impact", plan.impact.summary)] if plan.blocking_checks else [])]
+    )
     print_labelled_values([*map(make_note_row, plan.impact.considerations), *present_notes(plan)], "  ")
     print_sections(present_plan(plan))
     print_line(make_text(f"plan {plan.hash}"))
@@ -20,7 +22,7 @@ def print_plan(plan: Plan) -> None:
 
 def print_event(event: Event) -> None:
     step = f"step {event.step}: " if event.step else ""
-    style = str(event.kind) if event.kind is not EventKind.DOING else ""
+    style = str(event.kind) if event.kind is not EventKind.STEP_STARTED else ""
     print_line(make_text(f"{format_time_of_day(event.at)}  {event.kind:<8} {step}{event.message}", style))
 
 

@@ -13,7 +13,7 @@ from rich.table import Table
 from rich.terminal_theme import TerminalTheme
 from rich.text import Text
 
-from console.change.runbook.cluster_state import ANSWERING_STATE, HEALTHY_STATES, SERVING_STATE
+from console.change.runbook.cluster_state import BALANCER_UP_STATE, HEALTHY_STATES, SERVING_STATE
 from console.change.runbook.html_report import render_html
 from console.change.runbook.measurements import ClusterState
 from console.change.runbook.report_model import ReportFigure, RunReport
@@ -101,7 +101,7 @@ def _render_tiers(state: ClusterState) -> Table:
         state.servers,
         {lb: [Text(state.pools.get(name, {}).get(lb, "")) for name in state.servers] for lb in sorted(state.balancers)},
     )
-    balancers = _render_tier(f"BALANCERS  {_format_count(state.balancers, ANSWERING_STATE)} up", state.balancers, {})
+    balancers = _render_tier(f"BALANCERS  {_format_count(state.balancers, BALANCER_UP_STATE)} up", state.balancers, {})
     primary = f"Primary {state.primary}" if state.primary else "no Primary"
     term = "" if state.term is None else f", term {state.term}"
     lags = [Text(_format_lag(state.lag_s.get(name)), justify="right") for name in state.members]

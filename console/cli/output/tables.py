@@ -14,8 +14,8 @@ from console.cluster.base.row_filter import make_matcher
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import AppServer, Balancer, Finding, Member, Node, PoolMember, Snapshot
 from console.cluster.text import clean
-from console.presentation.rows import Level, Row, Section, format_number, format_value
-from console.presentation.states import format_age, present_service
+from console.presentation.rows import Row, Section, StatusLevel, format_number, format_value
+from console.presentation.states import format_age, present_availability
 
 STATE_STYLES = {
     "up": "green",
@@ -28,24 +28,29 @@ STATE_STYLES = {
     "proved": "green",
     "done": "bold green",
 }
-LEVEL_STYLES = {Level.FAILED: "down", Level.WARNING: "warning", Level.UNKNOWN: "unknown", Level.QUIET: "dim"}
+LEVEL_STYLES = {
+    StatusLevel.FAILED: "down",
+    StatusLevel.WARNING: "warning",
+    StatusLevel.UNKNOWN: "unknown",
+    StatusLevel.QUIET: "dim",
+}
 
 stdout = Console(highlight=False)
-plain_lines = False
+is_plain_output = False
 """Print each table row as one line of text: for screen readers, serial consoles and scripts."""
 
 
 def use_plain_lines() -> None:
     """Switch to plain lines, without columns and colors."""
-    global stdout, plain_lines
-    stdout, plain_lines = Console(highlight=False, color_system=None, width=1_000_000), True
+    global stdout, is_plain_output
+    stdout, is_plain_output = Console(highlight=False, color_system=None, width=1_000_000), True
 
 
 def print_snapshot(snapshot: Snapshot) -> None:
     """Print the three tiers, how many nodes can be lost, and the findings."""
     environment = f" ({snapshot.environment})" if snapshot.environment not in ("", snapshot.cluster) else ""
     print_line(make_text(f"{snapshot.cluster}{environment} at {format_time(snapshot.at)}"))
-    print_line(make_text(f"tolerates the loss of: {snapshot.tolerance.description}"))
+    print_line(make_text(f"tolerates the loss of: {snapshot.fault_tolerance.description}"))
     print_service_status(snapshot)
     for tier in ("app", "balancer", "replica_set"):
         print_tier(snapshot, tier)
@@ -62,7 +67,7 @@ def print_snapshot(snapshot: Snapshot) -> None:
 def print_service_status(snapshot: Snapshot) -> None:
     """Print the verdict, and both answers with their evidence."""
     print_line(make_text(f"verdict: {assess_cluster(snapshot).condition}", "bold"))
-    print_labelled_values(present_service(snapshot.service))
+    print_labelled_values(present_availability(snapshot.service))
 
 
 def print_tier(snapshot: Snapshot, tier: str, pattern: str = "") -> None:
@@ -143,7 +148,7 @@ def _format_member(member: Member) -> list[Text]:
 
 def _format_node(node: Node) -> list[Text]:
     load = format_number(node.load1, "{:.2f}")
-    return _list_cells(node, format_value(node.roles), node.domain or "not set", load, str(node.service))
+    return _list_cells(node, format_value(node.roles), node.domain or "not set", load, str(node.service_state))
 
 
 def _list_cells(part: AppServer | Balancer | Member | Node, *values: str) -> list[Text]:
@@ -160,7 +165,7 @@ def make_text(text: str, style: str = "") -> Text:
 def print_rows(heading: str, columns: list[str], rows: Iterable[list[Text]], pattern: str = "") -> None:
     """Print a table; only matching rows if a pattern is given."""
     shown = [row for row in rows if make_matcher(pattern)(" ".join(cell.plain for cell in row))] if pattern else rows
-    if not plain_lines:
+    if not is_plain_output:
         stdout.print(_make_table(heading, columns, shown))
         return
     for name, *cells in shown:

@@ -21,7 +21,7 @@ CONNECT_TIMEOUT_S, TUNNEL_TIMEOUT_S = 2.0, 10.0
 MAX_TESTED_SERVERS = 3
 
 
-async def discover_site(template: InitTemplate, *, asks: bool) -> InitTemplate:
+async def discover_cluster(template: InitTemplate, *, asks: bool) -> InitTemplate:
     """The template with its members, the inventory of each host, the tunnel if it is needed, and virtual addresses."""
     template = await _find_members(template)
     async with _open_shells(template) as context:
@@ -102,4 +102,4 @@ async def _add_virtual_addresses(template: InitTemplate) -> InitTemplate:
             probe: ProbePort = provider(provider.Settings(**table, deadline_s=TUNNEL_TIMEOUT_S), context)
             reply = await probe.look()
             probes.append((table, reply.reason if reply.failure else ""))
-    return replace(template, virtual_address_probes=probes)
+    return replace(template, virtual_address_probe_results=probes)

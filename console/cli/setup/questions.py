@@ -9,7 +9,7 @@ import click
 
 from console.cli.common.settings import UsageError
 from console.cluster.base.bytesize import format_bytes
-from console.cluster.text import clean, suggest_name
+from console.cluster.text import clean, format_name_suggestion
 from console.ports.config.init_template import InitTemplate, Login
 from console.ports.protocols.inventory import Inventory
 from console.ports.secrets import Secret
@@ -36,8 +36,8 @@ def _list_facts(found: Inventory) -> Iterator[str]:
     if found.size.cpus and found.size.memory_bytes:
         yield f"{found.size.cpus:g} CPU, {format_bytes(found.size.memory_bytes)}"
     yield from (f"{kind} {path}" for kind in ("data", "log") if (path := found.settings.get(f"{kind}_path")))
-    if found.application:
-        yield f"{found.application.title()} in {found.application_settings['directory']}"
+    if found.health_plugin:
+        yield f"{found.health_plugin.title()} in {found.application_settings['directory']}"
     yield from found.notes
 
 
@@ -68,7 +68,7 @@ def parse_domains(template: InitTemplate, options: Sequence[str]) -> dict[str, s
         for node in re.split(r"\s*,\s*", nodes.strip()):
             if node not in names:
                 raise UsageError(
-                    f"--domain: no node '{node}'; {suggest_name(node, names)}there are: {', '.join(names)}"
+                    f"--domain: no node '{node}'; {format_name_suggestion(node, names)}there are: {', '.join(names)}"
                 )
             domains[node] = domain.strip()
     return domains
@@ -76,7 +76,7 @@ def parse_domains(template: InitTemplate, options: Sequence[str]) -> dict[str, s
 
 def ask_for_missing_values(template: InitTemplate) -> InitTemplate:
     """Raises click.Abort."""
-    logins, token, domains = dict(template.logins), template.health_token, dict(template.domains)
+    logins, token, domains = dict(template.logins), template.health_token, dict(template.failure_domains)
     for use, (question, default) in DATABASE_USER_PROMPTS.items():
         if template.replica_set and use not in logins:
             from_uri = template.replica_set[1].username if use == "monitor" else ""
@@ -92,4 +92,4 @@ def ask_for_missing_values(template: InitTemplate) -> InitTemplate:
         if node.name not in domains:
             prompt = f"failure domain of {clean(node.name)} (rack or data centre; Enter: unknown)"
             domains[node.name] = clean(click.prompt(prompt, default="", show_default=False, err=True).strip())
-    return replace(template, logins=logins, health_token=token, domains=domains)
+    return replace(template, logins=logins, health_token=token, failure_domains=domains)

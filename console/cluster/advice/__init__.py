@@ -8,7 +8,7 @@ from console.cluster.advice.disks import advise_on_disks, list_disk_forecasts
 from console.cluster.advice.members import advise_on_lag, advise_on_members
 from console.cluster.advice.nodes import advise_on_cache, advise_on_memory, advise_on_vendor_sizing
 from console.cluster.advice.servers import advise_on_balancers, advise_on_servers, advise_on_unknown_cpu
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.sizing import Sizing
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import pluralize
@@ -40,7 +40,7 @@ def _describe_basis(snapshot: Snapshot, *, enough: bool) -> Advice:
     load = snapshot.load
     if load.peak_requests_per_s is None:
         return Advice(snapshot.cluster, "No peak has been seen yet: it is unknown whether this is enough.")
-    window = f"watched for {format_time_span(load.window_s)}" + (
+    window = f"watched for {format_rounded_duration(load.window_s)}" + (
         " only" if load.window_s < MIN_OBSERVATION_TIME_S else ""
     )
     count = load.peak_sessions

@@ -6,14 +6,14 @@ from math import ceil
 from console.cluster.advice.advice import Advice
 from console.cluster.advice.headroom import MAX_CAPACITY_USAGE
 from console.cluster.base.bytesize import format_bytes
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.sizing import GIB
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.traffic import DiskGrowth
 from console.cluster.text import pluralize
 
-MIN_DAYS_LEFT, PLANNED_DAYS, MAX_SHOWN_DAYS = 30, 180, 1000
-MIN_FACTOR, MAX_FACTOR = 1.5, 4.0
+MIN_DAYS_UNTIL_FULL, PLANNING_HORIZON_DAYS, MAX_SHOWN_DAYS = 30, 180, 1000
+MIN_GROWTH_FACTOR, MAX_GROWTH_FACTOR = 1.5, 4.0
 """Limits of the recommended size: a burst of writes must not lead to a huge disk, which cannot shrink."""
 
 
@@ -23,15 +23,15 @@ def advise_on_disks(snapshot: Snapshot) -> Iterator[Advice]:
         growth, used, total = _find_growth(snapshot, member), member.disk_used_bytes or 0, member.disk_bytes or 0
         if not _needs_space(member, growth):
             continue
-        needed = (used + PLANNED_DAYS * (growth.bytes_per_day if growth else 0.0)) / MAX_CAPACITY_USAGE
-        size_gib = ceil(min(max(needed, MIN_FACTOR * total), MAX_FACTOR * total) / GIB)
-        node = snapshot.node(member.name)
+        needed = (used + PLANNING_HORIZON_DAYS * (growth.bytes_per_day if growth else 0.0)) / MAX_CAPACITY_USAGE
+        size_gib = ceil(min(max(needed, MIN_GROWTH_FACTOR * total), MAX_GROWTH_FACTOR * total) / GIB)
+        node = snapshot.find_node(member.name)
         forecast = f"it {describe_growth(member, growth)}" if growth else "without a recording, its growth is unknown"
         yield Advice(
             member.name,
             f"Enlarge the data disk of {member.name} to {size_gib} GiB.",
             reasons=(f"{format_bytes(used)} of {format_bytes(total)} are in use", forecast),
-            action=f"resize {member.name} --disk {size_gib}GiB" if node and node.has_disk else "",
+            action=f"resize {member.name} --disk {size_gib}GiB" if node and node.has_disk_config else "",
         )
 
 
@@ -47,7 +47,7 @@ def describe_growth(member: Member, growth: DiskGrowth) -> str:
     """Completes "The disk …"; empty while its size is unknown."""
     if member.disk_bytes is None or member.disk_used_bytes is None:
         return ""
-    basis = f"recorded over {format_time_span(growth.span_s)}"
+    basis = f"recorded over {format_rounded_duration(growth.span_s)}"
     if growth.bytes_per_day <= 0:
         return f"is not filling up ({basis})"
     days = (member.disk_bytes - member.disk_used_bytes) / growth.bytes_per_day
@@ -65,5 +65,5 @@ def _find_growth(snapshot: Snapshot, member: Member) -> DiskGrowth | None:
 def _needs_space(member: Member, growth: DiskGrowth | None) -> bool:
     if not member.disk_bytes or member.disk_used_bytes is None:
         return False
-    expected_bytes = member.disk_used_bytes + MIN_DAYS_LEFT * (growth.bytes_per_day if growth else 0.0)
+    expected_bytes = member.disk_used_bytes + MIN_DAYS_UNTIL_FULL * (growth.bytes_per_day if growth else 0.0)
     return member.disk_used_bytes > MAX_CAPACITY_USAGE * member.disk_bytes or expected_bytes > member.disk_bytes

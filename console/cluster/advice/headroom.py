@@ -31,9 +31,9 @@ class Headroom(Immutable, kw_only=True):
 class CpuUse(Immutable, kw_only=True):
     """CPU use of the serving application servers at the peak, estimated from their own use now."""
 
-    current: float
+    current_fraction: float
     """As a share of all their CPUs."""
-    after_node_loss: float
+    fraction_after_node_loss: float
     """The same without the server that has most CPUs."""
     is_sufficient: bool | None
     """Whether that leaves room; None if the current traffic is too far below the peak to rule it out."""
@@ -78,8 +78,8 @@ def estimate_cpu_use(snapshot: Snapshot) -> CpuUse | None:
     used = sum(node.cpus_used or 0 for node in nodes)
     after_loss = used * factor / sum(cpus[:-1])
     return CpuUse(
-        current=used * factor / sum(cpus),
-        after_node_loss=after_loss,
+        current_fraction=used * factor / sum(cpus),
+        fraction_after_node_loss=after_loss,
         is_sufficient=True
         if after_loss <= MAX_CAPACITY_USAGE
         else False
@@ -93,7 +93,7 @@ def estimate_cpu_use(snapshot: Snapshot) -> CpuUse | None:
 
 def _list_serving_nodes(snapshot: Snapshot) -> list[Node]:
     nodes = {node.name: node for node in snapshot.nodes}
-    return [nodes[server.name] for server in snapshot.app_servers if server.serving and server.name in nodes]
+    return [nodes[server.name] for server in snapshot.app_servers if server.is_serving and server.name in nodes]
 
 
 def _measure_servers(snapshot: Snapshot, now: Redundancy, after: Redundancy) -> Iterator[Headroom]:
@@ -123,8 +123,8 @@ def _measure_servers(snapshot: Snapshot, now: Redundancy, after: Redundancy) -> 
     if cpu := estimate_cpu_use(snapshot):
         yield Headroom(
             label="CPU use of the application servers at the peak, estimated",
-            current=f"{cpu.current:.0%}",
-            after_node_loss=f"{cpu.after_node_loss:.0%}",
+            current=f"{cpu.current_fraction:.0%}",
+            after_node_loss=f"{cpu.fraction_after_node_loss:.0%}",
             is_sufficient=cpu.is_sufficient,
         )
     elif snapshot.load.peak_requests_per_s and list_unmeasured_nodes(snapshot):
@@ -133,11 +133,17 @@ def _measure_servers(snapshot: Snapshot, now: Redundancy, after: Redundancy) -> 
 
 def _measure_members(snapshot: Snapshot, now: Redundancy, after: Redundancy) -> Iterator[Headroom]:
     members = snapshot.replica_set.members
-    if not members or not snapshot.replica_set.known:
+    if not members or not snapshot.replica_set.is_known:
         return  # the replica set has not been read yet
     enough = after.votes_up >= after.majority > 0
     yield _make_row(f"votes up, {now.majority} needed", now.votes_up, after.votes_up, enough, members)
-    yield _make_row("members that can become Primary", now.electable, after.electable, after.electable > 0, members)
+    yield _make_row(
+        "members that can become Primary",
+        now.electable_count,
+        after.electable_count,
+        after.electable_count > 0,
+        members,
+    )
     enough = after.data_voters_up >= after.write_majority > 0
     label = f"data-bearing members up, {now.write_majority} needed"
     yield _make_row(label, now.data_voters_up, after.data_voters_up, enough, members)

@@ -10,8 +10,8 @@ from console.cluster.advice.advice import (
     suggest_investigation,
     suggest_using_spare_node,
 )
-from console.cluster.analysis.candidates import LAG_LIMIT_S
-from console.cluster.base.duration import format_time_span
+from console.cluster.analysis.candidates import MAX_CAUGHT_UP_LAG_S
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.diagnoses.requirements import MIN_MEMBERS, find_critical_domains
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.text import inflect, join_names
@@ -53,10 +53,10 @@ def advise_on_members(snapshot: Snapshot) -> Iterator[Advice]:
 def advise_on_lag(snapshot: Snapshot) -> Iterator[Advice]:
     """Members that do not keep up with the Primary need faster hardware."""
     lags = [(m.lag_s, m.name) for m in snapshot.replica_set.members if m.up and not m.delay_s and m.lag_s is not None]
-    lagging = [(lag_s, name) for lag_s, name in lags if lag_s > LAG_LIMIT_S]
+    lagging = [(lag_s, name) for lag_s, name in lags if lag_s > MAX_CAUGHT_UP_LAG_S]
     if lagging:
         max_lag_s, slowest = max(lagging)
         names = join_names(name for _, name in lagging)
         message = f"Give {names} faster disks or more CPUs, unless the cause is temporary."
-        reason = f"{slowest} is {format_time_span(max_lag_s)} behind"
+        reason = f"{slowest} is {format_rounded_duration(max_lag_s)} behind"
         yield Advice(snapshot.replica_set.title, message, reasons=(reason, WRITE_SCALING_NOTE))

@@ -14,7 +14,7 @@ def advise_on_memory(snapshot: Snapshot) -> Iterator[Advice]:
     """More memory for hosts that have hardly any left."""
     for node in snapshot.nodes:
         used, total = node.memory_used_bytes, node.memory_bytes
-        if used and total and used > MAX_MEMORY_USAGE * total and node.health is Health.UP and not node.spare:
+        if used and total and used > MAX_MEMORY_USAGE * total and node.health is Health.UP and not node.is_spare:
             wanted, usage = format_gb(used / MAX_CAPACITY_USAGE), f"{format_gb(used)} of {format_gb(total)} are in use"
             message = f"Give {node.name} {wanted} of memory."
             reason = f"{usage}; with {wanted} the usage would be {MAX_CAPACITY_USAGE:.0%}"
@@ -26,7 +26,7 @@ def advise_on_cache(snapshot: Snapshot) -> Iterator[Advice]:
     for member in snapshot.replica_set.members:
         data, cache = member.data_bytes, member.cache_bytes
         if data and cache and data > cache:
-            node = snapshot.node(member.name)
+            node = snapshot.find_node(member.name)
             yield Advice(
                 subject=member.name,
                 message=f"If {member.name} reads much from disk, give it a cache of up to {format_gb(data)}.",

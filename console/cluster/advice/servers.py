@@ -67,7 +67,7 @@ def advise_on_unknown_cpu(snapshot: Snapshot) -> Iterator[Advice]:
 
 
 def _advise_on_idle_servers(snapshot: Snapshot, total: int) -> Iterator[Advice]:
-    idle = [s for s in snapshot.app_servers if s.entries and not s.serving]
+    idle = [s for s in snapshot.app_servers if s.entries and not s.is_serving]
     unknown = [s.name for s in idle if s.health is Health.UNKNOWN or not any(entry.known for entry in s.entries)]
     known = count_serving_servers(snapshot)
     reasons = (f"{known} of {total} {inflect(known, 'is', 'are')} known to serve in every backend",)
@@ -83,8 +83,9 @@ def _advise_on_cpu(snapshot: Snapshot) -> Iterator[Advice]:
         problem = "the CPU use at the peak cannot be estimated from the current traffic"
         yield Advice(ADVICE_SUBJECT, f"Run this again at a busier time: {problem}.", reasons=(cpu.measurement_note,))
     elif cpu and not cpu.is_sufficient:
-        larger = f", or give each {cpu.after_node_loss / MAX_CAPACITY_USAGE:.1f} times the CPUs"
-        reason = f"with one lost, the others would use an estimated {cpu.after_node_loss:.0%} of their CPUs at the peak"
+        larger = f", or give each {cpu.fraction_after_node_loss / MAX_CAPACITY_USAGE:.1f} times the CPUs"
+        fraction = cpu.fraction_after_node_loss
+        reason = f"with one lost, the others would use an estimated {fraction:.0%} of their CPUs at the peak"
         yield _advise_adding(snapshot, cpu.extra_servers_needed, larger, reason, cpu.measurement_note)
 
 

@@ -14,7 +14,7 @@ def list_unready_voters(snapshot: Snapshot, name: str) -> list[str]:
     return [member.name for member in list_other_voters(snapshot, name) if not _is_ready(member)]
 
 
-def is_lost(member: Member) -> bool:
+def is_unreachable_by_all(member: Member) -> bool:
     """It answers neither this console nor any member that answers: it cannot be Primary for them."""
     views = [view for _, view in member.seen_by]
     return member.health is not Health.UP and bool(views) and all(view.health is Health.DOWN for view in views)

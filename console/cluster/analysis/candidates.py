@@ -3,16 +3,16 @@
 from msgspec.structs import replace
 
 from console.cluster.analysis.reachability import can_reach_voters, list_unreachable_peers, list_write_receivers
-from console.cluster.base.freshness import MAX_AGE_S, describe_age, is_fresh
+from console.cluster.base.freshness import MAX_OBSERVATION_AGE_S, describe_age, is_fresh
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
 from console.cluster.text import join_names
 
-LAG_LIMIT_S = 10.0
+MAX_CAUGHT_UP_LAG_S = 10.0
 """A member further behind the Primary than this does not count as caught up."""
 MAX_TRANSIENT_LAG_S = 30.0
 """A lag up to this may be gone at the next read: members of an idle set report new writes only every 10 s."""
-LAG_TOLERANCE_S = 2.0
+NEGLIGIBLE_LAG_S = 2.0
 """A member with all writes may show this lag: optimes are whole seconds, and a new sync source takes one."""
 MAX_HEARTBEAT_AGE_S = 4.0
 """A member without a heartbeat for longer does not answer, although its peers may report it healthy for 10 s."""
@@ -58,7 +58,9 @@ def list_candidates(snapshot: Snapshot) -> list[Candidate]:
 
 def list_electable_members(replica_set: ReplicaSet) -> list[Member]:
     """The members that have caught up and can ask for enough votes."""
-    return [member for member in replica_set.members if can_take_over(member) and can_reach_voters(replica_set, member)]
+    return [
+        member for member in replica_set.members if can_become_primary(member) and can_reach_voters(replica_set, member)
+    ]
 
 
 def predict_primary(replica_set: ReplicaSet) -> Member | None:
@@ -70,15 +72,15 @@ def predict_primary(replica_set: ReplicaSet) -> Member | None:
     return min(electable, key=lambda m: (len(list_write_receivers(replica_set, m)), rank_for_election(m)), default=None)
 
 
-def can_take_over(member: Member) -> bool:
+def can_become_primary(member: Member) -> bool:
     """It can become Primary, and has the newest writes."""
     return member.electable and is_caught_up(member)
 
 
 def is_caught_up(member: Member) -> bool:
-    """It is no more than LAG_LIMIT_S behind the Primary, beside a configured delay."""
+    """It is no more than MAX_CAUGHT_UP_LAG_S behind the Primary, beside a configured delay."""
     is_primary = member.writable or member.state is MemberState.PRIMARY
-    return is_primary or (member.lag_s is not None and member.lag_s <= LAG_LIMIT_S + member.delay_s)
+    return is_primary or (member.lag_s is not None and member.lag_s <= MAX_CAUGHT_UP_LAG_S + member.delay_s)
 
 
 def list_up_to_date_members(replica_set: ReplicaSet) -> list[Member]:
@@ -121,7 +123,7 @@ def _choose_successor(eligible: list[Member]) -> Member | None:
 
 
 def _is_lagging(member: Member) -> bool:
-    return member.lag_s is None or member.lag_s > LAG_TOLERANCE_S
+    return member.lag_s is None or member.lag_s > NEGLIGIBLE_LAG_S
 
 
 def _make_candidate(member: Member, snapshot: Snapshot) -> Candidate:
@@ -136,7 +138,7 @@ def _make_candidate(member: Member, snapshot: Snapshot) -> Candidate:
             _check_full_member(member),
             *([Criterion("backup lock", False, "held", "none")] if member.backup_lock else ()),
             *([Criterion("link", False, f"to {join_names(cut_off)} broken", "to work")] if cut_off else ()),
-            _check_limit("lag", member.lag_s, LAG_LIMIT_S),
+            _check_limit("lag", member.lag_s, MAX_CAUGHT_UP_LAG_S),
             _check_limit("heartbeat", get_heartbeat_age_s(member, primary), MAX_HEARTBEAT_AGE_S),
             *_check_election_bar(member, snapshot),
         ),
@@ -158,7 +160,7 @@ def _check_election_bar(member: Member, snapshot: Snapshot) -> list[Criterion]:
 def _check_reachable(member: Member) -> Criterion:
     ok = member.health is Health.UP and is_fresh(member.age_s)
     return Criterion(
-        "answers", ok, f"{member.health}, {describe_age(member.age_s)}", f"up, seen within {MAX_AGE_S:g} s"
+        "answers", ok, f"{member.health}, {describe_age(member.age_s)}", f"up, seen within {MAX_OBSERVATION_AGE_S:g} s"
     )
 
 

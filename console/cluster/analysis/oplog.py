@@ -11,19 +11,21 @@ MIN_WINDOW_S = 3600.0
 """A shorter oplog is a finding, and a warning in every plan that stops a member."""
 
 
-def get_window_s(member: Member) -> float | None:
+def get_full_oplog_window_s(member: Member) -> float | None:
     """Seconds that a member's oplog covers once it is full."""
     return member.oplog_window_s if member.oplog_full_s is None else member.oplog_full_s
 
 
 def find_max_window_s(sources: Iterable[Member]) -> float | None:
     """The longest time covered by a possible sync source: a member looks for one that has what it lacks."""
-    return max((window for m in sources if m.acknowledges and (window := get_window_s(m)) is not None), default=None)
+    return max(
+        (window for m in sources if m.acknowledges and (window := get_full_oplog_window_s(m)) is not None), default=None
+    )
 
 
 def find_min_window_s(members: Iterable[Member]) -> float | None:
     """The shortest time covered by any member with data; None when one of them is unknown."""
-    windows = [get_window_s(member) for member in members if member.data_bearing]
+    windows = [get_full_oplog_window_s(member) for member in members if member.data_bearing]
     known = [window for window in windows if window is not None]
     return min(known) if known and len(known) == len(windows) else None
 

@@ -22,7 +22,7 @@ def explain_unknown_primary(replica_set: ReplicaSet) -> str:
     """Why it is unknown whether there is a Primary."""
     if refusal := find_login_refusal(replica_set):
         return refusal
-    if not replica_set.known or not replica_set.members:
+    if not replica_set.is_known or not replica_set.members:
         return "the replica set's configuration has not been read yet"
     if not replica_set.votes:
         return "no member has a replica set configuration; `rs.initiate()` creates it"

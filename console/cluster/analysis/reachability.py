@@ -18,7 +18,7 @@ def find_broken_links(replica_set: ReplicaSet) -> frozenset[tuple[str, str]]:
         for peer, view in member.seen_by
         if view.state is MemberState.DOWN
         and peer in running
-        and _is_confirmed(view, dict(running[peer].seen_by).get(name), replica_set.heartbeat_s)
+        and _is_confirmed(view, dict(running[peer].seen_by).get(name), replica_set.heartbeat_interval_s)
     )
 
 

@@ -8,7 +8,7 @@ from msgspec.structs import asdict, replace
 from console.cluster.analysis.candidates import list_electable_members, predict_primary
 from console.cluster.analysis.capacity import PeakLoad, estimate_peak_load
 from console.cluster.analysis.reachability import find_broken_links, list_write_receivers
-from console.cluster.analysis.serving import ServerEntry, count_by_backend, group_by_backend, is_serving
+from console.cluster.analysis.serving import ServerEntry, count_serving_by_backend, group_by_backend, is_serving
 from console.cluster.analysis.write_concern import (
     count_write_majority,
     explain_unmet_concern,
@@ -29,7 +29,7 @@ class Quorum(Immutable, kw_only=True):
     """Members that can acknowledge a majority write now."""
     write_majority: int
     """Members that must acknowledge a majority write."""
-    electable: int
+    electable_count: int = field(name="electable")
     """Members that may be Primary, have caught up, and can ask for enough votes."""
     tolerated_losses: int = field(name="members")
     """Members that may still be lost before writes stop."""
@@ -56,7 +56,9 @@ class Quorum(Immutable, kw_only=True):
     @property
     def is_majority_met(self) -> bool:
         """A Primary can be elected, and a majority write can be acknowledged."""
-        return self.votes_up >= self.majority and self.data_voters_up >= self.write_majority and self.electable > 0
+        return (
+            self.votes_up >= self.majority and self.data_voters_up >= self.write_majority and self.electable_count > 0
+        )
 
 
 class Redundancy(Quorum, kw_only=True, tag="Standing"):
@@ -64,14 +66,14 @@ class Redundancy(Quorum, kw_only=True, tag="Standing"):
 
     servers_up: int = field(name="serving")
     """Serving application servers, in the backend that has fewest."""
-    capacity: float
+    capacity_ratio: float = field(name="capacity")
     """Share of the configured weight that serves, in the backend that has least; 1.0 is all of it."""
     peak_load: PeakLoad = field(name="burden")
-    app_servers: int
+    regular_server_count: int = field(name="app_servers")
     """Regular application servers in that backend, serving or not."""
-    backend: str = ""
+    weakest_backend: str = field(default="", name="backend")
     """Its name, where the backends have different servers."""
-    backups: int = 0
+    backup_server_count: int = field(default=0, name="backups")
     """Backups that could take over when no regular server is usable."""
     are_servers_known: bool = field(name="servers_known", default=True)
     """False if no load balancer could be read."""
@@ -89,17 +91,17 @@ def measure_fault_tolerance(snapshot: Snapshot) -> FaultTolerance:
 
 def measure_redundancy(snapshot: Snapshot) -> Redundancy:
     """The numbers of a snapshot; what is unknown does not count."""
-    pools, counts = group_by_backend(snapshot), count_by_backend(snapshot)
+    pools, counts = group_by_backend(snapshot), count_serving_by_backend(snapshot)
     scarcest = min(pools, key=lambda key: counts[key], default=("", ""))
     servers = {key: {server.name for server, entry in pool if not entry.backup} for key, pool in pools.items()}
     return Redundancy(
         **asdict(measure_quorum(snapshot.replica_set)),
         servers_up=count_serving_servers(snapshot),
-        capacity=min(map(_compute_capacity, pools.values()), default=0.0),
+        capacity_ratio=min(map(_compute_capacity, pools.values()), default=0.0),
         peak_load=estimate_peak_load(snapshot),
-        app_servers=len(servers.get(scarcest) or [s for s in snapshot.app_servers if not _is_backup(s)]),
-        backend="" if all(names == servers[scarcest] for names in servers.values()) else scarcest[1],
-        backups=sum(_is_backup(server) and server.serving for server in snapshot.app_servers),
+        regular_server_count=len(servers.get(scarcest) or [s for s in snapshot.app_servers if not _is_backup(s)]),
+        weakest_backend="" if all(names == servers[scarcest] for names in servers.values()) else scarcest[1],
+        backup_server_count=sum(_is_backup(server) and server.is_serving for server in snapshot.app_servers),
         are_servers_known=bool(pools) or all(balancer.health is Health.DOWN for balancer in snapshot.balancers),
     )
 
@@ -119,7 +121,9 @@ def count_serving_servers(snapshot: Snapshot, without: str = "") -> int:
     lost = {balancer.name for balancer in snapshot.balancers if without and balancer.domain == without}
     if without:  # a load balancer that takes no clients cannot replace a lost one
         lost |= {balancer.name for balancer in snapshot.balancers if not balancer.can_take_over}
-    left = (count for (balancer, _), count in count_by_backend(snapshot, without).items() if balancer not in lost)
+    left = (
+        count for (balancer, _), count in count_serving_by_backend(snapshot, without).items() if balancer not in lost
+    )
     return min(left, default=0)
 
 
@@ -137,11 +141,11 @@ def _count_quorum(replica_set: ReplicaSet) -> Quorum:
         majority=replica_set.majority,
         data_voters_up=data_voters_up,
         write_majority=write_majority,
-        electable=electable,
-        tolerated_losses=max(0, min(spare, margin.spare_members) if margin else spare) if has_primary else 0,
+        electable_count=electable,
+        tolerated_losses=max(0, min(spare, margin.tolerated_losses) if margin else spare) if has_primary else 0,
         has_primary=has_primary,
-        are_votes_known=votes_up >= replica_set.majority > 0 or (replica_set.known and not unread),
-        write_concern_margin=margin.spare_members if margin else None,
+        are_votes_known=votes_up >= replica_set.majority > 0 or (replica_set.is_known and not unread),
+        write_concern_margin=margin.tolerated_losses if margin else None,
         write_concern_description=margin.description if margin else "",
         can_acknowledge_writes=_is_acknowledged(replica_set),
     )
@@ -149,10 +153,10 @@ def _count_quorum(replica_set: ReplicaSet) -> Quorum:
 
 def _is_acknowledged(replica_set: ReplicaSet) -> bool | None:
     primary = replica_set.primary
-    if primary is None or not replica_set.known:
+    if primary is None or not replica_set.is_known:
         return None
     margin = measure_write_concern_margin(replica_set, list_write_receivers(replica_set, primary))
-    if margin and margin.spare_members >= 0:
+    if margin and margin.tolerated_losses >= 0:
         return True
     return False if explain_unmet_concern(replica_set) else None
 

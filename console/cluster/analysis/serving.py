@@ -25,7 +25,7 @@ def list_standby_backups(snapshot: Snapshot, key: BackendKey, entries: Iterable[
     """The backups that get the clients of a backend when no regular server is usable: the first one, or all of them."""
     usable = [entry for entry in entries if entry[1].backup and entry[1].serving and entry[0].health is not Health.DOWN]
     usable.sort(key=lambda entry: entry[1].position)
-    backend = snapshot.backend(*key)
+    backend = snapshot.find_backend(*key)
     return usable if backend and backend.all_backups else usable[:1]
 
 
@@ -34,7 +34,7 @@ def group_by_backend(snapshot: Snapshot) -> Mapping[BackendKey, list[ServerEntry
     return _group_by_backend(snapshot.app_servers)
 
 
-def count_by_backend(snapshot: Snapshot, without: str = "") -> Mapping[BackendKey, int]:
+def count_serving_by_backend(snapshot: Snapshot, without: str = "") -> Mapping[BackendKey, int]:
     """How many servers serve in each known backend, except those in the failure domain `without`."""
     counts = _count_by_backend(snapshot.app_servers)
     if not without:

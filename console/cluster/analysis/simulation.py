@@ -45,15 +45,15 @@ def simulate_server_removed(snapshot: Snapshot, name: str) -> Snapshot:
 
 def simulate_member_down(snapshot: Snapshot, name: str) -> Snapshot:
     """That member is down, and the others have held an election."""
-    lost = snapshot.member(name)
+    lost = snapshot.find_member(name)
     remaining = simulate_member_absence(snapshot.replica_set, {lost.name} if lost else set())
     return _update_tolerance(replace(snapshot, replica_set=remaining))
 
 
 def simulate_node_started(snapshot: Snapshot, name: str) -> Snapshot:
     """The service of that node runs: a server is healthy, a member has caught up, a load balancer answers."""
-    member = snapshot.member(name)
-    nodes = (replace(n, service=ServiceState.RUNNING) if n.name == name else n for n in snapshot.nodes)
+    member = snapshot.find_member(name)
+    nodes = (replace(n, service_state=ServiceState.RUNNING) if n.name == name else n for n in snapshot.nodes)
     balancers = (replace(b, health=Health.UP, reason="") if b.name == name else b for b in snapshot.balancers)
     servers = (_with_balancer_up(_make_healthy(s) if s.name == name else s, name) for s in snapshot.app_servers)
     members = (_make_caught_up(m, snapshot.replica_set) if m is member else m for m in snapshot.replica_set.members)
@@ -64,9 +64,9 @@ def simulate_node_started(snapshot: Snapshot, name: str) -> Snapshot:
 
 def simulate_node_stopped(snapshot: Snapshot, name: str) -> Snapshot:
     """The service of that node is stopped, and the other members have held an election."""
-    nodes = (replace(n, service=ServiceState.STOPPED) if n.name == name else n for n in snapshot.nodes)
+    nodes = (replace(n, service_state=ServiceState.STOPPED) if n.name == name else n for n in snapshot.nodes)
     servers = (replace(s, health=Health.DOWN) if s.name == name else s for s in snapshot.app_servers)
-    if snapshot.balancer(name):
+    if snapshot.find_balancer(name):
         balancers = tuple(replace(b, health=Health.DOWN) if b.name == name else b for b in snapshot.balancers)
         snapshot, servers = replace(snapshot, balancers=balancers), (_with_balancer_down(s, name) for s in servers)
     return simulate_member_down(replace(snapshot, nodes=tuple(nodes), app_servers=tuple(servers)), name)
@@ -80,7 +80,7 @@ def simulate_member_absence(replica_set: ReplicaSet, names: Set[str]) -> Replica
 
 def simulate_member_removed(snapshot: Snapshot, name: str) -> Snapshot:
     """That member is removed from the configuration, so votes and majority are counted without it."""
-    removed = snapshot.member(name)
+    removed = snapshot.find_member(name)
     remaining = (member for member in snapshot.replica_set.members if member is not removed)
     return _with_members(snapshot, remaining) if removed else snapshot
 
@@ -104,7 +104,7 @@ def simulate_member_added(snapshot: Snapshot, name: str, votes: int = 1) -> Snap
 
 def simulate_priority(snapshot: Snapshot, name: str, priority: float) -> Snapshot:
     """That member has this priority; a frozen one has 0."""
-    changed = snapshot.member(name)
+    changed = snapshot.find_member(name)
     members = (replace(m, priority=priority) if m is changed else m for m in snapshot.replica_set.members)
     return _with_members(snapshot, members)
 
@@ -170,7 +170,7 @@ def _make_down(member: Member) -> Member:
 
 
 def _update_tolerance(snapshot: Snapshot) -> Snapshot:
-    return replace(snapshot, tolerance=measure_fault_tolerance(snapshot), findings=())
+    return replace(snapshot, fault_tolerance=measure_fault_tolerance(snapshot), findings=())
 
 
 def simulate_new_primary(replica_set: ReplicaSet, address: str) -> ReplicaSet:

@@ -2,7 +2,7 @@
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health, Snapshot
-from console.cluster.snapshot.failover import Failover
+from console.cluster.snapshot.failover import FailoverStatus
 
 MAX_HANDOVER_DURATION_S = 1.0
 """During an orderly move, an address has no holder or two for less than this time."""
@@ -12,14 +12,14 @@ class VirtualAddress(Immutable):
     """One address, with all hosts that share it according to the cluster file."""
 
     address: str
-    hosts: tuple[Failover, ...]
+    hosts: tuple[FailoverStatus, ...]
 
     @property
     def holders(self) -> list[str]:
         return [host.node for host in self.hosts if self.address in host.held_addresses]
 
     @property
-    def is_settled(self) -> bool:
+    def are_readings_consistent(self) -> bool:
         """The hosts were read after the last change on any of them, so their states existed at the same time."""
         known = [host for host in self.hosts if host.is_known]
         oldest_s = max((host.age_s or 0.0 for host in known), default=0.0)
@@ -28,13 +28,13 @@ class VirtualAddress(Immutable):
             for host in known
         )
 
-    def list_candidates(self, without: str) -> list[Failover]:
+    def list_candidates(self, without: str) -> list[FailoverStatus]:
         """The other hosts that hold it or would take it."""
         return [host for host in self.hosts if host.node != without and host.can_hold_address(self.address)]
 
 
-def find_failover(snapshot: Snapshot, name: str) -> Failover | None:
-    balancer = snapshot.balancer(name)
+def find_failover(snapshot: Snapshot, name: str) -> FailoverStatus | None:
+    balancer = snapshot.find_balancer(name)
     return balancer.failover if balancer else None
 
 
@@ -51,7 +51,7 @@ def list_lost_addresses(snapshot: Snapshot) -> list[VirtualAddress]:
     """Those that no host has; not one that is probably a mistake in the cluster file, or on a host that is not read."""
 
     def is_lost(shared: VirtualAddress) -> bool:
-        if shared.holders or not shared.is_settled or not all(host.is_known for host in shared.hosts):
+        if shared.holders or not shared.are_readings_consistent or not all(host.is_known for host in shared.hosts):
             return False
         if any(host.routers and host.is_running and not host.find_router(shared.address) for host in shared.hosts):
             return False
@@ -60,7 +60,7 @@ def list_lost_addresses(snapshot: Snapshot) -> list[VirtualAddress]:
     return [shared for shared in list_virtual_addresses(snapshot) if is_lost(shared)]
 
 
-def list_dead_holders(snapshot: Snapshot) -> list[Failover]:
+def list_holders_with_balancer_down(snapshot: Snapshot) -> list[FailoverStatus]:
     """The holders whose load balancer is down. A planned stop can be seen earlier than the move before it."""
     activity = snapshot.lease.activity if snapshot.lease else None
     planned = activity.target if activity and activity.effect.stops_service else ""

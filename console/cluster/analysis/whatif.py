@@ -13,10 +13,10 @@ from console.cluster.analysis.reachability import describe_broken_links
 from console.cluster.analysis.redundancy import Redundancy, count_serving_servers, measure_quorum, measure_redundancy
 from console.cluster.analysis.serving import group_by_backend, is_serving
 from console.cluster.analysis.simulation import simulate_member_absence, simulate_server_in_maint
-from console.cluster.base.duration import format_duration, format_time_span
+from console.cluster.base.duration import format_duration, format_rounded_duration
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import AppServer, Balancer, Member, ReplicaSet, Snapshot
-from console.cluster.text import choose_is_or_are, inflect, join_names, pluralize
+from console.cluster.text import format_count_with_verb, inflect, join_names, pluralize
 
 MIN_PEAK_WINDOW_S = 60.0
 """A peak seen over less time than this is marked with `only`."""
@@ -96,7 +96,7 @@ def _find_others_window_s(snapshot: Snapshot, name: str) -> float | None:
 
 def _format_window(seconds: float) -> str:
     """Exact enough that two similar times look different."""
-    return format_duration(round(seconds)) if seconds < 3600 else format_time_span(seconds)
+    return format_duration(round(seconds)) if seconds < 3600 else format_rounded_duration(seconds)
 
 
 def _list_changed_tiers(before: Snapshot, after: Snapshot) -> tuple[str, ...]:
@@ -124,7 +124,7 @@ def _find_heaviest_server(snapshot: Snapshot) -> str:
 
 def _rank_by_quorum(replica_set: ReplicaSet) -> tuple[bool, int, int]:
     quorum = measure_quorum(replica_set)
-    return (quorum.can_write, quorum.tolerated_losses, quorum.electable)
+    return (quorum.can_write, quorum.tolerated_losses, quorum.electable_count)
 
 
 def _grade(after: Redundancy, further: Redundancy, tiers: tuple[str, ...], *, exposed: bool) -> SafetyGrade:
@@ -160,27 +160,39 @@ def _survives_domain_loss(snapshot: Snapshot, tier: str, domain: str) -> bool:
 
 
 def _describe_servers(after: Redundancy) -> str:
-    backups = "" if not after.backups else "a backup" if after.backups == 1 else f"{after.backups} backups"
-    where = f" in {after.backend}" if after.backend else ""
+    backups = (
+        ""
+        if not after.backup_server_count
+        else "a backup"
+        if after.backup_server_count == 1
+        else f"{after.backup_server_count} backups"
+    )
+    where = f" in {after.weakest_backend}" if after.weakest_backend else ""
     if not after.servers_up:
         left = f"only {backups} would be left" if backups else "service stops"
-        none = inflect(after.app_servers, "no application server", f"none of {after.app_servers} application servers")
+        none = inflect(
+            after.regular_server_count,
+            "no application server",
+            f"none of {after.regular_server_count} application servers",
+        )
         return f"{none} stays in service{where}: {left}"
-    left = f"{after.servers_up} of {after.app_servers} application servers" + (f" and {backups}" if backups else "")
-    verb = inflect(after.servers_up + after.backups, "stays", "stay")
+    left = f"{after.servers_up} of {after.regular_server_count} application servers" + (
+        f" and {backups}" if backups else ""
+    )
+    verb = inflect(after.servers_up + after.backup_server_count, "stays", "stay")
     return f"{left} {verb} in service{where}; {_describe_tolerance(after.servers_up - 1)}"
 
 
 def _describe_members(after: Redundancy) -> str:
-    votes, needed = pluralize(after.votes_up, "vote"), f"{choose_is_or_are(after.majority)} needed"
+    votes, needed = pluralize(after.votes_up, "vote"), f"{format_count_with_verb(after.majority)} needed"
     if after.votes_up < after.majority:
         return f"{votes} would be up and {needed}: writes stop"
-    if not after.electable:
+    if not after.electable_count:
         return "no member can become Primary: writes stop"
     if after.data_voters_up < after.write_majority:
         return (
             f"{pluralize(after.data_voters_up, 'member')} could acknowledge a majority write and "
-            f"{choose_is_or_are(after.write_majority)} needed: majority writes wait"
+            f"{format_count_with_verb(after.write_majority)} needed: majority writes wait"
         )
     if not after.is_write_concern_met:
         return f"{after.write_concern_description}: writes wait"
@@ -193,9 +205,9 @@ def _describe_peak(after: Snapshot, then: PeakLoad, further: PeakLoad) -> Iterat
     if not then.server:
         return
     if then.requests_per_s is None:
-        yield f"the peak is unknown: the load balancers were watched for {format_time_span(load.window_s)} only"
+        yield f"the peak is unknown: the load balancers were watched for {format_rounded_duration(load.window_s)} only"
         return
-    window = format_time_span(load.window_s) + (" only" if load.window_s < MIN_PEAK_WINDOW_S else "")
+    window = format_rounded_duration(load.window_s) + (" only" if load.window_s < MIN_PEAK_WINDOW_S else "")
     more = "" if further.requests_per_s is None else f", {further.requests_per_s:.0f} after one more loss"
     seen = (
         f"; highest load seen on one server: {load.max_server_requests_per_s:.0f}"
@@ -227,7 +239,7 @@ def _describe_oplog(name: str, check: Criterion, absence_s: float) -> str:
     verb = "covers" if check.ok else "is too short: it covers"
     return (
         f"the oplog {verb} {check.value} (expected: {check.limit}); "
-        f"{name} will be down for {format_time_span(absence_s)}"
+        f"{name} will be down for {format_rounded_duration(absence_s)}"
     )
 
 

@@ -9,12 +9,12 @@ from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace
 
-from console.cluster.analysis.absence import is_lost
+from console.cluster.analysis.absence import is_unreachable_by_all
 from console.cluster.analysis.reachability import list_write_receivers
 from console.cluster.base.immutable import Immutable
 from console.cluster.configuration import MemberConfigs
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet
-from console.cluster.text import choose_is_or_are, join_names, parse_digits, pluralize
+from console.cluster.text import format_count_with_verb, join_names, parse_digits, pluralize
 from console.cluster.views import MemberConfig
 
 SET_WRITE_CONCERN_COMMAND = 'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}})'
@@ -30,7 +30,7 @@ IMPLICIT_DEFAULT_MIN_VERSION = 5
 class WriteConcernMargin(Immutable, kw_only=True):
     """How far some members exceed the default write concern."""
 
-    spare_members: int
+    tolerated_losses: int
     """Members that may be lost in the worst case; negative if it is not met."""
     description: str
 
@@ -40,7 +40,7 @@ def measure_write_concern_margin(replica_set: ReplicaSet, copies: Sequence[Membe
     concern = replica_set.write_concern
     if concern and concern.mode:
         margins = (_measure_tag(str(concern.w), tag, needed, copies) for tag, needed in concern.mode)
-        return min(margins, key=lambda margin: margin.spare_members)
+        return min(margins, key=lambda margin: margin.tolerated_losses)
     w = concern.w if concern else 1 if _defaults_to_one(replica_set.members) else "majority"
     if w == "majority":
         available, needed = sum(member.voting for member in copies), count_write_majority(replica_set)
@@ -49,7 +49,7 @@ def measure_write_concern_margin(replica_set: ReplicaSet, copies: Sequence[Membe
     else:
         available, needed = len(copies), max(1, int(w))
     return WriteConcernMargin(
-        spare_members=available - needed, description=_describe(w, pluralize(needed, "member"), available)
+        tolerated_losses=available - needed, description=_describe(w, pluralize(needed, "member"), available)
     )
 
 
@@ -71,14 +71,14 @@ def describe_blocking_locks(replica_set: ReplicaSet) -> str:
 def explain_unmet_concern(replica_set: ReplicaSet) -> str:
     """Why the Primary cannot get writes acknowledged, even if every unread member works; empty if it may."""
     primary = replica_set.primary
-    if primary is None or not replica_set.known:
+    if primary is None or not replica_set.is_known:
         return ""
     if primary.backup_lock:
         return f"{primary.name} is locked for a backup"
     best_case = replace(replica_set, members=tuple(map(_assume_working, replica_set.members)))
     copies = list_write_receivers(best_case, primary)
     margin = measure_write_concern_margin(best_case, copies)
-    if margin is None or margin.spare_members >= 0:
+    if margin is None or margin.tolerated_losses >= 0:
         return ""
     missing = [m for m in best_case.members if m.configured and m.data_bearing and m not in copies]
     causes = ", ".join(f"{member.name} is {_describe_obstacle(member)}" for member in missing)
@@ -122,17 +122,19 @@ def _measure_tag(mode: str, tag: str, needed: int, copies: Sequence[Member]) -> 
     sizes = sorted(Counter(value for member in copies for name, value in member.tags if name == tag).values())
     fatal_losses = sum(sizes[: max(0, len(sizes) - needed + 1)])
     requirement = f"{pluralize(needed, 'value')} of the tag {tag}"
-    return WriteConcernMargin(spare_members=fatal_losses - 1, description=_describe(mode, requirement, len(sizes)))
+    return WriteConcernMargin(tolerated_losses=fatal_losses - 1, description=_describe(mode, requirement, len(sizes)))
 
 
 def _describe(w: int | str, requirement: str, available: int) -> str:
-    return f"the default write concern (w: {w}) needs {requirement}, and {choose_is_or_are(available)} available"
+    return f"the default write concern (w: {w}) needs {requirement}, and {format_count_with_verb(available)} available"
 
 
 def _assume_working(member: Member) -> Member:
     """A member whose state this console cannot read, as a secondary; unless it is known to be down."""
     unread = (
-        member.state is MemberState.UNKNOWN if member.health is Health.UP else member.may_vote and not is_lost(member)
+        member.state is MemberState.UNKNOWN
+        if member.health is Health.UP
+        else member.may_vote and not is_unreachable_by_all(member)
     )
     return replace(member, health=Health.UP, state=MemberState.SECONDARY) if unread else member
 

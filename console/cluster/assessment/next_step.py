@@ -21,8 +21,8 @@ def suggest_next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
 
 
 def _choose_step(finding: Finding, snapshot: Snapshot) -> NextStep:
-    if finding.fix:
-        action, _, target = finding.fix.partition(" ")
+    if finding.fix_action:
+        action, _, target = finding.fix_action.partition(" ")
         # A server that was stopped cannot be made ready before it is started.
         start_step = suggest_starting_any_node(snapshot, (target,)) if action == "ready" else None
         return start_step or suggest_action(action, target)

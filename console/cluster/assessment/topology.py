@@ -65,7 +65,7 @@ def sort_by_domain(parts: tuple[ClusterComponentT, ...]) -> list[ClusterComponen
     return sorted(parts, key=lambda part: (not part.domain, part.domain))
 
 
-def count_balancer_servers(snapshot: Snapshot, balancer: Balancer) -> tuple[int, int]:
+def count_serving_and_total_servers(snapshot: Snapshot, balancer: Balancer) -> tuple[int, int]:
     """(healthy application servers that it sends traffic to, all application servers in its pools)."""
     servers = [(s, [p for p in s.entries if p.balancer == balancer.name]) for s in snapshot.app_servers]
     serving = sum(any(is_serving(server, entry) for entry in entries) for server, entries in servers)
@@ -149,7 +149,7 @@ def _describe_votes(snapshot: Snapshot, after: Quorum) -> str:
         return f"{members} can acknowledge a majority write, {after.write_majority} needed"
     if after.is_majority_met and not after.is_write_concern_met:
         return after.write_concern_description
-    if after.votes_up >= after.majority and not after.electable:
+    if after.votes_up >= after.majority and not after.electable_count:
         return "no member can become Primary"
     return f"{after.votes_up} of {snapshot.replica_set.votes} votes, {after.majority} needed"
 

@@ -44,7 +44,7 @@ class Verdict(Immutable):
 
     condition: Condition
     message: str
-    is_noteworthy: bool = True
+    has_informative_message: bool = True
     """False if the reason only says that all nodes are up."""
 
 
@@ -64,7 +64,7 @@ def assess_cluster(snapshot: Snapshot) -> Verdict:
         return Verdict(Condition.UNKNOWN, message)
     if not worst and (tier := _find_unread_tier(snapshot)):
         return Verdict(Condition.READING, f"reading {tier} for the first time")
-    if servers and not any(server.serving for server in servers):
+    if servers and not any(server.is_serving for server in servers):
         return Verdict(_judge_without_servers(snapshot), message)
     if replica_set.members and replica_set.has_primary is None:
         return Verdict(Condition.UNKNOWN, message or "the replica set has not been read yet")
@@ -87,13 +87,13 @@ def _find_outage(snapshot: Snapshot, worst: Finding | None) -> Condition | None:
 def _find_unread_tier(snapshot: Snapshot) -> str:
     """A tier whose first read must end before anything can be said; empty if there is none."""
     servers, replica_set = snapshot.app_servers, snapshot.replica_set
-    if servers and not any(server.serving for server in servers):
+    if servers and not any(server.is_serving for server in servers):
         if any(balancer.age_s is None for balancer in snapshot.balancers):
             return "the load balancers"
         # Servers without a health check are never read, so this applies only until the first sample of the load.
         if any(map(is_not_read_yet, servers)) and not snapshot.load.window_s:
             return "the application servers"
-    return "" if replica_set.known or replica_set.has_primary else "the replica set"
+    return "" if replica_set.is_known or replica_set.has_primary else "the replica set"
 
 
 def _judge_without_servers(snapshot: Snapshot) -> Condition:
@@ -111,8 +111,8 @@ def _judge_without_findings(snapshot: Snapshot) -> Verdict:
     ready = [server for server in servers if server not in out]
     needed: list[Balancer | Member | AppServer] = [*snapshot.balancers, *replica_set.members, *ready]
     unread = [part for part in needed if part.age_s is None and part.health is Health.UNKNOWN]
-    if unread or not replica_set.known:
-        subject = "the replica set" if not replica_set.known else pluralize(len(unread), "node")
+    if unread or not replica_set.is_known:
+        subject = "the replica set" if not replica_set.is_known else pluralize(len(unread), "node")
         return Verdict(Condition.READING, f"reading {subject} for the first time")
     if missing := next((part for part in needed if part.health is not Health.UP), None):
         return Verdict(Condition.DEGRADED, f"{missing.name} is {missing.health}")
@@ -121,4 +121,4 @@ def _judge_without_findings(snapshot: Snapshot) -> Verdict:
         message = f"{len(out)} of {pluralize(len(servers), 'application server')} taken out of service"
     warnings = sum(finding.severity is not Severity.INFO for finding in snapshot.findings)
     message = f"{message}, {pluralize(warnings, 'warning')}" if warnings else message
-    return Verdict(Condition.HEALTHY, message, is_noteworthy=bool(out or warnings))
+    return Verdict(Condition.HEALTHY, message, has_informative_message=bool(out or warnings))

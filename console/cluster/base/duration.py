@@ -38,7 +38,7 @@ class Duration(float):
         return super().__new__(cls, sum(amount * (unit or 0) for amount, unit in parts))
 
 
-def format_time_span(seconds: float) -> str:
+def format_rounded_duration(seconds: float) -> str:
     """A duration, rounded to one unit: `42 s`, `5 min`, `3 h`, `12 d`."""
     for unit, unit_s in (("d", 86400), ("h", 3600), ("min", 60)):
         if seconds >= 2 * unit_s:

@@ -4,7 +4,7 @@ from typing import Protocol
 
 from console.cluster.base.reason import Reason, ReasonCode, classify
 
-MAX_AGE_S = 5.0
+MAX_OBSERVATION_AGE_S = 5.0
 """An observation older than this does not allow a change."""
 
 NOT_READ_YET_REASON = Reason("not read yet", ReasonCode.NOT_READ)
@@ -31,7 +31,7 @@ def get_reason(part: HasReason) -> str:
 
 def is_fresh(age_s: float | None) -> bool:
     """Seen recently enough for a change to rely on it."""
-    return age_s is not None and age_s <= MAX_AGE_S
+    return age_s is not None and age_s <= MAX_OBSERVATION_AGE_S
 
 
 def describe_age(age_s: float | None) -> str:

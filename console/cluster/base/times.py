@@ -3,7 +3,7 @@
 from datetime import UTC, datetime
 from typing import Literal
 
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 
 TimePrecision = Literal["minutes", "seconds", "milliseconds"]
 
@@ -28,4 +28,4 @@ def format_time(
 
 def format_time_with_age(at: datetime, now: datetime) -> str:
     """`03:00:00 UTC, 5 min ago`; `now` is the time of a snapshot, which may be a little older than `at`."""
-    return f"{format_time(at, now=now)}, {format_time_span(max(0.0, (now - at).total_seconds()))} ago"
+    return f"{format_time(at, now=now)}, {format_rounded_duration(max(0.0, (now - at).total_seconds()))} ago"

@@ -2,16 +2,16 @@
 
 from collections.abc import Iterator
 
-from console.cluster.diagnoses.finding import FindingRank, diagnosis, info, warning
+from console.cluster.diagnoses.finding import FindingRank, make_info, make_warning, register_diagnosis
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.text import join_names
 
 DOCS_SECTION_TITLE = "Replica set"
 
 
-@diagnosis(
+@register_diagnosis(
     "no-access-control",
-    warning=FindingRank.RISK + 80,
+    warning=FindingRank.FUTURE_RISK + 80,
     step="create users, then require a login",
     advice="create users, then restart each member with `security.keyFile` and `security.transitionToAuth`, and "
     "again without `security.transitionToAuth`",
@@ -19,17 +19,17 @@ DOCS_SECTION_TITLE = "Replica set"
 def detect_no_access_control(snapshot: Snapshot) -> Iterator[Finding]:
     """Anyone who can connect can read and change all data."""
     replica_set = snapshot.replica_set
-    if replica_set.access_control is False:
+    if replica_set.has_access_control is False:
         name = replica_set.title
         message = (
             f"{name} has no access control: anyone who can connect to a member can read and change all data. "
             "Create the users that administrators and applications need. Then restart each member with "
             "`security.keyFile` and `security.transitionToAuth`, and again without `security.transitionToAuth`."
         )
-        yield warning(name, message)
+        yield make_warning(name, message)
 
 
-@diagnosis(
+@register_diagnosis(
     "not-measured",
     info=FindingRank.NOTICE + 110,
     step="grant the missing privilege",
@@ -46,4 +46,4 @@ def detect_missing_privileges(snapshot: Snapshot) -> Iterator[Finding]:
     if (probe := replica_set.facts.write_probe) and probe.refusal_reason:
         messages.append(f"The write probe cannot run: {probe.refusal_reason}.")
     if messages:
-        yield info(replica_set.title, " ".join(messages))
+        yield make_info(replica_set.title, " ".join(messages))

@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 
 from console.cluster.base.times import format_time
-from console.cluster.diagnoses.finding import FindingRank, critical, diagnosis, warning
-from console.cluster.service.requests import is_probe_blocked, list_failing_addresses, list_failing_probes
+from console.cluster.diagnoses.finding import FindingRank, make_critical, make_warning, register_diagnosis
+from console.cluster.service.requests import is_probe_blocked, list_failing_client_probes, list_failing_probes
 from console.cluster.snapshot import Finding, ProbeFailure, Snapshot, SuccessState
 from console.cluster.snapshot.service import CERT_WARNING_PERIOD
 
@@ -12,7 +12,7 @@ DOCS_SECTION_TITLE = "Requests"
 RENEW_CERTIFICATE_HINT = "renew the certificate, and reload the load balancers"
 
 
-@diagnosis(
+@register_diagnosis(
     "address-failing",
     critical=FindingRank.OUTAGE + 68,
     warning=FindingRank.REDUNDANCY + 105,
@@ -23,12 +23,12 @@ def detect_failing_address(snapshot: Snapshot) -> Iterator[Finding]:
     """A probe fails. A warning for the address of one load balancer while that of the site works."""
     for probe in list_failing_probes(snapshot):
         if probe.failure is not ProbeFailure.EXPIRED:
-            report = critical if probe in list_failing_addresses(snapshot) else warning
+            report = make_critical if probe in list_failing_client_probes(snapshot) else make_warning
             requests = "Requests" if probe.result is SuccessState.NO else "Some requests"
             yield report(probe.name, f"{requests} to {probe.name} fail: {probe.reason}.")
 
 
-@diagnosis(
+@register_diagnosis(
     "probe-blocked",
     warning=FindingRank.CONSOLE + 5,
     step="check the network from here to {subject}",
@@ -39,10 +39,10 @@ def detect_blocked_probe(snapshot: Snapshot) -> Iterator[Finding]:
     for probe in snapshot.probes:
         if is_probe_blocked(probe, snapshot):
             message = f"This console cannot reach {probe.name} ({probe.reason}), but the load balancers serve clients."
-            yield warning(probe.name, message)
+            yield make_warning(probe.name, message)
 
 
-@diagnosis(
+@register_diagnosis(
     "frontend-certificate-expired",
     critical=FindingRank.OUTAGE + 46,
     warning=FindingRank.REDUNDANCY + 94,
@@ -52,13 +52,13 @@ def detect_expired_frontend_certificate(snapshot: Snapshot) -> Iterator[Finding]
     """The certificate at the address of a probe has expired. The severity is as for `address-failing`."""
     for probe in snapshot.probes:
         if probe.failure is ProbeFailure.EXPIRED:
-            report = critical if probe in list_failing_addresses(snapshot) else warning
+            report = make_critical if probe in list_failing_client_probes(snapshot) else make_warning
             yield report(probe.name, f"The certificate of {probe.name} has expired: clients refuse to connect.")
 
 
-@diagnosis("frontend-certificate-expiring", warning=FindingRank.RISK + 4, step=RENEW_CERTIFICATE_HINT)
+@register_diagnosis("frontend-certificate-expiring", warning=FindingRank.FUTURE_RISK + 4, step=RENEW_CERTIFICATE_HINT)
 def detect_expiring_frontend_certificate(snapshot: Snapshot) -> Iterator[Finding]:
     """The certificate at the address of a probe expires within 14 days."""
     for probe in snapshot.probes:
         if (end := probe.certificate_expires_at) and end - snapshot.at < CERT_WARNING_PERIOD:
-            yield warning(probe.name, f"The certificate of {probe.name} expires on {format_time(end, 'minutes')}.")
+            yield make_warning(probe.name, f"The certificate of {probe.name} expires on {format_time(end, 'minutes')}.")

@@ -5,13 +5,20 @@ from collections.abc import Iterator, Sequence
 from console.cluster.analysis.serving import (
     BackendKey,
     ServerEntry,
-    count_by_backend,
+    count_serving_by_backend,
     group_by_backend,
     is_serving,
     list_standby_backups,
 )
 from console.cluster.base.freshness import get_reason, is_not_read_yet
-from console.cluster.diagnoses.finding import DiagnosisScope, FindingRank, critical, diagnosis, info, warning
+from console.cluster.diagnoses.finding import (
+    DiagnosisScope,
+    FindingRank,
+    make_critical,
+    make_info,
+    make_warning,
+    register_diagnosis,
+)
 from console.cluster.diagnoses.pools import join_backend_names
 from console.cluster.diagnoses.steps import suggest_health_path_fix, suggest_restoring_server, suggest_start
 from console.cluster.service.visibility import is_unresponsive
@@ -21,7 +28,7 @@ from console.cluster.text import format_grouped_by_value, inflect, join_names, p
 DOCS_SECTION_TITLE = "Application servers and pools"
 
 
-@diagnosis(
+@register_diagnosis(
     "server-down",
     warning=FindingRank.REDUNDANCY + 110,
     info=FindingRank.NOTICE + 20,
@@ -36,10 +43,10 @@ def detect_server_down(snapshot: Snapshot) -> Iterator[Finding]:
         if _is_down(server):
             planned = bool(server.entries) and all(entry.admin is Admin.MAINT for entry in server.entries)
             text = f"{server.name} fails its own health check{' in maintenance' * planned}: {get_reason(server)}."
-            yield (info if planned else warning)(server.name, text)
+            yield (make_info if planned else make_warning)(server.name, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "server-unknown",
     warning=FindingRank.REDUNDANCY + 120,
     step="check the network to {subject}",
@@ -52,10 +59,10 @@ def detect_server_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """Its own health check gives no answer."""
     for server in snapshot.app_servers:
         if server.health is Health.UNKNOWN and not is_not_read_yet(server) and not _is_down(server):
-            yield warning(server.name, f"The health of {server.name} is unknown: {get_reason(server)}.")
+            yield make_warning(server.name, f"The health of {server.name} is unknown: {get_reason(server)}.")
 
 
-@diagnosis(
+@register_diagnosis(
     "all-servers-unknown",
     critical=FindingRank.OUTAGE + 69,
     step="check the network to the application servers",
@@ -65,10 +72,10 @@ def detect_all_servers_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """No application server answers the health check of this console."""
     servers = snapshot.app_servers
     if servers and all(map(is_unresponsive, servers)):
-        yield critical(snapshot.cluster, f"No application server can be read: {get_reason(servers[0])}.")
+        yield make_critical(snapshot.cluster, f"No application server can be read: {get_reason(servers[0])}.")
 
 
-@diagnosis(
+@register_diagnosis(
     "opinions-differ",
     warning=FindingRank.REDUNDANCY + 130,
     step="check the network from the load balancers to {subject}",
@@ -83,7 +90,7 @@ def detect_conflicting_checks(snapshot: Snapshot) -> Iterator[Finding]:
             state = str(differing[0].check).upper()
             own = "passes" if server.health is Health.UP else f"fails ({get_reason(server)})"
             text = f"{server.name} is {state} on {_join_balancers(differing)}, but its own health check {own}."
-            yield warning(server.name, text)
+            yield make_warning(server.name, text)
 
 
 def list_conflicting_pool_members(server: AppServer) -> list[PoolMember]:
@@ -93,9 +100,9 @@ def list_conflicting_pool_members(server: AppServer) -> list[PoolMember]:
     return [p for p in server.known_pool_entries if p.checked and p.admin is not Admin.MAINT and p.check is opposite]
 
 
-@diagnosis(
+@register_diagnosis(
     "pool-split",
-    warning=FindingRank.RISK + 50,
+    warning=FindingRank.FUTURE_RISK + 50,
     advice="repeat the last action: `drain`, `maint` or `ready`",
     scope=DiagnosisScope.SERVER,
 )
@@ -108,10 +115,10 @@ def detect_admin_state_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
                 states = format_grouped_by_value(admins)
                 text = f"The state of {server.name} in {backend} differs between load balancers: {states}."
                 taken_out = Admin.MAINT if Admin.MAINT in admins.values() else Admin.DRAIN
-                yield warning(server.name, text, f"{taken_out} {server.name}")
+                yield make_warning(server.name, text, f"{taken_out} {server.name}")
 
 
-@diagnosis(
+@register_diagnosis(
     "server-drained",
     info=FindingRank.WAITING + 20,
     advice="`ready SERVER` when the work is done",
@@ -127,10 +134,10 @@ def detect_drained_server(snapshot: Snapshot) -> Iterator[Finding]:
             text = f"{server.name} is out of service ({states}) on {_join_balancers(entries)}: {left} left."
             if hold := snapshot.find_hold(server.name):
                 text += f" Hold: {hold.describe(snapshot.at)}."
-            yield info(server.name, text, f"ready {server.name}")
+            yield make_info(server.name, text, f"ready {server.name}")
 
 
-@diagnosis(
+@register_diagnosis(
     "server-not-in-pool",
     warning=FindingRank.REDUNDANCY + 140,
     advice="`add-server SERVER`, or mark it `spare = true`",
@@ -144,7 +151,7 @@ def detect_server_not_in_pool(snapshot: Snapshot) -> Iterator[Finding]:
         missing = answering - {entry.balancer for entry in server.entries}
         if server.name in apps and missing:
             text = f"{server.name} is in no backend of {join_names(missing)}: it gets no traffic from there."
-            yield warning(server.name, text, f"add-server {server.name}")
+            yield make_warning(server.name, text, f"add-server {server.name}")
 
 
 def find_identified_servers(snapshot: Snapshot) -> set[str]:
@@ -152,7 +159,7 @@ def find_identified_servers(snapshot: Snapshot) -> set[str]:
     return {node.name for node in snapshot.nodes if "app" in node.roles and not node.identity_problem}
 
 
-@diagnosis(
+@register_diagnosis(
     "no-serving-server",
     critical=FindingRank.OUTAGE + 50,
     step="read the logs of its servers",
@@ -165,10 +172,10 @@ def detect_no_serving_server(snapshot: Snapshot) -> Iterator[Finding]:
         balancer, backend = key
         if not _may_be_served(entries) and not list_standby_backups(snapshot, key, entries):
             text = f"No server of {backend} on {balancer} is in service (0 of {len(entries)}): clients get errors."
-            yield critical(f"{balancer}/{backend}", text)
+            yield make_critical(f"{balancer}/{backend}", text)
 
 
-@diagnosis(
+@register_diagnosis(
     "only-backup-serving",
     critical=FindingRank.OUTAGE + 60,
     step="read the logs of its regular servers",
@@ -183,12 +190,14 @@ def detect_only_backup_serving(snapshot: Snapshot) -> Iterator[Finding]:
         if backups and not _may_be_served(entries):
             names, backup = join_names(server.name for server, _ in backups), inflect(len(backups), "backup", "backups")
             text = f"No regular server of {backend} on {balancer} is in service: clients are sent to {backup} {names}."
-            yield critical(f"{balancer}/{backend}", text)
+            yield make_critical(f"{balancer}/{backend}", text)
 
 
 def _find_backends_with(serving: int, snapshot: Snapshot) -> Iterator[tuple[BackendKey, Sequence[ServerEntry]]]:
     """The backends in which so many servers are known to serve."""
-    return ((key, group_by_backend(snapshot)[key]) for key, n in count_by_backend(snapshot).items() if n == serving)
+    return (
+        (key, group_by_backend(snapshot)[key]) for key, n in count_serving_by_backend(snapshot).items() if n == serving
+    )
 
 
 def _may_be_served(entries: Sequence[ServerEntry]) -> bool:
@@ -196,7 +205,7 @@ def _may_be_served(entries: Sequence[ServerEntry]) -> bool:
     return any(entry.serving and not entry.backup and server.health is not Health.DOWN for server, entry in entries)
 
 
-@diagnosis(
+@register_diagnosis(
     "last-serving-server",
     warning=FindingRank.REDUNDANCY + 170,
     step="repair another server before you change {subject}",
@@ -217,10 +226,10 @@ def detect_last_serving_server(snapshot: Snapshot) -> Iterator[Finding]:
         left = inflect(len(backups), f"backup {join_names(backups)} is", f"backups {join_names(backups)} are")
         loss = f"only {left} left" if backups else "service stops"
         text = f"{name} is the only server known to be in service in {join_names(backends)}: if it fails, {loss}."
-        yield warning(name, text)
+        yield make_warning(name, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "server-stopping",
     info=FindingRank.WAITING + 30,
     step="nothing, if {subject} is meant to stop",
@@ -233,10 +242,12 @@ def detect_stopping_server(snapshot: Snapshot) -> Iterator[Finding]:
         if stopping := [entry for entry in server.known_pool_entries if entry.stopping]:
             check = f" ({stopping[0].check_says})" if stopping[0].check_says else ""
             reports = f"its health check reports that it is stopping{check}"
-            yield info(server.name, f"{server.name} gets no new clients in {join_backend_names(stopping)}: {reports}.")
+            yield make_info(
+                server.name, f"{server.name} gets no new clients in {join_backend_names(stopping)}: {reports}."
+            )
 
 
-@diagnosis(
+@register_diagnosis(
     "agent-check-off", info=FindingRank.NOTICE + 60, advice="`ready SERVER` turns it on", scope=DiagnosisScope.SERVER
 )
 def detect_agent_check_off(snapshot: Snapshot) -> Iterator[Finding]:
@@ -246,12 +257,12 @@ def detect_agent_check_off(snapshot: Snapshot) -> Iterator[Finding]:
         if off:
             backends = join_backend_names(off)
             text = f"The agent check of {server.name} is off in {backends}: its agent cannot take it out of service."
-            yield info(server.name, text, f"ready {server.name}")
+            yield make_info(server.name, text, f"ready {server.name}")
 
 
-@diagnosis(
+@register_diagnosis(
     "check-missing",
-    warning=FindingRank.RISK + 30,
+    warning=FindingRank.FUTURE_RISK + 30,
     step="add a health check for {subject} to the load balancer",
     advice="add `check` to its line",
     scope=DiagnosisScope.SERVER,
@@ -261,7 +272,7 @@ def detect_missing_health_check(snapshot: Snapshot) -> Iterator[Finding]:
     for server in snapshot.app_servers:
         if unchecked := [entry for entry in server.known_pool_entries if not entry.checked]:
             problem = f"{server.name} has no health check in {join_backend_names(unchecked)}"
-            yield warning(server.name, f"{problem}: it gets traffic even when it is down.")
+            yield make_warning(server.name, f"{problem}: it gets traffic even when it is down.")
 
 
 def _is_down(server: AppServer) -> bool:

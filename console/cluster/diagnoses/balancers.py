@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from console.cluster.base.freshness import get_reason, is_not_read_yet
-from console.cluster.diagnoses.finding import FindingRank, critical, diagnosis, info, warning
+from console.cluster.diagnoses.finding import FindingRank, make_critical, make_info, make_warning, register_diagnosis
 from console.cluster.diagnoses.steps import suggest_start
 from console.cluster.service.requests import has_failing_address
 from console.cluster.snapshot import Finding, Health, Snapshot
@@ -11,7 +11,7 @@ from console.cluster.snapshot import Finding, Health, Snapshot
 DOCS_SECTION_TITLE = "Load balancers"
 
 
-@diagnosis(
+@register_diagnosis(
     "balancer-down",
     critical=FindingRank.OUTAGE + 40,
     warning=FindingRank.REDUNDANCY + 90,
@@ -24,11 +24,11 @@ def detect_balancer_down(snapshot: Snapshot) -> Iterator[Finding]:
     none_up = not any(balancer.health is Health.UP for balancer in snapshot.balancers)
     for balancer in snapshot.balancers:
         if balancer.health is Health.DOWN:
-            report = critical if none_up or has_failing_address(balancer.name, snapshot) else warning
+            report = make_critical if none_up or has_failing_address(balancer.name, snapshot) else make_warning
             yield report(balancer.name, f"{balancer.name} is down: {get_reason(balancer)}.")
 
 
-@diagnosis(
+@register_diagnosis(
     "balancer-unknown",
     critical=FindingRank.OUTAGE + 41,
     warning=FindingRank.REDUNDANCY + 100,
@@ -43,10 +43,10 @@ def detect_balancer_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     for balancer in snapshot.balancers:
         if balancer.health is Health.UNKNOWN and not is_not_read_yet(balancer):
             text = f"The state of {balancer.name} is unknown: {get_reason(balancer)}."
-            yield (critical if none_up else warning)(balancer.name, text)
+            yield (make_critical if none_up else make_warning)(balancer.name, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "balancer-reloaded",
     info=FindingRank.NOTICE + 30,
     step="check that drained servers are still drained",
@@ -61,10 +61,10 @@ def detect_balancer_reload(snapshot: Snapshot) -> Iterator[Finding]:
                 f"{balancer.name} was reloaded or restarted {times} since this console started: "
                 "states that were set at run time before that are lost."
             )
-            yield info(balancer.name, text)
+            yield make_info(balancer.name, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "balancer-read-only",
     info=FindingRank.NOTICE + 90,
     step="allow changes on the socket of {subject}",
@@ -75,4 +75,4 @@ def detect_read_only_balancer(snapshot: Snapshot) -> Iterator[Finding]:
     for balancer in snapshot.balancers:
         if balancer.writable is False:
             reason = f": {balancer.read_only_reason}" if balancer.read_only_reason else ""
-            yield info(balancer.name, f"{balancer.name} is read-only for this console{reason}.")
+            yield make_info(balancer.name, f"{balancer.name} is read-only for this console{reason}.")

@@ -3,10 +3,16 @@
 from collections.abc import Iterator
 from pathlib import Path
 
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.base.freshness import is_not_read_yet
 from console.cluster.base.reason import ReasonCode, classify
-from console.cluster.diagnoses.finding import DiagnosisScope, FindingRank, critical, diagnosis, warning
+from console.cluster.diagnoses.finding import (
+    DiagnosisScope,
+    FindingRank,
+    make_critical,
+    make_warning,
+    register_diagnosis,
+)
 from console.cluster.service.visibility import is_console_impaired, is_console_offline, is_unresponsive
 from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Member, Snapshot
 from console.cluster.text import clean, join_names
@@ -15,35 +21,34 @@ DOCS_SECTION_TITLE = "This console"
 MAX_LISTED_NAMES = 6
 
 
-@diagnosis("console-suspended", warning=FindingRank.OUTAGE, step="wait until the cluster has been read again")
+@register_diagnosis("console-suspended", warning=FindingRank.OUTAGE, step="wait until the cluster has been read again")
 def detect_console_suspended(snapshot: Snapshot) -> Iterator[Finding]:
     """This console did not run for some seconds: its process was stopped, or its machine slept."""
-    if gap_s := snapshot.console.suspended_s:
-        message = (
-            f"This console was suspended for {format_time_span(gap_s)}, and did not observe the cluster in that time."
-        )
-        yield warning(snapshot.cluster, message)
+    if gap_s := snapshot.console_state.suspended_s:
+        duration = format_rounded_duration(gap_s)
+        message = f"This console was suspended for {duration}, and did not observe the cluster in that time."
+        yield make_warning(snapshot.cluster, message)
 
 
-@diagnosis("console-starved", warning=FindingRank.OUTAGE + 1, step="reduce the load on this machine")
+@register_diagnosis("console-starved", warning=FindingRank.OUTAGE + 1, step="reduce the load on this machine")
 def detect_console_cpu_starvation(snapshot: Snapshot) -> Iterator[Finding]:
     """This console misses answers while it gets too little CPU time. Findings on missing answers are left out."""
-    if snapshot.console.is_cpu_starved and is_console_impaired(snapshot):
+    if snapshot.console_state.is_cpu_starved and is_console_impaired(snapshot):
         message = "This console gets too little CPU time to read the cluster: nodes shown as unknown may be working."
-        yield warning(snapshot.cluster, message)
+        yield make_warning(snapshot.cluster, message)
 
 
-@diagnosis(
+@register_diagnosis(
     "console-cut-off", critical=FindingRank.OUTAGE, step="check the network of this machine", is_based_on_timeouts=True
 )
 def detect_console_offline(snapshot: Snapshot) -> Iterator[Finding]:
     """No load balancer, application server or member answers."""
     if is_console_offline(snapshot):
         message = "This console gets no answer from any node. It may be cut off from a cluster that still works."
-        yield critical(snapshot.cluster, message)
+        yield make_critical(snapshot.cluster, message)
 
 
-@diagnosis(
+@register_diagnosis(
     "tunnel-lost",
     warning=FindingRank.CONSOLE + 4,
     step="test SSH with `watchkeeper config test`",
@@ -56,15 +61,15 @@ def detect_lost_tunnel(snapshot: Snapshot) -> Iterator[Finding]:
     reasons |= {probe.name: probe.reason for probe in snapshot.probes}
     if names := sorted(name for name, reason in reasons.items() if classify(reason).code is ReasonCode.TUNNEL_LOST):
         listed = join_names(names) if len(names) <= MAX_LISTED_NAMES else f"{names[0]} and {len(names) - 1} others"
-        yield warning(snapshot.cluster, f"This console cannot see {listed}: {reasons[names[0]]}.")
+        yield make_warning(snapshot.cluster, f"This console cannot see {listed}: {reasons[names[0]]}.")
 
 
-@diagnosis(
+@register_diagnosis(
     "not-read",
     critical=FindingRank.OUTAGE + 70,
     step="read again, then test the connections",
     advice="run the command again; then `watchkeeper config test`",
-    scope=DiagnosisScope.CALLER,
+    scope=DiagnosisScope.ON_DEMAND,
 )
 def detect_nodes_not_read_yet(snapshot: Snapshot) -> Iterator[Finding]:
     """Only in `check`: a part of the cluster could not be read in time."""
@@ -72,70 +77,70 @@ def detect_nodes_not_read_yet(snapshot: Snapshot) -> Iterator[Finding]:
     rows: list[AppServer | Balancer | Member] = [*snapshot.app_servers, *snapshot.balancers, *replica_set.members]
     impaired = is_console_impaired(snapshot)
     names = [row.name for row in rows if is_not_read_yet(row) or (impaired and is_unresponsive(row))]
-    if not replica_set.known and any(member.health is Health.UP for member in replica_set.members):
+    if not replica_set.is_known and any(member.health is Health.UP for member in replica_set.members):
         names.append(snapshot.replica_set.title)
     if not names:
         return
     message = f"The state of {join_names(names)} is unknown: there was no time to read it. Repeat the command."
-    yield critical(snapshot.cluster, message)
+    yield make_critical(snapshot.cluster, message)
 
 
-@diagnosis(
+@register_diagnosis(
     "cluster-file-changed",
     warning=FindingRank.CONSOLE + 20,
     step="finish the running change, or restart this console",
     advice="it is used when the change or runbook has ended; a new `name` needs a restart",
-    scope=DiagnosisScope.CALLER,
+    scope=DiagnosisScope.ON_DEMAND,
 )
 def report_cluster_file_changed(cluster: str, path: Path, until: str) -> Iterator[Finding]:
     """The cluster file was edited, and this console cannot use the new version yet."""
-    yield warning(cluster, f"{path} has changed. This console uses the former version until {until}.")
+    yield make_warning(cluster, f"{path} has changed. This console uses the former version until {until}.")
 
 
-@diagnosis(
+@register_diagnosis(
     "cluster-file-invalid",
     warning=FindingRank.CONSOLE + 21,
     step="correct the cluster file",
-    scope=DiagnosisScope.CALLER,
+    scope=DiagnosisScope.ON_DEMAND,
 )
 def report_cluster_file_invalid(cluster: str, problem: str) -> Iterator[Finding]:
     """The cluster file was edited, and now has an error."""
-    yield warning(
+    yield make_warning(
         cluster, f"This console uses the former cluster file, because of an error in {clean(problem, limit=600)}"
     )
 
 
-@diagnosis(
+@register_diagnosis(
     "not-recording",
     warning=FindingRank.CONSOLE + 30,
     step="check the disk of the recording",
     advice="follow the message; recording continues by itself",
-    scope=DiagnosisScope.CALLER,
+    scope=DiagnosisScope.ON_DEMAND,
 )
 def report_not_recording(cluster: str, problem: str) -> Iterator[Finding]:
     """This console cannot write its recording. Everything else works."""
-    yield warning(cluster, f"{problem}.")
+    yield make_warning(cluster, f"{problem}.")
 
 
-@diagnosis(
+@register_diagnosis(
     "journal-copy-behind",
     warning=FindingRank.CONSOLE + 10,
     step="check the receiver of {subject}",
     advice="check its receiver; it catches up by itself",
-    scope=DiagnosisScope.CALLER,
+    scope=DiagnosisScope.ON_DEMAND,
 )
 def report_journal_copy_behind(copy: str, state: str) -> Iterator[Finding]:
     """A copy of the journal lacks records."""
-    yield warning(copy, f"{state}.")
+    yield make_warning(copy, f"{state}.")
 
 
-@diagnosis(
+@register_diagnosis(
     "journal-forked",
-    critical=FindingRank.DATA + 50,
+    critical=FindingRank.DATA_AT_RISK + 50,
     step="run `watchkeeper journal verify --copies`",
     advice="`watchkeeper journal verify --copies`; investigate",
-    scope=DiagnosisScope.CALLER,
+    scope=DiagnosisScope.ON_DEMAND,
 )
 def report_journal_forked(copy: str, state: str) -> Iterator[Finding]:
     """A copy has a different record with the same number: one of the two was changed."""
-    yield critical(copy, f"{state}.")
+    yield make_critical(copy, f"{state}.")

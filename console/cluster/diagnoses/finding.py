@@ -19,11 +19,11 @@ class FindingRank(IntEnum):
 
     OUTAGE = 1000
     """Requests or writes fail, or that is unknown."""
-    DATA = 2000
+    DATA_AT_RISK = 2000
     """Data is at risk."""
     REDUNDANCY = 3000
     """Redundancy is lost: hosts, then what runs on them, then what that means for the cluster."""
-    RISK = 4000
+    FUTURE_RISK = 4000
     """A later event will do harm. Findings from this rank on do not change the verdict."""
     CONSOLE = 5000
     """This console works with limits."""
@@ -43,7 +43,7 @@ class DiagnosisScope(Enum):
     """The same, but it depends only on the state of one application server, so equal servers are examined once."""
     REQUIREMENT = auto()
     """For `check` and the screen of findings."""
-    CALLER = auto()
+    ON_DEMAND = auto()
     """Only where it is called."""
 
 
@@ -80,7 +80,7 @@ FINDING_TYPES: dict[str, FindingType] = {}
 """By code; complete once `console.cluster.diagnoses` has been imported."""
 
 
-def diagnosis(
+def register_diagnosis(
     code: str,
     *,
     critical: int | None = None,
@@ -129,19 +129,19 @@ def run_diagnoses(scope: DiagnosisScope, snapshot: Snapshot) -> list[Finding]:
     return [finding for detect in detectors for finding in detect(snapshot)]
 
 
-def critical(subject: str, message: str, action: str = "") -> Finding:
+def make_critical(subject: str, message: str, action: str = "") -> Finding:
     """Requests or writes fail, or data is at risk."""
-    return Finding(code="", severity=Severity.CRITICAL, subject=subject, message=message, fix=action)
+    return Finding(code="", severity=Severity.CRITICAL, subject=subject, message=message, fix_action=action)
 
 
-def warning(subject: str, message: str, action: str = "") -> Finding:
+def make_warning(subject: str, message: str, action: str = "") -> Finding:
     """Redundancy is lost, or a fault needs attention soon."""
-    return Finding(code="", severity=Severity.WARNING, subject=subject, message=message, fix=action)
+    return Finding(code="", severity=Severity.WARNING, subject=subject, message=message, fix_action=action)
 
 
-def info(subject: str, message: str, action: str = "") -> Finding:
+def make_info(subject: str, message: str, action: str = "") -> Finding:
     """No redundancy is lost."""
-    return Finding(code="", severity=Severity.INFO, subject=subject, message=message, fix=action)
+    return Finding(code="", severity=Severity.INFO, subject=subject, message=message, fix_action=action)
 
 
 def sort_findings(findings: Iterable[Finding]) -> tuple[Finding, ...]:
@@ -153,13 +153,13 @@ def sort_findings(findings: Iterable[Finding]) -> tuple[Finding, ...]:
 
 def affects_verdict(finding: Finding) -> bool:
     """Something has stopped, is at risk, or has lost its redundancy; not only after a later event."""
-    return finding.severity is not Severity.INFO and _get_rank(finding) < FindingRank.RISK
+    return finding.severity is not Severity.INFO and _get_rank(finding) < FindingRank.FUTURE_RISK
 
 
 def _get_rank(finding: Finding) -> int:
     """Without a declared rank, a finding is the last of those that change the verdict."""
     ranks = FINDING_TYPES[finding.code].rank_by_severity if finding.code in FINDING_TYPES else {}
-    return ranks.get(finding.severity, FindingRank.RISK - 1)
+    return ranks.get(finding.severity, FindingRank.FUTURE_RISK - 1)
 
 
 _SEVERITIES = tuple(Severity)

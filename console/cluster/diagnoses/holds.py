@@ -4,14 +4,14 @@ from collections.abc import Iterator
 
 from console.cluster.analysis.virtual_addresses import is_balancer_withdrawn
 from console.cluster.base.times import format_time
-from console.cluster.diagnoses.finding import FindingRank, critical, diagnosis, info, warning
+from console.cluster.diagnoses.finding import FindingRank, make_critical, make_info, make_warning, register_diagnosis
 from console.cluster.diagnoses.pools import join_backend_names
 from console.cluster.snapshot import Admin, Finding, Health, ServiceState, Snapshot
 
 DOCS_SECTION_TITLE = "Operators"
 
 
-@diagnosis(
+@register_diagnosis(
     "hold-expired",
     warning=FindingRank.REDUNDANCY + 150,
     advice="`ready SERVER`, or extend it with `drain SERVER --until …`",
@@ -24,13 +24,13 @@ def detect_expired_hold(snapshot: Snapshot) -> Iterator[Finding]:
                 f"{hold.target} should be ready by now ({hold.describe(snapshot.at)}). "
                 f"Run `ready {hold.target}`, or extend it: `{hold.admin} {hold.target} --until 2h`."
             )
-            yield warning(hold.target, text, f"ready {hold.target}")
+            yield make_warning(hold.target, text, f"ready {hold.target}")
 
 
-@diagnosis(
+@register_diagnosis(
     "hold-not-kept",
-    critical=FindingRank.DATA + 40,
-    warning=FindingRank.DATA + 40,
+    critical=FindingRank.DATA_AT_RISK + 40,
+    warning=FindingRank.DATA_AT_RISK + 40,
     advice="repeat `maint` or `drain`, or `ready` to end it",
 )
 def detect_violated_hold(snapshot: Snapshot) -> Iterator[Finding]:
@@ -38,7 +38,7 @@ def detect_violated_hold(snapshot: Snapshot) -> Iterator[Finding]:
     if snapshot.lease is not None:
         return  # a change is running: the hold is updated after the state
     for hold in snapshot.holds:
-        server = snapshot.app_server(hold.target)
+        server = snapshot.find_app_server(hold.target)
         entries = [e for e in server.entries if not is_balancer_withdrawn(snapshot, e.balancer)] if server else []
         # drain-lost reports what a reload reset while this console was running.
         ready = [e for e in entries if e.known and e.admin is Admin.READY and not e.lost]
@@ -49,26 +49,26 @@ def detect_violated_hold(snapshot: Snapshot) -> Iterator[Finding]:
                 f"`{hold.admin} {hold.target}` to take it out of service again, "
                 f"or `ready {hold.target}` to end the hold."
             )
-            report = critical if hold.admin is Admin.MAINT else warning
+            report = make_critical if hold.admin is Admin.MAINT else make_warning
             yield report(hold.target, text, f"{hold.admin} {hold.target}")
 
 
-@diagnosis("node-stopped", info=FindingRank.WAITING + 21, advice="`start NODE` when the work is done")
+@register_diagnosis("node-stopped", info=FindingRank.WAITING + 21, advice="`start NODE` when the work is done")
 def detect_stopped_node(snapshot: Snapshot) -> Iterator[Finding]:
     """An operator has stopped a node and has not ended the stop; it may run again after a reboot."""
     for hold in snapshot.holds:
-        name, node, member = hold.target, snapshot.node(hold.target), snapshot.member(hold.target)
-        if node is None or hold.stop is None or snapshot.app_server(name):
+        name, node, member = hold.target, snapshot.find_node(hold.target), snapshot.find_member(hold.target)
+        if node is None or hold.stop is None or snapshot.find_app_server(name):
             continue  # server-drained reports a server
-        runs = member.health is Health.UP if member else node.service is ServiceState.RUNNING
+        runs = member.health is Health.UP if member else node.service_state is ServiceState.RUNNING
         if runs and snapshot.lease is None:
             message = f"{name} runs again, but was {hold.describe(snapshot.at)}. Run `start {name}` to end the stop."
-            yield info(name, message, f"start {name}")
+            yield make_info(name, message, f"start {name}")
         elif not runs and not (member and member.configured):  # member-down reports a member
-            yield info(name, f"{name} was {hold.describe(snapshot.at)}.", f"start {name}")
+            yield make_info(name, f"{name} was {hold.describe(snapshot.at)}.", f"start {name}")
 
 
-@diagnosis(
+@register_diagnosis(
     "approval-wanted",
     info=FindingRank.WAITING + 10,
     step="run `watchkeeper runbook approve {subject}`",
@@ -81,4 +81,4 @@ def detect_pending_approval(snapshot: Snapshot) -> Iterator[Finding]:
             since = format_time(request.since, "minutes")
             waiting = f"{request.owner} has been waiting for another operator's approval since {since}"
             fix = f"To approve, run `watchkeeper runbook approve {request.run}`."
-            yield info(request.run, f"{waiting}: {request.says} ({request.reason}). {fix}")
+            yield make_info(request.run, f"{waiting}: {request.says} ({request.reason}). {fix}")

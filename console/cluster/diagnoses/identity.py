@@ -2,13 +2,13 @@
 
 from collections.abc import Iterator
 
-from console.cluster.diagnoses.finding import FindingRank, diagnosis, warning
+from console.cluster.diagnoses.finding import FindingRank, make_warning, register_diagnosis
 from console.cluster.snapshot import Finding, MemberState, Snapshot
 
 DOCS_SECTION_TITLE = "Nodes"
 
 
-@diagnosis(
+@register_diagnosis(
     "node-unclear",
     warning=FindingRank.CONSOLE + 30,
     step="correct the address or names of {subject} in the cluster file",
@@ -20,12 +20,12 @@ def detect_unidentified_node(snapshot: Snapshot) -> Iterator[Finding]:
     Changes to it are refused.
     """
     for node in snapshot.nodes:
-        if node.identity_problem and (snapshot.replica_set.known or "member" not in node.roles):
+        if node.identity_problem and (snapshot.replica_set.is_known or "member" not in node.roles):
             message = f"{node.name} cannot be identified, so changes to it are refused: {node.identity_problem}."
-            yield warning(node.name, message)
+            yield make_warning(node.name, message)
 
 
-@diagnosis(
+@register_diagnosis(
     "member-name-wrong",
     warning=FindingRank.CONSOLE + 40,
     step="correct the address of {subject} in DNS",
@@ -34,9 +34,9 @@ def detect_unidentified_node(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_wrong_member_name(snapshot: Snapshot) -> Iterator[Finding]:
     """Its name in the configuration does not resolve to it."""
     for member in snapshot.replica_set.members:
-        if member.configured and member.state is MemberState.REMOVED and snapshot.replica_set.known:
+        if member.configured and member.state is MemberState.REMOVED and snapshot.replica_set.is_known:
             message = (
                 f"{member.name} is {member.address} in the replica set's configuration, but that name does not resolve "
                 "to it. Correct DNS or /etc/hosts on the members, or `host` in the configuration."
             )
-            yield warning(member.name, message)
+            yield make_warning(member.name, message)

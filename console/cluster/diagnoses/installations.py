@@ -3,38 +3,47 @@
 from collections.abc import Iterator
 
 from console.cluster.analysis.installations import join_server_names, list_differences
-from console.cluster.diagnoses.finding import DiagnosisScope, FindingRank, critical, diagnosis, info, warning
+from console.cluster.diagnoses.finding import (
+    DiagnosisScope,
+    FindingRank,
+    make_critical,
+    make_info,
+    make_warning,
+    register_diagnosis,
+)
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.installation import ComparedItemKind
 
 DOCS_SECTION_TITLE = "Application servers and pools"
 
 
-@diagnosis(
+@register_diagnosis(
     "server-key-differs",
-    critical=FindingRank.DATA + 25,
+    critical=FindingRank.DATA_AT_RISK + 25,
     step="keep the server with the wrong key out of service",
     advice="see [a different key](application-servers.md#a-different-key)",
 )
 def detect_key_file_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """Its encryption key is not that of the other servers."""
     for difference in list_differences(snapshot):
-        if difference.item.kind is ComparedItemKind.KEY:
+        if difference.item.kind is ComparedItemKind.KEY_FILE:
             problem = f"The key of {difference.node} {difference.description} ({difference.item.path})"
-            yield critical(difference.node, f"{problem}: they cannot read each other's data.")
+            yield make_critical(difference.node, f"{problem}: they cannot read each other's data.")
 
 
-@diagnosis("server-files-differ", warning=FindingRank.RISK + 35, step="compare {subject} with the other servers")
+@register_diagnosis(
+    "server-files-differ", warning=FindingRank.FUTURE_RISK + 35, step="compare {subject} with the other servers"
+)
 def detect_file_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """Its version, or a file that must be equal, is not that of the other servers."""
     for difference in list_differences(snapshot):
-        if difference.item.kind is not ComparedItemKind.KEY:
-            yield warning(
+        if difference.item.kind is not ComparedItemKind.KEY_FILE:
+            yield make_warning(
                 difference.node, f"The {difference.item.title} of {difference.node} {difference.description}."
             )
 
 
-@diagnosis(
+@register_diagnosis(
     "server-files-not-checked",
     info=FindingRank.NOTICE + 90,
     step="check [application], and run `watchkeeper config roles`",
@@ -48,7 +57,7 @@ def detect_unchecked_files(snapshot: Snapshot) -> Iterator[Finding]:
         if installation.reason:
             servers.setdefault(("installation", installation.reason), []).append(installation.node)
         for item in installation.items:
-            if item.problem and (not item.is_optional or item.title in readable):
+            if item.problem and (not item.is_default_path_missing or item.title in readable):
                 servers.setdefault((item.title, item.problem), []).append(installation.node)
     for (title, problem), names in servers.items():
-        yield info(names[0], f"The {title} was not checked on {join_server_names(names)}: {problem}.")
+        yield make_info(names[0], f"The {title} was not checked on {join_server_names(names)}: {problem}.")

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from console.cluster.base.times import format_time
-from console.cluster.diagnoses.finding import FindingRank, critical, diagnosis, warning
+from console.cluster.diagnoses.finding import FindingRank, make_critical, make_warning, register_diagnosis
 from console.cluster.diagnoses.steps import suggest_action
 from console.cluster.service.writes import may_be_primary, refuses_connections
 from console.cluster.snapshot import Finding, Snapshot
@@ -19,7 +19,7 @@ ROTATE_CERT_FIX = (
 )
 
 
-@diagnosis(
+@register_diagnosis(
     "connections-used-up",
     critical=FindingRank.OUTAGE + 3,
     warning=FindingRank.REDUNDANCY + 16,
@@ -38,13 +38,13 @@ def detect_connections_used_up(snapshot: Snapshot) -> Iterator[Finding]:
                 "is running but closes every new connection: it has reached its connection limit, unless a proxy or "
                 "different TLS settings are the cause"
             )
-        report = critical if may_be_primary(replica_set, member) else warning
+        report = make_critical if may_be_primary(replica_set, member) else make_warning
         yield report(member.name, f"{member.name} {problem}. {CONNECTION_LIMIT_FIX}")
 
 
-@diagnosis(
+@register_diagnosis(
     "connections-nearly-used",
-    warning=FindingRank.RISK + 2,
+    warning=FindingRank.FUTURE_RISK + 2,
     step="find the client with the most connections to {subject}",
 )
 def detect_connections_near_limit(snapshot: Snapshot) -> Iterator[Finding]:
@@ -52,10 +52,10 @@ def detect_connections_near_limit(snapshot: Snapshot) -> Iterator[Finding]:
     for member in snapshot.replica_set.members:
         if (connections := member.connections) and connections.is_near_limit and not connections.is_exhausted:
             used = f"{member.name} uses {connections.used} of {connections.limit} connections"
-            yield warning(member.name, f"{used}: at the limit, new clients fail. {CONNECTION_LIMIT_FIX}")
+            yield make_warning(member.name, f"{used}: at the limit, new clients fail. {CONNECTION_LIMIT_FIX}")
 
 
-@diagnosis(
+@register_diagnosis(
     "certificate-expired",
     critical=FindingRank.OUTAGE + 2,
     step="replace the certificate of {subject}",
@@ -72,12 +72,12 @@ def detect_expired_certificate(snapshot: Snapshot) -> Iterator[Finding]:
                 f"new connections fail. {ROTATE_CERT_FIX} on its host (mongosh "
                 "needs `--tlsAllowInvalidCertificates` for this), or restart it."
             )
-            yield critical(member.name, message)
+            yield make_critical(member.name, message)
 
 
-@diagnosis(
+@register_diagnosis(
     "certificate-expiring",
-    warning=FindingRank.RISK + 3,
+    warning=FindingRank.FUTURE_RISK + 3,
     step="replace the certificate of {subject}",
     preferred_steps=(lambda finding, _: suggest_action("rotate-certificates", finding.subject),),
     advice="replace the file, then run `rotate-certificates MEMBER`",
@@ -92,4 +92,4 @@ def detect_expiring_certificate(snapshot: Snapshot) -> Iterator[Finding]:
                 "then new connections fail. "
                 f"Replace the file in `net.tls.certificateKeyFile`, then run `rotate-certificates {member.name}`."
             )
-            yield warning(member.name, message)
+            yield make_warning(member.name, message)

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from console.cluster.analysis.candidates import LAG_LIMIT_S, MAX_HEARTBEAT_AGE_S, get_heartbeat_age_s
-from console.cluster.diagnoses.finding import FindingRank, critical, diagnosis, info, warning
+from console.cluster.analysis.candidates import MAX_CAUGHT_UP_LAG_S, MAX_HEARTBEAT_AGE_S, get_heartbeat_age_s
+from console.cluster.diagnoses.finding import FindingRank, make_critical, make_info, make_warning, register_diagnosis
 from console.cluster.diagnoses.progress import describe_sync_progress, is_syncing
 from console.cluster.diagnoses.replica_set import find_peers_that_reach_member
 from console.cluster.diagnoses.steps import suggest_login_fix, suggest_resync, suggest_start
@@ -24,7 +24,7 @@ RESYNC_INSTRUCTIONS = (
 )
 
 
-@diagnosis(
+@register_diagnosis(
     "member-down",
     critical=FindingRank.OUTAGE + 34,
     warning=FindingRank.REDUNDANCY + 20,
@@ -40,18 +40,18 @@ def detect_member_down(snapshot: Snapshot) -> Iterator[Finding]:
     replica_set = snapshot.replica_set
     blocked = measure_stall_duration_s(replica_set) and needs_majority(replica_set)
     for member in _list_diagnosable(snapshot):
-        outside = snapshot.replica_set.known and not member.configured
+        outside = snapshot.replica_set.is_known and not member.configured
         if member.health is Health.DOWN and not outside and not find_peers_that_reach_member(snapshot, member):
             message = f"{member.name} is down{_format_reason(member)}{_format_peer_views(member)}."
             message = _describe_stop(snapshot, member) or message
             if blocked and (waiting := [m.name for m in replica_set.members if m.sync_source == member.address]):
                 effect = f"Writes wait: it is still the sync source of {join_names(waiting)}."
-                yield critical(member.name, f"{message} {effect}")
+                yield make_critical(member.name, f"{message} {effect}")
             else:
-                yield warning(member.name, message)
+                yield make_warning(member.name, message)
 
 
-@diagnosis(
+@register_diagnosis(
     "member-unreachable",
     warning=FindingRank.REDUNDANCY + 40,
     step="check the network from here to {subject}",
@@ -66,10 +66,12 @@ def detect_unreachable_member(snapshot: Snapshot) -> Iterator[Finding]:
         if member.health is not Health.UP and (seen := find_peers_that_reach_member(snapshot, member)):
             verb = inflect(len(seen), "sees", "see")
             peer_views = format_grouped_by_value({name: f"still {verb} it as {state}" for name, state in seen.items()})
-            yield warning(member.name, f"{member.name} is unreachable from here{_format_reason(member)}; {peer_views}.")
+            yield make_warning(
+                member.name, f"{member.name} is unreachable from here{_format_reason(member)}; {peer_views}."
+            )
 
 
-@diagnosis(
+@register_diagnosis(
     "member-unknown",
     warning=FindingRank.REDUNDANCY + 30,
     step="check the host of {subject}",
@@ -83,10 +85,10 @@ def detect_member_unknown(snapshot: Snapshot) -> Iterator[Finding]:
         unexplained = member.health is Health.UNKNOWN and not member.certificate_expired
         if unexplained and not find_peers_that_reach_member(snapshot, member):
             message = f"The state of {member.name} is unknown{_format_reason(member)}."
-            yield warning(member.name, _describe_stop(snapshot, member) or message)
+            yield make_warning(member.name, _describe_stop(snapshot, member) or message)
 
 
-@diagnosis(
+@register_diagnosis(
     "member-not-serving",
     warning=FindingRank.REDUNDANCY + 70,
     step="wait; if it lasts, read the log of {subject}",
@@ -100,10 +102,10 @@ def detect_member_not_serving(snapshot: Snapshot) -> Iterator[Finding]:
         not_serving = member.health is Health.UP and member.state not in explained
         if not_serving and member.configured and not member.too_stale:
             meaning = _STATE_MEANINGS.get(member.state, "it does not serve clients")
-            yield warning(member.name, f"{member.name} is {member.state}: {meaning}.")
+            yield make_warning(member.name, f"{member.name} is {member.state}: {meaning}.")
 
 
-@diagnosis(
+@register_diagnosis(
     "member-too-stale",
     warning=FindingRank.REDUNDANCY + 60,
     step="resync {subject}",
@@ -118,20 +120,20 @@ def detect_stale_member(snapshot: Snapshot) -> Iterator[Finding]:
                 f"{member.name} is too stale to catch up: no other member's oplog still has the writes that it lacks. "
                 f"Run `resync {member.name}`. Or by hand: on its host, {RESYNC_INSTRUCTIONS}."
             )
-            yield warning(member.name, text)
+            yield make_warning(member.name, text)
 
 
-@diagnosis("member-syncing", info=FindingRank.WAITING + 40, step="wait for the initial sync", advice="wait")
+@register_diagnosis("member-syncing", info=FindingRank.WAITING + 40, step="wait for the initial sync", advice="wait")
 def detect_initial_sync(snapshot: Snapshot) -> Iterator[Finding]:
     """Its initial sync is running."""
     for member in _list_diagnosable(snapshot):
         if is_syncing(member):
             detail = f" ({progress})" if (progress := describe_sync_progress(member.progress)) else ""
             text = f"{member.name} is copying all data{detail}: it does not serve clients until the initial sync ends."
-            yield info(member.name, text)
+            yield make_info(member.name, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "member-lagging",
     warning=FindingRank.REDUNDANCY + 80,
     step="check the disk and the load of {subject}",
@@ -140,14 +142,14 @@ def detect_initial_sync(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_lagging_member(snapshot: Snapshot) -> Iterator[Finding]:
     """More than 10 s behind (plus its configured delay)."""
     for member in _list_diagnosable(snapshot):
-        limit_s = LAG_LIMIT_S + member.delay_s
+        limit_s = MAX_CAUGHT_UP_LAG_S + member.delay_s
         behind = member.health is Health.UP and member.lag_s is not None and member.lag_s > limit_s
         if behind and not member.too_stale and not member.backup_lock:
             text = f"{member.name} is {member.lag_s:.0f} s behind the Primary (limit {limit_s:.0f} s)."
-            yield warning(member.name, text)
+            yield make_warning(member.name, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "member-silent",
     warning=FindingRank.REDUNDANCY + 50,
     step="check the host of {subject}",
@@ -163,13 +165,13 @@ def detect_missing_heartbeats(snapshot: Snapshot) -> Iterator[Finding]:
                 f"{member.name} may have stopped answering: its last heartbeat is {age_s:.1f} s old (limit "
                 f"{MAX_HEARTBEAT_AGE_S:g} s), although the other members still report it as healthy."
             )
-            yield warning(member.name, text)
+            yield make_warning(member.name, text)
 
 
 def _list_diagnosable(snapshot: Snapshot) -> list[Member]:
     """Watched members; before the configuration has been read, only those that were asked and did not answer."""
     members = snapshot.replica_set.members
-    if snapshot.replica_set.known:
+    if snapshot.replica_set.is_known:
         return [member for member in members if member.age_s is not None or not member.is_unlisted]
     return [member for member in members if member.age_s is not None and member.health is not Health.UP]
 

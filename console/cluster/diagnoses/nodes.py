@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from console.cluster.base.bytesize import format_bytes
 from console.cluster.base.freshness import get_reason, is_not_read_yet
-from console.cluster.diagnoses.finding import FindingRank, diagnosis, info, warning
+from console.cluster.diagnoses.finding import FindingRank, make_info, make_warning, register_diagnosis
 from console.cluster.diagnoses.steps import suggest_larger_disk, suggest_resize
 from console.cluster.sizing import GIB, MIB, compute_default_cache_bytes, get_effective_size
 from console.cluster.snapshot import Finding, Health, Member, Node, Snapshot
@@ -13,7 +13,7 @@ DOCS_SECTION_TITLE = "Nodes"
 DISK_LIMIT_PERCENT = 90
 
 
-@diagnosis(
+@register_diagnosis(
     "host-unknown",
     info=FindingRank.NOTICE + 100,
     step="test SSH to {subject}",
@@ -24,22 +24,22 @@ def detect_host_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """This console cannot read the host; its services may work."""
     for node in snapshot.nodes:
         if node.has_shell and node.health is Health.UNKNOWN and not is_not_read_yet(node):
-            yield info(node.name, f"The state of the host of {node.name} is unknown: {get_reason(node)}.")
+            yield make_info(node.name, f"The state of the host of {node.name} is unknown: {get_reason(node)}.")
 
 
-@diagnosis(
+@register_diagnosis(
     "host-down", warning=FindingRank.REDUNDANCY + 10, step="check the host of {subject}", advice="check the host"
 )
 def detect_host_down(snapshot: Snapshot) -> Iterator[Finding]:
     """The host is down."""
     for node in snapshot.nodes:
         if node.health is Health.DOWN:
-            yield warning(node.name, f"The host of {node.name} is down: {get_reason(node)}.")
+            yield make_warning(node.name, f"The host of {node.name} is down: {get_reason(node)}.")
 
 
-@diagnosis(
+@register_diagnosis(
     "disk-nearly-full",
-    warning=FindingRank.DATA + 10,
+    warning=FindingRank.DATA_AT_RISK + 10,
     step="free disk space on {subject}",
     preferred_steps=(suggest_larger_disk,),
     advice="free space, or `resize NODE --disk SIZE`",
@@ -48,7 +48,7 @@ def detect_nearly_full_disk(snapshot: Snapshot) -> Iterator[Finding]:
     """More than 90 % of the root disk is used, or of the file system of a member's data directory."""
     # A node has the fuller one of its disks; a member need not be a node.
     owners: dict[str, Member | Node] = {member.name: member for member in snapshot.replica_set.members}
-    owners |= {node.name: node for node in snapshot.nodes if not node.is_data_disk}
+    owners |= {node.name: node for node in snapshot.nodes if not node.reports_data_disk}
     for name, owner in owners.items():
         used, total = owner.disk_used_bytes, owner.disk_bytes
         if not used or not total or (percent := 100 * used / total) <= DISK_LIMIT_PERCENT:
@@ -56,14 +56,14 @@ def detect_nearly_full_disk(snapshot: Snapshot) -> Iterator[Finding]:
         usage = f"{percent:.0f} % full: {format_bytes(used)} of {format_bytes(total)} (limit {DISK_LIMIT_PERCENT} %)"
         if isinstance(owner, Member):
             fix = "mongod stops when it is full. Enlarge it, or delete other files; deleting documents frees no space."
-            yield warning(name, f"The data disk of {name} is {usage}. {fix}")
+            yield make_warning(name, f"The data disk of {name} is {usage}. {fix}")
         else:
-            yield warning(name, f"The disk of {name} is {usage}.")
+            yield make_warning(name, f"The disk of {name} is {usage}.")
 
 
-@diagnosis(
+@register_diagnosis(
     "cache-too-large",
-    warning=FindingRank.RISK + 10,
+    warning=FindingRank.FUTURE_RISK + 10,
     step="limit the cache in mongod.conf",
     preferred_steps=(suggest_resize,),
     advice="limit it with the command that the finding shows",
@@ -80,19 +80,23 @@ def detect_oversized_cache(snapshot: Snapshot) -> Iterator[Finding]:
             continue
         wanted = compute_default_cache_bytes(size.memory_bytes)
         manual_fix = f"set storage.wiredTiger.engineConfig.cacheSizeGB to {wanted / GIB:.3g} in its mongod.conf"
-        fix = f"`resize {node.name} --cache {wanted // MIB}MiB`" if node.has_size else f"{manual_fix}, and restart it"
+        fix = (
+            f"`resize {node.name} --cache {wanted // MIB}MiB`"
+            if node.has_size_config
+            else f"{manual_fix}, and restart it"
+        )
         message = (
             f"The WiredTiger cache of {node.name} may grow to {cache / GIB:.3g} GiB, but the node has only "
             f"{size.memory_bytes / GIB:.3g} GiB of memory: mongod may be killed. Limit the cache: {fix}."
         )
-        yield warning(node.name, message)
+        yield make_warning(node.name, message)
 
 
-@diagnosis("looks-alike", warning=FindingRank.CONSOLE + 50, step="rename {subject}")
+@register_diagnosis("looks-alike", warning=FindingRank.CONSOLE + 50, step="rename {subject}")
 def detect_confusable_name(snapshot: Snapshot) -> Iterator[Finding]:
     """A name has unusual characters and may be mistaken for another."""
     tiers = (snapshot.app_servers, snapshot.balancers, snapshot.replica_set.members, snapshot.nodes)
     for name in sorted({part.name for tier in tiers for part in tier}):
         if not name.isascii() or "\\" in name:
             shown = name if name.isascii() else ascii(name)[1:-1]
-            yield warning(name, f"The name '{shown}' has unusual characters and may be mistaken for another name.")
+            yield make_warning(name, f"The name '{shown}' has unusual characters and may be mistaken for another name.")

@@ -3,17 +3,24 @@
 from collections.abc import Iterable, Iterator
 
 from console.cluster.analysis.virtual_addresses import is_balancer_withdrawn
-from console.cluster.diagnoses.finding import DiagnosisScope, FindingRank, critical, diagnosis, info, warning
+from console.cluster.diagnoses.finding import (
+    DiagnosisScope,
+    FindingRank,
+    make_critical,
+    make_info,
+    make_warning,
+    register_diagnosis,
+)
 from console.cluster.snapshot import Admin, Finding, Health, PoolMember, Snapshot
 from console.cluster.text import format_grouped_by_value, join_names
 
 DOCS_SECTION_TITLE = "Application servers and pools"
 
 
-@diagnosis(
+@register_diagnosis(
     "drain-lost",
-    critical=FindingRank.DATA + 30,
-    warning=FindingRank.DATA + 30,
+    critical=FindingRank.DATA_AT_RISK + 30,
+    warning=FindingRank.DATA_AT_RISK + 30,
     advice="repeat `maint` or `drain`, or `ready` to accept it",
     scope=DiagnosisScope.SERVER,
 )
@@ -34,10 +41,12 @@ def detect_drain_lost_on_reload(snapshot: Snapshot) -> Iterator[Finding]:
                 f"after a reload or restart of {balancers}. Run `{admin} {server.name}` to take it out of service "
                 f"again, or `ready {server.name}` to leave it in service."
             )
-            yield (critical if was_maint else warning)(server.name, text, f"{admin} {server.name}")
+            yield (make_critical if was_maint else make_warning)(server.name, text, f"{admin} {server.name}")
 
 
-@diagnosis("pool-membership", warning=FindingRank.RISK + 40, advice="`add-server SERVER`", scope=DiagnosisScope.SERVER)
+@register_diagnosis(
+    "pool-membership", warning=FindingRank.FUTURE_RISK + 40, advice="`add-server SERVER`", scope=DiagnosisScope.SERVER
+)
 def detect_membership_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """It is in a backend on one load balancer and not on another."""
     answering = [balancer for balancer in snapshot.balancers if balancer.health is Health.UP]
@@ -47,10 +56,12 @@ def detect_membership_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
             listed = {entry.balancer for entry in server.entries if entry.backend == backend}
             if absent := {b.name for b in answering if backend in b.backends} - listed:
                 text = f"{server.name} is in {backend} on {join_names(present)}, but not on {join_names(absent)}."
-                yield warning(server.name, text, f"add-server {server.name}")
+                yield make_warning(server.name, text, f"add-server {server.name}")
 
 
-@diagnosis("weights-differ", warning=FindingRank.RISK + 70, advice="`set-weight SERVER`", scope=DiagnosisScope.SERVER)
+@register_diagnosis(
+    "weights-differ", warning=FindingRank.FUTURE_RISK + 70, advice="`set-weight SERVER`", scope=DiagnosisScope.SERVER
+)
 def detect_weight_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """Its weight differs between load balancers."""
     for server in snapshot.app_servers:
@@ -59,12 +70,12 @@ def detect_weight_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
             if len(set(weights.values())) > 1:
                 values = format_grouped_by_value(weights)
                 text = f"The weight of {server.name} in {backend} differs between load balancers: {values}."
-                yield warning(server.name, text, f"set-weight {server.name}")
+                yield make_warning(server.name, text, f"set-weight {server.name}")
 
 
-@diagnosis(
+@register_diagnosis(
     "server-not-in-config",
-    warning=FindingRank.RISK + 60,
+    warning=FindingRank.FUTURE_RISK + 60,
     step="add its line to the load balancer's configuration",
     advice="add the line that the finding shows",
     scope=DiagnosisScope.SERVER,
@@ -79,10 +90,10 @@ def detect_server_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
                 f"{server.name} was added at run time: the next reload of "
                 f"{join_names(entry.balancer for entry in added)} removes it. To keep it, add {'; '.join(lines)}"
             )
-            yield warning(server.name, text)
+            yield make_warning(server.name, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "server-only-in-config",
     info=FindingRank.NOTICE + 80,
     step="remove its line from the load balancer's configuration",
@@ -97,10 +108,10 @@ def detect_server_only_in_config(snapshot: Snapshot) -> Iterator[Finding]:
                 configured.setdefault(server, []).append(f"{pool.name} on {balancer.name}")
     for server, pools in sorted(configured.items()):
         problem = f"{server} was deleted at run time, but is still configured in {join_names(pools)}"
-        yield info(server, f"{problem}: a reload adds it again.")
+        yield make_info(server, f"{problem}: a reload adds it again.")
 
 
-@diagnosis(
+@register_diagnosis(
     "weight-not-in-config",
     info=FindingRank.NOTICE + 70,
     step="correct its weight in the load balancer's configuration",
@@ -117,7 +128,7 @@ def detect_weight_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
         if differing:
             weights = ", ".join(f"{weight} in {join_backend_names(entries)}" for weight, entries in differing.items())
             text = f"The weight of {server.name} differs from the configuration: {weights}. A reload resets it."
-            yield info(server.name, text)
+            yield make_info(server.name, text)
 
 
 def join_backend_names(entries: Iterable[PoolMember]) -> str:
@@ -126,5 +137,5 @@ def join_backend_names(entries: Iterable[PoolMember]) -> str:
 
 
 def _format_config_line(snapshot: Snapshot, entry: PoolMember) -> str:
-    pool = snapshot.backend(entry.balancer, entry.backend)
+    pool = snapshot.find_backend(entry.balancer, entry.backend)
     return pool.line_of(entry.server, entry.address, entry.weight) if pool else f"{entry.server} {entry.address}"

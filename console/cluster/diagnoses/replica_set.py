@@ -7,10 +7,17 @@ from msgspec.structs import replace
 from console.cluster.analysis.primary import describe_available_votes, explain_unknown_primary
 from console.cluster.analysis.reachability import describe_network_partition, find_broken_links
 from console.cluster.analysis.redundancy import Quorum, measure_quorum
-from console.cluster.diagnoses.finding import FindingRank, NextStep, critical, diagnosis, info, warning
+from console.cluster.diagnoses.finding import (
+    FindingRank,
+    NextStep,
+    make_critical,
+    make_info,
+    make_warning,
+    register_diagnosis,
+)
 from console.cluster.diagnoses.steps import suggest_login_fix, suggest_majority_recovery, suggest_starting_voter
 from console.cluster.snapshot import Finding, Health, Member, ReplicaSet, Snapshot
-from console.cluster.text import choose_is_or_are, format_grouped_by_value, join_names, pluralize
+from console.cluster.text import format_count_with_verb, format_grouped_by_value, join_names, pluralize
 
 DOCS_SECTION_TITLE = "Replica set"
 ELECTION_DURATION_S = 2.0
@@ -25,7 +32,7 @@ def _suggest_link_repair(finding: Finding, snapshot: Snapshot) -> NextStep | Non
     return suggest_starting_voter(finding, snapshot) or repair
 
 
-@diagnosis(
+@register_diagnosis(
     "no-primary",
     critical=FindingRank.OUTAGE + 20,
     step="wait 10 s for the election, then read the members' logs",
@@ -42,10 +49,10 @@ def detect_no_primary(snapshot: Snapshot) -> Iterator[Finding]:
         if obstacle := describe_network_partition(replica_set) or _describe_locked_votes(replica_set):
             outlook = f"No election can succeed: {obstacle}"
         text = f"There is no Primary: no member accepts writes. {_describe_votes(replica_set)}. {outlook}."
-        yield critical(snapshot.replica_set.title, text)
+        yield make_critical(snapshot.replica_set.title, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "primary-unknown",
     critical=FindingRank.OUTAGE + 30,
     warning=FindingRank.OUTAGE + 20,
@@ -58,16 +65,16 @@ def detect_primary_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """No Primary was found, and too few voting members answer to be sure; a warning if a member reports one."""
     replica_set = snapshot.replica_set
     # A member that was not read yet may answer in a moment.
-    all_read = replica_set.known or all(member.age_s is not None for member in replica_set.members)
+    all_read = replica_set.is_known or all(member.age_s is not None for member in replica_set.members)
     if replica_set.members and all_read and replica_set.has_primary is None:
         text = f"The Primary is unknown: {explain_unknown_primary(replica_set)}."
         elsewhere = any(member.believes_primary for member in list_reachable_members(replica_set))
-        yield (warning if elsewhere else critical)(snapshot.replica_set.title, text)
+        yield (make_warning if elsewhere else make_critical)(snapshot.replica_set.title, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "two-primaries",
-    critical=FindingRank.DATA + 10,
+    critical=FindingRank.DATA_AT_RISK + 10,
     step="check the network between the members",
     advice="look for a network partition; the old one steps down when it is over",
 )
@@ -78,10 +85,10 @@ def detect_two_primaries(snapshot: Snapshot) -> Iterator[Finding]:
     if primary and len(writable) > 1:
         names = join_names(f"{m.name} (term {m.term})" for m in writable)
         current = f"{primary.name} has the highest term and is the current Primary."
-        yield critical(snapshot.replica_set.title, f"{names} each accept writes as Primary. {current}")
+        yield make_critical(snapshot.replica_set.title, f"{names} each accept writes as Primary. {current}")
 
 
-@diagnosis(
+@register_diagnosis(
     "quorum-lost",
     critical=FindingRank.OUTAGE + 10,
     warning=FindingRank.OUTAGE + 10,
@@ -105,10 +112,14 @@ def detect_lost_quorum(snapshot: Snapshot) -> Iterator[Finding]:
     seen = sum(m.voting and (m.up or bool(find_peers_that_reach_member(snapshot, m))) for m in replica_set.members)
     if seen >= replica_set.majority:
         from_here = f"{replica_set.voters_up} of {replica_set.votes} votes can be reached from here"
-        needed = f"{choose_is_or_are(replica_set.majority)} needed"
-        yield warning(replica_set.title, f"Only {from_here} and {needed}, but the members themselves see {seen} up.")
+        needed = f"{format_count_with_verb(replica_set.majority)} needed"
+        yield make_warning(
+            replica_set.title, f"Only {from_here} and {needed}, but the members themselves see {seen} up."
+        )
     else:
-        yield critical(replica_set.title, f"{_describe_lost_majority(replica_set)}. {_describe_votes(replica_set)}.")
+        yield make_critical(
+            replica_set.title, f"{_describe_lost_majority(replica_set)}. {_describe_votes(replica_set)}."
+        )
 
 
 def _suggest_regaining_margin(_: Finding, snapshot: Snapshot) -> NextStep | None:
@@ -123,7 +134,7 @@ def _suggest_regaining_margin(_: Finding, snapshot: Snapshot) -> NextStep | None
     return None
 
 
-@diagnosis(
+@register_diagnosis(
     "no-spare-vote",
     warning=FindingRank.REDUNDANCY + 160,
     step="repair the lost member before you change another one",
@@ -139,10 +150,10 @@ def detect_no_spare_vote(snapshot: Snapshot) -> Iterator[Finding]:
     quorum = measure_quorum(replace(replica_set, members=members))
     if quorum.has_primary and quorum.can_write and quorum.tolerated_losses == 0:
         text = f"The loss of one more member stops writes: {_describe_bottleneck(quorum)}."
-        yield warning(snapshot.replica_set.title, text)
+        yield make_warning(snapshot.replica_set.title, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "terms-differ",
     warning=FindingRank.REDUNDANCY + 190,
     step="wait 10 s, then check the network between the members",
@@ -152,12 +163,12 @@ def detect_term_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """Members are in different election terms."""
     terms = {m.name: m.term for m in list_reachable_members(snapshot.replica_set) if m.term is not None}
     if len(set(terms.values())) > 1:
-        yield warning(
+        yield make_warning(
             snapshot.replica_set.title, f"Members are in different election terms: {format_grouped_by_value(terms)}."
         )
 
 
-@diagnosis(
+@register_diagnosis(
     "configs-differ",
     warning=FindingRank.REDUNDANCY + 200,
     step="wait 10 s, then check the network between the members",
@@ -169,10 +180,10 @@ def detect_config_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     versions = {m.name: m.config_version for m in answering if m.configured and m.config_version is not None}
     if len(set(versions.values())) > 1:
         text = f"Members have different versions of the configuration: {format_grouped_by_value(versions)}."
-        yield warning(snapshot.replica_set.title, text)
+        yield make_warning(snapshot.replica_set.title, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "primaries-differ",
     warning=FindingRank.REDUNDANCY + 180,
     step="wait 10 s, then check the network between the members",
@@ -184,15 +195,15 @@ def detect_primary_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     if len(set(primaries.values())) > 1:
         reports = {name: f"reported {snapshot.get_member_name(address)}" for name, address in primaries.items()}
         text = f"Members disagree on which member is Primary: {format_grouped_by_value(reports)}."
-        yield warning(snapshot.replica_set.title, text)
+        yield make_warning(snapshot.replica_set.title, text)
 
 
-@diagnosis("versions-differ", info=FindingRank.NOTICE + 50, step="finish the upgrade")
+@register_diagnosis("versions-differ", info=FindingRank.NOTICE + 50, step="finish the upgrade")
 def detect_version_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """Members run different versions."""
     versions = {m.name: m.version for m in list_reachable_members(snapshot.replica_set) if m.version}
     if len(set(versions.values())) > 1:
-        yield info(
+        yield make_info(
             snapshot.replica_set.title, f"Members run different MongoDB versions: {format_grouped_by_value(versions)}."
         )
 
@@ -205,7 +216,7 @@ def find_peers_that_reach_member(snapshot: Snapshot, member: Member) -> dict[str
 
 def list_reachable_members(replica_set: ReplicaSet) -> list[Member]:
     """The members that answer; none before the configuration has been read, when nothing can be compared."""
-    return [member for member in replica_set.members if member.health is Health.UP and replica_set.known]
+    return [member for member in replica_set.members if member.health is Health.UP and replica_set.is_known]
 
 
 def _describe_lost_majority(replica_set: ReplicaSet) -> str:
@@ -228,7 +239,7 @@ def _describe_locked_votes(replica_set: ReplicaSet) -> str:
 
 
 def _describe_votes(replica_set: ReplicaSet) -> str:
-    return f"{describe_available_votes(replica_set)}, {choose_is_or_are(replica_set.majority)} needed"
+    return f"{describe_available_votes(replica_set)}, {format_count_with_verb(replica_set.majority)} needed"
 
 
 def _describe_bottleneck(quorum: Quorum) -> str:
@@ -238,7 +249,9 @@ def _describe_bottleneck(quorum: Quorum) -> str:
         return f"{quorum.votes_up} votes are up and {quorum.majority} are needed"
     if quorum.data_voters_up <= quorum.write_majority:
         members = pluralize(quorum.data_voters_up, "member")
-        return f"{members} can acknowledge a majority write and {choose_is_or_are(quorum.write_majority)} needed"
+        return f"{members} can acknowledge a majority write and {format_count_with_verb(quorum.write_majority)} needed"
     if quorum.write_concern_margin == 0:
         return quorum.write_concern_description
-    return "no other member can become Primary" if quorum.electable < 2 else "not all members can reach each other"
+    return (
+        "no other member can become Primary" if quorum.electable_count < 2 else "not all members can reach each other"
+    )

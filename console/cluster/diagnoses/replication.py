@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from console.cluster.analysis.reachability import describe_broken_links, describe_network_partition
 from console.cluster.analysis.redundancy import measure_quorum
 from console.cluster.analysis.write_concern import explain_unmet_concern
-from console.cluster.diagnoses.finding import FindingRank, NextStep, critical, diagnosis, warning
+from console.cluster.diagnoses.finding import FindingRank, NextStep, make_critical, make_warning, register_diagnosis
 from console.cluster.diagnoses.steps import suggest_starting_any_node, suggest_unlock
 from console.cluster.snapshot import Finding, Snapshot
 
@@ -21,7 +21,7 @@ def _suggest_restoring_member(_: Finding, snapshot: Snapshot) -> NextStep | None
     )
 
 
-@diagnosis(
+@register_diagnosis(
     "write-concern-unmet",
     critical=FindingRank.OUTAGE + 35,
     step="repair the missing members, or lower the default write concern",
@@ -35,10 +35,10 @@ def detect_unmet_write_concern(snapshot: Snapshot) -> Iterator[Finding]:
     if primary is None or primary.backup_lock or replica_set.voters_up < replica_set.majority:
         return
     if reason := explain_unmet_concern(replica_set):
-        yield critical(replica_set.title, f"Writes are not acknowledged: {reason}.")
+        yield make_critical(replica_set.title, f"Writes are not acknowledged: {reason}.")
 
 
-@diagnosis(
+@register_diagnosis(
     "members-cut-off",
     critical=FindingRank.OUTAGE + 15,
     warning=FindingRank.REDUNDANCY + 45,
@@ -51,8 +51,8 @@ def detect_broken_links(snapshot: Snapshot) -> Iterator[Finding]:
         quorum = measure_quorum(snapshot.replica_set)
         message = f"{phrase}, although both are running."
         if quorum.votes_up >= quorum.majority and describe_network_partition(snapshot.replica_set):
-            yield critical(source, f"{message} No Primary can be elected.")
+            yield make_critical(source, f"{message} No Primary can be elected.")
         elif quorum.has_primary and quorum.can_write and not quorum.tolerated_losses:
-            yield warning(source, f"{message} The loss of one member can stop writes.")
+            yield make_warning(source, f"{message} The loss of one member can stop writes.")
         else:
-            yield warning(source, message)
+            yield make_warning(source, message)

@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator, Sequence
 
-from console.cluster.analysis.serving import count_by_backend, group_by_backend, group_by_state
+from console.cluster.analysis.serving import count_serving_by_backend, group_by_backend, group_by_state
 from console.cluster.base.freshness import get_reason
-from console.cluster.diagnoses.finding import FindingRank, NextStep, critical, diagnosis, warning
+from console.cluster.diagnoses.finding import FindingRank, NextStep, make_critical, make_warning, register_diagnosis
 from console.cluster.diagnoses.pools import join_backend_names
 from console.cluster.diagnoses.steps import (
     suggest_action,
@@ -25,18 +25,18 @@ RAISE_SESSION_LIMIT_HINT = (
 
 def _suggest_drain(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     """Take the server out of service, if another one can replace it everywhere."""
-    server = snapshot.app_server(finding.subject)
+    server = snapshot.find_app_server(finding.subject)
     known = server.known_pool_entries if server else []
     entries = [entry for entry in known if entry.serving or (entry.sticky and entry.admin is Admin.DRAIN)]
-    if not entries or not all(count_by_backend(snapshot)[entry.balancer, entry.backend] for entry in entries):
+    if not entries or not all(count_serving_by_backend(snapshot)[entry.balancer, entry.backend] for entry in entries):
         return None
     # A drain would leave pinned clients on it.
-    backends = [snapshot.backend(entry.balancer, entry.backend) for entry in entries]
+    backends = [snapshot.find_backend(entry.balancer, entry.backend) for entry in entries]
     needs_maint = any(entry.sticky for entry in entries) or any(b and b.refuses_drain for b in backends)
     return suggest_action("maint" if needs_maint else "drain", finding.subject)
 
 
-@diagnosis(
+@register_diagnosis(
     "server-failing",
     critical=FindingRank.OUTAGE + 64,
     warning=FindingRank.REDUNDANCY + 125,
@@ -57,11 +57,11 @@ def detect_failing_server(snapshot: Snapshot) -> Iterator[Finding]:
             where = f" in {join_backend_names(entries)}" if works_elsewhere else ""
             healthy = server.health is Health.UP
             check = ", but passes its health check" if healthy else f"; its health check: {get_reason(server)}"
-            report = critical if harmful else warning
+            report = make_critical if harmful else make_warning
             yield report(server.name, f"{server.name} {_describe_fault(entries)}{where}{check}.")
 
 
-@diagnosis(
+@register_diagnosis(
     "pool-saturated",
     critical=FindingRank.OUTAGE + 62,
     warning=FindingRank.REDUNDANCY + 126,
@@ -78,10 +78,10 @@ def detect_saturated_pool(snapshot: Snapshot) -> Iterator[Finding]:
                 queue = f"{pluralize(backend.queue, 'request')} in its queue"
                 evidence = queue if backend.queue else "all servers are at their limit"
                 message = f"Backend {backend.name} on {balancer.name} is saturated: {evidence}{effect}."
-                yield (critical if backend.fault else warning)(f"{balancer.name}/{backend.name}", message)
+                yield (make_critical if backend.fault else make_warning)(f"{balancer.name}/{backend.name}", message)
 
 
-@diagnosis(
+@register_diagnosis(
     "requests-failing",
     critical=FindingRank.OUTAGE + 63,
     step="read the logs of the load balancer and of its servers",
@@ -99,16 +99,16 @@ def detect_failing_requests(snapshot: Snapshot) -> Iterator[Finding]:
             if not explained and not _is_saturated(snapshot, balancer, backend):
                 shared = f" All {len(serving)} servers fail: check what they share, such as the database." * all_fail
                 message = f"Backend {backend.name} on {balancer.name} {_describe_fault([backend])}.{shared}"
-                yield critical(f"{balancer.name}/{backend.name}", message)
+                yield make_critical(f"{balancer.name}/{backend.name}", message)
         for frontend in balancer.facts.frontends:
             if frontend.fault and not backends:
                 message = f"Frontend {frontend.name} on {balancer.name} {_describe_fault([frontend])}"
                 reaches_servers = any(route.traffic and route.traffic.failed for route in balancer.facts.backends)
                 origin = "" if reaches_servers else ": the load balancer itself sends these errors"
-                yield critical(f"{balancer.name}/{frontend.name}", f"{message}{origin}.")
+                yield make_critical(f"{balancer.name}/{frontend.name}", f"{message}{origin}.")
 
 
-@diagnosis(
+@register_diagnosis(
     "frontend-closed",
     critical=FindingRank.OUTAGE + 42,
     warning=FindingRank.REDUNDANCY + 92,
@@ -126,20 +126,24 @@ def detect_closed_frontend(snapshot: Snapshot) -> Iterator[Finding]:
                 f"{balancer.name} refuses clients on the disabled {inflect(len(names), 'frontend', 'frontends')} "
                 f"{join_names(names)}. Send `{commands}` to its stats socket, or reload it."
             )
-            yield (critical if harmful else warning)(balancer.name, message)
+            yield (make_critical if harmful else make_warning)(balancer.name, message)
 
 
-@diagnosis("frontend-full", critical=FindingRank.OUTAGE + 44, step="raise the limit of connections on {subject}")
+@register_diagnosis(
+    "frontend-full", critical=FindingRank.OUTAGE + 44, step="raise the limit of connections on {subject}"
+)
 def detect_full_frontend(snapshot: Snapshot) -> Iterator[Finding]:
     """A frontend has been at its own limit of connections, or that of the process, for 2 s: new clients wait."""
     for balancer in snapshot.balancers:
         if full := [frontend for frontend in balancer.facts.frontends if frontend.saturated]:
             names, sessions = join_names(route.name for route in full), sum(route.sessions or 0 for route in full)
             message = f"Frontend {names} on {balancer.name} is full with {pluralize(sessions, 'connection')}"
-            yield critical(balancer.name, f"{message}: new clients wait. {RAISE_SESSION_LIMIT_HINT}")
+            yield make_critical(balancer.name, f"{message}: new clients wait. {RAISE_SESSION_LIMIT_HINT}")
 
 
-@diagnosis("frontend-nearly-full", warning=FindingRank.RISK + 5, step="raise the limit of connections on {subject}")
+@register_diagnosis(
+    "frontend-nearly-full", warning=FindingRank.FUTURE_RISK + 5, step="raise the limit of connections on {subject}"
+)
 def detect_nearly_full_frontend(snapshot: Snapshot) -> Iterator[Finding]:
     """A frontend uses 80 % of the connections that it can have."""
     for balancer in snapshot.balancers:
@@ -150,7 +154,7 @@ def detect_nearly_full_frontend(snapshot: Snapshot) -> Iterator[Finding]:
                 and (route.sessions or 0) >= NEARLY_FULL_RATIO * route.limit
             ):
                 message = f"Frontend {route.name} on {balancer.name} uses {route.sessions} of {route.limit} connections"
-                yield warning(balancer.name, f"{message}. {RAISE_SESSION_LIMIT_HINT}")
+                yield make_warning(balancer.name, f"{message}. {RAISE_SESSION_LIMIT_HINT}")
 
 
 def _list_entries(snapshot: Snapshot, balancer: Balancer, backend: Route) -> list[PoolMember]:
@@ -158,7 +162,7 @@ def _list_entries(snapshot: Snapshot, balancer: Balancer, backend: Route) -> lis
 
 
 def _is_saturated(snapshot: Snapshot, balancer: Balancer, backend: Route) -> bool:
-    if backend.saturated or count_by_backend(snapshot).get((balancer.name, backend.name)):
+    if backend.saturated or count_serving_by_backend(snapshot).get((balancer.name, backend.name)):
         return backend.saturated
     serving = [entry for entry in _list_entries(snapshot, balancer, backend) if entry.serving and not entry.backup]
     return bool(serving) and all(entry.saturated for entry in serving)

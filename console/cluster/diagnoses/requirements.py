@@ -6,16 +6,16 @@ from console.cluster.diagnoses.finding import (
     DiagnosisScope,
     FindingRank,
     NextStep,
-    diagnosis,
-    info,
+    make_info,
+    make_warning,
+    register_diagnosis,
     run_diagnoses,
     sort_findings,
-    warning,
 )
 from console.cluster.diagnoses.pools import join_backend_names
 from console.cluster.diagnoses.steps import suggest_adding_member, suggest_adding_server
 from console.cluster.snapshot import Finding, Health, ReplicaSet, Snapshot
-from console.cluster.text import choose_is_or_are, inflect, join_names, pluralize
+from console.cluster.text import format_count_with_verb, inflect, join_names, pluralize
 
 DOCS_SECTION_TITLE = "Requirements"
 MIN_SERVERS = 2
@@ -28,7 +28,7 @@ def check_requirements(snapshot: Snapshot) -> tuple[Finding, ...]:
     return sort_findings(run_diagnoses(DiagnosisScope.REQUIREMENT, snapshot))
 
 
-@diagnosis(
+@register_diagnosis(
     "requires-app-servers",
     warning=FindingRank.DEPLOYMENT + 30,
     step="add an application server",
@@ -41,10 +41,10 @@ def detect_too_few_servers(snapshot: Snapshot) -> Iterator[Finding]:
     if total < MIN_SERVERS:
         servers = pluralize(total, "application server")
         text = f"{servers} behind a load balancer: {MIN_SERVERS} are needed to tolerate the loss of one."
-        yield warning(snapshot.cluster, text)
+        yield make_warning(snapshot.cluster, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "requires-balancers",
     warning=FindingRank.DEPLOYMENT + 40,
     step="add a load balancer",
@@ -55,10 +55,10 @@ def detect_too_few_balancers(snapshot: Snapshot) -> Iterator[Finding]:
     total = len(snapshot.balancers)
     if total < MIN_BALANCERS:
         text = f"{pluralize(total, 'load balancer')}: {MIN_BALANCERS} are needed to tolerate the loss of one."
-        yield warning(snapshot.cluster, text)
+        yield make_warning(snapshot.cluster, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "requires-members",
     warning=FindingRank.DEPLOYMENT + 20,
     step="add a member",
@@ -68,12 +68,12 @@ def detect_too_few_balancers(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_too_few_members(snapshot: Snapshot) -> Iterator[Finding]:
     """At least three voting members hold the data."""
     total = sum(member.voting and member.data_bearing for member in snapshot.replica_set.members)
-    if total < MIN_MEMBERS and snapshot.replica_set.known:
+    if total < MIN_MEMBERS and snapshot.replica_set.is_known:
         text = f"{pluralize(total, 'voting member')} with data: {MIN_MEMBERS} are needed to tolerate the loss of one."
-        yield warning(snapshot.replica_set.title, text)
+        yield make_warning(snapshot.replica_set.title, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "requires-odd-votes",
     warning=FindingRank.DEPLOYMENT + 70,
     step="add a member, or remove one",
@@ -84,10 +84,10 @@ def detect_even_voter_count(snapshot: Snapshot) -> Iterator[Finding]:
     votes = snapshot.replica_set.votes
     if votes and votes % 2 == 0:
         text = f"There are {votes} votes, an even number: if the set splits into halves, neither has a majority."
-        yield warning(snapshot.replica_set.title, text)
+        yield make_warning(snapshot.replica_set.title, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "requires-no-arbiter",
     warning=FindingRank.DEPLOYMENT + 10,
     step="replace {subject} with a full member",
@@ -98,10 +98,10 @@ def detect_arbiter(snapshot: Snapshot) -> Iterator[Finding]:
     for member in snapshot.replica_set.members:
         if member.arbiter:
             text = f"{member.name} is an arbiter: it votes but holds no data. Replace it with a data-bearing member."
-            yield warning(member.name, text)
+            yield make_warning(member.name, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "requires-domains",
     warning=FindingRank.DEPLOYMENT + 100,
     step="add `domain` to the nodes in the cluster file",
@@ -113,10 +113,10 @@ def detect_missing_failure_domains(snapshot: Snapshot) -> Iterator[Finding]:
     if missing:
         tables = inflect(len(missing), "its [[nodes]] table", "their [[nodes]] tables")
         text = f"No failure domain is set for {join_names(missing)}. Add `domain` to {tables}."
-        yield warning(snapshot.cluster, text)
+        yield make_warning(snapshot.cluster, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "requires-separate-domains",
     warning=FindingRank.DEPLOYMENT + 60,
     step="move nodes to other failure domains",
@@ -127,14 +127,14 @@ def detect_shared_failure_domain(snapshot: Snapshot) -> Iterator[Finding]:
     for domain, names in _group_voters_by_domain(snapshot.replica_set).items():
         if len(names) > 1:
             text = f"{join_names(names)} are all in {domain}: they may fail together."
-            yield warning(snapshot.replica_set.title, text)
+            yield make_warning(snapshot.replica_set.title, text)
     declared = {server.domain for server in snapshot.app_servers if server.domain}
     if len(declared) == 1 and len(snapshot.app_servers) > 1:
         text = f"All application servers are in {join_names(declared)}: they may fail together."
-        yield warning(snapshot.cluster, text)
+        yield make_warning(snapshot.cluster, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "requires-domain-loss",
     warning=FindingRank.DEPLOYMENT + 50,
     step="move a member out of {subject}",
@@ -147,26 +147,27 @@ def detect_critical_failure_domain(snapshot: Snapshot) -> Iterator[Finding]:
         left = replica_set.votes - len(names)
         text = (
             f"If {domain} fails ({join_names(names)}), {left} of {replica_set.votes} votes "
-            f"{inflect(left, 'is', 'are')} left and {choose_is_or_are(replica_set.majority)} needed: writes would stop."
+            f"{inflect(left, 'is', 'are')} left and {format_count_with_verb(replica_set.majority)} needed: "
+            "writes would stop."
         )
-        yield warning(domain, text)
+        yield make_warning(domain, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "requires-health-check",
     warning=FindingRank.DEPLOYMENT + 80,
     step="add a health check for {subject} to the load balancer",
     scope=DiagnosisScope.REQUIREMENT,
 )
-def detect_unchecked_server(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_server_without_health_check(snapshot: Snapshot) -> Iterator[Finding]:
     """A health check on each load balancer for each server."""
     for server in snapshot.app_servers:
         unchecked = [entry for entry in server.entries if not entry.checked]
         if unchecked:
-            yield warning(server.name, f"{server.name} has no health check in {join_backend_names(unchecked)}.")
+            yield make_warning(server.name, f"{server.name} has no health check in {join_backend_names(unchecked)}.")
 
 
-@diagnosis(
+@register_diagnosis(
     "requires-check-of-body",
     warning=FindingRank.DEPLOYMENT + 90,
     info=FindingRank.NOTICE + 110,
@@ -186,10 +187,10 @@ def detect_status_only_check(snapshot: Snapshot) -> Iterator[Finding]:
                 f"The health check of {server.name} in {join_backend_names(status_only)} tests only the status code, "
                 "which may be 200 even if the database does not answer."
             )
-            yield warning(server.name, text)
+            yield make_warning(server.name, text)
         if unknown:
             check = f"the health check of {server.name} in {join_backend_names(unknown)}"
-            yield info(server.name, f"It is unknown whether {check} tests the body.")
+            yield make_info(server.name, f"It is unknown whether {check} tests the body.")
 
 
 def _suggest_adding_shell(_: Finding, snapshot: Snapshot) -> NextStep | None:
@@ -197,7 +198,7 @@ def _suggest_adding_shell(_: Finding, snapshot: Snapshot) -> NextStep | None:
     return None if configured else NextStep(label="add a [shell] table to the cluster file")
 
 
-@diagnosis(
+@register_diagnosis(
     "requires-monitoring",
     info=FindingRank.NOTICE + 120,
     step="test the SSH connections",
@@ -209,7 +210,7 @@ def detect_unmonitored_hosts(snapshot: Snapshot) -> Iterator[Finding]:
     unknown = [node.name for node in snapshot.nodes if node.health is not Health.UP]
     if unknown:
         text = f"This console cannot read the {inflect(len(unknown), 'host', 'hosts')} of {join_names(unknown)}."
-        yield info(snapshot.cluster, text)
+        yield make_info(snapshot.cluster, text)
 
 
 def find_critical_domains(replica_set: ReplicaSet) -> dict[str, list[str]]:

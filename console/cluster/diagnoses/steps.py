@@ -36,12 +36,12 @@ def suggest_starting_voter(_: Finding, snapshot: Snapshot) -> NextStep | None:
 
 def suggest_majority_recovery(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     """Start a stopped member; if the others are lost, force a new majority."""
-    if snapshot.replica_set.known and not snapshot.replica_set.votes:
+    if snapshot.replica_set.is_known and not snapshot.replica_set.votes:
         return NextStep(label="run `rs.initiate()` on one member")
     if step := suggest_starting_voter(finding, snapshot):
         return step
     lost = _list_lost_voters(snapshot)
-    running = any((node := snapshot.node(name)) and node.service is ServiceState.RUNNING for name in lost)
+    running = any((node := snapshot.find_node(name)) and node.service_state is ServiceState.RUNNING for name in lost)
     any_up = any(member.health is Health.UP for member in snapshot.replica_set.members)
     # Members that run, or that nobody here can reach, may have elected a Primary among themselves.
     if running or not any_up or finding.severity is not Severity.CRITICAL:
@@ -72,19 +72,19 @@ def _suggest_ready_or_start(servers: list[AppServer], snapshot: Snapshot) -> Nex
 
 def suggest_resize(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     """Resize the subject, if its size is configured."""
-    node = snapshot.node(finding.subject)
-    return suggest_action("resize", node.name) if node and node.has_size else None
+    node = snapshot.find_node(finding.subject)
+    return suggest_action("resize", node.name) if node and node.has_size_config else None
 
 
 def suggest_larger_disk(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     """Resize the subject, if its full disk is one that can be enlarged."""
-    node = snapshot.node(finding.subject)
-    return suggest_action("resize", node.name) if node and node.has_disk and node.is_data_disk else None
+    node = snapshot.find_node(finding.subject)
+    return suggest_action("resize", node.name) if node and node.has_disk_config and node.reports_data_disk else None
 
 
 def suggest_resync(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     """Resync the subject, if its service is configured."""
-    node = snapshot.node(finding.subject)
+    node = snapshot.find_node(finding.subject)
     return suggest_action("resync", node.name) if node and node.has_service else None
 
 
@@ -104,10 +104,10 @@ def suggest_starting_any_node(snapshot: Snapshot, names: Iterable[str]) -> NextS
     """Start the first of these nodes whose service is stopped; wait if the service of a failing one is still unread."""
     unread = []
     for name in names:
-        node = snapshot.node(name)
+        node = snapshot.find_node(name)
         if node is None or not node.has_service:
             continue
-        if node.service in (ServiceState.STOPPED, ServiceState.PARTIAL) and not node.service_denial_reason:
+        if node.service_state in (ServiceState.STOPPED, ServiceState.PARTIAL) and not node.service_denial_reason:
             return suggest_action("start", name)
         if node.service_state_age_s is None and _is_failing(snapshot, name):
             unread.append(name)
@@ -115,7 +115,7 @@ def suggest_starting_any_node(snapshot: Snapshot, names: Iterable[str]) -> NextS
 
 
 def _is_failing(snapshot: Snapshot, name: str) -> bool:
-    parts = snapshot.app_server(name), snapshot.balancer(name), snapshot.member(name)
+    parts = snapshot.find_app_server(name), snapshot.find_balancer(name), snapshot.find_member(name)
     return any(part and part.health is not Health.UP for part in parts)
 
 
@@ -125,7 +125,7 @@ def _list_lost_voters(snapshot: Snapshot) -> list[str]:
 
 def _list_backend_peers(snapshot: Snapshot, subject: str) -> list[AppServer]:
     """The other servers in a backend (`lb1/app`), or in the backends of a server."""
-    server = snapshot.app_server(subject)
+    server = snapshot.find_app_server(subject)
     paths = {f"{entry.balancer}/{entry.backend}" for entry in server.entries} if server else {subject}
     return [
         other

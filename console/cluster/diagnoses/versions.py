@@ -2,16 +2,16 @@
 
 from collections.abc import Iterator
 
-from console.cluster.diagnoses.finding import FindingRank, NextStep, diagnosis, warning
+from console.cluster.diagnoses.finding import FindingRank, NextStep, make_warning, register_diagnosis
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.text import inflect, join_names, parse_digits
 
 DOCS_SECTION_TITLE = "Replica set"
 
 
-@diagnosis(
+@register_diagnosis(
     "compatibility-version-behind",
-    warning=FindingRank.RISK + 85,
+    warning=FindingRank.FUTURE_RISK + 85,
     step="raise-compatibility",
     preferred_steps=(lambda *_: NextStep(label="raise-compatibility", action="raise-compatibility"),),
     advice="once you no longer need a downgrade, run `raise-compatibility`",
@@ -30,12 +30,12 @@ def detect_old_compatibility_version(snapshot: Snapshot) -> Iterator[Finding]:
     )
     if unknown := [member.name for member in members if not member.version]:
         message += f" First check the version of {join_names(unknown)}: older members would be cut off."
-    yield warning(snapshot.replica_set.title, message)
+    yield make_warning(snapshot.replica_set.title, message)
 
 
-@diagnosis(
+@register_diagnosis(
     "version-end-of-life",
-    warning=FindingRank.RISK + 90,
+    warning=FindingRank.FUTURE_RISK + 90,
     step="upgrade-mongodb",
     preferred_steps=(lambda *_: NextStep(label="upgrade-mongodb", runbook="upgrade-mongodb"),),
     advice="the runbook `upgrade-mongodb`, one series at a time",
@@ -52,7 +52,7 @@ def detect_end_of_life(snapshot: Snapshot) -> Iterator[Finding]:
             f"whose series reached its end of life on {ended}: it gets no regular security fixes. Upgrade one series "
             "at a time, and raise the feature compatibility version after each."
         )
-        yield warning(snapshot.replica_set.title, message)
+        yield make_warning(snapshot.replica_set.title, message)
 
 
 def _parse_series(version: str) -> tuple[int, int] | None:

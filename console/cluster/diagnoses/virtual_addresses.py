@@ -4,12 +4,12 @@ from collections.abc import Iterator
 
 from console.cluster.analysis.virtual_addresses import (
     VirtualAddress,
-    list_dead_holders,
+    list_holders_with_balancer_down,
     list_lost_addresses,
     list_virtual_addresses,
 )
 from console.cluster.base.freshness import is_not_read_yet
-from console.cluster.diagnoses.finding import FindingRank, critical, diagnosis, warning
+from console.cluster.diagnoses.finding import FindingRank, make_critical, make_warning, register_diagnosis
 from console.cluster.snapshot import Finding, Health, ServiceState, Snapshot
 from console.cluster.snapshot.failover import VirtualRouter
 from console.cluster.text import format_grouped_by_value, inflect, join_names
@@ -17,7 +17,7 @@ from console.cluster.text import format_grouped_by_value, inflect, join_names
 DOCS_SECTION_TITLE = "Load balancers"
 
 
-@diagnosis(
+@register_diagnosis(
     "address-without-holder",
     critical=FindingRank.OUTAGE + 2,
     step="check the load balancers and their network interfaces",
@@ -29,12 +29,12 @@ def detect_unassigned_address(snapshot: Snapshot) -> Iterator[Finding]:
         states = "; ".join(f"{host.title}: {host.role}" for host in shared.hosts)
         stopped = [host.node for host in shared.hosts if not host.is_running]
         name = min(stopped, key=lambda name: snapshot.find_planned_stop(name) is not None, default="")
-        yield critical(
+        yield make_critical(
             shared.address, f"No host has the virtual address {shared.address} ({states}).", name and f"start {name}"
         )
 
 
-@diagnosis(
+@register_diagnosis(
     "address-with-two-holders",
     critical=FindingRank.OUTAGE + 45,
     step="check that the hosts can exchange VRRP packets",
@@ -43,28 +43,28 @@ def detect_unassigned_address(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_address_on_several_hosts(snapshot: Snapshot) -> Iterator[Finding]:
     """Several hosts have the same virtual address."""
     for shared in list_virtual_addresses(snapshot):
-        if len(shared.holders) > 1 and shared.is_settled:
+        if len(shared.holders) > 1 and shared.are_readings_consistent:
             text = f"{join_names(shared.holders)} have {shared.address} at the same time: connections can break."
             if crashed := next((h for h in shared.hosts if h.node in shared.holders and not h.is_running), None):
-                yield critical(shared.address, f"{text} {crashed.title} has exited.", f"start {crashed.node}")
+                yield make_critical(shared.address, f"{text} {crashed.title} has exited.", f"start {crashed.node}")
             else:
-                yield critical(shared.address, text)
+                yield make_critical(shared.address, text)
 
 
-@diagnosis(
+@register_diagnosis(
     "address-holder-down", critical=FindingRank.OUTAGE + 1, advice="`move-address BALANCER`, or `start BALANCER`"
 )
 def detect_address_holder_down(snapshot: Snapshot) -> Iterator[Finding]:
     """A host has a virtual address, but its load balancer is down."""
     up = {balancer.name for balancer in snapshot.balancers if balancer.health is Health.UP}
-    for holder in list_dead_holders(snapshot):
+    for holder in list_holders_with_balancer_down(snapshot):
         name, addresses = holder.node, list_virtual_addresses(snapshot, holder.node)
         can_move = all(any(host.node in up for host in shared.list_candidates(name)) for shared in addresses)
         text = f"{name} holds {join_names(holder.held_addresses)}, but its load balancer is down."
-        yield critical(name, text, f"move-address {name}" if can_move else f"start {name}")
+        yield make_critical(name, text, f"move-address {name}" if can_move else f"start {name}")
 
 
-@diagnosis(
+@register_diagnosis(
     "failover-unavailable",
     warning=FindingRank.REDUNDANCY + 105,
     step="check the interfaces and scripts that {subject} tracks",
@@ -80,27 +80,27 @@ def detect_unavailable_failover(snapshot: Snapshot) -> Iterator[Finding]:
         ]
         if host.state is ServiceState.STOPPED:
             text = f"{host.node} cannot take over {join_names(host.addresses)}: {host.program} is stopped."
-            yield warning(host.node, text, f"start {host.node}")
+            yield make_warning(host.node, text, f"start {host.node}")
         elif faulty:
-            yield warning(
+            yield make_warning(
                 host.node, f"{host.node} cannot take over {join_names(faulty)}: {host.program} reports a fault."
             )
 
 
-@diagnosis(
+@register_diagnosis(
     "failover-misconfigured",
-    warning=FindingRank.RISK + 15,
+    warning=FindingRank.FUTURE_RISK + 15,
     step="correct the failover configuration of {subject}",
     advice="see [a configuration that fails over](load-balancers.md#a-configuration-that-fails-over)",
 )
-def detect_wrong_configuration(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_failover_misconfiguration(snapshot: Snapshot) -> Iterator[Finding]:
     """With the running configuration, a virtual address would not move after a failure."""
     for shared in list_virtual_addresses(snapshot):
         if problems := "; ".join(_list_configuration_problems(shared)):
-            yield warning(shared.address, f"{shared.address} cannot fail over reliably: {problems}.")
+            yield make_warning(shared.address, f"{shared.address} cannot fail over reliably: {problems}.")
 
 
-@diagnosis(
+@register_diagnosis(
     "failover-unknown",
     warning=FindingRank.CONSOLE + 15,
     step="run `watchkeeper config test`",
@@ -110,7 +110,7 @@ def detect_unknown_failover_state(snapshot: Snapshot) -> Iterator[Finding]:
     """A load balancer is up, but the state of its virtual addresses cannot be read."""
     for balancer in snapshot.balancers:
         if (host := balancer.failover) and host.reason and not is_not_read_yet(host) and balancer.health is Health.UP:
-            yield warning(host.node, f"The state of {host.title} is unknown: {host.reason}.")
+            yield make_warning(host.node, f"The state of {host.title} is unknown: {host.reason}.")
 
 
 def _list_configuration_problems(shared: VirtualAddress) -> Iterator[str]:

@@ -4,9 +4,9 @@ from collections.abc import Iterator
 from datetime import timedelta
 
 from console.cluster.analysis.redundancy import measure_quorum
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.base.times import format_time
-from console.cluster.diagnoses.finding import FindingRank, critical, diagnosis, info, warning
+from console.cluster.diagnoses.finding import FindingRank, make_critical, make_info, make_warning, register_diagnosis
 from console.cluster.diagnoses.steps import suggest_unlock
 from console.cluster.service.writes import measure_stall_duration_s, needs_majority
 from console.cluster.snapshot import Finding, Health, Rollback, Snapshot
@@ -16,7 +16,7 @@ DOCS_SECTION_TITLE = "Replica set"
 ROLLBACK_WARNING_PERIOD, ROLLBACK_INFO_PERIOD = timedelta(hours=1), timedelta(days=7)
 
 
-@diagnosis(
+@register_diagnosis(
     "backup-lock",
     critical=FindingRank.OUTAGE + 1,
     warning=FindingRank.REDUNDANCY + 15,
@@ -36,14 +36,14 @@ def detect_backup_lock(snapshot: Snapshot) -> Iterator[Finding]:
         default = replica_set.write_concern
         needed = member.voting or (default is not None and default.w != "majority")
         if member.writable:
-            yield critical(member.name, f"{locked}: it is Primary, so all writes are blocked. {fix}")
+            yield make_critical(member.name, f"{locked}: it is Primary, so all writes are blocked. {fix}")
         elif needed and measure_quorum(replica_set).can_acknowledge_writes is False:
-            yield critical(member.name, f"{locked}: too few members are left to acknowledge writes. {fix}")
+            yield make_critical(member.name, f"{locked}: too few members are left to acknowledge writes. {fix}")
         else:
-            yield (warning if member.voting else info)(member.name, f"{locked}: it copies no writes. {fix}")
+            yield (make_warning if member.voting else make_info)(member.name, f"{locked}: it copies no writes. {fix}")
 
 
-@diagnosis(
+@register_diagnosis(
     "writes-stalled",
     critical=FindingRank.OUTAGE + 36,
     warning=FindingRank.REDUNDANCY + 170,
@@ -57,15 +57,17 @@ def detect_stalled_writes(snapshot: Snapshot) -> Iterator[Finding]:
     causes = "; ".join(_list_causes(snapshot))
     prefix = f"{causes}. " if causes else ""
     if needs_majority(replica_set):
-        message = f"Writes are not acknowledged: they have waited {format_time_span(wait_s)} for the secondaries."
-        yield critical(replica_set.title, prefix + message)
+        message = (
+            f"Writes are not acknowledged: they have waited {format_rounded_duration(wait_s)} for the secondaries."
+        )
+        yield make_critical(replica_set.title, prefix + message)
     else:
         message = (
-            f"The majority commit point is {format_time_span(wait_s)} behind: "
+            f"The majority commit point is {format_rounded_duration(wait_s)} behind: "
             "newer writes are lost if the Primary fails, and "
             'clients that ask for w: "majority" wait.'
         )
-        yield warning(replica_set.title, prefix + message)
+        yield make_warning(replica_set.title, prefix + message)
 
 
 def _list_causes(snapshot: Snapshot) -> Iterator[str]:
@@ -81,7 +83,7 @@ def _list_causes(snapshot: Snapshot) -> Iterator[str]:
             yield f"{member.name} is behind"
 
 
-@diagnosis(
+@register_diagnosis(
     "write-probe-failing",
     critical=FindingRank.OUTAGE + 37,
     step="read the log of {subject}",
@@ -92,12 +94,12 @@ def detect_failing_write_probe(snapshot: Snapshot) -> Iterator[Finding]:
     """The write probe has failed at least twice in a row on the Primary."""
     primary, probe = snapshot.replica_set.primary, snapshot.replica_set.facts.write_probe
     if primary and probe and probe.failed_twice:
-        yield critical(primary.name, f"The write probe fails on {primary.name}: {probe.error.rstrip('.')}.")
+        yield make_critical(primary.name, f"The write probe fails on {primary.name}: {probe.error.rstrip('.')}.")
 
 
-@diagnosis(
+@register_diagnosis(
     "writes-rolled-back",
-    warning=FindingRank.DATA + 5,
+    warning=FindingRank.DATA_AT_RISK + 5,
     info=FindingRank.NOTICE + 5,
     step="read the rollback files on {subject}",
     advice='read the saved documents with `bsondump`, and use the write concern `w: "majority"`',
@@ -125,7 +127,7 @@ def detect_rolled_back_writes(snapshot: Snapshot) -> Iterator[Finding]:
         directory = rollback.directory or "the folder `rollback` of its data directory"
         fix = f"Read the saved documents with `bsondump` in {directory}."
         message = f"{member.name} {_describe_rollback(rollback)}. {loss} {fix}"
-        yield (info if protected or age > ROLLBACK_WARNING_PERIOD else warning)(member.name, message)
+        yield (make_info if protected or age > ROLLBACK_WARNING_PERIOD else make_warning)(member.name, message)
 
 
 def _describe_rollback(rollback: Rollback) -> str:

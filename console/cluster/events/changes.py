@@ -2,12 +2,13 @@
 
 from collections.abc import Iterable, Iterator, Mapping
 
+from msgspec import field
 from msgspec.structs import replace
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_time
 from console.cluster.events.kinds import FAILURE_STATES_BY_EVENT_KIND, SERVING_STATES
-from console.cluster.events.sight import ClusterComponent, is_unobservable
+from console.cluster.events.sight import ClusterComponent, is_finding_source_unreadable
 from console.cluster.merging.elections import describe_time_without_primary
 from console.cluster.service.visibility import is_console_impaired
 from console.cluster.snapshot import (
@@ -38,7 +39,7 @@ class Change(Immutable, kw_only=True):
     """Of a new Primary: seconds without one before, where that was seen."""
     stopped_by: str = ""
     """Of a planned stop: the action that stops the node, and who runs it."""
-    target: str = ""
+    run_target: str = field(default="", name="target")
     """Of a run of another console: the node that it changes."""
 
 
@@ -63,7 +64,7 @@ def _list_hidden_findings(before: Snapshot, after: Snapshot) -> list[Finding]:
     """Losing sight of a node resolves no finding."""
     current = {(finding.code, finding.subject) for finding in after.findings}
     gone = (finding for finding in before.findings if (finding.code, finding.subject) not in current)
-    return [finding for finding in gone if is_unobservable(finding.code, finding.subject, after)]
+    return [finding for finding in gone if is_finding_source_unreadable(finding.code, finding.subject, after)]
 
 
 def diff_snapshots(before: Snapshot | None, after: Snapshot) -> tuple[Change, ...]:
@@ -74,7 +75,7 @@ def diff_snapshots(before: Snapshot | None, after: Snapshot) -> tuple[Change, ..
     if (lease := after.lease) is None:
         return tuple(changes)
     activity = lease.activity or parse_legacy_activity(
-        lease.says, lambda name: after.node(name) or after.app_server(name)
+        lease.says, lambda name: after.find_node(name) or after.find_app_server(name)
     )
     return tuple(_mark_planned(change, lease, activity) for change in changes)
 
@@ -92,7 +93,7 @@ def _diff_all(before: Snapshot, after: Snapshot) -> Iterable[Change]:
         *_diff_health("node", before.nodes, after.nodes),
         *_diff_lease(before.lease, after.lease),
         *_diff_holds(before, after),
-        *_diff_tolerance(before.tolerance, after.tolerance),
+        *_diff_tolerance(before.fault_tolerance, after.fault_tolerance),
         *_diff_findings(before.findings, after.findings),
     )
 
@@ -100,7 +101,7 @@ def _diff_all(before: Snapshot, after: Snapshot) -> Iterable[Change]:
 def _mark_planned(change: Change, lease: Lease, activity: Activity) -> Change:
     """A stop is planned if the change that is running stops this node: `db2: stopped by resize (ann@bastion1)`."""
     if change.kind == "lease" and change.subject == lease.run:
-        return replace(change, target=activity.target)
+        return replace(change, run_target=activity.target)
     name = change.subject.rpartition("/")[2]
     is_loss = change.after in FAILURE_STATES_BY_EVENT_KIND.get(change.kind, ())
     if not activity.effect.stops_service or name != activity.target or not is_loss:
@@ -143,7 +144,7 @@ def _diff_entries(before: Snapshot, after: Snapshot) -> Iterator[Change]:
 
 def _diff_reloads(before: Snapshot, after: Snapshot) -> Iterator[Change]:
     for balancer in after.balancers:
-        was = before.balancer(balancer.name)
+        was = before.find_balancer(balancer.name)
         if was and balancer.reloads > was.reloads:
             message = f"{balancer.name} was reloaded or restarted: states that were set at run time are lost"
             yield _make_change("reload", "balancer", balancer.name, was.reloads, balancer.reloads, message)
@@ -151,7 +152,7 @@ def _diff_reloads(before: Snapshot, after: Snapshot) -> Iterator[Change]:
 
 def _diff_addresses(before: Snapshot, after: Snapshot) -> Iterator[Change]:
     for new in filter(None, (balancer.failover for balancer in after.balancers)):
-        if (was := before.balancer(new.node)) and (old := was.failover) and old.is_known:
+        if (was := before.find_balancer(new.node)) and (old := was.failover) and old.is_known:
             for address in sorted({*new.held_addresses} - {*old.held_addresses}):
                 yield _make_change("address", "balancer", new.node, None, address, f"{new.node} took over {address}")
 
@@ -168,7 +169,7 @@ def _diff_member_states(before: Snapshot, after: Snapshot) -> Iterator[Change]:
 def _diff_replica_set(before: ReplicaSet, after: ReplicaSet) -> Iterator[Change]:
     name = after.name or before.name or "replica set"
     was, now = before.primary, after.primary
-    if before.term is None and not before.known:
+    if before.term is None and not before.is_known:
         return  # it was not read before, so there is nothing to compare
     if (was and was.name) != (now and now.name):
         absence = "no Primary" if after.has_primary is False else "the Primary is unknown"

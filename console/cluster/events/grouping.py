@@ -40,7 +40,7 @@ class EventLog:
 
     def __iter__(self) -> "Iterator[tuple[datetime, Change]]":
         """The events, newest first."""
-        return ((at, summarize(parts)) for at, _, parts in self._events)
+        return ((at, summarize_changes(parts)) for at, _, parts in self._events)
 
     def __len__(self) -> int:
         return len(self._events)
@@ -48,7 +48,7 @@ class EventLog:
     def list_for_node(self, name: str) -> "list[tuple[datetime, Change]]":
         """The events in which a node or load balancer has changed, newest first."""
         own = ((at, parts) for at, _, parts in self._events if any(name in part.subject.split("/") for part in parts))
-        return [(at, summarize(parts)) for at, parts in own]
+        return [(at, summarize_changes(parts)) for at, parts in own]
 
     def appendleft(self, new: "tuple[datetime, Change]") -> None:
         """Add the newest change."""
@@ -69,7 +69,7 @@ class EventLog:
             if age_s > SIDE_EFFECT_WINDOW_S and change.kind not in LONG_LIVED_EVENT_KINDS:
                 break
             if _resolves_finding(parts, change):
-                first = summarize(parts)
+                first = summarize_changes(parts)
                 own = (first.kind, first.subject, first.after) == ("finding", change.subject, change.before)
                 return None if own and age_s > GROUPING_WINDOW_S else index
             if change.kind == "lease" and any(part.subject == change.subject for part in parts):
@@ -95,7 +95,7 @@ def group_changes(at: datetime, changes: "Iterable[Change]") -> "tuple[Change, .
 
 
 def _get_node_name(change: "Change") -> str:
-    return change.target or change.subject.rpartition("/")[2]
+    return change.run_target or change.subject.rpartition("/")[2]
 
 
 def _has_same_direction(parts: "tuple[Change, ...]", change: "Change") -> bool:
@@ -136,7 +136,7 @@ def _rank(change: "Change | TimelineEntry") -> int:
     return KINDS_BY_PRIORITY.index(change.kind) if ranked else len(KINDS_BY_PRIORITY)
 
 
-def summarize(parts: "tuple[ChangeT, ...]") -> "ChangeT":
+def summarize_changes(parts: "tuple[ChangeT, ...]") -> "ChangeT":
     """The change that describes the event best, naming all load balancers on which it happened."""
     from console.cluster.text import join_names
 

@@ -23,7 +23,7 @@ def index_components(snapshot: Snapshot) -> Mapping[tuple[str, str], ClusterComp
     return {(tier, part.name): part for tier, parts in tiers.items() for part in parts}
 
 
-def is_unobservable(code: str, subject: str, snapshot: Snapshot) -> bool:
+def is_finding_source_unreadable(code: str, subject: str, snapshot: Snapshot) -> bool:
     """Whether the source of a finding cannot be read."""
     replica_set, parts = snapshot.replica_set, index_components(snapshot)
     if subject == replica_set.title and replica_set.members and replica_set.has_primary is None:
@@ -43,6 +43,9 @@ def _is_unreadable(part: ClusterComponent | None, code: str) -> bool:
             return part.configured and part.health is not Health.UP
         case Node():
             return (
-                code in HOST_FINDING_CODES and part.has_shell and part.health is not Health.UP and not part.is_data_disk
+                code in HOST_FINDING_CODES
+                and part.has_shell
+                and part.health is not Health.UP
+                and not part.reports_data_disk
             )
     return False

@@ -2,6 +2,8 @@
 
 from datetime import datetime
 
+from msgspec import field
+
 from console.cluster.base.immutable import Immutable
 from console.cluster.events.changes import Change
 from console.cluster.events.kinds import FAILURE_STATES_BY_EVENT_KIND, SERVING_STATES, SIDE_EFFECT_EVENT_KINDS
@@ -26,7 +28,7 @@ class TimelineEntry(Immutable, kw_only=True):
     """Of a planned stop: the change that has stopped the node."""
     operator: str = ""
     """Empty for a change that was only observed."""
-    run: str = ""
+    run_id: str = field(default="", name="run")
     title: str = ""
     """What was done: `drain app2`."""
     activity: Activity | None = None

@@ -27,12 +27,12 @@ class RateTracker:
     def __init__(self) -> None:
         self._processes: dict[str, _ProcessMeters] = {}
 
-    def measure(self, view: BalancerView, at_s: float) -> BalancerView:
+    def add_rates(self, view: BalancerView, at_s: float) -> BalancerView:
         """The view with the rates and faults of its frontends, backends and servers."""
         if view.health is not Health.UP:
             self._processes.pop(view.balancer, None)
             return view
-        view = self.measure_routes(view, at_s)
+        view = self.add_frontend_backend_rates(view, at_s)
         process = self._processes[view.balancer]
         failing = {backend.name for backend in view.facts.backends if backend.fault is Fault.ERRORS}
         meters, servers = {}, []
@@ -48,7 +48,7 @@ class RateTracker:
         facts = replace(view.facts, needs_more_readings=view.facts.needs_more_readings or _is_pending(servers))
         return replace(view, servers=tuple(servers), facts=facts)
 
-    def measure_routes(self, view: BalancerView, at_s: float) -> BalancerView:
+    def add_frontend_backend_rates(self, view: BalancerView, at_s: float) -> BalancerView:
         """The same for frontends and backends only."""
         process = self._processes.get(view.balancer)
         if process is None or process.id != view.process_id:

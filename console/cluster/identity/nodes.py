@@ -16,7 +16,7 @@ class NodeIndex:
 
     find: Callable[[str], NodeLine | None]
     """The node at `host` or `host:port`; None where it is none of them, or could be several."""
-    identify_host: Callable[[str], str]
+    get_canonical_host: Callable[[str], str]
     """A key that is the same for all known names of an address's host."""
 
     def __init__(self, nodes: Iterable[NodeLine], resolved: ResolvedHosts | None = None) -> None:
@@ -33,7 +33,7 @@ class NodeIndex:
                 self._by_name[normalize_host(name)][node.name] = node
         # Each snapshot asks for the same addresses: one for each server on each load balancer.
         self.find = lru_cache(HOST_CACHE_SIZE)(self._find)
-        self.identify_host = lru_cache(HOST_CACHE_SIZE)(self._identify_host)
+        self.get_canonical_host = lru_cache(HOST_CACHE_SIZE)(self._identify_host)
 
     def __iter__(self) -> Iterator[NodeLine]:
         return iter(self._nodes)

@@ -43,7 +43,7 @@ def match_pool_members(nodes: NodeIndex, entries: Iterable[PoolMember]) -> Match
     machines: defaultdict[str, set[str]] = defaultdict(set)
     for entry in entries if unmatched else ():
         if entry.address and entry.server in unmatched:
-            machines[entry.server].add(nodes.identify_host(entry.address))
+            machines[entry.server].add(nodes.get_canonical_host(entry.address))
     others: dict[str, list[PoolMember]] = {}
     for server, remaining in unmatched.items():
         node = nodes.find_by_name(server)
@@ -79,7 +79,7 @@ def _collect_hosts(server: AppServer) -> set[str]:
 
 def _is_one_machine(nodes: NodeIndex, machines: set[str], matched: Iterable[PoolMember]) -> bool:
     """The name means one machine, and the node was not found on another."""
-    return len(machines | {nodes.identify_host(entry.address) for entry in matched if entry.address}) <= 1
+    return len(machines | {nodes.get_canonical_host(entry.address) for entry in matched if entry.address}) <= 1
 
 
 def _split_by_machine(
@@ -88,7 +88,7 @@ def _split_by_machine(
     """One server per machine, with the shortest unique name: `web1`, `wiki/web1`, `lb1/wiki/web1`."""
     machines: defaultdict[str, list[PoolMember]] = defaultdict(list)
     for entry in entries:
-        machines[nodes.identify_host(entry.address)].append(entry)
+        machines[nodes.get_canonical_host(entry.address)].append(entry)
     groups = list(machines.values())
     first = [min(group, key=lambda e: (e.backend, e.balancer)) for group in groups]
     for names in (

@@ -83,6 +83,6 @@ def _is_interrupted(incident: Incident, service: ServiceName, now: datetime) -> 
 def _lacks_writes(snapshot: Snapshot) -> bool:
     """The other members can miss the Primary while this console's last reading of it is still good."""
     writes, primary = snapshot.service.writes, snapshot.replica_set.primary
-    if primary is None or writes.pending or writes.result in (SuccessState.NO, SuccessState.PARTLY):
+    if primary is None or writes.needs_more_readings or writes.result in (SuccessState.NO, SuccessState.PARTLY):
         return True
     return any(f.subject == primary.name and f.code in UNCERTAIN_PROBLEM_CODES for f in snapshot.findings)

@@ -6,7 +6,7 @@ from typing import Literal
 
 from msgspec import field
 
-from console.cluster.base.duration import format_duration, format_time_span
+from console.cluster.base.duration import format_duration, format_rounded_duration
 from console.cluster.base.immutable import Immutable
 from console.cluster.events.timeline_entry import TimelineEntry
 
@@ -18,7 +18,7 @@ def format_incident_duration(seconds: float, *, is_exact: bool = False) -> str:
     """`11 s`, `2 min 5 s`, `3 h`; with tenths of a second if it is exact or very short."""
     if seconds < (120 if is_exact else 2):
         return f"{seconds:.1f} s"
-    return format_duration(round(seconds)) if 120 <= seconds < 7200 else format_time_span(seconds)
+    return format_duration(round(seconds)) if 120 <= seconds < 7200 else format_rounded_duration(seconds)
 
 
 class Interruption(Immutable, kw_only=True):
@@ -59,7 +59,7 @@ class OperatorAction(Immutable, kw_only=True):
     operator: str
     title: str
     """`start db2`."""
-    run: str = ""
+    run_id: str = field(default="", name="run")
     reason: str = ""
     outcome: str = ""
     """Empty while it runs, or if it is not in the local journal."""
@@ -148,7 +148,7 @@ class Incident(Immutable, kw_only=True):
     consequences: tuple[Consequence, ...] = ()
     interruptions: tuple[Interruption, ...] = ()
     actions: tuple[OperatorAction, ...] = ()
-    unobserved: tuple[UnobservedPeriod, ...] = ()
+    unobserved_periods: tuple[UnobservedPeriod, ...] = field(default=(), name="unobserved")
     problems: tuple[Problem, ...] = ()
     """Cause and consequences are derived from these and from `elections`."""
     elections: tuple[PrimaryElection, ...] = field(name="takeovers", default=())

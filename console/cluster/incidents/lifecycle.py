@@ -65,7 +65,7 @@ def find_end_time(incident: Incident, snapshot: Snapshot) -> datetime | None:
     ):
         return None
     ends += (part.ended_at for part in incident.interruptions if part.ended_at)
-    awaits_first_write = bool(incident.elections) and snapshot.service.writes.pending
+    awaits_first_write = bool(incident.elections) and snapshot.service.writes.needs_more_readings
     if abs(snapshot.at - max(ends)) < QUIET_TIME_BEFORE_CLOSING * (3 if awaits_first_write else 1):
         return None
     return max(*ends, incident.started_at)

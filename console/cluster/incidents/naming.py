@@ -27,7 +27,7 @@ def start_incident(problems: Sequence[Problem]) -> Incident:
     )
 
 
-def name_incident(incident: Incident) -> Incident:
+def derive_cause_and_consequences(incident: Incident) -> Incident:
     """The incident with the cause, consequences and start that follow from its problems."""
     causes = _select_causes(incident.problems)
     keys = {problem.key for problem in causes}

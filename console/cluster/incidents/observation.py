@@ -26,7 +26,7 @@ class ObservationTracker:
 
     def is_snapshot_usable(self, snapshot: Snapshot) -> bool:
         """Whether a snapshot shows the cluster, and not the troubles of this console."""
-        if suspended_s := snapshot.console.suspended_s:
+        if suspended_s := snapshot.console_state.suspended_s:
             if not self._gap_reason:
                 self._suspension = snapshot.at - timedelta(seconds=suspended_s), snapshot.at
             obstacle = "this console was suspended"
@@ -56,9 +56,7 @@ class ObservationTracker:
         return UnobservedPeriod(started_at=max(start, before), ended_at=max(end, before), reason=reason)
 
 
-def report_unobserved_period(
-    gap: UnobservedPeriod, former: tuple[str, int | None] | None, snapshot: Snapshot
-) -> Incident:
+def make_unobserved_event(gap: UnobservedPeriod, former: tuple[str, int | None] | None, snapshot: Snapshot) -> Incident:
     """The row of the timeline for an unobserved period; `former` is the Primary before it, with its term."""
     text = f"Not observed for {format_incident_duration(gap.duration_s)}"
     if former and (primary := snapshot.replica_set.primary):
@@ -70,5 +68,5 @@ def report_unobserved_period(
         cause=Cause(code=NOT_OBSERVED_CODE, text=text),
         started_at=gap.started_at,
         ended_at=gap.ended_at,
-        unobserved=(gap,),
+        unobserved_periods=(gap,),
     )

@@ -11,7 +11,7 @@ GRACE_PERIOD_AFTER_CHANGE = timedelta(seconds=15)
 """How long after the end of a change its effects are still seen."""
 
 
-class PlannedStops:
+class PlannedStopTracker:
     """The nodes that a change has stopped."""
 
     def __init__(self) -> None:
@@ -39,7 +39,7 @@ class PlannedStops:
         stops = {(hold.target, hold.stop.since) for hold in snapshot.holds if hold.stop}
         self._outdated &= stops
         for name, since in stops:
-            part = snapshot.member(name) or snapshot.balancer(name) or snapshot.app_server(name)
+            part = snapshot.find_member(name) or snapshot.find_balancer(name) or snapshot.find_app_server(name)
             if (
                 part
                 and part.health is Health.UP
@@ -56,8 +56,8 @@ def find_running_action(snapshot: Snapshot) -> OperatorAction | None:
         return None
     activity = _read_activity(lease, snapshot)
     title = f"{activity.action} {activity.target}".strip()
-    return OperatorAction(at=snapshot.at, operator=lease.owner, title=title, run=lease.run, reason=lease.reason)
+    return OperatorAction(at=snapshot.at, operator=lease.owner, title=title, run_id=lease.run, reason=lease.reason)
 
 
 def _read_activity(lease: Lease, snapshot: Snapshot) -> Activity:
-    return lease.activity or parse_legacy_activity(lease.says, snapshot.node)
+    return lease.activity or parse_legacy_activity(lease.says, snapshot.find_node)

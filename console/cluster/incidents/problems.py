@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from console.cluster.base.reason import ReasonCode, classify
 from console.cluster.events.kinds import SERVING_STATES
-from console.cluster.events.sight import index_components, is_unobservable
+from console.cluster.events.sight import index_components, is_finding_source_unreadable
 from console.cluster.incidents.incident import CauseLevel, Problem
 from console.cluster.snapshot import AppServer, Finding, Health, Member, Severity, Snapshot
 
@@ -118,4 +118,4 @@ def is_problem_resolved(problem: Problem, snapshot: Snapshot) -> bool:
         return not part.configured or (part.health is Health.UP and part.state in SERVING_STATES)
     if isinstance(part, AppServer) and problem.code != "server-failing":
         return part.health is Health.UP
-    return not is_unobservable(problem.code, problem.subject, snapshot)
+    return not is_finding_source_unreadable(problem.code, problem.subject, snapshot)

@@ -7,11 +7,11 @@ from msgspec.structs import replace
 
 from console.cluster.incidents.attribution import SIMULTANEOUS_FAILURE_WINDOW
 from console.cluster.incidents.incident import Incident, Interruption, Problem
-from console.cluster.incidents.naming import name_incident
+from console.cluster.incidents.naming import derive_cause_and_consequences
 from console.cluster.incidents.remembered import reconstruct_incidents
 from console.cluster.snapshot import Snapshot
 
-RECONSTRUCTION_PERIOD = timedelta(minutes=1)
+RECONSTRUCTION_WINDOW = timedelta(minutes=1)
 """After the start or an unobserved period, all services have been read within this time."""
 RECONSTRUCTION_INTERVAL = timedelta(seconds=5)
 ELECTION_HISTORY_TIMEOUT = timedelta(seconds=10)
@@ -36,7 +36,7 @@ class IncidentReconstructor:
         if history is None and snapshot.replica_set.members and now - since < ELECTION_HISTORY_TIMEOUT:
             return []
         is_due = (
-            now - since <= RECONSTRUCTION_PERIOD and abs(now - (self._recalled_at or since)) >= RECONSTRUCTION_INTERVAL
+            now - since <= RECONSTRUCTION_WINDOW and abs(now - (self._recalled_at or since)) >= RECONSTRUCTION_INTERVAL
         )
         if self._recalled_at and history == self._history and not is_due:
             return []
@@ -51,7 +51,7 @@ class IncidentReconstructor:
     def _combine(self, remembered: Incident, known: list[Incident], now: datetime) -> Iterator[Incident]:
         if same := _find_same(remembered, known, now):
             if remembered.problems and same.is_failure and (completed := _complete(same, remembered)) != same:
-                yield name_incident(completed)
+                yield derive_cause_and_consequences(completed)
             return
         if remembered.is_open and not remembered.elections:
             return  # it would have been observed, so it is planned
@@ -104,7 +104,7 @@ def _date_end(problem: Problem, incident: Incident, remembered: Incident) -> Pro
     """The end of a problem that was found to be over after an unobserved period."""
     end = remembered.ended_at
     is_explained = problem.subject in remembered.cause.subjects or problem.subject not in incident.cause.subjects
-    for gap in incident.unobserved if is_explained else ():
+    for gap in incident.unobserved_periods if is_explained else ():
         if end and problem.ended_at and gap.started_at <= end <= gap.ended_at <= problem.ended_at:
             return (
                 replace(problem, ended_at=end)

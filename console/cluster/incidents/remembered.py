@@ -20,7 +20,7 @@ from console.cluster.incidents.incident import (
     format_incident_duration,
 )
 from console.cluster.incidents.lifecycle import MAX_HANDOVER_DURATION, to_step_down_event
-from console.cluster.incidents.naming import make_incident_id, name_incident, start_incident
+from console.cluster.incidents.naming import derive_cause_and_consequences, make_incident_id, start_incident
 from console.cluster.incidents.problems import make_problem
 from console.cluster.snapshot import Admin, AppServer, Health, Snapshot
 from console.cluster.snapshot.past import MemberHistory, PastElection, ReplicaSetHistory
@@ -47,7 +47,7 @@ def reconstruct_incidents(snapshot: Snapshot) -> list[Incident]:
     for index, incident in enumerate(incidents):
         if group := next((group for group in servers if _follows_from(group, incident)), None):
             servers.remove(group)
-            incidents[index] = name_incident(replace(incident, problems=(*incident.problems, *group)))
+            incidents[index] = derive_cause_and_consequences(replace(incident, problems=(*incident.problems, *group)))
     lost = _group_by_time([_recall_loss(m, m.contact_lost_at, snapshot) for m in history.members if m.contact_lost_at])
     incidents += map(_make_incident, (*([restart] for restart in _recall_restarts(snapshot)), *lost))
     incidents += (_recall_pool(group, snapshot) for group in servers)
@@ -58,7 +58,7 @@ def reconstruct_incidents(snapshot: Snapshot) -> list[Incident]:
 def _make_incident(problems: Sequence[Problem]) -> Incident:
     ends = [problem.ended_at for problem in problems if problem.ended_at]
     incident = replace(start_incident(problems), is_reconstructed=True)
-    return name_incident(replace(incident, ended_at=max(ends) if len(ends) == len(problems) else None))
+    return derive_cause_and_consequences(replace(incident, ended_at=max(ends) if len(ends) == len(problems) else None))
 
 
 def _group_by_time(problems: Sequence[Problem]) -> list[list[Problem]]:
@@ -83,7 +83,9 @@ def _recall_election(
     winner = election.winner and snapshot.get_member_name(election.winner)
     takeover = PrimaryElection(at=end, term=election.term, member=winner, is_reelection="quorum-lost" in codes)
     writes = Interruption(service="writes", started_at=start, ended_at=end)
-    incident = name_incident(replace(_make_incident(problems), elections=(takeover,), interruptions=(writes,)))
+    incident = derive_cause_and_consequences(
+        replace(_make_incident(problems), elections=(takeover,), interruptions=(writes,))
+    )
     incident = replace(incident, id=make_incident_id(start, f"term-{election.term}"))
     if election.is_handover:
         return to_step_down_event(incident)
@@ -126,7 +128,7 @@ def _recall_server(server: AppServer, snapshot: Snapshot) -> Iterator[Problem]:
     """Its latest failure. A load balancer keeps only the last change and the total of all failures."""
     entries = (e for e in server.entries if e.failures and e.known and e.admin is Admin.READY)
     entry = min(entries, key=lambda entry: entry.failures, default=None)
-    balancer = snapshot.balancer(entry.balancer) if entry else None
+    balancer = snapshot.find_balancer(entry.balancer) if entry else None
     if entry is None or balancer is None or entry.changed_s is None:
         return
     is_down = entry.check is Health.DOWN

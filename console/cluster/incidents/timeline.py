@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 
 from msgspec.structs import replace
 
-from console.cluster.events.grouping import GROUPING_WINDOW_S, summarize
+from console.cluster.events.grouping import GROUPING_WINDOW_S, summarize_changes
 from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.incidents.incident import Cause, Incident, OperatorAction
 from console.cluster.incidents.naming import make_incident_id
@@ -26,7 +26,7 @@ class _Run:
             at=first.at,
             operator=first.operator,
             title=first.title,
-            run=first.run,
+            run_id=first.run_id,
             reason=first.reason,
             outcome=first.outcome or "running",
         )
@@ -62,7 +62,7 @@ class _Run:
     def to_row(self, number: int) -> Incident:
         entries = tuple(sorted(self.entries, key=lambda entry: entry.at))
         return Incident(
-            id=make_incident_id(self.action.at, self.action.run or f"record-{number}"),
+            id=make_incident_id(self.action.at, self.action.run_id or f"record-{number}"),
             kind="change",
             cause=Cause(code="change", text=self.action.describe(), subjects=(self.target,) if self.target else ()),
             started_at=entries[0].at,
@@ -88,7 +88,7 @@ def build_timeline(incidents: Iterable[Incident], entries: Iterable[TimelineEntr
             rows.append(_add_actions(incident, runs))
     for entry in (entry for entry in ordered if not entry.operator):
         running = [
-            run for run in runs if run.covers(entry.at) or (entry.kind, entry.subject) == ("lease", run.action.run)
+            run for run in runs if run.covers(entry.at) or (entry.kind, entry.subject) == ("lease", run.action.run_id)
         ]
         own = (run for run in running if run.target and run.target == entry.node_name)
         if run := next(
@@ -106,7 +106,7 @@ def _collect_runs(entries: Iterable[TimelineEntry]) -> list[_Run]:
     records: dict[object, list[TimelineEntry]] = {}
     for entry in entries:
         if entry.operator:
-            records.setdefault(entry.run or (entry.at, entry.title), []).append(entry)
+            records.setdefault(entry.run_id or (entry.at, entry.title), []).append(entry)
     return [_Run(group) for group in reversed(records.values())]
 
 
@@ -114,11 +114,11 @@ def _add_actions(incident: Incident, runs: Iterable[_Run]) -> Incident:
     """The journal knows more than the lease: results, short runs, and repairs without the lease."""
     if not incident.is_failure:
         return incident
-    actions = {action.run: action for action in incident.actions}
+    actions = {action.run_id: action for action in incident.actions}
     for run in runs:
         is_during = incident.started_at <= run.action.at <= (incident.ended_at or run.action.at)
-        if run.has_effects and (is_during or run.covers(incident.started_at) or run.action.run in actions):
-            actions[run.action.run] = run.action
+        if run.has_effects and (is_during or run.covers(incident.started_at) or run.action.run_id in actions):
+            actions[run.action.run_id] = run.action
     return replace(incident, actions=tuple(sorted(actions.values(), key=lambda action: action.at)))
 
 
@@ -129,7 +129,7 @@ def _group_events(entries: Iterable[TimelineEntry]) -> Iterator[Incident]:
             groups.append([])
         groups[-1].append(entry)
     for group in map(tuple, groups):
-        cause, start = Cause(code="event", text=summarize(group).message), group[0].at
+        cause, start = Cause(code="event", text=summarize_changes(group).message), group[0].at
         yield Incident(
             id=make_incident_id(start, "event"),
             kind="event",

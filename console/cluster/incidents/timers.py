@@ -114,7 +114,7 @@ class RequestOutageTimer(OutageTimer):
     def _is_visible(self, snapshot: Snapshot) -> bool:
         if snapshot.service.requests.result is not SuccessState.NOT_MEASURED:
             return True
-        is_first_reading = self._working_at is None and snapshot.service.requests.pending
+        is_first_reading = self._working_at is None and snapshot.service.requests.needs_more_readings
         return not is_first_reading and any(balancer.health is Health.UP for balancer in snapshot.balancers)
 
     def _apply_evidence(self, interruption: Interruption, snapshot: Snapshot) -> Interruption:
@@ -122,12 +122,12 @@ class RequestOutageTimer(OutageTimer):
         if not periods or interruption.is_duration_lower_bound:
             return interruption
         if snapshot.at - self._noticed_at <= DETECTION_DELAY:
-            after, before = _narrow_start([period.start for period in periods])
+            after, before = _narrow_start([period.start_bounds for period in periods])
             if after <= self._noticed_at:
                 self._is_start_measured = before - after <= MAX_TIME_BETWEEN_READINGS
                 start = before - min(before - after, MAX_TIME_BETWEEN_READINGS) / 2
                 interruption = replace(interruption, started_at=_round(min(start, self._noticed_at)))
-        ends = [period.end for period in periods if period.end]
+        ends = [period.end_bounds for period in periods if period.end_bounds]
         if interruption.ended_at != snapshot.at or not ends:
             return interruption
         after, before = _narrow_end(ends)
@@ -145,8 +145,8 @@ class RequestOutageTimer(OutageTimer):
             else DETECTION_DELAY
         )
         earliest = max(self._noticed_at - delay, self._previous_end or self._noticed_at - delay)
-        is_current = period.end is None or period.end[1] >= self._noticed_at - MIN_RECOVERY_DURATION
-        return is_current and earliest <= period.start[1] <= self._failing_at
+        is_current = period.end_bounds is None or period.end_bounds[1] >= self._noticed_at - MIN_RECOVERY_DURATION
+        return is_current and earliest <= period.start_bounds[1] <= self._failing_at
 
     def _start(self, now: datetime) -> Interruption:
         self._previous_end = self.latest.ended_at if self.latest else None
@@ -253,7 +253,7 @@ class WriteOutageTimer(OutageTimer):
         return replace(interruption, ended_at=end, is_measured=self._is_start_measured and is_probed)
 
     def _time_start(self, interruption: Interruption, snapshot: Snapshot) -> Interruption:
-        former = snapshot.member(self._primary[0]) if self._primary else None
+        former = snapshot.find_member(self._primary[0]) if self._primary else None
         if former and former.health is Health.UP and not former.writable:
             return interruption  # it has reported its step-down at once, which is more exact than the last reading
         evidence = [self._succeeded_at, snapshot.replica_set.facts.last_acknowledged_at]

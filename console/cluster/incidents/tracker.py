@@ -12,9 +12,9 @@ from console.cluster.events.timeline_entry import TimelineEntry, to_timeline_ent
 from console.cluster.incidents import lifecycle
 from console.cluster.incidents.attribution import MAX_CONSEQUENCE_DELAY, find_incident
 from console.cluster.incidents.incident import CauseLevel, Incident, PrimaryElection, Problem, UnobservedPeriod
-from console.cluster.incidents.naming import name_incident, start_incident
-from console.cluster.incidents.observation import ObservationTracker, report_unobserved_period
-from console.cluster.incidents.planned import PlannedStops, find_running_action
+from console.cluster.incidents.naming import derive_cause_and_consequences, start_incident
+from console.cluster.incidents.observation import ObservationTracker, make_unobserved_event
+from console.cluster.incidents.planned import PlannedStopTracker, find_running_action
 from console.cluster.incidents.problems import is_problem_resolved, list_problems, make_problem, rank_problem
 from console.cluster.incidents.recall import IncidentReconstructor
 from console.cluster.incidents.timers import OutageTimer, RequestOutageTimer, WriteOutageTimer
@@ -41,7 +41,7 @@ class IncidentTracker:
         self._observation = ObservationTracker(observed_until or max(known_until, default=None))
         self._recall = IncidentReconstructor(observed_until)
         self._changes = ChangeTracker()
-        self._planned = PlannedStops()
+        self._planned = PlannedStopTracker()
         self._primary: tuple[str, int | None] | None = None
         self._timers: dict[str, OutageTimer] = {
             "writes-interrupted": WriteOutageTimer(),
@@ -115,8 +115,8 @@ class IncidentTracker:
             if incident.id not in self._reported and lifecycle.is_uncertain(incident):
                 del self._open[incident.id]  # the first signs of this console's own trouble
             elif is_long and any(problem.ended_at is None for problem in incident.problems):
-                self._append(incident.id, "unobserved", gap)
-        return [*self._review(snapshot), *([report_unobserved_period(gap, self._primary, snapshot)] if is_long else [])]
+                self._append(incident.id, "unobserved_periods", gap)
+        return [*self._review(snapshot), *([make_unobserved_event(gap, self._primary, snapshot)] if is_long else [])]
 
     def _forget_planned(self, planned: set[str]) -> None:
         """The lease of another console may be read a moment after the stop that it explains."""
@@ -198,7 +198,7 @@ class IncidentTracker:
     def _note_events(self, snapshot: Snapshot) -> None:
         if action := self._open and find_running_action(snapshot):
             for incident in list(self._open.values()):
-                if all(known.run != action.run for known in incident.actions):
+                if all(known.run_id != action.run_id for known in incident.actions):
                     self._append(incident.id, "actions", action)
         if not (changes := self._changes.detect_changes(snapshot)):
             return
@@ -216,7 +216,7 @@ class IncidentTracker:
         """Close the incidents that are over, and yield all that are to be reported."""
         for incident in list(self._open.values()):
             if incident != self._reported.get(incident.id):
-                self._open[incident.id] = name_incident(incident)
+                self._open[incident.id] = derive_cause_and_consequences(incident)
             is_failure = incident.id in self._reported or lifecycle.is_confirmed(incident, snapshot.at)
             if (end := lifecycle.find_end_time(incident, snapshot)) is None:
                 yield from [self._open[incident.id]] if is_failure else []

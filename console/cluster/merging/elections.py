@@ -27,7 +27,7 @@ class ElectionCounter:
         return sum(now_s - began_s <= ELECTION_WINDOW_S for began_s in self._began_s)
 
 
-class HandoverTimer:
+class PrimaryGapTimer:
     """Measures the time between the last report of the old Primary and the first one of the new Primary."""
 
     def __init__(self) -> None:

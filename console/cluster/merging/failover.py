@@ -6,12 +6,12 @@ from msgspec.structs import replace
 
 from console.cluster.base.freshness import NOT_READ_YET_REASON
 from console.cluster.layout import Layout
-from console.cluster.observed import Observed
+from console.cluster.observed import Observation
 from console.cluster.snapshot import Balancer
-from console.cluster.snapshot.failover import Failover
+from console.cluster.snapshot.failover import FailoverStatus
 
 
-def add_time_since_change(view: Failover, before: Failover, elapsed_s: float) -> Failover:
+def add_time_since_change(view: FailoverStatus, before: FailoverStatus, elapsed_s: float) -> FailoverStatus:
     """The view, with the time since its addresses changed; `before` was read `elapsed_s` earlier."""
     if (view.held_addresses, view.is_known) != (before.held_addresses, before.is_known):
         return replace(view, address_change_age_s=0.0)
@@ -19,16 +19,16 @@ def add_time_since_change(view: Failover, before: Failover, elapsed_s: float) ->
 
 
 def add_failover_state(
-    balancers: tuple[Balancer, ...], layout: Layout, reads: Mapping[str, Observed[Failover]], now_s: float
+    balancers: tuple[Balancer, ...], layout: Layout, reads: Mapping[str, Observation[FailoverStatus]], now_s: float
 ) -> tuple[Balancer, ...]:
     programs = {config.name: config.failover for config in layout.balancers if config.failover}
 
-    def merge(name: str) -> Failover:
+    def merge(name: str) -> FailoverStatus:
         if (seen := reads.get(name)) is None:
-            return Failover(node=name, program=programs[name], reason=NOT_READ_YET_REASON)
-        view, age_s = seen.view, seen.age_s(now_s)
+            return FailoverStatus(node=name, program=programs[name], reason=NOT_READ_YET_REASON)
+        view, age_s = seen.view, seen.get_age_s(now_s)
         if seen.is_stale(now_s, layout.stale_after_s):
-            view = Failover(node=name, addresses=view.addresses, reason="its last result is too old")
+            view = FailoverStatus(node=name, addresses=view.addresses, reason="its last result is too old")
         return replace(
             view, program=programs[name], age_s=age_s, address_change_age_s=_add(view.address_change_age_s, age_s)
         )

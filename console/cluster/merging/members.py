@@ -10,7 +10,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.identity import MemberDirectory, NodeIndex, make_member_directory
 from console.cluster.identity.address import join_address
 from console.cluster.layout import Layout, NodeLine
-from console.cluster.observed import HealthWithAge, Observed, assess_health
+from console.cluster.observed import HealthWithAge, Observation, assess_health
 from console.cluster.snapshot import (
     Health,
     Member,
@@ -67,7 +67,7 @@ class _Reports:
 
 
 def merge_replica_set(
-    layout: Layout, nodes: NodeIndex, observed: Mapping[str, Observed[MemberView]], now_s: float
+    layout: Layout, nodes: NodeIndex, observed: Mapping[str, Observation[MemberView]], now_s: float
 ) -> tuple[ReplicaSet, MemberDirectory]:
     """The set by the configuration of its Primary, else by the newest one seen; and which node each member is."""
     views = [(seen.view, _judge_member_health(seen, now_s, layout.stale_after_s)) for seen in observed.values()]
@@ -78,7 +78,7 @@ def merge_replica_set(
     witnesses = [_Witness(name=_find_name(nodes, roster, view), view=view, aged=aged) for view, aged in views]
     others = _list_other_members(nodes, roster, witnesses, has_config=bool(config))
     if not config and not others:
-        return ReplicaSet(known=not layout.role("member")), roster
+        return ReplicaSet(is_known=not layout.role("member")), roster
     trusted = sorted((w for w in witnesses if w.is_up), key=lambda w: w.authority, reverse=True)
     reports = _Reports(roster, witnesses)
     members = (*(_merge_member(entry, roster, reports) for entry in config), *others)
@@ -88,17 +88,17 @@ def merge_replica_set(
     members = tuple(_judge_by_peers(member, members, reports) for member in members)
     replica_set = ReplicaSet(
         name=next((w.view.set_name for w in (*trusted, *witnesses) if w.view.set_name), ""),
-        known=_is_set_known(config, roster, witnesses),
+        is_known=_is_set_known(config, roster, witnesses),
         term=max((w.view.itself.term for w in trusted if w.view.itself.term is not None), default=None),
         config_version=source.view.config_version if source else None,
         votes=votes,
         majority=votes // 2 + 1,
-        heartbeat_s=source.view.heartbeat_s if source else ReplicaSet().heartbeat_s,
+        heartbeat_interval_s=source.view.heartbeat_s if source else ReplicaSet().heartbeat_interval_s,
         election_timeout_s=source.view.election_timeout_s if source else ReplicaSet().election_timeout_s,
         members=members,
-        can_operate=next((w.view.operable for w in trusted if w.view.operable is not None), None),
+        has_operator_privileges=next((w.view.operable for w in trusted if w.view.operable is not None), None),
         can_reconfigure=all(w.view.configurable for w in trusted),
-        access_control=next((w.view.access_control for w in trusted if w.view.access_control is not None), None),
+        has_access_control=next((w.view.access_control for w in trusted if w.view.access_control is not None), None),
         write_concern=next((w.view.write_concern for w in trusted if w.view.write_concern is not None), None),
         facts=_merge_facts([w.view.facts for w in trusted]),
     )
@@ -138,11 +138,11 @@ def _merge_facts(reports: Sequence[ReplicaSetFacts]) -> ReplicaSetFacts:
     )
 
 
-def _judge_member_health(observation: Observed[MemberView], now_s: float, stale_after_s: float) -> HealthWithAge:
+def _judge_member_health(observation: Observation[MemberView], now_s: float, stale_after_s: float) -> HealthWithAge:
     """The health of a member; unknown until its first read has ended."""
     view = observation.view
     aged = assess_health(observation, view.itself.health, view.itself.reason, now_s, stale_after_s)
-    is_first_read = not view.asked and aged.health is not Health.UP and observation.age_s(now_s) <= stale_after_s
+    is_first_read = not view.asked and aged.health is not Health.UP and observation.get_age_s(now_s) <= stale_after_s
     return assess_health(None, Health.UNKNOWN, "", now_s, stale_after_s) if is_first_read else aged
 
 
@@ -226,9 +226,9 @@ def _to_config_address(roster: MemberDirectory, address: str | None) -> str | No
     return address and (roster.find_address(address) or address)
 
 
-def explain_stopped_members(members: Sequence[Member], nodes: Sequence[Node]) -> tuple[Member, ...]:
+def add_stopped_service_reasons(members: Sequence[Member], nodes: Sequence[Node]) -> tuple[Member, ...]:
     """A stopped service explains better than any failed connection why the state of its member is unknown."""
-    stopped = {node.name for node in nodes if node.service is ServiceState.STOPPED}
+    stopped = {node.name for node in nodes if node.service_state is ServiceState.STOPPED}
     return tuple(
         replace(member, reason="it does not answer, and its service is stopped")
         if member.health is Health.UNKNOWN and member.name in stopped
@@ -273,7 +273,7 @@ def _find_lag_s(
 
 
 def merge_spare_members(
-    layout: Layout, observed: Mapping[str, Observed[SpareView]], roster: MemberDirectory, now_s: float
+    layout: Layout, observed: Mapping[str, Observation[SpareView]], roster: MemberDirectory, now_s: float
 ) -> tuple[SpareMember, ...]:
     """Every spare node with the role `member` that is not in the configuration."""
     joined = {node.name for node in roster.nodes.values()}
@@ -282,7 +282,7 @@ def merge_spare_members(
 
 
 def _merge_spare(
-    node: NodeLine, observed: Observed[SpareView] | None, stale_after_s: float, now_s: float
+    node: NodeLine, observed: Observation[SpareView] | None, stale_after_s: float, now_s: float
 ) -> SpareMember:
     reported = observed.view.itself if observed else SpareMember(name=node.name, address=node.address)
     aged = assess_health(observed, reported.health, reported.reason, now_s, stale_after_s)

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from console.cluster.base.identity_cache import cache_by_identity
 from console.cluster.identity.address import split
 from console.cluster.layout import Layout, NodeLine
-from console.cluster.observed import Observed, assess_health
+from console.cluster.observed import Observation, assess_health
 from console.cluster.snapshot import Health, Member, Node, ServiceState
 from console.cluster.text import join_names
 from console.cluster.views import HostView, ServiceView, SizeView
@@ -18,7 +18,7 @@ HOST_STALE_AFTER_S = 60.0
 """Hosts are read rarely and change slowly, so their values count for longer than a service's health."""
 
 
-NodeObservations = tuple[Observed[HostView] | None, Observed[ServiceView] | None, Observed[SizeView] | None]
+NodeObservations = tuple[Observation[HostView] | None, Observation[ServiceView] | None, Observation[SizeView] | None]
 
 
 class NodeMerger:
@@ -30,9 +30,9 @@ class NodeMerger:
     def merge(
         self,
         layout: Layout,
-        hosts: Mapping[str, Observed[HostView]],
-        services: Mapping[str, Observed[ServiceView]],
-        sizes: Mapping[str, Observed[SizeView]],
+        hosts: Mapping[str, Observation[HostView]],
+        services: Mapping[str, Observation[ServiceView]],
+        sizes: Mapping[str, Observation[SizeView]],
         now_s: float,
     ) -> tuple[Node, ...]:
         """Every node of the cluster file, spares included."""
@@ -55,7 +55,7 @@ def add_data_disk_usage(nodes: Sequence[Node], members: Sequence[Member]) -> tup
     """The nodes, each with the fuller one of its root disk and the disk of its member's data."""
     measured = {member.name: member for member in members if member.disk_bytes}
     return tuple(
-        replace(node, disk_bytes=member.disk_bytes, disk_used_bytes=member.disk_used_bytes, is_data_disk=True)
+        replace(node, disk_bytes=member.disk_bytes, disk_used_bytes=member.disk_used_bytes, reports_data_disk=True)
         if (member := measured.get(node.name)) and _compute_disk_usage(member) >= _compute_disk_usage(node)
         else node
         for node in nodes
@@ -82,7 +82,7 @@ def _get_host(config: NodeLine) -> str:
 def _with_ages(node: Node, seen: NodeObservations, now_s: float) -> Node:
     if seen == (None, None, None):
         return node
-    host_s, service_s, size_s = (None if observed is None else observed.age_s(now_s) for observed in seen)
+    host_s, service_s, size_s = (None if observed is None else observed.get_age_s(now_s) for observed in seen)
     return replace(node, age_s=host_s, service_state_age_s=service_s, size_reading_age_s=size_s)
 
 
@@ -94,7 +94,7 @@ def _merge_node(config: NodeLine, seen: NodeObservations, hosted: Sequence[str],
     return _with_size(_with_service(node, service, now_s, limit_s), size, now_s, limit_s)
 
 
-def _merge_host(config: NodeLine, seen: Observed[HostView] | None, now_s: float, limit_s: float) -> Node:
+def _merge_host(config: NodeLine, seen: Observation[HostView] | None, now_s: float, limit_s: float) -> Node:
     view = seen.view if seen else HostView(node=config.name, health=Health.UNKNOWN)
     aged = assess_health(seen, view.health, view.reason, now_s, limit_s)
     up, reason = aged.health is Health.UP, aged.reason if config.shell else "no shell is configured for it"
@@ -105,10 +105,10 @@ def _merge_host(config: NodeLine, seen: Observed[HostView] | None, now_s: float,
         roles=config.roles,
         domain=config.domain,
         has_shell=config.shell,
-        spare=config.spare,
+        is_spare=config.spare,
         has_service=config.service,
-        has_size=config.size,
-        has_disk=config.disk,
+        has_size_config=config.size,
+        has_disk_config=config.disk,
         cpus=view.cpus,
         memory_bytes=view.memory_bytes,
         memory_used_bytes=view.memory_used_bytes,
@@ -124,14 +124,14 @@ def _merge_host(config: NodeLine, seen: Observed[HostView] | None, now_s: float,
     )
 
 
-def _with_service(node: Node, seen: Observed[ServiceView] | None, now_s: float, limit_s: float) -> Node:
+def _with_service(node: Node, seen: Observation[ServiceView] | None, now_s: float, limit_s: float) -> Node:
     if seen is None:
         return node
-    age_s = seen.age_s(now_s)
+    age_s = seen.get_age_s(now_s)
     state = ServiceState.UNKNOWN if seen.is_stale(now_s, limit_s) else seen.view.state
     return replace(
         node,
-        service=state,
+        service_state=state,
         service_state_reason=seen.view.reason,
         service_denial_reason=seen.view.forbidden,
         stop_timeout_s=seen.view.stop_s,
@@ -141,10 +141,10 @@ def _with_service(node: Node, seen: Observed[ServiceView] | None, now_s: float, 
     )
 
 
-def _with_size(node: Node, seen: Observed[SizeView] | None, now_s: float, limit_s: float) -> Node:
+def _with_size(node: Node, seen: Observation[SizeView] | None, now_s: float, limit_s: float) -> Node:
     if seen is None:
         return node
-    age_s, view = seen.age_s(now_s), seen.view
+    age_s, view = seen.get_age_s(now_s), seen.view
     if seen.is_stale(now_s, limit_s):
         return replace(node, size_read_error=f"last read {age_s:.0f} s ago", size_reading_age_s=age_s)
     if view.cpus_used is not None:

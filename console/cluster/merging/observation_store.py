@@ -11,9 +11,9 @@ from console.cluster.diagnoses import diagnose
 from console.cluster.history.samples import History, Sample
 from console.cluster.identity import NodeIndex, ResolvedHosts, match_pool_members
 from console.cluster.layout import Layout
-from console.cluster.merging.elections import ElectionCounter, HandoverTimer
+from console.cluster.merging.elections import ElectionCounter, PrimaryGapTimer
 from console.cluster.merging.failover import add_failover_state, add_time_since_change
-from console.cluster.merging.members import explain_stopped_members, merge_replica_set, merge_spare_members
+from console.cluster.merging.members import add_stopped_service_reasons, merge_replica_set, merge_spare_members
 from console.cluster.merging.nodes import NodeMerger, add_data_disk_usage
 from console.cluster.merging.pool_reads import PoolReadMerger
 from console.cluster.merging.pools import (
@@ -27,12 +27,12 @@ from console.cluster.merging.pools import (
     update_states_lost_on_reload,
 )
 from console.cluster.merging.stability import FlapDetector, UptimeCorrector
-from console.cluster.observed import LatestObservations, Observed, assess_health, get_source_key
-from console.cluster.service.failure_periods import FailurePeriods
+from console.cluster.observed import LatestObservations, Observation, assess_health, get_source_key
+from console.cluster.service.failure_periods import FailurePeriodTracker
 from console.cluster.service.requests import assess_requests
 from console.cluster.service.writes import assess_writes
 from console.cluster.snapshot import Availability, ConsoleState, Health, Hold, Probe, ServiceAvailability, Snapshot
-from console.cluster.snapshot.failover import Failover
+from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
 from console.cluster.snapshot.past import ReplicaSetHistory
@@ -69,13 +69,13 @@ class ObservationStore:
         self._reloads: dict[str, int] = {}
         self._pool_reads = PoolReadMerger()
         self._history = History()
-        self._handovers = HandoverTimer()
+        self._handovers = PrimaryGapTimer()
         self._lost_states: StatesLostOnReload = {}
         self._elections = ElectionCounter()
         self._stability = FlapDetector()
         self._uptimes = UptimeCorrector()
         self._console = ConsoleState()
-        self._request_failures = FailurePeriods()
+        self._request_failures = FailurePeriodTracker()
         self._set_history: ReplicaSetHistory | None = None
 
     def put(self, view: View, at_s: float, interval_s: float = 0.0) -> bool:
@@ -103,7 +103,7 @@ class ObservationStore:
             view = sanitize(view)
         if isinstance(view, Probe):
             self._request_failures.add_probe_result(view, at_s)
-        if before and isinstance(before.view, Failover) and isinstance(view, Failover):
+        if before and isinstance(before.view, FailoverStatus) and isinstance(view, FailoverStatus):
             view = add_time_since_change(view, before.view, at_s - before.at_s)
         if isinstance(view, HealthView):
             view = self._stability.assess_health(view, at_s)
@@ -114,7 +114,7 @@ class ObservationStore:
         stored = _carry_over(before.view, view) if before else view
         if before and isinstance(before.view, LeaseView) and isinstance(stored, LeaseView) and self._lost_states:
             self._forget_ended_holds(before.view, stored, at_s)
-        self._latest.put(key, Observed(stored, at_s, interval_s))
+        self._latest.put(key, Observation(stored, at_s, interval_s))
         self._history.sample_if_due(at_s, lambda: self._get_recent_snapshot(at_s))
         return before is None or stored != before.view
 
@@ -161,7 +161,7 @@ class ObservationStore:
     def _forget_ended_holds(self, before: LeaseView, after: LeaseView, now_s: float) -> None:
         """A state that was lost in a reload is no longer wanted once any operator has ended its hold."""
         for name in {hold.target for hold in before.holds} - {hold.target for hold in after.holds}:
-            if server := self._get_recent_snapshot(now_s).app_server(name):
+            if server := self._get_recent_snapshot(now_s).find_app_server(name):
                 self.forget_lost_admin_states([get_pool_member_key(entry) for entry in server.entries])
 
     def _get_recent_snapshot(self, now_s: float) -> Snapshot:
@@ -189,10 +189,10 @@ class ObservationStore:
             environment=layout.environment,
             at=at,
             app_servers=tuple(server for server in servers if server.name not in unused),
-            balancers=add_failover_state(balancers, layout, get_all(Failover), now_s),
+            balancers=add_failover_state(balancers, layout, get_all(FailoverStatus), now_s),
             replica_set=replace(
                 replica_set,
-                members=explain_stopped_members(replica_set.members, hosts),
+                members=add_stopped_service_reasons(replica_set.members, hosts),
                 history=self._set_history,
                 elections_last_minute=self._elections.count_recent(now_s),
                 primary_gap_s=self._handovers.get_time_without_primary_s(replica_set.primary.term)
@@ -201,10 +201,10 @@ class ObservationStore:
             ),
             nodes=tuple(replace(n, identity_problem=problems[n.name]) if n.name in problems else n for n in hosts),
             spare_servers=tuple(server for server in servers if server.name in unused),
-            inspections=tuple(replace(seen.view, age_s=seen.age_s(now_s)) for seen in get_all(Inspection).values()),
+            inspections=tuple(replace(seen.view, age_s=seen.get_age_s(now_s)) for seen in get_all(Inspection).values()),
             spare_members=merge_spare_members(layout, get_all(SpareView), roster, now_s),
             probes=tuple(_merge_probe(probe, now_s, stale_after_s) for _, probe in sorted(get_all(Probe).items())),
-            console=self._console,
+            console_state=self._console,
             installations=tuple(seen.view for _, seen in sorted(get_all(Installation).items())),
         )
         if shared := get_all(LeaseView).get(""):
@@ -214,9 +214,11 @@ class ObservationStore:
         return snapshot
 
 
-def _with_shared_state(snapshot: Snapshot, seen: Observed[LeaseView], now_s: float, stale_after_s: float) -> Snapshot:
+def _with_shared_state(
+    snapshot: Snapshot, seen: Observation[LeaseView], now_s: float, stale_after_s: float
+) -> Snapshot:
     """An expired lease counts as free; holds stay known while they cannot be read, because they do not expire."""
-    view, age_s = seen.view, seen.age_s(now_s)
+    view, age_s = seen.view, seen.get_age_s(now_s)
     aged = assess_health(seen, view.health, view.reason, now_s, stale_after_s)
     lease = view.lease and replace(view.lease, left_s=view.lease.left_s - age_s)
     return replace(
@@ -225,10 +227,12 @@ def _with_shared_state(snapshot: Snapshot, seen: Observed[LeaseView], now_s: flo
         lease_error="" if aged.health is Health.UP else aged.reason,
         expired_lease=view.expired,
         # No action could end the stop of a node that has left the cluster.
-        holds=tuple(h for h in view.holds if not h.stopped or snapshot.node(h.target) or snapshot.app_server(h.target)),
+        holds=tuple(
+            h for h in view.holds if not h.stopped or snapshot.find_node(h.target) or snapshot.find_app_server(h.target)
+        ),
         election_freezes=tuple(bar for bar in view.bars if bar.until > snapshot.at),
         approvals=tuple(approval for approval in view.approvals if snapshot.at - approval.since < MAX_APPROVAL_AGE),
-        last_set_change=view.set_change and replace(view.set_change, ago_s=view.set_change.ago_s + age_s),
+        last_replica_set_change=view.set_change and replace(view.set_change, ago_s=view.set_change.ago_s + age_s),
     )
 
 
@@ -245,21 +249,21 @@ def _index_nodes(layout: Layout, role: str, resolved: ResolvedHosts) -> NodeInde
 def assess_snapshot(snapshot: Snapshot) -> Snapshot:
     """The same snapshot with both answers on service, its findings and tolerated losses."""
     snapshot = replace(snapshot, service=_judge_service(snapshot))
-    return replace(snapshot, tolerance=measure_fault_tolerance(snapshot), findings=diagnose(snapshot))
+    return replace(snapshot, fault_tolerance=measure_fault_tolerance(snapshot), findings=diagnose(snapshot))
 
 
 def _judge_service(snapshot: Snapshot) -> ServiceAvailability:
-    if snapshot.console.suspended_s:
-        unobserved = Availability(evidence="this console was suspended", pending=True)
+    if snapshot.console_state.suspended_s:
+        unobserved = Availability(evidence="this console was suspended", needs_more_readings=True)
         return ServiceAvailability(requests=unobserved, writes=unobserved)
     return ServiceAvailability(requests=assess_requests(snapshot), writes=assess_writes(snapshot))
 
 
-def _merge_probe(observed: Observed[Probe], now_s: float, stale_after_s: float) -> Probe:
+def _merge_probe(observed: Observation[Probe], now_s: float, stale_after_s: float) -> Probe:
     probe = observed.view
     if observed.is_stale(now_s, stale_after_s):
         probe = Probe(name=probe.name, balancer=probe.balancer, reason="its last result is too old")
-    return replace(probe, age_s=observed.age_s(now_s))
+    return replace(probe, age_s=observed.get_age_s(now_s))
 
 
 def _carry_over(before: View, view: View) -> View:

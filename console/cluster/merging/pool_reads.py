@@ -30,10 +30,10 @@ class PoolReadMerger:
         if before is not None and self._can_skip_metering(before, view, at_s):
             servers = tuple(entry for entry in map(_reuse_entry, before.servers, view.servers) if entry is not None)
             if len(servers) == len(view.servers):
-                measured = self._rates.measure_routes(view, at_s)
+                measured = self._rates.add_frontend_backend_rates(view, at_s)
                 return replace(sanitize(replace(measured, servers=())), servers=servers)
         self._metered_at_s[view.balancer] = at_s
-        return self._rates.measure(sanitize(view), at_s)
+        return self._rates.add_rates(sanitize(view), at_s)
 
     def _can_skip_metering(self, before: BalancerView, view: BalancerView, at_s: float) -> bool:
         """Whether the counters of this process were evaluated a short time ago."""

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from console.cluster.identity import MatchedPoolMembers
 from console.cluster.identity.address import join_address
 from console.cluster.layout import BalancerLine, Layout, NodeLine
-from console.cluster.observed import Observed, assess_health
+from console.cluster.observed import Observation, assess_health
 from console.cluster.service.meter import RATE_FIELD_DEFAULTS
 from console.cluster.snapshot import (
     Admin,
@@ -21,7 +21,7 @@ from console.cluster.snapshot import (
 )
 from console.cluster.views import BalancerView, HealthView
 
-BalancerObservations = Mapping[str, Observed[BalancerView]]
+BalancerObservations = Mapping[str, Observation[BalancerView]]
 PoolMemberKey = tuple[str, str, str]
 """(balancer, backend, the server's name there)."""
 StatesLostOnReload = Mapping[PoolMemberKey, Admin]
@@ -44,20 +44,20 @@ class AppServerMerger:
     """Merges application servers, and repeats only those whose observations have changed."""
 
     def __init__(self) -> None:
-        self._cache: dict[str, tuple[Observed[HealthView] | None, AppServer]] = {}
+        self._cache: dict[str, tuple[Observation[HealthView] | None, AppServer]] = {}
 
     def merge(
-        self, layout: Layout, health: Mapping[str, Observed[HealthView]], matched: MatchedPoolMembers, now_s: float
+        self, layout: Layout, health: Mapping[str, Observation[HealthView]], matched: MatchedPoolMembers, now_s: float
     ) -> tuple[AppServer, ...]:
         """Every node with the role `app`, then every server that is only in a load balancer's pools."""
         apps, stale_after_s = {node.name: node for node in layout.role("app")}, layout.stale_after_s
-        merged: dict[str, tuple[Observed[HealthView] | None, AppServer]] = {}
+        merged: dict[str, tuple[Observation[HealthView] | None, AppServer]] = {}
         for name, new_entries in matched.members_by_node.items():
             seen, (cached, before) = health.get(name), self._cache.get(name, (None, None))
             fresh = seen if seen and not seen.is_stale(now_s, stale_after_s) else None
             entries = reuse_unchanged_entries(before.entries if before else (), new_entries)
             if before and fresh and cached is fresh and entries is before.entries:
-                server = replace(before, age_s=fresh.age_s(now_s))
+                server = replace(before, age_s=fresh.get_age_s(now_s))
             else:
                 server = _merge_server(apps.get(name), seen, entries, name, now_s, stale_after_s)
             merged[name] = fresh, server
@@ -116,7 +116,7 @@ def drop_outdated_states(
     return {key: admin for key, admin in lost.items() if key[1:] not in ready}
 
 
-def _list_entries(read: Observed[BalancerView], now_s: float, stale_after_s: float) -> tuple[PoolMember, ...]:
+def _list_entries(read: Observation[BalancerView], now_s: float, stale_after_s: float) -> tuple[PoolMember, ...]:
     aged = assess_health(read, read.view.health, read.view.reason, now_s, stale_after_s)
     if aged.health is Health.UP:
         return read.view.servers
@@ -130,7 +130,7 @@ def _list_entries(read: Observed[BalancerView], now_s: float, stale_after_s: flo
 
 def _merge_server(
     node: NodeLine | None,
-    seen: Observed[HealthView] | None,
+    seen: Observation[HealthView] | None,
     entries: tuple[PoolMember, ...],
     name: str,
     now_s: float,

@@ -2,13 +2,13 @@
 
 from datetime import datetime, timedelta
 
-from console.cluster.service.meter import FAILURE_THRESHOLDS, MIN_UNANSWERED
+from console.cluster.service.meter import FAILURE_THRESHOLDS, MIN_UNANSWERED_REQUESTS
 from console.cluster.snapshot import Health, Probe, Route, SuccessState
 from console.cluster.snapshot.past import FailurePeriod
 from console.cluster.views import BalancerView
 
 MIN_FAILURE_RATIO = min(share for _, share in FAILURE_THRESHOLDS)
-MIN_RECOVERY_S, MIN_COUNTED_RECOVERY_S = 3.0, 8.0
+MIN_RECOVERY_S, MIN_COUNTER_RECOVERY_S = 3.0, 8.0
 """Failures that return sooner continue their period. Requests that time out are counted in bursts."""
 RETENTION_S = 40.0
 """With little traffic, the answer on requests follows the last error only after half a minute."""
@@ -30,14 +30,14 @@ class _Readings:
 
     def add_failure(self, at_s: float, counted_since_s: float | None = None) -> None:
         """A probe fails at one moment; a counter shows failures at any time since its previous reading."""
-        recovery_s = MIN_COUNTED_RECOVERY_S if counted_since_s else MIN_RECOVERY_S
+        recovery_s = MIN_COUNTER_RECOVERY_S if counted_since_s else MIN_RECOVERY_S
         if self.start is None or (self.end and at_s - self.end[1] > recovery_s):
             after_s = counted_since_s or self._succeeded_s
             self.start = None if after_s is None else (min(after_s, at_s), at_s)
         self.end, self._last_failure = None, (counted_since_s, at_s) if counted_since_s else (at_s, None)
 
 
-class FailurePeriods:
+class FailurePeriodTracker:
     """Sees every reading, also those that change no snapshot."""
 
     def __init__(self) -> None:
@@ -80,7 +80,9 @@ class FailurePeriods:
             return now - timedelta(seconds=now_s - bounds[0]), now - timedelta(seconds=now_s - bounds[1])
 
         return tuple(
-            FailurePeriod(start=convert(r.start), end=r.end and convert(r.end), is_measured=key[0] != "state")
+            FailurePeriod(
+                start_bounds=convert(r.start), end_bounds=r.end and convert(r.end), is_measured=key[0] != "state"
+            )
             for key, r in self._sources.items()
             if r.start and now_s - (r.end or r.start)[1] <= RETENTION_S
         )
@@ -91,7 +93,7 @@ class FailurePeriods:
     def _add_counters(self, key: tuple[str, ...], route: Route, at_s: float) -> None:
         (before_s, before), self._counters[key] = self._counters.get(key, (at_s, route)), (at_s, route)
         requests, errors = (route.requests or 0) - (before.requests or 0), (route.errors or 0) - (before.errors or 0)
-        is_stalled = not requests and (route.arrivals or 0) - (before.arrivals or 0) >= MIN_UNANSWERED
+        is_stalled = not requests and (route.arrivals or 0) - (before.arrivals or 0) >= MIN_UNANSWERED_REQUESTS
         if is_stalled or (requests >= 0 and errors > MIN_FAILURE_RATIO * requests):
             self._get_readings(*key).add_failure(at_s, before_s)
         elif requests:

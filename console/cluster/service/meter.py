@@ -10,11 +10,11 @@ RATE_WINDOW_S = 5.0
 """A rate is the mean over about this time."""
 MIN_RATE_WINDOW_S = 1.0
 """Two readings closer together than this give no rate: a single request would change it too much."""
-MIN_REQUESTS, MAX_WINDOW_S = 10, 30.0
+MIN_REQUESTS_PER_WINDOW, MAX_WINDOW_S = 10, 30.0
 """With little traffic, errors are judged over so many requests, but not over more than this time."""
 FAILURE_THRESHOLDS = ((3, 0.2), (5, 0.05), (10, 0.02))
 """(count, share) of failures. With 0.1 % of errors, each is reached by chance in less than one window in a million."""
-MIN_UNANSWERED, STALLED_AFTER_S = 3, 4.0
+MIN_UNANSWERED_REQUESTS, STALLED_AFTER_S = 3, 4.0
 SATURATED_AFTER_S = 2.0
 LOW_TRAFFIC_WINDOW_S = 3.0
 """How long a first judgement waits for MIN_REQUESTS, if there have been errors at any time."""
@@ -92,7 +92,10 @@ class TrafficMeter:
             self._unanswered = 0
         readings.append(reading)
         while len(readings) > 2 and readings[1].at_s <= at_s - RATE_WINDOW_S:
-            if reading.requests - readings[1].requests < MIN_REQUESTS and readings[0].at_s >= at_s - MAX_WINDOW_S:
+            if (
+                reading.requests - readings[1].requests < MIN_REQUESTS_PER_WINDOW
+                and readings[0].at_s >= at_s - MAX_WINDOW_S
+            ):
                 break
             del readings[0]
 
@@ -122,10 +125,10 @@ class TrafficMeter:
         if has_too_many_failures(traffic):
             return traffic, Fault.ERRORS
         # Slow requests that began together are no fault.
-        piling_up = self._unanswered >= MIN_UNANSWERED and self._last_arrival_s > self._first_arrival_s
+        piling_up = self._unanswered >= MIN_UNANSWERED_REQUESTS and self._last_arrival_s > self._first_arrival_s
         if piling_up and newest.at_s - self._first_arrival_s >= STALLED_AFTER_S:
             return traffic, Fault.STALLED
-        needed_s = LOW_TRAFFIC_WINDOW_S if newest.errors and requests < MIN_REQUESTS else MIN_RATE_WINDOW_S
+        needed_s = LOW_TRAFFIC_WINDOW_S if newest.errors and requests < MIN_REQUESTS_PER_WINDOW else MIN_RATE_WINDOW_S
         too_early = traffic.window_s < needed_s and bool(newest.requests or newest.arrivals)
         waiting = self._unanswered > (0 if traffic.window_s < RATE_WINDOW_S else 1)
         return replace(

@@ -4,15 +4,15 @@ from collections.abc import Iterable, Iterator
 
 from msgspec.structs import replace
 
-from console.cluster.analysis.serving import count_by_backend, group_by_backend, group_by_state
+from console.cluster.analysis.serving import count_serving_by_backend, group_by_backend, group_by_state
 from console.cluster.analysis.virtual_addresses import (
     is_balancer_withdrawn,
-    list_dead_holders,
+    list_holders_with_balancer_down,
     list_lost_addresses,
     list_virtual_addresses,
 )
 from console.cluster.base.freshness import NOT_READ_YET_REASON, is_not_read_yet
-from console.cluster.service.meter import MIN_REQUESTS
+from console.cluster.service.meter import MIN_REQUESTS_PER_WINDOW
 from console.cluster.service.visibility import is_console_impaired, is_console_offline
 from console.cluster.snapshot import (
     Availability,
@@ -43,12 +43,12 @@ def assess_requests(snapshot: Snapshot) -> Availability:
     answer = (
         max(failures, key=lambda failure: failure.result is SuccessState.NO) if failures else _find_success(snapshot)
     )
-    return replace(answer, pending=_is_pending(snapshot))
+    return replace(answer, needs_more_readings=_is_pending(snapshot))
 
 
 def affects_clients(entry: PoolMember, snapshot: Snapshot) -> bool:
     """The fault of a server reaches clients now: its requests are not repeated on another server."""
-    balancer = snapshot.balancer(entry.balancer) if entry.fault else None
+    balancer = snapshot.find_balancer(entry.balancer) if entry.fault else None
     backend = balancer.facts.find_backend(entry.backend) if balancer else None
     if backend is None or backend.traffic is None:
         return False
@@ -65,7 +65,7 @@ def count_errors_per_s(balancer: Balancer) -> float | None:
 def _is_pending(snapshot: Snapshot) -> bool:
     """Without counters, a few successes of a probe do not show that every server answers."""
     facts = [balancer.facts for balancer in snapshot.balancers if balancer.health is Health.UP]
-    needed = 1 if all(fact.has_response_counters for fact in facts) else MIN_REQUESTS
+    needed = 1 if all(fact.has_response_counters for fact in facts) else MIN_REQUESTS_PER_WINDOW
     probes = (probe for probe in snapshot.probes if probe.result is SuccessState.YES)
     return any(fact.needs_more_readings for fact in facts) or any(
         probe.traffic.failed or probe.sent_requests < needed for probe in probes
@@ -81,7 +81,7 @@ def _judge_states(snapshot: Snapshot) -> Iterator[Availability]:
         yield _make_answer(result, "no load balancer accepts new clients on all its frontends", balancers)
     elif full := [b.name for b in balancers if any(route.saturated for route in b.facts.frontends)]:
         yield _make_answer(SuccessState.PARTLY, f"new clients wait at {join_names(full)}", balancers)
-    counts = count_by_backend(snapshot)
+    counts = count_serving_by_backend(snapshot)
     if empty := [key for key, serving in counts.items() if not serving and _has_no_server(snapshot, *key)]:
         everywhere = len(empty) == len(counts) and all(b.health is not Health.UNKNOWN for b in balancers)
         evidence = f"no server of {join_names(backend for _, backend in empty)} is in service"
@@ -89,7 +89,10 @@ def _judge_states(snapshot: Snapshot) -> Iterator[Availability]:
 
 
 def _judge_addresses(snapshot: Snapshot) -> Iterator[Availability]:
-    addresses, down = list_virtual_addresses(snapshot), {host.node for host in list_dead_holders(snapshot)}
+    addresses, down = (
+        list_virtual_addresses(snapshot),
+        {host.node for host in list_holders_with_balancer_down(snapshot)},
+    )
     dead = [shared for shared in addresses if shared.holders and down.issuperset(shared.holders)]
     if failing := [shared.address for shared in (*list_lost_addresses(snapshot), *dead)]:
         result = SuccessState.NO if len(failing) == len(addresses) else SuccessState.PARTLY
@@ -125,7 +128,7 @@ def _judge_counters(snapshot: Snapshot) -> Iterator[Availability]:
 
 
 def _judge_probes(snapshot: Snapshot) -> Iterator[Availability]:
-    if failing := list_failing_addresses(snapshot):
+    if failing := list_failing_client_probes(snapshot):
         needed = [probe for probe in snapshot.probes if not probe.balancer] or snapshot.probes
         everywhere = all(probe in failing and probe.result is SuccessState.NO for probe in needed)
         result = SuccessState.NO if everywhere else SuccessState.PARTLY
@@ -189,7 +192,7 @@ def list_failing_probes(snapshot: Snapshot) -> list[Probe]:
     return failing
 
 
-def list_failing_addresses(snapshot: Snapshot) -> list[Probe]:
+def list_failing_client_probes(snapshot: Snapshot) -> list[Probe]:
     """The failing probes that clients depend on: with a working address of the site, not those of load balancers."""
     site_answers = any(not probe.balancer and probe.result is SuccessState.YES for probe in snapshot.probes)
     failing = (probe for probe in list_failing_probes(snapshot) if not is_balancer_withdrawn(snapshot, probe.balancer))
@@ -198,7 +201,7 @@ def list_failing_addresses(snapshot: Snapshot) -> list[Probe]:
 
 def has_failing_address(balancer: str, snapshot: Snapshot) -> bool:
     """Whether an address fails that may lead to this load balancer."""
-    return any(probe.balancer in ("", balancer) for probe in list_failing_addresses(snapshot))
+    return any(probe.balancer in ("", balancer) for probe in list_failing_client_probes(snapshot))
 
 
 def is_probe_blocked(probe: Probe, snapshot: Snapshot) -> bool:

@@ -6,8 +6,8 @@ from console.cluster.snapshot import AppServer, Balancer, Health, Member, ProbeF
 
 def is_console_impaired(snapshot: Snapshot) -> bool:
     """It has just been suspended, or it misses answers while it gets too little CPU time."""
-    if not snapshot.console.is_cpu_starved:
-        return snapshot.console.suspended_s > 0
+    if not snapshot.console_state.is_cpu_starved:
+        return snapshot.console_state.suspended_s > 0
     parts = (part for tier in _list_tiers(snapshot) for part in tier)
     return any(map(is_unresponsive, parts)) or any(probe.failure is ProbeFailure.UNREACHED for probe in snapshot.probes)
 

@@ -6,7 +6,7 @@ from msgspec.structs import replace
 
 from console.cluster.analysis.redundancy import measure_quorum
 from console.cluster.analysis.write_concern import explain_unmet_concern
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.service.visibility import is_console_impaired
 from console.cluster.snapshot import Availability, Health, Member, MemberState, ReplicaSet, Snapshot, SuccessState
 
@@ -26,7 +26,7 @@ def assess_writes(snapshot: Snapshot) -> Availability:
     rejecting = any(m.rejecting_clients_for_s is not None and m.may_vote and m.seen_by for m in replica_set.members)
     suspected = waiting or rejecting or bool(probe and probe.error)
     age_s = min(ages) + (answer.age_s or 0.0) if ages else None
-    return replace(answer, age_s=age_s, pending=suspected and not answer.is_failing)
+    return replace(answer, age_s=age_s, needs_more_readings=suspected and not answer.is_failing)
 
 
 def measure_stall_duration_s(replica_set: ReplicaSet) -> float:
@@ -76,7 +76,9 @@ def _find_failures(snapshot: Snapshot) -> Iterator[Availability]:
         yield Availability(result=SuccessState.NO, evidence=explain_unmet_concern(replica_set))
     if (wait_s := measure_stall_duration_s(replica_set)) and needs_majority(replica_set):
         result = SuccessState.PARTLY if facts.is_commit_point_advancing else SuccessState.NO
-        yield Availability(result=result, evidence=f"writes have waited {format_time_span(wait_s)} for the secondaries")
+        yield Availability(
+            result=result, evidence=f"writes have waited {format_rounded_duration(wait_s)} for the secondaries"
+        )
     for member in replica_set.members:
         if member.certificate_expired and may_be_primary(replica_set, member):
             yield Availability(result=SuccessState.PARTLY, evidence=f"the certificate of {member.name} has expired")
@@ -101,7 +103,7 @@ def _judge_without_failure(replica_set: ReplicaSet) -> Availability:
         return Availability(
             result=SuccessState.YES, evidence=f"the majority commit point of {primary.name} is up to date"
         )
-    behind = f"replication is {format_time_span(facts.commit_wait_s)} behind"
+    behind = f"replication is {format_rounded_duration(facts.commit_wait_s)} behind"
     if replica_set.write_concern and replica_set.write_concern.w == 1:
         return Availability(
             result=SuccessState.YES, evidence=f"{primary.name} acknowledges writes alone (w: 1); {behind}"

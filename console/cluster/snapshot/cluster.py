@@ -26,7 +26,7 @@ class Finding(Immutable, kw_only=True):
     severity: Severity
     subject: str
     message: str
-    fix: str = ""
+    fix_action: str = field(default="", name="fix")
     """The action that fixes it, e.g. `drain app2`; empty if there is none."""
 
 
@@ -159,10 +159,10 @@ class Snapshot(Immutable, kw_only=True):
     balancers: tuple[Balancer, ...] = ()
     replica_set: ReplicaSet = field(default_factory=ReplicaSet)
     nodes: tuple[Node, ...] = ()
-    tolerance: FaultTolerance = FaultTolerance()
+    fault_tolerance: FaultTolerance = field(default=FaultTolerance(), name="tolerance")
     service: ServiceAvailability = ServiceAvailability()
     probes: tuple[Probe, ...] = ()
-    console: ConsoleState = ConsoleState()
+    console_state: ConsoleState = field(default=ConsoleState(), name="console")
     findings: tuple[Finding, ...] = ()
     spare_servers: tuple[AppServer, ...] = ()
     """Application servers that are prepared and in no pool."""
@@ -178,7 +178,7 @@ class Snapshot(Immutable, kw_only=True):
     election_freezes: tuple[Bar, ...] = ()
     approvals: tuple[Approval, ...] = ()
     load: Uncompared[Load] = Load()
-    last_set_change: SetChange | None = None
+    last_replica_set_change: SetChange | None = field(default=None, name="last_set_change")
     inspections: tuple[Inspection, ...] = ()
 
     @property
@@ -194,10 +194,10 @@ class Snapshot(Immutable, kw_only=True):
             return ""
         return f"lease until {format_time_of_day(self.at + timedelta(seconds=self.lease.left_s))} unless renewed"
 
-    def app_server(self, name: str) -> AppServer | None:
+    def find_app_server(self, name: str) -> AppServer | None:
         return next((server for server in self.app_servers if server.name == name), None)
 
-    def member(self, name: str) -> Member | None:
+    def find_member(self, name: str) -> Member | None:
         """The member of that name or address, or None."""
         return next((m for m in self.replica_set.members if name in (m.name, m.address)), None)
 
@@ -208,14 +208,14 @@ class Snapshot(Immutable, kw_only=True):
 
     def get_member_name(self, address: str) -> str:
         """The name of the member at an address; the address itself if there is none."""
-        member = self.member(address)
+        member = self.find_member(address)
         return member.name if member else address
 
-    def balancer(self, name: str) -> Balancer | None:
+    def find_balancer(self, name: str) -> Balancer | None:
         return next((balancer for balancer in self.balancers if balancer.name == name), None)
 
-    def backend(self, balancer: str, name: str) -> Backend | None:
-        found = self.balancer(balancer)
+    def find_backend(self, balancer: str, name: str) -> Backend | None:
+        found = self.find_balancer(balancer)
         return found.find_backend(name) if found else None
 
     def find_installation(self, name: str) -> Installation | None:
@@ -229,5 +229,5 @@ class Snapshot(Immutable, kw_only=True):
         hold = self.find_hold(name)
         return hold.stop if hold else None
 
-    def node(self, name: str) -> Node | None:
+    def find_node(self, name: str) -> Node | None:
         return next((node for node in self.nodes if node.name == name), None)

@@ -2,6 +2,8 @@
 
 from enum import StrEnum
 
+from msgspec import field
+
 from console.cluster.base.immutable import Immutable, Uncompared
 
 
@@ -54,7 +56,7 @@ class DiskFacts(Immutable, kw_only=True):
     usable_bytes: int
     """The size of the file system as `df` shows it."""
     used_bytes: Uncompared[int]
-    volume_bytes: int | None = None
+    hypervisor_disk_bytes: int | None = field(default=None, name="volume_bytes")
     """The size of the disk as its hypervisor reports it."""
 
     def find_layer(self, layer: Layer) -> LayerSize | None:

@@ -18,7 +18,7 @@ class ServerPoolEntries(tuple[PoolMember, ...]):
     """The entries of one server in all pools; their state is determined only once."""
 
     @cached_property
-    def state(self) -> object:
+    def state_key(self) -> object:
         return _intern_state(tuple(map(_get_entry_state, self)))
 
 
@@ -29,14 +29,14 @@ def reuse_unchanged_entries(before: tuple[PoolMember, ...], entries: Sequence[Po
     if all(map(is_, before, entries)):
         return before
     after = ServerPoolEntries(entries)
-    if "state" in vars(before) and after == before:
-        vars(after)["state"] = before.state
+    if "state_key" in vars(before) and after == before:
+        vars(after)["state_key"] = before.state_key
     return after
 
 
 def get_state_key(entries: Sequence[PoolMember]) -> object:
     """The same object for entries that differ only in the server's name and address, and in numbers."""
-    return entries.state if isinstance(entries, ServerPoolEntries) else ServerPoolEntries(entries).state
+    return entries.state_key if isinstance(entries, ServerPoolEntries) else ServerPoolEntries(entries).state_key
 
 
 @lru_cache(maxsize=STATE_CACHE_SIZE)

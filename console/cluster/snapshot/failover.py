@@ -24,7 +24,7 @@ class VirtualRouter(Immutable, kw_only=True):
     """The time between two announcements of the holder."""
 
 
-class Failover(Immutable, kw_only=True):
+class FailoverStatus(Immutable, kw_only=True):
     """The result of one read of one host's virtual addresses."""
 
     node: str

@@ -62,7 +62,7 @@ class DataDirectoryInfo(Immutable, kw_only=True):
     """The data directory of a member."""
 
     directory: DataDirectory
-    old_data: OldDataState = OldDataState.NONE
+    old_data_state: OldDataState = field(default=OldDataState.NONE, name="old_data")
     old_data_path: str = field(name="old_path")
     old_data_bytes: int = field(name="old_bytes", default=0)
     moved_at_s: int = 0
@@ -90,11 +90,11 @@ class CacheFacts(Immutable, kw_only=True):
 
     size_bytes: int
     used_bytes: Uncompared[int] = 0
-    is_fixed: bool = False
+    is_size_explicit: bool = field(default=False, name="is_fixed")
     """The member was started with a size, instead of choosing one."""
     config_path: str = ""
     """Empty if its configuration file was not read."""
-    stored_bytes: int | None = None
+    configured_bytes: int | None = field(default=None, name="stored_bytes")
     """The size in that file; None if it has none."""
     problem: str = ""
     """Why it cannot be changed, or not permanently."""
@@ -124,14 +124,14 @@ class Inspection(Immutable, kw_only=True):
 
     request: InspectionRequest
     problem: str = ""
-    data: DataDirectoryInfo | None = None
+    data_directory: DataDirectoryInfo | None = field(default=None, name="data")
     oplog: OplogInfo | None = None
     cache: CacheFacts | None = None
     disk: DiskFacts | None = None
     certificate: CertificateInfo | None = None
     operation: RunningOperation | None = None
     """None if it does not run."""
-    backup_lock: str = ""
+    backup_lock_id: str = field(default="", name="backup_lock")
     """Its ID; empty without a lock."""
     age_s: Uncompared[float | None] = None
 

@@ -10,7 +10,7 @@ from console.cluster.base.immutable import Immutable
 class ComparedItemKind(StrEnum):
     """What is compared."""
 
-    KEY = "key file"
+    KEY_FILE = "key file"
     FILE = "file"
     VERSION = "version in"
 
@@ -24,7 +24,7 @@ class ComparedItem(Immutable, kw_only=True):
     """The version, or a label that is equal for equal files within one console; empty if it was not read."""
     problem: str = ""
     """Why it was not read."""
-    is_optional: bool = False
+    is_default_path_missing: bool = field(default=False, name="is_optional")
     """It does not exist, and its path is only a default."""
 
     @property

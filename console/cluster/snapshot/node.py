@@ -41,7 +41,7 @@ class Node(Immutable, kw_only=True):
     memory_used_bytes: Uncompared[int | None] = None
     disk_bytes: int | None = None
     disk_used_bytes: Uncompared[int | None] = None
-    is_data_disk: Uncompared[bool] = False
+    reports_data_disk: Uncompared[bool] = field(default=False, name="is_data_disk")
     """The disk is that of its member's data directory, because the root disk is less full or unknown."""
     load1: Uncompared[float | None] = None
     cpus_used: Uncompared[float | None] = None
@@ -54,13 +54,13 @@ class Node(Immutable, kw_only=True):
     reason: str = ""
     has_shell: bool = True
     """The cluster file configures a shell for it; without one the host itself is not read."""
-    spare: bool = False
+    is_spare: bool = field(default=False, name="spare")
     """Prepared but not in use: in no pool and in no replica set, and not counted."""
     identity_problem: str = ""
     """Why it is unknown which member or pool server it is; changes to it are refused meanwhile."""
     has_service: bool = False
     """The cluster file configures its service."""
-    service: ServiceState = ServiceState.UNKNOWN
+    service_state: ServiceState = field(default=ServiceState.UNKNOWN, name="service")
     service_state_reason: str = field(name="service_reason", default="")
     service_denial_reason: str = ""
     """Why the user may not start and stop it."""
@@ -70,9 +70,9 @@ class Node(Immutable, kw_only=True):
     """It has exited, and the service manager will start it again."""
     automatic_restart: Uncompared[AutomaticRestart | None] = None
     service_state_age_s: Uncompared[float | None] = field(name="service_age_s", default=None)
-    has_size: bool = False
+    has_size_config: bool = field(default=False, name="has_size")
     """The cluster file configures its size."""
-    has_disk: bool = False
+    has_disk_config: bool = field(default=False, name="has_disk")
     """The cluster file configures how its disk is enlarged."""
     size: Size | None = None
     """None if it could not be read."""
@@ -86,9 +86,9 @@ class Node(Immutable, kw_only=True):
     age_s: Uncompared[float | None] = None
 
     @property
-    def service_status(self) -> str:
+    def service_state_text(self) -> str:
         """The state of its service, with the reason if there is one."""
         if not self.has_service:
             return "not configured"
         reason = self.service_state_reason
-        return str(self.service) if reason in ("", str(self.service)) else f"{self.service}: {reason}"
+        return str(self.service_state) if reason in ("", str(self.service_state)) else f"{self.service_state}: {reason}"

@@ -10,8 +10,8 @@ from console.cluster.base.immutable import Immutable
 class FailurePeriod(Immutable, kw_only=True):
     """When one probe or counter showed failed requests. Each end is known to lie between two readings."""
 
-    start: tuple[datetime, datetime]
-    end: tuple[datetime, datetime] | None = None
+    start_bounds: tuple[datetime, datetime] = field(name="start")
+    end_bounds: tuple[datetime, datetime] | None = field(default=None, name="end")
     is_measured: bool = True
     """False if it shows only that a load balancer was down."""
 

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping
 from msgspec import field
 
 from console.cluster.base.immutable import Immutable, Uncompared
-from console.cluster.snapshot.failover import Failover
+from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.states import Admin, Health
 from console.cluster.snapshot.traffic import BalancerFacts, Fault, Traffic
 
@@ -185,7 +185,7 @@ class AppServer(Immutable, kw_only=True):
     entries: tuple[PoolMember, ...] = ()
 
     @property
-    def serving(self) -> bool:
+    def is_serving(self) -> bool:
         """It passes its own health check, takes clients from at least one load balancer, and answers them."""
         serving = [entry for entry in self.entries if entry.serving]
         return self.health is Health.UP and bool(serving) and not any(entry.fault for entry in serving)
@@ -228,7 +228,7 @@ class Balancer(Immutable, kw_only=True):
     pools: tuple[Backend, ...] = ()
     """The same backends, and how servers join them."""
     facts: BalancerFacts = BalancerFacts()
-    failover: Failover | None = None
+    failover: FailoverStatus | None = None
     """None: the cluster file gives it no virtual address."""
     age_s: Uncompared[float | None] = None
 

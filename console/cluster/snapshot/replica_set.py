@@ -267,7 +267,7 @@ class ReplicaSetFacts(Immutable, kw_only=True):
 class ReplicaSet(Immutable, kw_only=True):
     """The replica set, merged from the reports of its members."""
 
-    known: bool = True
+    is_known: bool = field(default=True, name="known")
     """Its configuration and every member have been read once; until then votes and Primary are unknown."""
     name: str = ""
     term: int | None = None
@@ -276,16 +276,16 @@ class ReplicaSet(Immutable, kw_only=True):
     """Voting members in the configuration, without newly added ones."""
     majority: int = 0
     """Votes that an election needs."""
-    heartbeat_s: float = 2.0
+    heartbeat_interval_s: float = field(default=2.0, name="heartbeat_s")
     election_timeout_s: float = 10.0
     members: tuple[Member, ...] = ()
     primary_gap_s: Uncompared[float | None] = None
     """Seconds without a Primary before the present one, as seen from here; None if that was not seen."""
-    can_operate: bool | None = None
+    has_operator_privileges: bool | None = field(default=None, name="can_operate")
     """The configured operator's user may change the set; None if unknown, False if there is none."""
     can_reconfigure: bool = True
     """False if that user may step down the Primary, but not change the configuration."""
-    access_control: bool | None = None
+    has_access_control: bool | None = field(default=None, name="access_control")
     """False if members accept commands without a login; None if unknown."""
     write_concern: WriteConcern | None = None
     """The default write concern; None while unknown."""
@@ -315,7 +315,7 @@ class ReplicaSet(Immutable, kw_only=True):
         """
         if self.primary is not None:
             return True
-        if not self.known or not self.votes:
+        if not self.is_known or not self.votes:
             return None
         without_primary = sum(m.voting and m.up and self._sees_no_primary(m) for m in self.members)
         any_up = any(m.health is Health.UP for m in self.members)

@@ -32,7 +32,7 @@ class MemberOperations(Immutable, kw_only=True):
     operations: tuple[RunningOperation, ...] = ()
     is_truncated: bool = False
     """Shorter ones were left out."""
-    backup_lock: str = ""
+    backup_lock_id: str = ""
     """The ID of its backup lock; empty without one."""
     problem: str = ""
     """Why they cannot be read."""

@@ -33,7 +33,7 @@ class Availability(Immutable, kw_only=True):
     """One number for the first line of the screen: `238/s`, `4 ms`, or the share that fails, `66 %`."""
     age_s: Uncompared[float | None] = None
     """Seconds since the evidence was read."""
-    pending: Uncompared[bool] = False
+    needs_more_readings: Uncompared[bool] = field(default=False, name="pending")
     """Another reading may change the result, so commands that run once take one."""
 
     @property
@@ -60,9 +60,9 @@ class ServiceAvailability(Immutable, kw_only=True):
         return self.requests.is_failing or self.writes.is_failing
 
     @property
-    def pending(self) -> bool:
+    def needs_more_readings(self) -> bool:
         """Another reading may change an answer."""
-        return self.requests.pending or self.writes.pending
+        return self.requests.needs_more_readings or self.writes.needs_more_readings
 
     @property
     def by_name(self) -> dict[str, Availability]:

@@ -26,12 +26,12 @@ class NewNode(Immutable, kw_only=True):
     domain: str
     toml_text: str = field(name="lines")
     """Its `[[nodes]]` table once it has joined the cluster."""
-    path: str
+    cluster_file_path: str = field(name="path")
     write_problem: str = ""
     """Why this user cannot change the file; empty if they can."""
 
     @property
-    def spare_lines(self) -> str:
+    def spare_toml_text(self) -> str:
         """Its table until then."""
         return f"{self.toml_text}spare = true\n"
 
@@ -76,7 +76,7 @@ def _remove_spare_setting(text: str, node: NewNode) -> str:
     import tomlkit
 
     newline = "\r\n" if "\r\n" in text else "\n"
-    old, new = (lines.replace("\n", newline) for lines in (node.spare_lines, node.toml_text))
+    old, new = (lines.replace("\n", newline) for lines in (node.spare_toml_text, node.toml_text))
     if old in text:  # tomlkit would move the table to those of the other nodes
         return text.replace(old, new)
     document: Any = tomlkit.parse(text)
@@ -85,7 +85,7 @@ def _remove_spare_setting(text: str, node: NewNode) -> str:
     return tomlkit.dumps(document)
 
 
-def check_writable(path: Path) -> str:
+def find_write_problem(path: Path) -> str:
     """Why this user cannot replace the file; empty if they can."""
     file = path.resolve()
     if not file.is_file() or not os.access(file, os.W_OK):
@@ -95,9 +95,9 @@ def check_writable(path: Path) -> str:
 
 def save_node(node: NewNode, *, spare: bool = False) -> None:
     """Add the node to the file as it is now, or remove its `spare` there. Raises ClusterFileError."""
-    path = Path(node.path).resolve()
+    path = Path(node.cluster_file_path).resolve()
     try:
-        if problem := check_writable(path):
+        if problem := find_write_problem(path):
             raise ValueError(problem)
         folder = os.open(path.parent, os.O_RDONLY)
         try:
@@ -107,10 +107,12 @@ def save_node(node: NewNode, *, spare: bool = False) -> None:
         finally:
             os.close(folder)
     except BlockingIOError:
-        raise ClusterFileError(f"Cannot add {node.name} to {node.path}: another program is changing it") from None
+        raise ClusterFileError(
+            f"Cannot add {node.name} to {node.cluster_file_path}: another program is changing it"
+        ) from None
     except (OSError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) else error
-        raise ClusterFileError(f"Cannot add {node.name} to {node.path}: {reason}") from None
+        raise ClusterFileError(f"Cannot add {node.name} to {node.cluster_file_path}: {reason}") from None
 
 
 def _add_to_file(path: Path, node: NewNode, *, spare: bool) -> None:
@@ -128,7 +130,7 @@ def _add_to_file(path: Path, node: NewNode, *, spare: bool) -> None:
     text = (
         _remove_spare_setting(text, node)
         if is_spare
-        else append_node(text, node.spare_lines if spare else node.toml_text)
+        else append_node(text, node.spare_toml_text if spare else node.toml_text)
     )
     _replace_file(path, mark + text.encode(encoding, "surrogateescape"))
 

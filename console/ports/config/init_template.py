@@ -16,7 +16,7 @@ from console.ports.config.init_machines import Machine, group_servers
 from console.ports.protocols.inventory import Inventory
 from console.ports.protocols.written import WrittenBalancer, WrittenServer, WrittenSet
 from console.ports.secrets import Secret
-from console.ports.system.query_secrets import mask_query, split_query
+from console.ports.system.query_secrets import mask_query, split_query_secrets
 
 LOOPBACK_HOSTS = ("127.0.0.1", "::1", "localhost")
 WILDCARD_HOSTS = ("", "*", "0.0.0.0", "::")
@@ -63,16 +63,16 @@ class InitTemplate:
     """Where each of `health_check_tokens`, and each typed secret, is stored."""
     probe_urls: Sequence[str] = ()
     """The URLs that the operator has given."""
-    write_probe: bool = False
+    has_write_probe: bool = False
     shell_settings: Mapping[str, TomlValue] = field(default_factory=dict)
     inventories: Mapping[str, Inventory] = field(default_factory=dict)
     """By node; empty without discovery."""
-    virtual_address_probes: Sequence[tuple[Mapping[str, str], str]] = ()
+    virtual_address_probe_results: Sequence[tuple[Mapping[str, str], str]] = ()
     """The table for each virtual address, and why its test has failed."""
     logins: Mapping[str, Login] = field(default_factory=dict)
     """`monitor` and `operator`."""
     health_token: SecretReference | Secret | None = None
-    domains: Mapping[str, str] = field(default_factory=dict)
+    failure_domains: Mapping[str, str] = field(default_factory=dict)
 
     @cached_property
     def nodes(self) -> tuple[NodeLine, ...]:
@@ -96,8 +96,8 @@ class InitTemplate:
                 settings[name]["port"] = machine.server.port
         for name, found in self.inventories.items():
             settings[name].update(found.settings)
-            if found.failover and (addresses := list(found.virtual_addresses) or self.virtual_addresses):
-                settings[name]["failover"] = {**found.failover, "addresses": addresses}
+            if found.failover_settings and (addresses := list(found.virtual_addresses) or self.virtual_addresses):
+                settings[name]["failover"] = {**found.failover_settings, "addresses": addresses}
         return settings
 
     @property
@@ -107,7 +107,7 @@ class InitTemplate:
     @property
     def is_health_token_missing(self) -> bool:
         """An application with its own health plugin was found, but no token for it."""
-        applications = {found.application for found in self.inventories.values()} - {""}
+        applications = {found.health_plugin for found in self.inventories.values()} - {""}
         return bool(applications) and str(self.shared_health_check["plugin"]) not in applications
 
     def get_secret_reference(self, secret: SecretReference | Secret) -> SecretReference:
@@ -158,7 +158,7 @@ class InitTemplate:
         notes += [f"{name}: {note}" for name, found in self.inventories.items() for note in found.notes]
         notes += [
             f"the probe {table['url']} is not active: {reason}"
-            for table, reason in self.virtual_address_probes
+            for table, reason in self.virtual_address_probe_results
             if reason
         ]
         if self.is_health_token_missing:
@@ -176,9 +176,9 @@ class InitTemplate:
             notes.append(
                 "a replica set that requires a login can only be changed if [replica_set.operator] has a user for that"
             )
-        if self.balancers and not self.probe_urls and all(reason for _, reason in self.virtual_address_probes):
+        if self.balancers and not self.probe_urls and all(reason for _, reason in self.virtual_address_probe_results):
             notes.append("no probe is active: remove the `#` before the [[probes]] that this machine can reach")
-        if not all(self.domains.get(node.name) for node in self.nodes):
+        if not all(self.failure_domains.get(node.name) for node in self.nodes):
             notes.append("failure domains are unknown: set `domain` of each node to its rack or data centre")
         return tuple(map(mask_query, notes))
 
@@ -193,7 +193,7 @@ class InitTemplate:
 
 def _split_request(server: WrittenServer, template: InitTemplate) -> tuple[str, str, dict[str, str]]:
     """The plugin of a health check, its path without secrets, and these secrets by name."""
-    path, secrets = split_query(template.health_path or server.check.path)
+    path, secrets = split_query_secrets(template.health_path or server.check.path)
     for suffix, plugin in template.plugin_by_health_path.items():
         is_its_path = path.partition("?")[0].rstrip("/").endswith(suffix)
         if template.health_token:

@@ -39,7 +39,7 @@ def _render_lines(template: InitTemplate) -> Iterator[str]:
         else:
             yield '# username = "watchkeeper"          # role clusterMonitor; only if the set requires a login'
             yield '# password = { env = "WK_MONGO_PASSWORD" }'
-        setting = "write_probe = true" if template.write_probe else "# write_probe = true"
+        setting = "write_probe = true" if template.has_write_probe else "# write_probe = true"
         yield f"{setting:<36}# tests writes: updates one small document in the database `watchkeeper`"
         yield from _render_operator(template)
     for name, plugin, balancer in template.balancers:
@@ -49,7 +49,7 @@ def _render_lines(template: InitTemplate) -> Iterator[str]:
     if template.servers:
         yield "\n[health]"
         yield from _render_pairs(template.shared_health_check)
-    if found := next((found for found in template.inventories.values() if found.application), None):
+    if found := next((found for found in template.inventories.values() if found.health_plugin), None):
         yield "\n[application]"
         yield from _render_pairs(found.application_settings)
     if template.balancer_hosts or template.inventories or template.shell_settings:
@@ -91,7 +91,7 @@ def _render_nodes(template: InitTemplate) -> Iterator[str]:
                 yield from _render_pairs({"health": overrides})
         if template.balancer_hosts and not template.inventories and node.name not in template.balancer_hosts:
             yield '# ssh = ""                           # for a node without SSH'
-        if domain := template.domains.get(node.name):
+        if domain := template.failure_domains.get(node.name):
             yield from _render_pairs({"domain": domain})
         else:
             yield '# domain = "rack-a"                  # failure domain: rack or data centre'
@@ -110,14 +110,14 @@ def _render_probes(template: InitTemplate) -> Iterator[str]:
     """Guessed addresses are comments: one that does not work from this machine would be a false alarm."""
     active = [
         *({"url": url} for url in template.probe_urls),
-        *(t for t, reason in template.virtual_address_probes if not reason),
+        *(t for t, reason in template.virtual_address_probe_results if not reason),
     ]
     for probe in active:
         yield "\n[[probes]]"
         yield from _render_pairs(probe)
-    guesses = [*(table for table, _ in template.virtual_address_probes), *_propose_probes(template)]
+    guesses = [*(table for table, _ in template.virtual_address_probe_results), *_propose_probes(template)]
     proposals = dict.fromkeys(
-        tuple(table.items()) for table in guesses if (table, "") not in template.virtual_address_probes
+        tuple(table.items()) for table in guesses if (table, "") not in template.virtual_address_probe_results
     )
     if proposals:
         yield "\n# Probes request the addresses that clients use. Remove the `#` before those that this machine can"

@@ -4,17 +4,17 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
-SITE_DIR = "/etc/watchkeeper"
+SYSTEM_CONFIG_DIR = "/etc/watchkeeper"
 
 
-def get_site_dir() -> Path:
-    return Path(os.environ.get("WATCHKEEPER_SITE_DIR") or SITE_DIR).absolute()
+def get_system_config_dir() -> Path:
+    return Path(os.environ.get("WATCHKEEPER_SITE_DIR") or SYSTEM_CONFIG_DIR).absolute()
 
 
 def find_files(config_dir: Path, folder: str, suffixes: tuple[str, ...]) -> dict[str, Path]:
     """Paths by name; the operator's own file has priority over that of the site."""
     paths: list[Path] = []
-    for root in (get_site_dir(), config_dir):
+    for root in (get_system_config_dir(), config_dir):
         with suppress(OSError):  # missing, or only for another group
             paths += sorted((root / folder).iterdir())
     return dict(sorted({path.stem: path for path in paths if path.suffix in suffixes}.items()))

@@ -10,20 +10,20 @@ from console.ports.connections.balancers import make_probe_tests, make_server_an
 from console.ports.connections.file import (
     ClusterLoader,
     JournalCheck,
-    check_journal_records,
+    check_journal_writable,
     check_secret,
     check_state_dir,
     list_secret_references,
 )
 from console.ports.connections.hosts import make_host_tests
 from console.ports.connections.replica_set import make_replica_set_tests
-from console.ports.connections.row import ConnectionRow, ConnectionTester, PendingTests, RowStatus
+from console.ports.connections.row import ConnectionTester, ConnectionTestResult, ConnectionTestStatus, PendingTests
 from console.ports.connections.tunnel import propose_tunnel
 from console.ports.instances import PluginInstances
 from console.ports.plugins import PluginLoader
 from console.ports.system.resolver import Resolver
 
-__all__ = ["ConnectionRow", "RowStatus", "run_connection_test"]
+__all__ = ["ConnectionTestResult", "ConnectionTestStatus", "run_connection_test"]
 
 LOAD_TIMEOUT_S = 60.0
 """The longest that loading the plugins or the journal may take: no network is involved, but the machine may be busy."""
@@ -31,13 +31,13 @@ LOAD_TIMEOUT_S = 60.0
 
 async def run_connection_test(
     path: Path, plugins: PluginLoader, state_dir: Path, check_journal: JournalCheck | None = None
-) -> AsyncGenerator[ConnectionRow]:
+) -> AsyncGenerator[ConnectionTestResult]:
     """Yield every row when its test begins and when it ends.
 
     It changes nothing. Closing the generator stops the test at once.
     """
     Resolver.install()
-    rows: asyncio.Queue[ConnectionRow | None] = asyncio.Queue()
+    rows: asyncio.Queue[ConnectionTestResult | None] = asyncio.Queue()
 
     async def run_all() -> None:
         try:
@@ -60,17 +60,21 @@ async def _run_tests(
 ) -> None:
     await runner.run("cluster file", "valid", loader.load_file)
     directory = await runner.run("journal", "directory", partial(check_state_dir, state_dir))
-    if check_journal and directory.status is RowStatus.OK:
-        await runner.run("journal", "records", partial(check_journal_records, check_journal, state_dir), LOAD_TIMEOUT_S)
+    if check_journal and directory.status is ConnectionTestStatus.OK:
+        await runner.run(
+            "journal", "records", partial(check_journal_writable, check_journal, state_dir), LOAD_TIMEOUT_S
+        )
     if loader.file is None:
         return
     missing = 0
     for key_path, reference in list_secret_references(loader.file):
         row = await runner.run(key_path, "secret", partial(check_secret, reference))
-        missing += row.status is RowStatus.FAILED
+        missing += row.status is ConnectionTestStatus.FAILED
     if missing:
         message = f"not tested: {'a secret is' if missing == 1 else f'{missing} secrets are'} missing"
-        row = ConnectionRow(subject="cluster file", test="connections", status=RowStatus.SKIPPED, message=message)
+        row = ConnectionTestResult(
+            subject="cluster file", test="connections", status=ConnectionTestStatus.SKIPPED, message=message
+        )
         runner.emit(row)
         return
     await runner.run("cluster file", "plugins", loader.load_plugins, LOAD_TIMEOUT_S)

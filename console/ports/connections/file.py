@@ -95,7 +95,7 @@ async def check_state_dir(state_dir: Path) -> str:
     return f"{state_dir} is writable"
 
 
-async def check_journal_records(check: JournalCheck, state_dir: Path) -> str:
+async def check_journal_writable(check: JournalCheck, state_dir: Path) -> str:
     """Test whether the journal accepts records. Raises CheckFailed."""
     try:
         return await asyncio.to_thread(check, state_dir)

@@ -13,8 +13,8 @@ from console.ports.connections.row import (
     CheckSkipped,
     ConnectionCheck,
     ConnectionTester,
+    ConnectionTestStatus,
     PendingTests,
-    RowStatus,
 )
 from console.ports.inspection.hosts import HostList, find_missing_rights, list_hosts, measure_round_trip_ms
 from console.ports.instances import PluginInstances
@@ -41,7 +41,7 @@ async def _test_host(
     if isinstance(shells, TrustsHosts):
         routes: list[Route] = []
         row = await runner.run(name, "route", partial(_check_route, shells, host, routes))
-        if row.status is RowStatus.FAILED:
+        if row.status is ConnectionTestStatus.FAILED:
             return
         if not routes[0].jumps:
             direct = make_network_tests(routes[0].address, routes[0].port)
@@ -49,9 +49,9 @@ async def _test_host(
         checks["host key"] = partial(_check_key, shells, host, name)
     checks["login"] = partial(_check_login, shell)
     checks["clock"] = partial(_check_clock, shell)
-    checks["rights"] = partial(_check_rights, plugins, hosts.nodes.get(host, ()))
-    for node in plugins.failovers.keys() & hosts.nodes.get(host, ()):
-        checks["failover"] = partial(_check_failover, plugins.failovers[node])
+    checks["rights"] = partial(_check_rights, plugins, hosts.nodes_by_host.get(host, ()))
+    for node in plugins.failover_plugins.keys() & hosts.nodes_by_host.get(host, ()):
+        checks["failover"] = partial(_check_failover, plugins.failover_plugins[node])
     await runner.run_until_failure(name, checks)
 
 
@@ -138,7 +138,7 @@ async def _check_clock(shell: Shell) -> str:
 
 
 async def _check_rights(plugins: PluginInstances, nodes: tuple[str, ...]) -> str:
-    if not any(node in plugins.services or node in plugins.sizes for node in nodes):
+    if not any(node in plugins.services or node in plugins.size_plugins for node in nodes):
         raise CheckSkipped("not needed: the cluster file has no `service` and no `size` for it")
     if missing := await find_missing_rights(plugins, nodes):
         raise CheckFailed("; ".join(missing), "Add exactly these lines to sudoers there, with visudo")

@@ -10,11 +10,17 @@ from console.cluster.snapshot import Health
 from console.cluster.views import MemberView
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.connections.hosts import make_network_tests
-from console.ports.connections.row import CheckFailed, CheckSkipped, ConnectionTester, PendingTests, RowStatus
+from console.ports.connections.row import (
+    CheckFailed,
+    CheckSkipped,
+    ConnectionTester,
+    ConnectionTestStatus,
+    PendingTests,
+)
 from console.ports.instances import PluginInstances
 from console.ports.protocols import KeepsLease, ProvidesTunnel, ReplicaSetPort, Right, TellsRights
 
-RESULT_ROW_LABEL = "replica set"
+REPLICA_SET_SUBJECT = "replica set"
 
 
 def make_replica_set_tests(runner: ConnectionTester, file: ClusterFile, plugins: PluginInstances) -> list[PendingTests]:
@@ -25,21 +31,21 @@ def make_replica_set_tests(runner: ConnectionTester, file: ClusterFile, plugins:
     nodes = NodeIndex(file.layout.role("member"))
     tests: list[PendingTests] = [_test_set(runner, plugins.replica_set, nodes, is_direct)]
     if isinstance(plugins.replica_set, KeepsLease) and file.table.safety.lease:
-        tests.append(runner.run(RESULT_ROW_LABEL, "lease", partial(_check_lease, plugins.replica_set)))
+        tests.append(runner.run(REPLICA_SET_SUBJECT, "lease", partial(_check_lease, plugins.replica_set)))
     return tests
 
 
 async def _test_set(runner: ConnectionTester, port: ReplicaSetPort, nodes: NodeIndex, is_direct: bool) -> None:
     views: list[MemberView] = []
-    majority = await runner.run(RESULT_ROW_LABEL, "majority", partial(_check_majority, port, views))
+    majority = await runner.run(REPLICA_SET_SUBJECT, "majority", partial(_check_majority, port, views))
     sets = Counter(view.set_name for view in views if view.set_name)
     set_name = sets.most_common(1)[0][0] if sets else ""
     await asyncio.gather(*(_test_member(runner, view, nodes, set_name, is_direct) for view in views))
-    if majority.status is RowStatus.OK and isinstance(port, TellsRights):
+    if majority.status is ConnectionTestStatus.OK and isinstance(port, TellsRights):
         rights: list[Right] = []
-        await runner.run(RESULT_ROW_LABEL, "rights", partial(_read_rights, port, rights))
+        await runner.run(REPLICA_SET_SUBJECT, "rights", partial(_read_rights, port, rights))
         for right in rights:
-            await runner.run(RESULT_ROW_LABEL, right.what, partial(_check_right, right))
+            await runner.run(REPLICA_SET_SUBJECT, right.what, partial(_check_right, right))
 
 
 async def _check_majority(port: ReplicaSetPort, views: list[MemberView]) -> str:

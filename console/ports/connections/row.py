@@ -40,7 +40,7 @@ FIX_BY_REASON = {
 }
 
 
-class RowStatus(StrEnum):
+class ConnectionTestStatus(StrEnum):
     """The progress and the result of a row."""
 
     TRYING = "trying"
@@ -51,13 +51,13 @@ class RowStatus(StrEnum):
     """Not tested, with the reason."""
 
 
-class ConnectionRow(Immutable, kw_only=True):
+class ConnectionTestResult(Immutable, kw_only=True):
     """One test."""
 
     subject: str
     """A node, a load balancer, or a part of the cluster file."""
     test: str = field(name="what")
-    status: RowStatus = field(name="verdict")
+    status: ConnectionTestStatus = field(name="verdict")
     message: str = field(name="says")
     fix: str = field(name="mend", default="")
     command: str = ""
@@ -87,45 +87,49 @@ PendingTests = Coroutine[Any, Any, object]
 class ConnectionTester:
     """Runs tests, and reports each row when it begins and when it ends."""
 
-    def __init__(self, emit: Callable[[ConnectionRow], object]) -> None:
+    def __init__(self, emit: Callable[[ConnectionTestResult], object]) -> None:
         self.emit = emit
         self.failure_codes: dict[tuple[str, str], ReasonCode] = {}
         """By subject and test."""
 
     async def run(
         self, subject: str, test: str, check: ConnectionCheck, timeout_s: float = TEST_TIMEOUT_S
-    ) -> ConnectionRow:
+    ) -> ConnectionTestResult:
         """Run one check, and return its final row."""
-        row = ConnectionRow(subject=clean(subject, limit=80), test=test, status=RowStatus.TRYING, message="")
+        row = ConnectionTestResult(
+            subject=clean(subject, limit=80), test=test, status=ConnectionTestStatus.TRYING, message=""
+        )
         self.emit(row)
         row, code = await _run_check(row, check, timeout_s)
-        if row.status is RowStatus.FAILED:
+        if row.status is ConnectionTestStatus.FAILED:
             self.failure_codes[row.subject, test] = code
         self.emit(row)
         return row
 
     async def run_until_failure(self, subject: str, checks: Mapping[str, ConnectionCheck]) -> None:
         for test, check in checks.items():
-            if (await self.run(subject, test, check)).status is RowStatus.FAILED:
+            if (await self.run(subject, test, check)).status is ConnectionTestStatus.FAILED:
                 return
 
 
-async def _run_check(row: ConnectionRow, check: ConnectionCheck, timeout_s: float) -> tuple[ConnectionRow, ReasonCode]:
+async def _run_check(
+    row: ConnectionTestResult, check: ConnectionCheck, timeout_s: float
+) -> tuple[ConnectionTestResult, ReasonCode]:
     start_s = time.monotonic()
     fix = ""
     try:
         async with asyncio.timeout(timeout_s):
-            status, message = RowStatus.OK, await check()
+            status, message = ConnectionTestStatus.OK, await check()
     except CheckSkipped as outcome:
-        status, message = RowStatus.SKIPPED, str(outcome)
+        status, message = ConnectionTestStatus.SKIPPED, str(outcome)
     except CheckFailed as outcome:
-        status, message, fix = RowStatus.FAILED, str(outcome), outcome.fix
+        status, message, fix = ConnectionTestStatus.FAILED, str(outcome), outcome.fix
         row = replace(row, command=outcome.command)
     except TimeoutError:
-        status, message = RowStatus.FAILED, describe_timeout(timeout_s)
+        status, message = ConnectionTestStatus.FAILED, describe_timeout(timeout_s)
         fix = FIX_BY_REASON[ReasonCode.NO_ANSWER]
     except Exception as error:  # noqa: BLE001 - a plugin may raise anything; the other rows must continue
-        status, message = RowStatus.FAILED, f"its plugin failed: {describe_error(error)}"
+        status, message = ConnectionTestStatus.FAILED, f"its plugin failed: {describe_error(error)}"
         fix = "Run `watchkeeper plugins` to see where the plugin is installed"
     code, message, fix = classify(message).code, clean(message, limit=1000), clean(fix, limit=400)
     return replace(row, status=status, message=message, fix=fix, duration_s=time.monotonic() - start_s), code

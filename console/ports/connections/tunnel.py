@@ -14,10 +14,10 @@ from console.ports.connections.row import (
     TEST_TIMEOUT_S,
     CheckFailed,
     CheckSkipped,
-    ConnectionRow,
     ConnectionTester,
+    ConnectionTestResult,
+    ConnectionTestStatus,
     PendingTests,
-    RowStatus,
 )
 from console.ports.instances import PluginInstances
 from console.ports.protocols import ProvidesTunnel
@@ -40,14 +40,18 @@ async def propose_tunnel(
         and (test in ("health", "probe", "status") or (test == "answers" and subject in remote))
     }
     if plugins.shells is None and ReasonCode.NO_ANSWER in unreached.values():
-        runner.emit(ConnectionRow(subject="network", test="tunnel", status=RowStatus.SKIPPED, message=NO_SHELL_TEXT))
+        runner.emit(
+            ConnectionTestResult(
+                subject="network", test="tunnel", status=ConnectionTestStatus.SKIPPED, message=NO_SHELL_TEXT
+            )
+        )
     elif unreached and isinstance(plugins.shells, ProvidesTunnel) and plugins.shells.tunnel is None:
         await runner.run("network", "tunnel", partial(_check, file, set(unreached), make_tests), 4 * TEST_TIMEOUT_S)
 
 
 async def _check(file: ClusterFile, unreached: set[tuple[str, str]], make_tests: ServiceTestFactory) -> str:
     table = replace(file.table, shell={**(file.table.shell or {}), "tunnel": True})
-    tunnelled, rows = ClusterFile(table, file.path, file.plugins), list[ConnectionRow]()
+    tunnelled, rows = ClusterFile(table, file.path, file.plugins), list[ConnectionTestResult]()
     plugins, runner = await asyncio.to_thread(PluginInstances.from_file, tunnelled), ConnectionTester(rows.append)
     try:
         await asyncio.gather(*make_tests(runner, tunnelled, plugins))

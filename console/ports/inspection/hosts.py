@@ -17,8 +17,8 @@ HOST_TIMEOUT_S = 20.0
 class HostReport(Immutable, kw_only=True):
     """One host, a node of the cluster or one that others are reached through."""
 
-    name: str
-    host: str
+    label: str
+    shell_name: str
     """The name to pass to `Shells.on`."""
     nodes: tuple[str, ...] = ()
     """The nodes on this host; none for a jump host."""
@@ -37,18 +37,18 @@ class HostList(Immutable):
     """The hosts that a cluster needs, each after those that it is reached through."""
 
     connection_order: tuple[str, ...]
-    nodes: dict[str, tuple[str, ...]] = field(default_factory=dict)
+    nodes_by_host: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """The nodes on each host."""
 
     def get_label(self, host: str) -> str:
         """The names of its nodes, else the host name."""
-        return ", ".join(self.nodes.get(host, ())) or host.rpartition(",")[2]
+        return ", ".join(self.nodes_by_host.get(host, ())) or host.rpartition(",")[2]
 
 
 async def list_hosts(plugins: PluginInstances) -> HostList:
     """Every host, jump hosts first; jump hosts of an unknown route are missing."""
     nodes: dict[str, tuple[str, ...]] = {}
-    for node, host in plugins.hosts.items():
+    for node, host in plugins.shell_name_by_node.items():
         nodes[host] = (*nodes.get(host, ()), node)
     gateway = plugins.shells.tunnel_host if isinstance(plugins.shells, ProvidesTunnel) else ""
     order = [hop for host in (gateway, *nodes) if host for hop in (*await _list_jumps(plugins, host), host)]
@@ -62,7 +62,7 @@ async def inspect_hosts(plugins: PluginInstances) -> tuple[HostReport, ...]:
 
 
 async def _inspect_host(plugins: PluginInstances, hosts: HostList, host: str) -> HostReport:
-    report = HostReport(name=hosts.get_label(host), host=host, nodes=hosts.nodes.get(host, ()))
+    report = HostReport(label=hosts.get_label(host), shell_name=host, nodes=hosts.nodes_by_host.get(host, ()))
     try:
         async with asyncio.timeout(HOST_TIMEOUT_S):
             if isinstance(plugins.shells, TrustsHosts):
@@ -72,7 +72,7 @@ async def _inspect_host(plugins: PluginInstances, hosts: HostList, host: str) ->
             report = replace(report, round_trip_ms=await measure_round_trip_ms(plugins.shells.on(host)))
             report = replace(report, missing_rights=await find_missing_rights(plugins, report.nodes))
     except TimeoutError:
-        report = replace(report, problem=f"{report.name} did not answer within {HOST_TIMEOUT_S:g} s")
+        report = replace(report, problem=f"{report.label} did not answer within {HOST_TIMEOUT_S:g} s")
     except ShellError as error:
         report = replace(report, problem=str(error))
     return replace(report, key=await _read_key(plugins, host))
@@ -89,8 +89,10 @@ async def measure_round_trip_ms(shell: Shell) -> float:
 async def find_missing_rights(plugins: PluginInstances, nodes: tuple[str, ...]) -> tuple[str, ...]:
     """The missing rights for the service and the size of these nodes, as their plugins report them."""
     services = await asyncio.gather(*(plugins.services[node].look() for node in nodes if node in plugins.services))
-    sizes = await asyncio.gather(*(plugins.sizes[node].look() for node in nodes if node in plugins.sizes))
-    hosts = await asyncio.gather(*(plugins.failovers[node].look() for node in nodes if node in plugins.failovers))
+    sizes = await asyncio.gather(*(plugins.size_plugins[node].look() for node in nodes if node in plugins.size_plugins))
+    hosts = await asyncio.gather(
+        *(plugins.failover_plugins[node].look() for node in nodes if node in plugins.failover_plugins)
+    )
     problems = [view.forbidden for views in (services, sizes, hosts) for view in views]
     return tuple(dict.fromkeys(problem for problem in problems if problem))
 

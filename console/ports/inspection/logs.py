@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.reason import describe_timeout
-from console.cluster.text import suggest_name
+from console.cluster.text import format_name_suggestion
 from console.ports.inspection.raw import redact
 from console.ports.instances import PluginInstances
 from console.ports.protocols import ExplainsLog, FindsMemberLogs, LogRecord, ShellError, TellsLog
@@ -76,7 +76,7 @@ async def read_log(
 def _explain_missing_log(plugins: PluginInstances, node: str) -> str:
     if node in plugins.services:
         return f"the service plugin of {node} cannot read logs"
-    hint = f"{nearest}otherwise " if (nearest := suggest_name(node, plugins.services)) else ""
+    hint = f"{nearest}otherwise " if (nearest := format_name_suggestion(node, plugins.services)) else ""
     return f"{node} has no `service` in the cluster file: {hint}add it to read its log"
 
 

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.reason import describe_timeout
 from console.cluster.layout import Layout
-from console.cluster.text import suggest_name
+from console.cluster.text import format_name_suggestion
 from console.ports.instances import PluginInstances
 from console.ports.protocols import RawDocument, TellsRaw
 from console.ports.secrets import SECRET_MASK, describe_error, hide_secrets
@@ -89,7 +89,7 @@ def _list_ports(plugins: PluginInstances, layout: Layout, node: str, tier: str) 
     if tier == "replica_set" or (not tier and "member" in roles):
         yield "replica set", plugins.replica_set
     if tier == "node" or (not tier and config):
-        yield "host", plugins.host_facts if node in plugins.hosts else None
+        yield "host", plugins.host_facts if node in plugins.shell_name_by_node else None
 
 
 async def _read(label: str, port: object, node: str) -> tuple[RawDocument, ...]:
@@ -110,4 +110,4 @@ async def _read(label: str, port: object, node: str) -> tuple[RawDocument, ...]:
 
 def _describe_unknown(layout: Layout, node: str) -> str:
     names = list(dict.fromkeys((*(entry.name for entry in layout.nodes), *(entry.name for entry in layout.balancers))))
-    return f"there is no '{node}'; {suggest_name(node, names)}there are: {', '.join(names)}"
+    return f"there is no '{node}'; {format_name_suggestion(node, names)}there are: {', '.join(names)}"

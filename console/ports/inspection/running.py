@@ -5,7 +5,7 @@ import asyncio
 from console.cluster.base.reason import describe_timeout
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.running import MemberOperations
-from console.cluster.text import sanitize, suggest_name
+from console.cluster.text import format_name_suggestion, sanitize
 from console.ports.inspection.raw import READ_TIMEOUT_S
 from console.ports.instances import PluginInstances
 from console.ports.protocols import ListsOperations, Refused
@@ -22,7 +22,7 @@ async def read_operations(plugins: PluginInstances, snapshot: Snapshot, member: 
         raise OperatorError("Cannot list operations: the cluster file has no [replica_set] whose plugin supports that")
     if member and member not in names:
         raise OperatorError(
-            f"no member with data '{member}'; {suggest_name(member, names)}there are: {', '.join(names)}"
+            f"no member with data '{member}'; {format_name_suggestion(member, names)}there are: {', '.join(names)}"
         )
     return await asyncio.gather(*(_read_member(plugin, name) for name in ([member] if member else names)))
 

@@ -4,10 +4,10 @@ from collections.abc import Mapping
 from typing import Protocol, runtime_checkable
 
 from console.cluster.snapshot.installation import Installation
-from console.ports.protocols.declaration import capability
+from console.ports.protocols.declaration import register_capability
 
 
-@capability("application files", "health")
+@register_capability("application files", "health")
 @runtime_checkable
 class DescribesApplication(Protocol):
     """Knows which files of its application must be equal on all servers."""

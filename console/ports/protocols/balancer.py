@@ -6,7 +6,7 @@ from typing import Protocol, runtime_checkable
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin
 from console.cluster.views import BalancerView
-from console.ports.protocols.declaration import capability
+from console.ports.protocols.declaration import register_capability
 
 
 @runtime_checkable
@@ -28,7 +28,7 @@ class LooksAtConfiguration(Protocol):
         """Check whether the configuration is writable, then return `look`, which reuses that result. Never raises."""
 
 
-@capability("drain and maint", "balancer", task="change the state of a server")
+@register_capability("drain and maint", "balancer", task="change the state of a server")
 @runtime_checkable
 class SetsAdmin(Protocol):
     """A load balancer whose pool members can be drained, put into maintenance and made ready."""
@@ -43,7 +43,7 @@ class SetsAdmin(Protocol):
         """Return what `set_admin` would send, for the plan and the journal. Raises Refused if it cannot be sent."""
 
 
-@capability("end sessions", "balancer", backend_field="refuses_ending")
+@register_capability("end sessions", "balancer", backend_field="refuses_ending")
 @runtime_checkable
 class EndsSessions(Protocol):
     """A load balancer that can end the sessions of one server."""
@@ -81,7 +81,7 @@ class FindsOldWorkers(Protocol):
         """
 
 
-@capability("servers join and leave", "balancer", task="change servers", backend_field="refuses_servers")
+@register_capability("servers join and leave", "balancer", task="change servers", backend_field="refuses_servers")
 @runtime_checkable
 class AddsServers(Protocol):
     """A load balancer to which servers can be added, and from which they can be deleted, at run time."""
@@ -105,7 +105,7 @@ class AddsServers(Protocol):
         """Return what `delete_server` would send, for the plan and the journal. Raises Refused if it cannot be sent."""
 
 
-@capability("weights", "balancer", task="change weights", backend_field="refuses_weights")
+@register_capability("weights", "balancer", task="change weights", backend_field="refuses_weights")
 @runtime_checkable
 class SetsWeight(Protocol):
     """A load balancer whose servers' share of the traffic can be changed."""
@@ -126,7 +126,7 @@ class LineChange(Immutable):
     after: str | None
 
 
-@capability("persist", "balancer", task="write the configuration", backend_field="refuses_lines")
+@register_capability("persist", "balancer", task="write the configuration", backend_field="refuses_lines")
 @runtime_checkable
 class Persists(Protocol):
     """A load balancer whose configuration can be written, so that changes at run time survive a reload."""

@@ -25,7 +25,7 @@ CAPABILITIES: dict[type, Capability] = {}
 """By protocol."""
 
 
-def capability(
+def register_capability(
     name: str, *ports: str, task: str = "", backend_field: str = ""
 ) -> Callable[[type[ProtocolT]], type[ProtocolT]]:
     """Register the decorated protocol; see `Capability`."""

@@ -7,7 +7,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.sizing import Sizing
 from console.cluster.snapshot import ProbeFailure
 from console.cluster.views import HealthView
-from console.ports.protocols.declaration import capability
+from console.ports.protocols.declaration import register_capability
 
 
 @runtime_checkable
@@ -24,7 +24,7 @@ class HealthCheck(Protocol):
         """Close all connections and stop all background tasks."""
 
 
-@capability("sizing", "health")
+@register_capability("sizing", "health")
 @runtime_checkable
 class TellsSizing(Protocol):
     """Has the sizing table of the application's vendor."""

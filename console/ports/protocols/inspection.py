@@ -4,7 +4,7 @@ from datetime import datetime
 from typing import Literal, Protocol, runtime_checkable
 
 from console.cluster.base.immutable import Immutable
-from console.ports.protocols.declaration import capability
+from console.ports.protocols.declaration import register_capability
 
 
 class RawDocument(Immutable, kw_only=True):
@@ -17,7 +17,7 @@ class RawDocument(Immutable, kw_only=True):
     """Why there is no text, or not all of it."""
 
 
-@capability("raw", "balancer", "replica_set", "health", "facts")
+@register_capability("raw", "balancer", "replica_set", "health", "facts")
 @runtime_checkable
 class TellsRaw(Protocol):
     """A plugin that can show its raw input."""
@@ -29,7 +29,7 @@ class TellsRaw(Protocol):
         """
 
 
-@capability("log", "service")
+@register_capability("log", "service")
 @runtime_checkable
 class TellsLog(Protocol):
     """A service whose log can be read."""
@@ -81,7 +81,7 @@ class LogRecord(Immutable, kw_only=True):
     """Its most useful values, the most useful first."""
 
 
-@capability("log records", "balancer", "replica_set", "health")
+@register_capability("log records", "balancer", "replica_set", "health")
 @runtime_checkable
 class ExplainsLog(Protocol):
     """A plugin that knows the log format of its program."""

@@ -23,9 +23,9 @@ class Inventory(Immutable, kw_only=True):
     size: Size = Size()
     """The limits of its service, or else the size of the host."""
     virtual_addresses: tuple[str, ...] = ()
-    failover: Mapping[str, Any] = field(default_factory=dict)
+    failover_settings: Mapping[str, Any] = field(default_factory=dict)
     """For its `failover` table, without the addresses: only their holder may show them."""
-    application: str = ""
+    health_plugin: str = ""
     """The name of the health plugin for the application that is installed."""
     application_settings: Mapping[str, Any] = field(default_factory=dict)
     """For `[application]`."""

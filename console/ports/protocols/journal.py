@@ -5,7 +5,7 @@ from datetime import datetime
 from typing import Protocol, runtime_checkable
 
 from console.cluster.base.immutable import Immutable
-from console.ports.protocols.declaration import capability
+from console.ports.protocols.declaration import register_capability
 
 
 class NotKept(Exception):
@@ -50,7 +50,7 @@ class JournalCopy(Protocol):
         """Close all connections and stop all background tasks."""
 
 
-@capability("read back", "journal")
+@register_capability("read back", "journal")
 @runtime_checkable
 class ReadsBack(Protocol):
     """A copy by which the journal can be checked."""

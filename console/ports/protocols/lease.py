@@ -8,7 +8,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Approval, Hold, SetChange
 from console.cluster.snapshot.activity import Activity
 from console.cluster.views import LeaseView
-from console.ports.protocols.declaration import capability
+from console.ports.protocols.declaration import register_capability
 
 
 class Claim(Immutable, kw_only=True):
@@ -98,7 +98,7 @@ class LeaseStore(Protocol):
         """Remove the hold of a server. Raises Refused or Unclear."""
 
 
-@capability("lease", "replica_set")
+@register_capability("lease", "replica_set")
 @runtime_checkable
 class KeepsLease(Protocol):
     """A replica set that keeps the lease of its cluster."""

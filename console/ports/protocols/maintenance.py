@@ -4,7 +4,7 @@ from typing import Protocol, runtime_checkable
 
 from console.cluster.snapshot.inspection import DataDirectory, Inspection, InspectionRequest
 from console.cluster.snapshot.running import MemberOperations
-from console.ports.protocols.declaration import capability
+from console.ports.protocols.declaration import register_capability
 
 
 @runtime_checkable
@@ -15,7 +15,7 @@ class InspectsMembers(Protocol):
         """Return the facts of the topic. Raises Refused if they cannot be read, or may not be changed."""
 
 
-@capability("resync", "replica_set", task="move the data of members")
+@register_capability("resync", "replica_set", task="move the data of members")
 @runtime_checkable
 class MovesData(Protocol):
     """A replica set whose members' files can be moved. Each change can be repeated, and refuses another directory."""
@@ -33,7 +33,7 @@ class MovesData(Protocol):
         """Return what `delete_old_data` would do, for the plan and the journal."""
 
 
-@capability("resize oplog", "replica_set", task="resize the oplog")
+@register_capability("resize oplog", "replica_set", task="resize the oplog")
 @runtime_checkable
 class ResizesOplog(Protocol):
     """A replica set whose oplogs can be resized."""
@@ -44,44 +44,44 @@ class ResizesOplog(Protocol):
     def resize_oplog_command(self, member: str, size_bytes: int | None, hours: float | None) -> str:
         """Return what `resize_oplog` would send, for the plan and the journal."""
 
-    async def store_retention(self, member: str, path: str, hours: float | None) -> None:
+    async def save_oplog_retention(self, member: str, path: str, hours: float | None) -> None:
         """Write the retention to the member's configuration file; None removes it. Raises Refused or Unclear."""
 
-    def store_retention_command(self, member: str, path: str, hours: float | None) -> str:
-        """Return what `store_retention` would do, for the plan and the journal."""
+    def save_oplog_retention_command(self, member: str, path: str, hours: float | None) -> str:
+        """Return what `save_oplog_retention` would do, for the plan and the journal."""
 
 
-@capability("resize cache", "replica_set", task="resize the cache")
+@register_capability("resize cache", "replica_set", task="resize the cache")
 @runtime_checkable
 class ResizesCache(Protocol):
     """A replica set whose members' caches can be resized."""
 
-    async def set_cache(self, member: str, size_bytes: int) -> None:
+    async def set_cache_size(self, member: str, size_bytes: int) -> None:
         """Set the cache of a running member. Raises Refused or Unclear."""
 
-    def set_cache_command(self, member: str, size_bytes: int) -> str:
-        """Return what `set_cache` would send, for the plan and the journal."""
+    def set_cache_size_command(self, member: str, size_bytes: int) -> str:
+        """Return what `set_cache_size` would send, for the plan and the journal."""
 
-    async def store_cache(self, member: str, size_bytes: int | None) -> None:
+    async def save_cache_size(self, member: str, size_bytes: int | None) -> None:
         """Write the size to a running member's configuration file; None removes it. Raises Refused or Unclear."""
 
-    def store_cache_command(self, member: str, size_bytes: int | None) -> str:
-        """Return what `store_cache` would do, for the plan and the journal."""
+    def save_cache_size_command(self, member: str, size_bytes: int | None) -> str:
+        """Return what `save_cache_size` would do, for the plan and the journal."""
 
 
-@capability("compatibility version", "replica_set", task="set the compatibility version")
+@register_capability("compatibility version", "replica_set", task="set the compatibility version")
 @runtime_checkable
 class SetsCompatibilityVersion(Protocol):
     """A replica set with a feature compatibility version."""
 
-    async def set_compatibility(self, series: str) -> None:
+    async def set_compatibility_version(self, series: str) -> None:
         """Set it on the Primary, whichever versions the other members run. Raises Refused or Unclear."""
 
-    def set_compatibility_command(self, series: str) -> str:
-        """Return what `set_compatibility` would send, for the plan and the journal."""
+    def set_compatibility_version_command(self, series: str) -> str:
+        """Return what `set_compatibility_version` would send, for the plan and the journal."""
 
 
-@capability("rotate certificates", "replica_set")
+@register_capability("rotate certificates", "replica_set")
 @runtime_checkable
 class RotatesCertificates(Protocol):
     """A replica set whose members load a new certificate without a restart."""
@@ -101,7 +101,7 @@ class ListsOperations(Protocol):
         """Return the operations of clients, without any value of a query. Raises Refused."""
 
 
-@capability("end operations", "replica_set")
+@register_capability("end operations", "replica_set")
 @runtime_checkable
 class EndsOperations(Protocol):
     """A replica set on which the operation of a client can be ended."""
@@ -113,7 +113,7 @@ class EndsOperations(Protocol):
         """Return what `end_operation` would send, for the plan and the journal."""
 
 
-@capability("release backup locks", "replica_set")
+@register_capability("release backup locks", "replica_set")
 @runtime_checkable
 class ReleasesBackupLocks(Protocol):
     """A replica set whose members can be unlocked after a backup."""

@@ -4,9 +4,9 @@ from typing import Literal, Protocol, runtime_checkable
 
 from console.cluster.snapshot import Size
 from console.cluster.snapshot.disk import DiskFacts, Layer
-from console.cluster.snapshot.failover import Failover
+from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.views import ServiceView, SizeView
-from console.ports.protocols.declaration import capability
+from console.ports.protocols.declaration import register_capability
 
 Verb = Literal["start", "stop"]
 """What is done to a service."""
@@ -66,7 +66,7 @@ class Closes(Protocol):
 class FailoverPort(Protocol):
     """The program that gives virtual addresses to the host of one load balancer."""
 
-    async def look(self, *, thorough: bool = False) -> Failover:
+    async def look(self, *, thorough: bool = False) -> FailoverStatus:
         """Return its state, without any secret. Unless `thorough`, the routers may be a minute old. Never raises."""
 
     async def turn(self, verb: Verb) -> None:
@@ -76,7 +76,7 @@ class FailoverPort(Protocol):
         """Return what `turn` would send, for the plan and the journal."""
 
 
-@capability("reload", "service")
+@register_capability("reload", "service")
 @runtime_checkable
 class ReloadsService(Protocol):
     """A service that can load its configuration without closing connections."""

@@ -6,7 +6,7 @@ from typing import Protocol, runtime_checkable
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot.past import ReplicaSetHistory
 from console.cluster.views import MemberConfig, MemberView, SpareView
-from console.ports.protocols.declaration import capability
+from console.ports.protocols.declaration import register_capability
 
 
 @runtime_checkable
@@ -23,7 +23,7 @@ class ReplicaSetPort(Protocol):
         """Close all connections and stop all background tasks."""
 
 
-@capability("step down", "replica_set", task="step down the Primary")
+@register_capability("step down", "replica_set", task="step down the Primary")
 @runtime_checkable
 class StepsDown(Protocol):
     """A replica set whose Primary can be asked to step down."""
@@ -67,7 +67,7 @@ class ReadsHistory(Protocol):
         """Return the latest elections, starts and absences, with a bounded amount of work. Never raises."""
 
 
-@capability("spare members", "replica_set")
+@register_capability("spare members", "replica_set")
 @runtime_checkable
 class LooksAtSpares(Protocol):
     """A replica set plugin that can read prepared members."""
@@ -80,7 +80,7 @@ class LooksAtSpares(Protocol):
         """Return the state of a spare member, and which members' hosts reach it, within a deadline. Never raises."""
 
 
-@capability("reconfigure", "replica_set", task="change the configuration")
+@register_capability("reconfigure", "replica_set", task="change the configuration")
 @runtime_checkable
 class Reconfigures(Protocol):
     """A replica set whose configuration can be changed.
@@ -114,7 +114,7 @@ class Reconfigures(Protocol):
         """Return what `force_reconfigure` would send, one command per line, for the plan and the journal."""
 
 
-@capability("freeze", "replica_set", task="freeze members")
+@register_capability("freeze", "replica_set", task="freeze members")
 @runtime_checkable
 class Freezes(Protocol):
     """A replica set whose secondaries can be frozen: they cannot be elected for a while."""

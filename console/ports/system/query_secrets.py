@@ -17,7 +17,7 @@ def mask_query(text: str) -> str:
     return SECRET_PARAMETER_PATTERN.sub(r"\1=***", text)
 
 
-def split_query(path: str) -> tuple[str, dict[str, str]]:
+def split_query_secrets(path: str) -> tuple[str, dict[str, str]]:
     """The path without its secret parameters, and their values by name."""
     secrets = dict(SECRET_PARAMETER_PATTERN.findall(path))
     if not secrets:

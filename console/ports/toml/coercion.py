@@ -10,7 +10,7 @@ from msgspec import inspect
 from console.cluster.base import bytesize, duration
 from console.cluster.base.bytesize import ByteSize
 from console.cluster.base.duration import Duration
-from console.cluster.text import suggest_name
+from console.cluster.text import format_name_suggestion
 
 PARSER_BY_SUFFIX: Mapping[str, tuple[Callable[[str], int | float], str]] = {
     "_s": (lambda text: float(Duration(text)), duration.DURATION_FORMAT_HINT),
@@ -76,7 +76,9 @@ def _match_choice(raw: str, names: Sequence[str], path: str) -> str:
     for name in names:
         if name.casefold() == raw.strip().casefold():
             return name
-    raise UnknownValueError(path, f"'{raw}' is not possible; {suggest_name(raw, names)}possible: {', '.join(names)}")
+    raise UnknownValueError(
+        path, f"'{raw}' is not possible; {format_name_suggestion(raw, names)}possible: {', '.join(names)}"
+    )
 
 
 def _parse_number(raw: str, path: str, key: str) -> str | int | float:

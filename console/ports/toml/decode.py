@@ -8,7 +8,7 @@ from typing import Any, TypeVar, get_args, get_type_hints
 import msgspec
 from msgspec import inspect
 
-from console.cluster.text import suggest_name
+from console.cluster.text import format_name_suggestion
 from console.ports.toml.coercion import KEY_ALIASES, UnknownValueError, coerce_values
 from console.ports.toml.wrong_type import describe_expected_type
 
@@ -59,7 +59,7 @@ def _explain_error(message: str, raw: object, target: type, prefix: str) -> tupl
             hint = "it belongs to another table; a key of the whole file must be above the first table"
         else:
             aliases = [alias for name in names for alias in KEY_ALIASES.get(name, ())]
-            hint = suggest_name(key, [*names, *aliases]).rstrip() or f"known keys are: {', '.join(names)}"
+            hint = format_name_suggestion(key, [*names, *aliases]).rstrip() or f"known keys are: {', '.join(names)}"
         return f"{path}.{key}", f"unknown key; {hint}"
     if missing := re.fullmatch(r"Object missing required field `(.*)`", problem):
         return f"{path}.{missing[1]}", "missing; it is required"

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 from console.cluster.snapshot import Health, PoolMember, Snapshot
 
-PLAN_EXPIRY_S = 5.0
+PLANNING_IDLE_AFTER_S = 5.0
 """A plan on screen is made again with each new state; this long after the last time, it has been closed."""
 IDLE_AFTER_S = 60.0
 """After this time without a change or a key, less is read and drawn."""
@@ -28,13 +28,13 @@ class ActivityTracker:
         return bool(self._changing_nodes)
 
     @property
-    def is_active(self) -> bool:
+    def is_changing_or_planning(self) -> bool:
         """Whether any change is running or being planned."""
-        return self.is_change_running or time.monotonic() - self._last_plan_s < PLAN_EXPIRY_S
+        return self.is_change_running or time.monotonic() - self._last_plan_s < PLANNING_IDLE_AFTER_S
 
     @property
     def is_idle(self) -> bool:
-        return not self.is_active and time.monotonic() - self._last_activity_s >= IDLE_AFTER_S
+        return not self.is_changing_or_planning and time.monotonic() - self._last_activity_s >= IDLE_AFTER_S
 
     def record_activity(self) -> None:
         """Note that the cluster has changed or has a critical finding, or that an operator uses the console."""
@@ -44,7 +44,7 @@ class ActivityTracker:
         return node in self._changing_nodes
 
     def is_planning(self, node: str) -> bool:
-        return time.monotonic() - self._planned_s.get(node, float("-inf")) < PLAN_EXPIRY_S
+        return time.monotonic() - self._planned_s.get(node, float("-inf")) < PLANNING_IDLE_AFTER_S
 
     def record_planning(self, node: str) -> None:
         self._last_plan_s = self._planned_s[node] = time.monotonic()
@@ -59,7 +59,7 @@ class ActivityTracker:
             self._changing_nodes.remove(node)
 
 
-class BalancerChecks:
+class BalancerCheckTracker:
     """The entries of each application server in the pools, in the latest snapshot."""
 
     def __init__(self) -> None:

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Mapping
 from functools import partial
 
-from console.cluster.snapshot.failover import Failover
+from console.cluster.snapshot.failover import FailoverStatus
 from console.ports.protocols import FailoverPort
 from console.ports.watch.attention import ActivityTracker
 from console.ports.watch.pace import AdaptiveInterval
@@ -23,7 +23,7 @@ class FailoverSources:
         intervals_s = [interval_s * factor for factor in ACTIVE_AND_IDLE_INTERVAL_FACTORS]
         self.sources = [
             PolledSource(
-                partial(self._read, node), Failover(node=node), AdaptiveInterval(*intervals_s), background=True
+                partial(self._read, node), FailoverStatus(node=node), AdaptiveInterval(*intervals_s), background=True
             )
             for node in ports
         ]
@@ -39,7 +39,7 @@ class FailoverSources:
         self._requested = set(self._ports)
         return self.sources
 
-    async def _read(self, node: str) -> Failover:
+    async def _read(self, node: str) -> FailoverStatus:
         thorough = node in self._requested or self.is_changing or any(map(self._activity.is_planning, self._ports))
         self._requested.discard(node)
         return await self._ports[node].look(thorough=thorough)

@@ -34,7 +34,7 @@ class HistoryReader:
             self._term = view.itself.term or 0
             self._is_due.set()
 
-    async def follow(self) -> None:
+    async def poll_forever(self) -> None:
         retry_delay_s = RETRY_DELAY_S
         while self._plugin:
             await asyncio.sleep(READ_DELAY_S)

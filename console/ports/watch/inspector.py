@@ -12,7 +12,7 @@ from console.ports.secrets import describe_error, hide_secrets
 from console.ports.system.tasks import cancel_and_wait
 from console.ports.watch.source import READ_TIMEOUT_S
 
-PLAN_INTERVAL_S, PROOF_INTERVAL_S = 5.0, 0.5
+PLANNING_READ_INTERVAL_S, VERIFICATION_READ_INTERVAL_S = 5.0, 0.5
 """The pause between two reads; each read logs in to the member, and runs commands on its host."""
 
 
@@ -39,7 +39,7 @@ class Inspector:
             self._loop = None
             await cancel_and_wait(self._tasks.values())
 
-    def request(self, request: InspectionRequest, interval_s: float = PLAN_INTERVAL_S) -> None:
+    def request(self, request: InspectionRequest, interval_s: float = PLANNING_READ_INTERVAL_S) -> None:
         """Start a read, unless one is running or has ended within the interval. Any thread may call this."""
         if loop := self._loop:
             loop.call_soon_threadsafe(self._start_if_due, request, interval_s)

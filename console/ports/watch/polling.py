@@ -14,12 +14,12 @@ from console.cluster.observed import get_source_key, is_unanswered
 from console.cluster.snapshot import Health, Hold, Severity, Snapshot
 from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
 from console.cluster.views import BalancerView, View
-from console.ports.balancer_reload import BalancerReload
+from console.ports.balancer_reload import BalancerReloader
 from console.ports.config.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
 from console.ports.protocols import ReplicaSetPort
 from console.ports.system.tasks import cancel_and_wait
-from console.ports.watch.attention import ActivityTracker, BalancerChecks
+from console.ports.watch.attention import ActivityTracker, BalancerCheckTracker
 from console.ports.watch.dns import list_hosts_to_resolve, resolve_hosts
 from console.ports.watch.failover import FailoverSources
 from console.ports.watch.history import HistoryReader
@@ -30,8 +30,8 @@ from console.ports.watch.starvation import TICK_INTERVAL_S, StallDetector
 
 PUBLISH_INTERVAL_S = 0.05
 """Changes within this time are published together."""
-PAUSE_FACTOR, MAX_PAUSE_S = 100, 1.0
-"""After a snapshot, the pause lasts this many times as long as the work for it, at most MAX_PAUSE_S."""
+PUBLISH_PAUSE_TO_CPU_RATIO, MAX_PUBLISH_PAUSE_S = 100, 1.0
+"""After a snapshot, the pause lasts this many times as long as the work for it, at most MAX_PUBLISH_PAUSE_S."""
 METRICS_INTERVAL_S, IDLE_METRICS_INTERVAL_S = 1.0, 5.0
 """Changes of numbers such as sessions and lag are published this often, and so are changes that come with age."""
 IDLE_INTERVAL_FACTOR = 1.5
@@ -44,7 +44,7 @@ MEMBER_POLL_INTERVAL_S = 0.5
 """How often all members are read while an action runs; while one is planned, half as often."""
 REFRESH_TIMEOUT_S = 8.0
 """The time limit of one complete read; a source that has not answered by then keeps its last state."""
-MEASURE_INTERVAL_S, MEASURE_TIMEOUT_S = 1.1, 6.0
+RATE_SAMPLE_INTERVAL_S, RATE_SAMPLE_TIMEOUT_S = 1.1, 6.0
 """The interval and the time limit of the further readings that rates need."""
 MIN_PROBE_INTERVAL_S = 1.0
 DNS_INTERVAL_S = 10.0
@@ -78,7 +78,7 @@ class Poller:
         self._members_read_s = float("-inf")
         """When the latest complete read of all members began."""
         self._activated = asyncio.Event()
-        self._checks = BalancerChecks()
+        self._checks = BalancerCheckTracker()
         self.inspector = Inspector(self._find_inspected_plugin, self._put)
 
     async def __aenter__(self) -> "Poller":
@@ -103,9 +103,9 @@ class Poller:
         self._replica_set = plugins.replica_set
         self._sources = make_sources(plugins, self._store.layout, intervals, read_only=self._reads_once)
         self._probes = [make_probe_source(prober, intervals.probes_s, self._has_counters) for prober in plugins.probers]
-        self._failover = FailoverSources(plugins.failovers, intervals.balancers_s, self._activity)
-        self._reload = BalancerReload(plugins)
-        self._disks = plugins.disks
+        self._failover = FailoverSources(plugins.failover_plugins, intervals.balancers_s, self._activity)
+        self._reload = BalancerReloader(plugins)
+        self._disks = plugins.disk_plugins
         self._sources += [*self._probes, *self._failover.sources]
         stagger_reads(self._sources, self._probes)
         self._set_history = HistoryReader(plugins.replica_set, self._store.put_replica_set_history)
@@ -124,7 +124,7 @@ class Poller:
         ]
         if self._replica_set:
             loops += [self._follow_members(self._replica_set), self._poll_members()]
-            loops += [] if self._reads_once else [self._set_history.follow()]
+            loops += [] if self._reads_once else [self._set_history.poll_forever()]
         self._tasks = [asyncio.create_task(loop) for loop in loops]
 
     def snapshot(self) -> Snapshot:
@@ -133,7 +133,7 @@ class Poller:
         return self._store.make_snapshot(time.monotonic(), datetime.now(UTC))
 
     @property
-    def history(self) -> tuple[Sample, ...]:
+    def samples(self) -> tuple[Sample, ...]:
         """The samples of the last minutes, the oldest first."""
         return self._store.history
 
@@ -153,7 +153,7 @@ class Poller:
 
     def forget_state_lost_on_reload(self, server: str) -> None:
         """Forget the state that this server lost in a reload, because an operator has set it again."""
-        app = self.snapshot().app_server(server)
+        app = self.snapshot().find_app_server(server)
         self._store.forget_lost_admin_states([get_pool_member_key(entry) for entry in app.entries] if app else [])
 
     async def follow(self) -> AsyncGenerator[Snapshot]:
@@ -183,7 +183,10 @@ class Poller:
             if newest != last or newest.replica_set.history is not last.replica_set.history:
                 last, published_s = newest, time.monotonic()
                 yield newest
-                pause_s = max(PUBLISH_INTERVAL_S, min(MAX_PAUSE_S, PAUSE_FACTOR * (time.thread_time() - start_s)))
+                pause_s = max(
+                    PUBLISH_INTERVAL_S,
+                    min(MAX_PUBLISH_PAUSE_S, PUBLISH_PAUSE_TO_CPU_RATIO * (time.thread_time() - start_s)),
+                )
 
     async def refresh(self, *, background: bool = True, nodes: Collection[str] = ()) -> Snapshot:
         """Read every source again, within REFRESH_TIMEOUT_S.
@@ -207,14 +210,14 @@ class Poller:
             await self._read([])
             await asyncio.gather(*map(self.inspector.read, wanted))
 
-    async def measure(self, nodes: Collection[str] = ()) -> Snapshot:
+    async def refresh_with_rates(self, nodes: Collection[str] = ()) -> Snapshot:
         """Read every source; in the first seconds, repeat that until the state of the service is known."""
         read_s = time.monotonic()
         snapshot = await self.refresh(nodes=nodes)
         self._first_read_s = self._first_read_s or time.monotonic()
         repeated = [s for s in self._sources if s in self._probes or not (s.background or s.node)]
-        while snapshot.service.pending and time.monotonic() < self._first_read_s + MEASURE_TIMEOUT_S:
-            await asyncio.sleep(read_s + MEASURE_INTERVAL_S - time.monotonic())
+        while snapshot.service.needs_more_readings and time.monotonic() < self._first_read_s + RATE_SAMPLE_TIMEOUT_S:
+            await asyncio.sleep(read_s + RATE_SAMPLE_INTERVAL_S - time.monotonic())
             read_s = time.monotonic()
             snapshot = await self._read(repeated)
         return snapshot
@@ -266,7 +269,7 @@ class Poller:
         if self._requests_fail and source.phase is not None:  # to time the end of the interruption
             return pace.min_interval_s if source.reads_counters else max(MIN_PROBE_INTERVAL_S, pace.min_interval_s / 2)
         uncovered = source.server and not self._checks.is_checked_by_balancer(source.server)
-        if activity.is_active or uncovered or (source in self._probes and not self._has_counters()):
+        if activity.is_changing_or_planning or uncovered or (source in self._probes and not self._has_counters()):
             return pace.min_interval_s
         return pace.interval_s * (IDLE_INTERVAL_FACTOR if activity.is_idle else 1.0)
 
@@ -322,7 +325,7 @@ class Poller:
         """Read all members often while an action runs or is planned; at other times their plugin decides."""
         while True:
             await self._activated.wait()
-            while self._activity.is_active:
+            while self._activity.is_changing_or_planning:
                 interval_s = MEMBER_POLL_INTERVAL_S if self._activity.is_change_running else 2 * MEMBER_POLL_INTERVAL_S
                 await asyncio.sleep(max(0.0, self._members_read_s + interval_s - time.monotonic()))
                 with suppress(Exception):  # after a plugin failure, its members become UNKNOWN by age

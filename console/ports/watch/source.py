@@ -31,7 +31,7 @@ MAX_CHECKS_PER_S = 50.0
 """Each health check takes up to 1 ms of CPU time."""
 CONFIG_POLL_INTERVAL_S = 30.0
 """How often it is checked whether the configuration of a load balancer can be written."""
-MIN_SPARE_INTERVAL_S, MAX_SPARE_INTERVAL_S = 2.0, 30.0
+MIN_SPARE_POLL_INTERVAL_S, MAX_SPARE_POLL_INTERVAL_S = 2.0, 30.0
 """How often a spare member is read: within FRESH_S while a plan may rely on it."""
 
 BACKGROUND_READ_DELAY_S = 5.0
@@ -156,7 +156,7 @@ def make_sources(
 def make_probe_source(prober: Prober, interval_s: float, has_counters: Callable[[], bool]) -> PolledSource:
     """The source of a probe; `has_counters` returns whether the load balancers count failed answers."""
     pace = AdaptiveInterval(interval_s, interval_s)
-    return PolledSource(lambda: prober.measure(counted=has_counters()), prober.empty_result, pace, background=True)
+    return PolledSource(lambda: prober.run_round(counted=has_counters()), prober.empty_result, pace, background=True)
 
 
 def stagger_reads(sources: list[PolledSource], probes: list[PolledSource]) -> None:
@@ -201,23 +201,23 @@ def _make_node_sources(plugins: PluginInstances, intervals: WatchTable) -> Itera
     if isinstance(plugins.replica_set, LooksAtSpares):
         for node in plugins.replica_set.spares:
             # A command that reads the cluster once sets a long interval for the load balancers; it applies here too.
-            pace = AdaptiveInterval(max(MIN_SPARE_INTERVAL_S, intervals.balancers_s), MAX_SPARE_INTERVAL_S)
+            pace = AdaptiveInterval(max(MIN_SPARE_POLL_INTERVAL_S, intervals.balancers_s), MAX_SPARE_POLL_INTERVAL_S)
             unknown: View = SpareView(itself=SpareMember(name=node, address="", health=Health.UNKNOWN))
             yield PolledSource(partial(plugins.replica_set.look_at_spare, node), unknown, pace, node=node)
     if (facts := plugins.host_facts) and (shells := plugins.shells):
 
         async def read_host(node: str) -> HostView:
-            return await facts.look(node, shells.on(plugins.hosts[node]))
+            return await facts.look(node, shells.on(plugins.shell_name_by_node[node]))
 
-        for node in plugins.hosts:
+        for node in plugins.shell_name_by_node:
             unknown = HostView(node=node, health=Health.UNKNOWN)
             yield PolledSource(partial(read_host, node), unknown, _make_slow_pace(intervals.hosts_s), background=True)
     for node, service in plugins.services.items():
         unknown = ServiceView(node=node, state=ServiceState.UNKNOWN)
         yield PolledSource(service.look, unknown, _make_slow_pace(intervals.services_s), background=True, node=node)
-    for node, reader in plugins.installations.items():
+    for node, reader in plugins.installation_readers.items():
         yield PolledSource(reader.look, Installation(node=node), _make_slow_pace(intervals.services_s), background=True)
-    for node, size in plugins.sizes.items():
+    for node, size in plugins.size_plugins.items():
         unknown = SizeView(node=node, size=None)
         yield PolledSource(size.look, unknown, _make_slow_pace(intervals.services_s), background=True, node=node)
 

@@ -16,7 +16,7 @@ TICK_INTERVAL_S = 1.0
 MIN_SUSPENSION_S = 3.0
 STARVED_WAIT_SHARE, STARVED_WAIT_TO_RUN_RATIO = 0.5, 10
 """It is starved if it waits for a CPU for this share of a tick, and this many times as long as it runs."""
-STARVED_NOTICE_S, SUSPENDED_NOTICE_S = 10.0, 3.0
+STARVED_NOTICE_DURATION_S, SUSPENDED_NOTICE_DURATION_S = 10.0, 3.0
 """How long each state lasts: until the reads that it disturbed have been repeated."""
 
 
@@ -44,9 +44,9 @@ class StallDetector:
             if self._waits:
                 self._waits.append(self._last[1])
             if waited_s > max(STARVED_WAIT_SHARE * elapsed_s, STARVED_WAIT_TO_RUN_RATIO * worked_s):
-                self._starved_until_s = now_s + STARVED_NOTICE_S
+                self._starved_until_s = now_s + STARVED_NOTICE_DURATION_S
             if elapsed_s - TICK_INTERVAL_S - waited_s - worked_s >= MIN_SUSPENSION_S:
-                self._gap_s, self._suspended_until_s = elapsed_s, now_s + SUSPENDED_NOTICE_S
+                self._gap_s, self._suspended_until_s = elapsed_s, now_s + SUSPENDED_NOTICE_DURATION_S
         suspended_s = self._gap_s if now_s < self._suspended_until_s else 0.0
         return ConsoleState(is_cpu_starved=now_s < self._starved_until_s, suspended_s=suspended_s)
 

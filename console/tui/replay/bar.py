@@ -6,11 +6,11 @@ from console.cluster.base.times import format_time_of_day
 from console.cluster.events.grouping import group_changes
 from console.cluster.text import clean
 from console.tui.commands import list_commands
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.keymap import Keymap
 from console.tui.replay.feed import ReplayFeed
 from console.tui.screens.verdict import CELL_BY_CLUSTER_CONDITION
-from console.tui.widgets.styled_text import ALERT, KEY_STYLE, MUTED, WARN, Cell, line
+from console.tui.widgets.styled_text import ALERT_STYLE, KEY_STYLE, MUTED_STYLE, WARNING_STYLE, Cell, draw_line
 
 COMMANDS_BY_LABEL = {
     "live": ("live",),
@@ -23,7 +23,9 @@ COMMANDS_BY_LABEL = {
 """The commands for each label, the most important first."""
 
 
-def draw_replay_bar(feed: ReplayFeed, live_feed: Feed, keymap: Keymap, width: int, has_live: bool) -> list[Content]:
+def draw_replay_bar(
+    feed: ReplayFeed, live_feed: SnapshotFeed, keymap: Keymap, width: int, has_live: bool
+) -> list[Content]:
     keys = {command.id: keymap.format_keys(command).split()[0] for command in list_commands("replay")}
     cells: list[Cell] = []
     for label, names in COMMANDS_BY_LABEL.items():
@@ -31,16 +33,19 @@ def draw_replay_bar(feed: ReplayFeed, live_feed: Feed, keymap: Keymap, width: in
             cells += [Cell(f" {' '.join(keys[f'replay.{name}'] for name in names)} ", KEY_STYLE), Cell(f"{label} ")]
     if live_feed.verdict is not None:  # an operator who studies the past must notice a new failure
         cells[2:2] = [CELL_BY_CLUSTER_CONDITION[live_feed.verdict.condition], Cell("  ")]
-    badge = [Cell(" REPLAY ", ALERT), Cell(" DAMAGED (e)  " if feed.damage else " ", WARN)]
+    badge = [Cell(" REPLAY ", ALERT_STYLE), Cell(" DAMAGED (e)  " if feed.damage else " ", WARNING_STYLE)]
     text, style = _describe_moment(feed)
-    return [line(*badge, Cell(clean(text, max(10, width - line(*badge).cell_length)), style)), line(*cells)]
+    return [
+        draw_line(*badge, Cell(clean(text, max(10, width - draw_line(*badge).cell_length)), style)),
+        draw_line(*cells),
+    ]
 
 
 def _describe_moment(feed: ReplayFeed) -> Cell:
     if feed.moment.note:
-        return Cell(feed.moment.note, WARN)
+        return Cell(feed.moment.note, WARNING_STYLE)
     if not feed.events.changes:
-        return Cell("no event in the hour before", MUTED)
+        return Cell("no event in the hour before", MUTED_STYLE)
     newest = feed.events.changes[0][0]
     events = group_changes(newest, (change for at, change in reversed(feed.events.changes) if at == newest))
     return Cell(f"last event {format_time_of_day(newest, zone=False)}: {'; '.join(event.message for event in events)}")

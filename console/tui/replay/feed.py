@@ -14,10 +14,10 @@ from console.cluster.incidents.tracker import IncidentTracker
 from console.ports.system.error import OperatorError
 from console.replay.archive import limit_damage_notes
 from console.replay.player import Player, ReplayPosition
-from console.tui.feed import MAX_EVENTS, UNAVAILABLE_IN_REPLAY_MESSAGE, Feed
+from console.tui.feed import MAX_EVENTS, UNAVAILABLE_IN_REPLAY_MESSAGE, SnapshotFeed
 
 
-class ReplayFeed(Feed):
+class ReplayFeed(SnapshotFeed):
     """Publishes one recorded moment at a time."""
 
     is_replay = True
@@ -46,7 +46,7 @@ class ReplayFeed(Feed):
     async def load_charts(self) -> None:
         await self.move(lambda _, current: current)
 
-    async def load_background(self) -> None:
+    async def load_actions_and_damage(self) -> None:
         """Read what does not depend on the moment; the search for damage reads the whole file."""
         try:
             self.recorded_actions, self.damage = await asyncio.to_thread(self.player.archive.read_actions)

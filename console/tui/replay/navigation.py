@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from console.replay.player import Player, ReplayPosition
     from console.tui.replay.feed import ReplayFeed
 
-LIVE_ONLY_ACTIONS = ("actions", "mark", "open_page", "open_next_step", "pause")
+LIVE_ONLY_ACTIONS = ("open_menu", "mark", "open_page", "open_next_step", "pause")
 """They need the cluster, so the key bar of a replay leaves them out."""
 
 
@@ -46,7 +46,7 @@ class ReplayApp(NavigationApp):
             return True
         return (
             is_available_in_replay(str(parameters[0]), self.replay)
-            if action == "view"
+            if action == "open_view"
             else action not in LIVE_ONLY_ACTIONS
         )
 
@@ -65,7 +65,7 @@ class ReplayApp(NavigationApp):
                 nearest = format_time(moment.at, now=message.at)
                 raise OperatorError(f"{format_time(message.at)} is not in the recording; a snapshot of {nearest} is")
             await self._show_moment(player, moment)
-            self.action_view("dashboard")
+            self.action_open_view("dashboard")
 
     async def run_replay_command(self, text: str) -> bool:
         """Run `replay TIME`, `export FROM TO [FILE]` or `live`; False for other commands. Raises OperatorError."""
@@ -89,12 +89,12 @@ class ReplayApp(NavigationApp):
     async def action_replay_skip(self, seconds: int) -> None:
         await self._move(lambda player, moment: player.skip(moment, seconds))
 
-    async def action_replay_event(self, direction: int) -> None:
-        await self._move(lambda player, moment: player.find_event(moment, direction))
+    async def action_replay_seek_event(self, direction: int) -> None:
+        await self._move(lambda player, moment: player.seek_event(moment, direction))
 
     def action_replay_seek(self) -> None:
         if isinstance(self.screen, View):
-            self.screen.action_command("replay ")
+            self.screen.action_open_prompt("replay ")
 
     def action_replay_export(self) -> None:
         """Suggest the period around this moment in the prompt."""
@@ -102,7 +102,7 @@ class ReplayApp(NavigationApp):
 
         if isinstance(self.screen, View):
             times = (self.feed.newest_snapshot_time + EXPORT_TIME_MARGIN * side for side in (-1, 1))
-            self.screen.action_command(
+            self.screen.action_open_prompt(
                 f"export {' '.join(format_time_of_day(at, 'minutes', zone=False) for at in times)}"
             )
 
@@ -117,7 +117,7 @@ class ReplayApp(NavigationApp):
         for bar in (bar for screen in self.screen_stack for bar in screen.query(KeyBar)):
             bar.redraw()
 
-    async def action_chart_period(self) -> None:
+    async def action_next_chart_period(self) -> None:
         """Show the next longer period in all charts."""
         self.feed.charts.select_next_span()
         with self._show_errors():
@@ -135,7 +135,7 @@ class ReplayApp(NavigationApp):
         if self.replay is None:
             self.feed = self.replay = ReplayFeed(self, player, moment)
             self.dashboard_depth = len(self.screen_stack) + 1
-            self.live_feed.change_signal.subscribe(self, lambda _: self.redraw_keys())
+            self.live_feed.change_signal.subscribe(self, lambda _: self.redraw_key_bar())
             await self.push_screen(Dashboard(self.replay, RunbookDriver(self), self.cluster))
             await self._begin_replay(self.replay)
         else:
@@ -143,7 +143,7 @@ class ReplayApp(NavigationApp):
 
     async def _begin_replay(self, replay: "ReplayFeed") -> None:
         async def report_damage() -> None:
-            await replay.load_background()
+            await replay.load_actions_and_damage()
             if replay.damage and replay is self.replay:
                 self.show_notice(". ".join(replay.damage), "warning")
 
@@ -154,7 +154,7 @@ class ReplayApp(NavigationApp):
         if self.replay is not None:
             with self._show_errors():
                 await self.replay.move(find)
-            self.redraw_keys()
+            self.redraw_key_bar()
 
     def _export(self, arguments: list[str]) -> list[str]:
         from console.replay.archive import make_file_stem

@@ -13,7 +13,7 @@ from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
-from console.tui.widgets.styled_text import WARN, Cell, line, paragraph
+from console.tui.widgets.styled_text import WARNING_STYLE, Cell, draw_line, draw_paragraph
 from console.tui.widgets.text_field import TextField
 
 
@@ -37,15 +37,17 @@ class ConfirmDialog(ModalScreen[Confirmation | None]):
     def compose(self) -> ComposeResult:
         """The question, the fields and the buttons; Cancel comes first."""
         with Vertical(id="box"):
-            yield TextBlock(lambda width: [paragraph((), self._question, width, "bold"), Content("")], id="asks")
+            yield TextBlock(lambda width: [draw_paragraph((), self._question, width, "bold"), Content("")], id="asks")
             with Horizontal(classes="field"):
-                yield TextBlock(lambda _: [line("reason")], fixed=True)
+                yield TextBlock(lambda _: [draw_line("reason")], fixed=True)
                 yield TextField(id="why", compact=True)
             if self._confirm_text is not None:
                 with Horizontal(classes="field"):
-                    yield TextBlock(lambda _: [line("confirm")], fixed=True)
+                    yield TextBlock(lambda _: [draw_line("confirm")], fixed=True)
                     yield ConfirmInput(id="typed", compact=True)
-                    yield TextBlock(lambda _: [line(Cell(f"type {self._confirm_text}", WARN))], fixed=True)
+                    yield TextBlock(
+                        lambda _: [draw_line(Cell(f"type {self._confirm_text}", WARNING_STYLE))], fixed=True
+                    )
             if self._make_command is not None:
                 yield TextBlock(self._draw_shell_command, id="script")
             with Horizontal(id="buttons"):
@@ -78,7 +80,7 @@ class ConfirmDialog(ModalScreen[Confirmation | None]):
         elif typed != self._confirm_text:
             self.query_one("#typed", Input).focus()
         else:
-            self.dismiss(Confirmation(reason=reason, typed_name=typed, interactive=True))
+            self.dismiss(Confirmation(reason=reason, typed_text=typed, interactive=True))
 
     def _draw_shell_command(self, width: int) -> list[Content]:
         reason = self.query_one("#why", Input).value.strip() if self.is_mounted else ""

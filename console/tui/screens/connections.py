@@ -11,24 +11,35 @@ from textual.content import Content
 from textual.timer import Timer
 
 from console.cluster.base.times import format_time_with_age
-from console.ports.connections import ConnectionRow, RowStatus
+from console.ports.connections import ConnectionTestResult, ConnectionTestStatus
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.list_view import ListView
 from console.tui.screens.text import TextScreen
 from console.tui.screens.title import compose_header
 from console.tui.screens.verdict import LiveLine
 from console.tui.widgets.common import redraw_text_blocks
-from console.tui.widgets.styled_text import BOLD, CHANGING, DOWN, INACTIVE, MUTED, UP, Cell, heading, line, paragraph
+from console.tui.widgets.styled_text import (
+    BOLD,
+    CHANGING_STYLE,
+    DOWN_STYLE,
+    INACTIVE_STYLE,
+    MUTED_STYLE,
+    UP_STYLE,
+    Cell,
+    draw_heading,
+    draw_line,
+    draw_paragraph,
+)
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
 
 RESULT_CELLS = {
-    RowStatus.FAILED: Cell("■ failed", DOWN),
-    RowStatus.TRYING: Cell("◎ testing", CHANGING),
-    RowStatus.OK: Cell("● ok", UP),
-    RowStatus.SKIPPED: Cell("· skipped", INACTIVE),
+    ConnectionTestStatus.FAILED: Cell("■ failed", DOWN_STYLE),
+    ConnectionTestStatus.TRYING: Cell("◎ testing", CHANGING_STYLE),
+    ConnectionTestStatus.OK: Cell("● ok", UP_STYLE),
+    ConnectionTestStatus.SKIPPED: Cell("· skipped", INACTIVE_STYLE),
 }
 """The worst first, then tests in progress."""
 REDRAW_INTERVAL_S = 0.1
@@ -41,17 +52,17 @@ COLUMNS = (
 )
 
 
-class ConnectionsScreen(ListView[ConnectionRow]):
+class ConnectionsScreen(ListView[ConnectionTestResult]):
     """Tests every connection when it is opened, and again on request; one test at a time."""
 
     BINDINGS = make_bindings("connections", "view")
     key_scope = "connections"
 
-    def __init__(self, feed: Feed, state_dir: Path) -> None:
+    def __init__(self, feed: SnapshotFeed, state_dir: Path) -> None:
         super().__init__()
         self._feed = feed
         self._state_dir = state_dir
-        self._tests: list[ConnectionRow] = []
+        self._tests: list[ConnectionTestResult] = []
         self._pending: dict[tuple[str, str], list[int]] = {}
         """The tests in progress with their rows: a host and a member may have the same name."""
         self._finished_at: datetime | None = None
@@ -101,14 +112,14 @@ class ConnectionsScreen(ListView[ConnectionRow]):
             self._finished_at = self._feed.session.snapshot.at
             self._show()
 
-    def _add_row(self, row: ConnectionRow) -> None:
+    def _add_row(self, row: ConnectionTestResult) -> None:
         """Add a row, or replace the row of a test that has ended."""
         key = row.subject, row.test
         pending = self._pending.setdefault(key, [])
-        if row.status is not RowStatus.TRYING and pending:
+        if row.status is not ConnectionTestStatus.TRYING and pending:
             self._tests[pending.pop(0)] = row
         else:
-            if row.status is RowStatus.TRYING:
+            if row.status is ConnectionTestStatus.TRYING:
                 pending.append(len(self._tests))
             self._tests.append(row)
         if self._redraw_timer is None:
@@ -125,14 +136,14 @@ class ConnectionsScreen(ListView[ConnectionRow]):
         if at_top:  # no other row was selected: stay on the worst
             table.cursor = 0
         redraw_text_blocks(self, "standing")
-        self.on_table_moved()
+        self.on_table_cursor_moved()
 
     def _make_rows(self) -> tuple[Row, ...]:
         """Failures first, then tests in progress, then the rest; grouped by host or member."""
         worst = list(RESULT_CELLS)[:2]
         subjects = {subject: index for index, subject in enumerate(dict.fromkeys(test.subject for test in self._tests))}
 
-        def sort_key(numbered: tuple[int, ConnectionRow]) -> tuple[int, int, int]:
+        def sort_key(numbered: tuple[int, ConnectionTestResult]) -> tuple[int, int, int]:
             number, test = numbered
             rank = worst.index(test.status) if test.status in worst else len(worst)
             return rank, subjects[test.subject], number
@@ -142,45 +153,49 @@ class ConnectionsScreen(ListView[ConnectionRow]):
 
     def _summarize(self) -> Cell:
         counts = {verdict: sum(test.status is verdict for test in self._tests) for verdict in RESULT_CELLS}
-        parts = [f"{number} {'in progress' if v is RowStatus.TRYING else v}" for v, number in counts.items() if number]
+        parts = [
+            f"{number} {'in progress' if v is ConnectionTestStatus.TRYING else v}"
+            for v, number in counts.items()
+            if number
+        ]
         text = ", ".join(parts)
-        if counts[RowStatus.FAILED]:
-            return Cell(text, DOWN)
-        return Cell(text, CHANGING) if self._finished_at is None else Cell(f"● no failures: {text}", UP)
+        if counts[ConnectionTestStatus.FAILED]:
+            return Cell(text, DOWN_STYLE)
+        return Cell(text, CHANGING_STYLE) if self._finished_at is None else Cell(f"● no failures: {text}", UP_STYLE)
 
     def _draw_status(self, width: int) -> Content:
         if self._finished_at is None:
-            return line(Cell(" testing every connection of the cluster file…", CHANGING))
+            return draw_line(Cell(" testing every connection of the cluster file…", CHANGING_STYLE))
         now = self._feed.snapshot.at if self._feed.snapshot else self._finished_at
-        return line(Cell(f" tested {format_time_with_age(self._finished_at, now)}", MUTED))
+        return draw_line(Cell(f" tested {format_time_with_age(self._finished_at, now)}", MUTED_STYLE))
 
-    def draw_item(self, test: ConnectionRow, width: int) -> list[Content]:
+    def draw_item(self, test: ConnectionTestResult, width: int) -> list[Content]:
         """Its message, its fix, and the equivalent command."""
         message, *fix = _draw_result(test, width)
         rows, other_lines = message.split("\n"), 2 + sum(1 + part.plain.count("\n") for part in fix)
         room = max(1, self.app.size.height // 2 - other_lines)
         if len(rows) > room:  # keep room for the fix and for some rows of the table
             message = Content("\n").join([*rows[: room - 1], Content.assemble(rows[room - 1][: width - 2], " …")])
-        command = shell.draw_wrapped_command(shell.format_connection_test(), width)
-        return [heading(f"{test.subject}: {test.test}", width), message, *fix, command]
+        command = shell.draw_wrapped_command(shell.format_connection_test_command(), width)
+        return [draw_heading(f"{test.subject}: {test.test}", width), message, *fix, command]
 
 
-def _draw_result(test: ConnectionRow, width: int) -> list[Content]:
+def _draw_result(test: ConnectionTestResult, width: int) -> list[Content]:
     """The message and the fix."""
     status = RESULT_CELLS[test.status]
-    lines = [paragraph(Cell(f" {status.text:<10}", status.style), test.message or "waiting for the result", width)]
+    lines = [draw_paragraph(Cell(f" {status.text:<10}", status.style), test.message or "waiting for the result", width)]
     if test.fix:
-        lines.append(paragraph(Cell(" fix       ", BOLD), test.fix, width, CHANGING))
+        lines.append(draw_paragraph(Cell(" fix       ", BOLD), test.fix, width, CHANGING_STYLE))
     return lines
 
 
-def _make_cells(test: ConnectionRow) -> tuple[Cell, ...]:
-    message = Cell(test.message, DOWN if test.status is RowStatus.FAILED else "")
-    duration = Cell(_format_duration(test), MUTED)
+def _make_cells(test: ConnectionTestResult) -> tuple[Cell, ...]:
+    message = Cell(test.message, DOWN_STYLE if test.status is ConnectionTestStatus.FAILED else "")
+    duration = Cell(_format_duration(test), MUTED_STYLE)
     return RESULT_CELLS[test.status], Cell(test.subject, BOLD), Cell(test.test), message, duration
 
 
-def _format_duration(test: ConnectionRow) -> str:
-    if test.status in (RowStatus.TRYING, RowStatus.SKIPPED):
+def _format_duration(test: ConnectionTestResult) -> str:
+    if test.status in (ConnectionTestStatus.TRYING, ConnectionTestStatus.SKIPPED):
         return "-"
     return f"{test.duration_s:.1f} s" if test.duration_s >= 1 else f"{test.duration_s * 1000:.0f} ms"

@@ -12,14 +12,23 @@ from console.cluster.diagnoses.finding import NextStep
 from console.cluster.diagnoses.requirements import check_requirements
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.text import pluralize
-from console.presentation.states import present_finding, present_service
+from console.presentation.states import present_availability, present_finding
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.list_view import ListView
 from console.tui.screens.title import compose_header
 from console.tui.widgets.common import TextBlock, redraw_text_blocks
 from console.tui.widgets.rows import draw_rows
-from console.tui.widgets.styled_text import CHANGING, DOWN, MUTED, UP, WARN, Cell, heading, paragraph
+from console.tui.widgets.styled_text import (
+    CHANGING_STYLE,
+    DOWN_STYLE,
+    MUTED_STYLE,
+    UP_STYLE,
+    WARNING_STYLE,
+    Cell,
+    draw_heading,
+    draw_paragraph,
+)
 from console.tui.widgets.symbols import CELL_BY_SEVERITY
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
@@ -46,7 +55,7 @@ class FindingsScreen(ListView[Finding]):
 
         finding: Finding
 
-    def __init__(self, feed: Feed) -> None:
+    def __init__(self, feed: SnapshotFeed) -> None:
         super().__init__()
         self._feed = feed
         self._steps: dict[Finding, NextStep] = {}
@@ -87,21 +96,21 @@ class FindingsScreen(ListView[Finding]):
         self._steps = {finding: suggest_next_step(finding, snapshot) for finding in self.items.values()}
         rows = tuple(Row(key, _make_cells(finding, self._steps[finding])) for key, finding in self.items.items())
         counts = f"{pluralize(len(snapshot.findings), 'finding')}, {pluralize(len(unmet), 'unmet requirement')}"
-        summary = Cell(counts, (WARN if snapshot.findings else MUTED) if rows else UP)
+        summary = Cell(counts, (WARNING_STYLE if snapshot.findings else MUTED_STYLE) if rows else UP_STYLE)
         self.query_one(Table).show(TableData("FINDINGS", summary, COLUMNS, rows, "● no findings, all requirements met"))
-        self.on_table_moved()
+        self.on_table_cursor_moved()
 
     def _draw_service(self, width: int) -> list[Content]:
-        return draw_rows(present_service(self._feed.snapshot.service), width) if self._feed.snapshot else []
+        return draw_rows(present_availability(self._feed.snapshot.service), width) if self._feed.snapshot else []
 
     def draw_item(self, item: Finding, width: int) -> list[Content]:
         """Its complete message, and its next step."""
-        step = paragraph(Cell(" ► next      ", CHANGING), self._steps[item].label, width, CHANGING)
-        return [heading(item.code, width), *draw_rows([present_finding(item)], width, 1), step]
+        step = draw_paragraph(Cell(" ► next      ", CHANGING_STYLE), self._steps[item].label, width, CHANGING_STYLE)
+        return [draw_heading(item.code, width), *draw_rows([present_finding(item)], width, 1), step]
 
 
 def _make_cells(finding: Finding, step: NextStep) -> tuple[Cell, ...]:
     severity = CELL_BY_SEVERITY[finding.severity]
-    style = CHANGING if step.action or step.runbook or step.member_to_adopt else ""
-    message = Cell(finding.message, DOWN if severity.style == DOWN else "")
+    style = CHANGING_STYLE if step.action or step.runbook or step.member_to_adopt else ""
+    message = Cell(finding.message, DOWN_STYLE if severity.style == DOWN_STYLE else "")
     return severity, Cell(finding.subject), message, Cell(step.label, style)

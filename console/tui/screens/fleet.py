@@ -11,13 +11,24 @@ from console.cluster.base.times import format_time_of_day
 from console.cluster.snapshot import Severity
 from console.cluster.text import clean, pluralize
 from console.fleet import ClusterStatus, Fleet
-from console.presentation.states import present_finding, present_service
+from console.presentation.states import present_availability, present_finding
 from console.tui.commands import make_bindings
 from console.tui.list_view import ListView
 from console.tui.screens.title import format_environment
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.rows import draw_rows
-from console.tui.widgets.styled_text import BOLD, CHANGING, DOWN, MUTED, UNKNOWN, UP, Cell, heading, line, paragraph
+from console.tui.widgets.styled_text import (
+    BOLD,
+    CHANGING_STYLE,
+    DOWN_STYLE,
+    MUTED_STYLE,
+    UNKNOWN_STYLE,
+    UP_STYLE,
+    Cell,
+    draw_heading,
+    draw_line,
+    draw_paragraph,
+)
 from console.tui.widgets.symbols import CELL_BY_SEVERITY
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
@@ -53,7 +64,7 @@ class FleetScreen(ListView[ClusterStatus]):
 
     def compose(self) -> ComposeResult:
         """The clusters, and the findings of the selected one."""
-        title = line(" Fleet, worst first   read every 10 s, no changes possible")
+        title = draw_line(" Fleet, worst first   read every 10 s, no changes possible")
         yield TextBlock(lambda _: [title], id="title", fixed=True)
         yield from self.compose_list()
 
@@ -83,35 +94,37 @@ class FleetScreen(ListView[ClusterStatus]):
         failing = sum(state.sort_key[0] == 0 for state in states)
         total = pluralize(len(rows), "cluster")
         empty_text = "no cluster files in clusters/ of the configuration directory"
-        summary = Cell(f"{failing} of {total} need attention", DOWN) if failing else Cell(total, MUTED)
+        summary = Cell(f"{failing} of {total} need attention", DOWN_STYLE) if failing else Cell(total, MUTED_STYLE)
         self.query_one(Table).show(TableData("CLUSTERS", summary, COLUMNS, rows, empty_text))
-        self.on_table_moved()
+        self.on_table_cursor_moved()
 
     def draw_item(self, state: ClusterStatus, width: int) -> list[Content]:
         """Its file, what its clients get, and its worst findings."""
-        lines = [heading(state.name, width), paragraph(Cell("  file  ", MUTED), str(state.path), width)]
+        lines = [draw_heading(state.name, width), draw_paragraph(Cell("  file  ", MUTED_STYLE), str(state.path), width)]
         if state.problem:
-            return [*lines, paragraph(Cell("  ■ ", DOWN), clean(state.problem, limit=1000), width)]
+            return [*lines, draw_paragraph(Cell("  ■ ", DOWN_STYLE), clean(state.problem, limit=1000), width)]
         if state.snapshot is None:
-            return [*lines, line(Cell("  loading…", CHANGING))]
-        lines += draw_rows(present_service(state.snapshot.service), width)
+            return [*lines, draw_line(Cell("  loading…", CHANGING_STYLE))]
+        lines += draw_rows(present_availability(state.snapshot.service), width)
         lines += draw_rows([present_finding(finding) for finding in state.snapshot.findings[:3]], width)
-        return lines if state.snapshot.findings else [*lines, line(Cell("  ● no findings", UP))]
+        return lines if state.snapshot.findings else [*lines, draw_line(Cell("  ● no findings", UP_STYLE))]
 
 
 def _make_cells(state: ClusterStatus, current: str) -> tuple[Cell, ...]:
     name = Cell(f"{state.name} ◄" if state.name == current else state.name, BOLD)
-    seen = Cell(format_time_of_day(state.at, zone=False) if state.at else "-", MUTED)
-    none = Cell("-", MUTED)
+    seen = Cell(format_time_of_day(state.at, zone=False) if state.at else "-", MUTED_STYLE)
+    none = Cell("-", MUTED_STYLE)
     snapshot = state.snapshot
     if snapshot is None:
-        status = Cell("■ error", DOWN) if state.problem else Cell("loading…", CHANGING)
-        return name, none, status, none, none, seen, Cell(clean(state.problem), DOWN)
-    tolerance, primary = snapshot.tolerance, snapshot.replica_set.primary
-    status = CELL_BY_SEVERITY[state.worst_finding.severity] if state.worst_finding else Cell("● ok", UP)
+        status = Cell("■ error", DOWN_STYLE) if state.problem else Cell("loading…", CHANGING_STYLE)
+        return name, none, status, none, none, seen, Cell(clean(state.problem), DOWN_STYLE)
+    tolerance, primary = snapshot.fault_tolerance, snapshot.replica_set.primary
+    status = CELL_BY_SEVERITY[state.worst_finding.severity] if state.worst_finding else Cell("● ok", UP_STYLE)
     status = CELL_BY_SEVERITY[Severity.CRITICAL] if snapshot.service.is_failing else status
-    may_lose = Cell(tolerance.short_description, UP if tolerance.app_servers and tolerance.members else DOWN)
+    may_lose = Cell(
+        tolerance.short_description, UP_STYLE if tolerance.app_servers and tolerance.members else DOWN_STYLE
+    )
     message = Cell(state.worst_finding.message if state.worst_finding else "")
-    missing = Cell("none", DOWN) if snapshot.replica_set.has_primary is False else Cell("unknown", UNKNOWN)
+    missing = Cell("none", DOWN_STYLE) if snapshot.replica_set.has_primary is False else Cell("unknown", UNKNOWN_STYLE)
     primary_cell = Cell(primary.name) if primary else missing
     return name, format_environment(snapshot.environment or "-"), status, may_lose, primary_cell, seen, message

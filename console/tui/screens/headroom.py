@@ -4,37 +4,49 @@ from textual.content import Content
 
 from console.cluster.advice import advise
 from console.cluster.advice.headroom import measure_headroom
-from console.tui.feed import Feed
-from console.tui.widgets.styled_text import BOLD, CHANGING, DOWN, MUTED, UP, Cell, heading, line, paragraph
+from console.tui.feed import SnapshotFeed
+from console.tui.widgets.styled_text import (
+    BOLD,
+    CHANGING_STYLE,
+    DOWN_STYLE,
+    MUTED_STYLE,
+    UP_STYLE,
+    Cell,
+    draw_heading,
+    draw_line,
+    draw_paragraph,
+)
 
 MIN_WIDTH_FOR_FULL_TITLES = 65
 
 
-def draw_headroom(feed: Feed, width: int) -> list[Content]:
+def draw_headroom(feed: SnapshotFeed, width: int) -> list[Content]:
     """The headroom at the highest seen or recorded peak, then the advice with its reasons."""
     snapshot = feed.snapshot
     if snapshot is None:
-        return [line(Cell("connecting…", CHANGING))]
+        return [draw_line(Cell("connecting…", CHANGING_STYLE))]
     if not snapshot.has_been_read:
         message = "Reading the state of every node for the first time. The headroom is unknown until then."
-        return [heading("HEADROOM", width), paragraph("  ", message, width, CHANGING)]
+        return [draw_heading("HEADROOM", width), draw_paragraph("  ", message, width, CHANGING_STYLE)]
     if feed.connected and (recorder := feed.session.recorder):
         snapshot = recorder.peaks.add_to_snapshot(snapshot)
     enough, now, lost = (13, 10, 15) if width >= MIN_WIDTH_FOR_FULL_TITLES else (12, 8, 10)
     lost_title = "with one lost" if width >= MIN_WIDTH_FOR_FULL_TITLES else "one lost"
-    titles = Cell(f"  {'enough':<{enough}}{'now':<{now}}{lost_title:<{lost}}resource", MUTED)
-    lines = [heading("HEADROOM", width), line(titles)]
+    titles = Cell(f"  {'enough':<{enough}}{'now':<{now}}{lost_title:<{lost}}resource", MUTED_STYLE)
+    lines = [draw_heading("HEADROOM", width), draw_line(titles)]
     for row in measure_headroom(snapshot):
-        status = {True: Cell("● yes", UP), False: Cell("■ no", DOWN), None: Cell("? unknown", MUTED)}[row.is_sufficient]
+        status = {True: Cell("● yes", UP_STYLE), False: Cell("■ no", DOWN_STYLE), None: Cell("? unknown", MUTED_STYLE)}[
+            row.is_sufficient
+        ]
         cells = (
             Cell(f"  {status.text:<{enough}}", status.style),
             Cell(f"{row.current:<{now}}{row.after_node_loss:<{lost}}"),
         )
-        lines.append(paragraph(cells, row.label, width))
-    lines += [Content(""), heading("ADVICE", width)]
+        lines.append(draw_paragraph(cells, row.label, width))
+    lines += [Content(""), draw_heading("ADVICE", width)]
     for advice in advise(snapshot, feed.session.sizing if feed.connected else None):
-        lines.append(paragraph(Cell(f"  {advice.subject}: ", BOLD), advice.message, width, BOLD, indent=4))
-        lines += [paragraph(Cell("    because ", MUTED), reason, width) for reason in advice.reasons]
+        lines.append(draw_paragraph(Cell(f"  {advice.subject}: ", BOLD), advice.message, width, BOLD, indent=4))
+        lines += [draw_paragraph(Cell("    because ", MUTED_STYLE), reason, width) for reason in advice.reasons]
         if advice.action:
-            lines.append(line(Cell("    next: ", MUTED), Cell(advice.action, CHANGING)))
+            lines.append(draw_line(Cell("    next: ", MUTED_STYLE), Cell(advice.action, CHANGING_STYLE)))
     return lines

@@ -13,7 +13,7 @@ from console.change.engine.reconcile import StepObservation, StepState
 from console.change.engine.run import Confirmation, Run
 from console.change.journal import JournalError, RecordedRun
 from console.change.model.plan import PlanError
-from console.change.runbook.progress import Progress
+from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.stage_keys import get_stage_title
 from console.change.takeover.transfer import Takeover
 from console.change.team.sharing import list_team_problems
@@ -24,7 +24,7 @@ from console.ports.system.error import OperatorError
 from console.ports.team.summaries import SharedRun
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.confirm import ConfirmDialog
 from console.tui.screens.runbooks.library import RunbooksScreen
@@ -33,7 +33,18 @@ from console.tui.screens.text import QuestionDialog
 from console.tui.screens.title import compose_header
 from console.tui.view import View
 from console.tui.widgets.common import TextBlock, redraw_text_blocks
-from console.tui.widgets.styled_text import CHANGING, DOWN, MUTED, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
+from console.tui.widgets.styled_text import (
+    CHANGING_STYLE,
+    DOWN_STYLE,
+    MUTED_STYLE,
+    UNKNOWN_STYLE,
+    UP_STYLE,
+    WARNING_STYLE,
+    Cell,
+    draw_heading,
+    draw_line,
+    draw_paragraph,
+)
 from console.tui.widgets.symbols import format_outcome
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
@@ -47,13 +58,13 @@ COLUMNS = (
     Column("last step", 20, expands=True),
 )
 STEP_STATE_CELLS = {
-    StepState.APPLIED: Cell("● applied", UP),
-    StepState.NOT_APPLIED: Cell("○ not applied", WARN),
-    StepState.INDETERMINATE: Cell("? unknown", UNKNOWN),
+    StepState.APPLIED: Cell("● applied", UP_STYLE),
+    StepState.NOT_APPLIED: Cell("○ not applied", WARNING_STYLE),
+    StepState.INDETERMINATE: Cell("? unknown", UNKNOWN_STYLE),
 }
 TEAM_CHECK_INTERVAL_S = 1.0
 MAX_LISTED_CHANGES = 4
-UnfinishedRun = RecordedRun | Progress | SharedRun
+UnfinishedRun = RecordedRun | RunbookProgress | SharedRun
 RecoveryChoice = Literal["resume", "undo", "close"]
 RECOVERY_TEXTS: dict[RecoveryChoice, tuple[str, str]] = {
     "resume": ("Resume", "Resume this run after its last completed change"),
@@ -69,7 +80,7 @@ class InterruptedRunsScreen(View[Run | None]):
     BINDINGS = make_bindings("unfinished", "view")
     key_scope = "unfinished"
 
-    def __init__(self, feed: Feed, driver: RunbookDriver, config_dir: Path) -> None:
+    def __init__(self, feed: SnapshotFeed, driver: RunbookDriver, config_dir: Path) -> None:
         super().__init__()
         self._feed, self._driver, self._config_dir = feed, driver, config_dir
         self._runs: dict[str, UnfinishedRun] = {}
@@ -92,7 +103,7 @@ class InterruptedRunsScreen(View[Run | None]):
         self.set_interval(TEAM_CHECK_INTERVAL_S, self._follow_team)
         self._read_journal()
 
-    def on_table_moved(self) -> None:
+    def on_table_cursor_moved(self) -> None:
         """Read the current state of the selected run."""
         redraw_text_blocks(self, "whole")
         run = self.query_one(Table).selected_key
@@ -110,7 +121,7 @@ class InterruptedRunsScreen(View[Run | None]):
     def action_undo(self) -> None:
         self._confirm("undo")
 
-    def action_close(self) -> None:
+    def action_close_run(self) -> None:
         self._confirm("close")
 
     def _follow_team(self) -> None:
@@ -121,7 +132,7 @@ class InterruptedRunsScreen(View[Run | None]):
         session = self._feed.session
         own: dict[str, UnfinishedRun] = {}
         try:
-            own |= {change.run: change for change in session.list_unfinished_runs()}
+            own |= {change.run_id: change for change in session.list_unfinished_runs()}
             own |= {runbook.id: runbook for runbook in session.list_stopped_runbooks()}
             self._problem = ""
         except JournalError as error:
@@ -130,11 +141,14 @@ class InterruptedRunsScreen(View[Run | None]):
         self._runs = {id: run for id, run in own.items() if not session.team.find_run_of_others(id)}
         self._runs |= {work.id: work for work in self._shared}
         rows = tuple(Row(run, _make_cells(change)) for run, change in self._runs.items())
-        summary, empty_text = Cell(pluralize(len(rows), "run"), WARN if rows else UP), "● no interrupted runs"
+        summary, empty_text = (
+            Cell(pluralize(len(rows), "run"), WARNING_STYLE if rows else UP_STYLE),
+            "● no interrupted runs",
+        )
         if self._problem:
-            summary, empty_text = Cell("? unknown", UNKNOWN), "the journal cannot be read"
+            summary, empty_text = Cell("? unknown", UNKNOWN_STYLE), "the journal cannot be read"
         self.query_one(Table).show(TableData("INTERRUPTED", summary, COLUMNS, rows, empty_text))
-        self.on_table_moved()
+        self.on_table_cursor_moved()
 
     async def _reconcile(self, run: str) -> None:
         try:
@@ -150,16 +164,16 @@ class InterruptedRunsScreen(View[Run | None]):
 
     def _confirm(self, choice: RecoveryChoice) -> None:
         run = self._runs.get(self.query_one(Table).selected_key or "")
-        is_runbook = run.is_runbook if isinstance(run, SharedRun) else isinstance(run, Progress)
+        is_runbook = run.is_runbook if isinstance(run, SharedRun) else isinstance(run, RunbookProgress)
         if is_runbook and choice == "close":
             self._show_problem("A runbook cannot be closed. Resume it or roll it back; you can skip each stage.")
         elif is_runbook and self._driver.is_active:
             self._show_problem(f"{self._driver.title} is running in this console. Finish or stop it first.")
         elif isinstance(run, SharedRun):
             self.run_worker(self._take_over(choice, run), group="takeover", exclusive=True)
-        elif isinstance(run, Progress) and choice == "resume":
+        elif isinstance(run, RunbookProgress) and choice == "resume":
             self.post_message(RunbooksScreen.RunbookSelected(run.runbook, run))
-        elif isinstance(run, Progress):
+        elif isinstance(run, RunbookProgress):
             self.run_worker(self._roll_back_runbook(run))
         elif run:
             self._confirm_own_run(choice, run)
@@ -177,13 +191,13 @@ class InterruptedRunsScreen(View[Run | None]):
             if work.is_runbook:
                 await self._continue_runbook(work.id, roll_back=choice == "undo")
             else:  # the name of the cluster confirms every grade
-                typed_name = None if choice == "close" else session.load_interrupted_plan(work.id).confirm_text
-                await self._recover(choice, work.id, replace(confirmation, typed_name=typed_name))
+                typed_name = None if choice == "close" else session.load_interrupted_plan(work.id).text_to_type
+                await self._recover(choice, work.id, replace(confirmation, typed_text=typed_name))
         except OperatorError as error:
             self._read_journal()
             self._show_problem(str(error))
 
-    async def _roll_back_runbook(self, run: Progress) -> None:
+    async def _roll_back_runbook(self, run: RunbookProgress) -> None:
         question = f"Roll back {run.runbook.name}, newest change first? Each rollback is a plan that you confirm."
         if await self.app.push_screen_wait(QuestionDialog(question, "Roll back", "Cancel")):
             await self._continue_runbook(run.id, roll_back=True)
@@ -194,12 +208,12 @@ class InterruptedRunsScreen(View[Run | None]):
         except OperatorError as error:
             self._show_problem(str(error))
         else:
-            await self.run_action("app.view('runbooks')")
+            await self.run_action("app.open_view('runbooks')")
 
     def _confirm_own_run(self, choice: RecoveryChoice, change: RecordedRun) -> None:
-        run = change.run
+        run = change.run_id
         try:
-            confirm_text = None if choice == "close" else self._feed.session.load_interrupted_plan(run).confirm_text
+            confirm_text = None if choice == "close" else self._feed.session.load_interrupted_plan(run).text_to_type
         except OperatorError as error:
             self._show_problem(str(error))
             return
@@ -226,23 +240,23 @@ class InterruptedRunsScreen(View[Run | None]):
 
     def _draw_state(self, width: int) -> list[Content]:
         run = self.query_one(Table).selected_key if self.is_mounted else None
-        lines = [paragraph(Cell(" ■ ", DOWN), self._problem, width, DOWN)] if self._problem else []
+        lines = [draw_paragraph(Cell(" ■ ", DOWN_STYLE), self._problem, width, DOWN_STYLE)] if self._problem else []
         problems = list_team_problems(self._feed.session.team, self._feed.session.sharing)
-        lines += [paragraph(Cell(" ▲ ", WARN), problem, width, WARN) for problem in problems]
+        lines += [draw_paragraph(Cell(" ▲ ", WARNING_STYLE), problem, width, WARNING_STYLE) for problem in problems]
         if run is None or run not in self._runs:
             return lines
-        lines = [heading("CURRENT STATE", width), paragraph("  ", self._runs[run].summary, width), *lines]
+        lines = [draw_heading("CURRENT STATE", width), draw_paragraph("  ", self._runs[run].summary, width), *lines]
         if isinstance(work := self._runs[run], SharedRun):
             return [*lines, *_draw_shared_work(work, width)]
-        if isinstance(work, Progress):
+        if isinstance(work, RunbookProgress):
             return lines
         if run not in self._observations:
-            return [*lines, line(Cell("  reading the state of the cluster…", CHANGING))]
+            return [*lines, draw_line(Cell("  reading the state of the cluster…", CHANGING_STYLE))]
         for observed in self._observations[run]:
             label = STEP_STATE_CELLS[observed.state]
             prefix = (Cell(f"  {observed.step}  ", "bold"), Cell(f"{label.text:<17} ", label.style))
-            lines.append(paragraph(prefix, f"{observed.description}: {observed.evidence}", width))
-        return lines if self._observations[run] else [*lines, line(Cell("  no step was started", MUTED))]
+            lines.append(draw_paragraph(prefix, f"{observed.description}: {observed.evidence}", width))
+        return lines if self._observations[run] else [*lines, draw_line(Cell("  no step was started", MUTED_STYLE))]
 
 
 def _draw_shared_work(work: SharedRun, width: int) -> list[Content]:
@@ -251,30 +265,30 @@ def _draw_shared_work(work: SharedRun, width: int) -> list[Content]:
         hint = "To take it over, choose resume or roll back. You are asked first."
     changes = list_shared_changes([work])
     rows = [
-        line(
-            Cell(f"  {format_time_of_day(change.at)}  ", MUTED),
-            Cell(f"{change.subject}  "),
+        draw_line(
+            Cell(f"  {format_time_of_day(change.at)}  ", MUTED_STYLE),
+            Cell(f"{change.action_and_target}  "),
             format_outcome(change.outcome),
         )
         for change in reversed(changes[:MAX_LISTED_CHANGES])
-        if change.run != work.id
+        if change.run_id != work.id
     ]
-    return [*rows, paragraph("  ", hint, width, MUTED)]
+    return [*rows, draw_paragraph("  ", hint, width, MUTED_STYLE)]
 
 
 def _make_cells(change: UnfinishedRun) -> tuple[Cell, ...]:
     if isinstance(change, SharedRun):
         started, state = format_time(change.main_change.at, zone=False), f"{change.state} at {change.progress_text}"
-        subject, style = clean(change.main_change.subject), CHANGING if change.is_running else ""
+        subject, style = clean(change.main_change.subject), CHANGING_STYLE if change.is_running else ""
         return (
             Cell(change.id),
             Cell(subject, "bold"),
             Cell(clean(change.owner)),
             Cell(started),
-            Cell("-", MUTED),
+            Cell("-", MUTED_STYLE),
             Cell(clean(state), style),
         )
-    if isinstance(change, Progress):
+    if isinstance(change, RunbookProgress):
         key, started = change.current_stage or "1", format_time(change.started_at, zone=False)
         subject, stage = f"runbook {change.runbook.name}", f"stage {key} {get_stage_title(change.runbook, key)}"
         return (
@@ -282,14 +296,14 @@ def _make_cells(change: UnfinishedRun) -> tuple[Cell, ...]:
             Cell(subject, "bold"),
             Cell(change.operator),
             Cell(started),
-            Cell("-", MUTED),
+            Cell("-", MUTED_STYLE),
             Cell(stage),
         )
     return (
-        Cell(change.run),
+        Cell(change.run_id),
         Cell(f"{change.action} {change.target}", "bold"),
         Cell(change.user),
         Cell(format_time(change.started_at, zone=False)),
-        Cell(f"{change.verified_steps}/{change.step_count}"),
-        Cell(change.last_step_description or "none", "" if change.last_step_description else MUTED),
+        Cell(f"{change.verified_step_count}/{change.step_count}"),
+        Cell(change.last_step_description or "none", "" if change.last_step_description else MUTED_STYLE),
     )

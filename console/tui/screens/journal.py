@@ -26,12 +26,23 @@ from console.cluster.text import clean, pluralize
 from console.ports.system.error import OperatorError
 from console.presentation.records import summarize_change
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.list_view import ListView
-from console.tui.screens.records import RecordsScreen, draw_change
+from console.tui.screens.records import JournalRecordsScreen, draw_change
 from console.tui.screens.title import compose_header
 from console.tui.widgets.common import TextBlock, redraw_text_blocks
-from console.tui.widgets.styled_text import CHANGING, DOWN, MUTED, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
+from console.tui.widgets.styled_text import (
+    CHANGING_STYLE,
+    DOWN_STYLE,
+    MUTED_STYLE,
+    UNKNOWN_STYLE,
+    UP_STYLE,
+    WARNING_STYLE,
+    Cell,
+    draw_heading,
+    draw_line,
+    draw_paragraph,
+)
 from console.tui.widgets.symbols import format_outcome
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
@@ -52,7 +63,7 @@ class JournalScreen(ListView[PastChange]):
     BINDINGS = make_bindings("journal", "view")
     key_scope = "journal"
 
-    def __init__(self, feed: Feed, folder: Path, cluster: str) -> None:
+    def __init__(self, feed: SnapshotFeed, folder: Path, cluster: str) -> None:
         super().__init__()
         self._feed = feed
         self._journal = feed.session.journal if feed.connected else None
@@ -68,7 +79,7 @@ class JournalScreen(ListView[PastChange]):
 
     def on_mount(self) -> None:
         """Show a placeholder until the journal has been read."""
-        summary = Cell("reading…", CHANGING)
+        summary = Cell("reading…", CHANGING_STYLE)
         self.query_one(Table).show(TableData("CHANGES", summary, COLUMNS, (), "reading the journal…"))
 
     def on_screen_resume(self) -> None:
@@ -83,26 +94,26 @@ class JournalScreen(ListView[PastChange]):
     def action_detail(self) -> None:
         """Open the records of the change."""
         if (change := self.selected_item) and change.records:
-            self.app.push_screen(RecordsScreen(self._feed, change))
+            self.app.push_screen(JournalRecordsScreen(self._feed, change))
         elif change:
             self.run_worker(self._open_shared_change(change), group="shared", exclusive=True)
 
     async def _open_shared_change(self, change: PastChange) -> None:
         team = self._feed.session.team
-        work = team.find_run(change.run)
+        work = team.find_run(change.run_id)
         try:
-            records = await read_shared_records(team, work.id if work else change.run, self._cluster)
+            records = await read_shared_records(team, work.id if work else change.run_id, self._cluster)
         except OperatorError as error:
             self.notify(str(error), severity="error", markup=False)
             return
-        own = tuple(record for record in records if record.run == change.run) or tuple(records)
-        self.app.push_screen(RecordsScreen(self._feed, replace(change, records=own)))
+        own = tuple(record for record in records if record.run_id == change.run_id) or tuple(records)
+        self.app.push_screen(JournalRecordsScreen(self._feed, replace(change, records=own)))
 
     def _add_shared_changes(self, changes: tuple[PastChange, ...]) -> tuple[PastChange, ...]:
         """With the changes of other operators, which have no records in this journal."""
         shared = list_shared_changes(self._feed.session.team.list_runs_of_others()) if self._feed.connected else []
-        known = {change.run for change in changes}
-        others = (change for change in shared if change.run not in known)
+        known = {change.run_id for change in changes}
+        others = (change for change in shared if change.run_id not in known)
         return tuple(heapq.merge(changes, others, key=lambda change: change.at, reverse=True))
 
     @property
@@ -121,17 +132,19 @@ class JournalScreen(ListView[PastChange]):
             changes, problem = (), str(error)
         changes = self._add_shared_changes(changes)
         self.items = {
-            str(change.records[0].seq) if change.records else f"run {change.run}": change for change in changes
+            str(change.records[0].seq) if change.records else f"run {change.run_id}": change for change in changes
         }
         corrupt = sum(change.outcome == "CORRUPT" for change in changes)
-        summary = Cell(f"{corrupt} CORRUPT", DOWN) if corrupt else Cell(pluralize(len(changes), "change"), MUTED)
+        summary = (
+            Cell(f"{corrupt} CORRUPT", DOWN_STYLE) if corrupt else Cell(pluralize(len(changes), "change"), MUTED_STYLE)
+        )
         if problem:
-            summary = Cell("? not read", UNKNOWN)
+            summary = Cell("? not read", UNKNOWN_STYLE)
         today = self._feed.snapshot.at if self._feed.snapshot else None
         rows = tuple(Row(key, _make_cells(change, self._cluster, today)) for key, change in self.items.items())
         self.query_one(Table).show(TableData("CHANGES", summary, COLUMNS, rows, problem or EMPTY_TEXT))
         redraw_text_blocks(self, "verdict")
-        self.on_table_moved()
+        self.on_table_cursor_moved()
 
     def _load_changes(self) -> tuple[PastChange, ...]:
         if self._journal is not None:
@@ -143,25 +156,28 @@ class JournalScreen(ListView[PastChange]):
 
     def draw_item(self, item: PastChange, width: int) -> list[Content]:
         """Who made the change, why, and how it ended."""
-        return [heading(item.title or item.subject, width), *draw_change(item, width)]
+        return [draw_heading(item.title or item.action_and_target, width), *draw_change(item, width)]
 
     def _draw_status(self, width: int) -> list[Content]:
-        interrupted = [change.subject for change in self.items.values() if change.outcome == "interrupted"]
+        interrupted = [change.action_and_target for change in self.items.values() if change.outcome == "interrupted"]
         text = f"{', '.join(interrupted)}. Press u to resume, roll back or close."
-        lines = [paragraph(Cell(" ▲ interrupted  ", WARN), text, width)] if interrupted else []
+        lines = [draw_paragraph(Cell(" ▲ interrupted  ", WARNING_STYLE), text, width)] if interrupted else []
         result = self._verification
         if result is None:
-            return [*lines, line(Cell(" not verified: press v to verify every record", MUTED))]
+            return [*lines, draw_line(Cell(" not verified: press v to verify every record", MUTED_STYLE))]
         if result.ok:
             head = result.head_hash[:16] or "none"
             text = f" ● verified: {pluralize(result.record_count, 'record')}, all unchanged; head {head}"
-            return [*lines, line(Cell(text, UP))]
-        return lines + [paragraph(Cell(f" ■ {p.kind}  ", DOWN), p.message, width, DOWN) for p in result.problems[:5]]
+            return [*lines, draw_line(Cell(text, UP_STYLE))]
+        return lines + [
+            draw_paragraph(Cell(f" ■ {p.kind}  ", DOWN_STYLE), p.message, width, DOWN_STYLE)
+            for p in result.problems[:5]
+        ]
 
 
 def _make_cells(change: PastChange, cluster: str, today: datetime | None) -> tuple[Cell, ...]:
     when = format_time(change.at, "minutes", today, zone=False)
     suffix = f" on {change.cluster}" if change.cluster not in ("", cluster) else ""
-    texts = when, change.operator, f"{change.title or change.subject}{suffix}"
+    texts = when, change.operator, f"{change.title or change.action_and_target}{suffix}"
     reason = change.explanation if change.outcome == "refused" else change.reason or change.message
     return (*(Cell(clean(text)) for text in texts), format_outcome(change.outcome), Cell(clean(reason, limit=400)))

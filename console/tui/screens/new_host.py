@@ -17,7 +17,7 @@ from console.ports.system.error import OperatorError
 from console.session import Session
 from console.tui.commands import make_bindings
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
-from console.tui.widgets.styled_text import BOLD, DOWN, MUTED, Cell, line, paragraph
+from console.tui.widgets.styled_text import BOLD, DOWN_STYLE, MUTED_STYLE, Cell, draw_line, draw_paragraph
 from console.tui.widgets.text_field import TextField
 
 
@@ -34,7 +34,7 @@ class HostDialog(ModalScreen[str | None]):
 
     def compose(self) -> ComposeResult:
         with Vertical(id="box"):
-            yield TextBlock(lambda width: [paragraph((), self._question, width, BOLD), Content("")], id="asks")
+            yield TextBlock(lambda width: [draw_paragraph((), self._question, width, BOLD), Content("")], id="asks")
             for name in self._values:
                 yield self._make_field(name)
             yield TextBlock(self._draw_status, id="script")
@@ -65,7 +65,7 @@ class HostDialog(ModalScreen[str | None]):
 
     def _make_field(self, name: str) -> Horizontal:
         field = TextField(self._values[name], name=name, id=name, compact=True)
-        return Horizontal(TextBlock(lambda _: [line(name)], fixed=True), field, classes="field")
+        return Horizontal(TextBlock(lambda _: [draw_line(name)], fixed=True), field, classes="field")
 
     async def _finish(self) -> None:
         try:
@@ -81,8 +81,8 @@ class HostDialog(ModalScreen[str | None]):
 
     def _draw_status(self, width: int) -> list[Content]:
         if self._error:
-            return [Content(""), paragraph(Cell("■ ", DOWN), self._error, width, DOWN)]
-        return [Content(""), *([line("Reading the host…")] if self._is_working else self._draw_details(width))]
+            return [Content(""), draw_paragraph(Cell("■ ", DOWN_STYLE), self._error, width, DOWN_STYLE)]
+        return [Content(""), *([draw_line("Reading the host…")] if self._is_working else self._draw_details(width))]
 
     @abstractmethod
     def _draw_details(self, width: int) -> list[Content]: ...
@@ -106,7 +106,7 @@ class NewHostDialog(HostDialog):
             "host: ": "HOST, HOST:PORT or NAME=HOST:PORT",
             "domain: ": "its rack or data centre (optional)" + (f"; in use: {domains}" if domains else ""),
         }
-        return [paragraph(Cell(label, MUTED), hint, width, MUTED) for label, hint in hints.items()]
+        return [draw_paragraph(Cell(label, MUTED_STYLE), hint, width, MUTED_STYLE) for label, hint in hints.items()]
 
     async def _submit(self) -> str:
         name = await self._session.prepare_target(self._action, self._values["host"], self._values["domain"])
@@ -132,10 +132,14 @@ class AdoptMemberDialog(HostDialog):
         try:
             node = self._draft_node()
         except OperatorError as error:
-            return [paragraph(Cell("■ ", DOWN), str(error), width, DOWN)]
-        lines = [paragraph((), text, width) for text in node.toml_text.splitlines()]
+            return [draw_paragraph(Cell("■ ", DOWN_STYLE), str(error), width, DOWN_STYLE)]
+        lines = [draw_paragraph((), text, width) for text in node.toml_text.splitlines()]
         if node.write_problem:
-            lines.append(paragraph(Cell("■ ", DOWN), f"Ask the file's owner: {node.write_problem}.", width, DOWN))
+            lines.append(
+                draw_paragraph(
+                    Cell("■ ", DOWN_STYLE), f"Ask the file's owner: {node.write_problem}.", width, DOWN_STYLE
+                )
+            )
         return lines
 
     async def _submit(self) -> str:

@@ -17,12 +17,12 @@ from console.presentation.running import (
     present_operation,
 )
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.list_view import ListView
 from console.tui.screens.title import compose_header
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.rows import draw_rows
-from console.tui.widgets.styled_text import MUTED, WARN, Cell, heading, paragraph
+from console.tui.widgets.styled_text import MUTED_STYLE, WARNING_STYLE, Cell, draw_heading, draw_paragraph
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
 
@@ -58,9 +58,9 @@ class OperationsScreen(ListView[OperationRow]):
 
     BINDINGS = make_bindings("operations", "view")
     key_scope = "operations"
-    open_action = "end"
+    open_action = "end_operation"
 
-    def __init__(self, feed: Feed, member: str = "") -> None:
+    def __init__(self, feed: SnapshotFeed, member: str = "") -> None:
         super().__init__()
         self._feed = feed
         self._member = member
@@ -80,9 +80,9 @@ class OperationsScreen(ListView[OperationRow]):
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Enable the key only if there is a row."""
-        return self.selected_item is not None if action == "end" else super().check_action(action, parameters)
+        return self.selected_item is not None if action == "end_operation" else super().check_action(action, parameters)
 
-    def action_end(self) -> None:
+    def action_end_operation(self) -> None:
         """Open the plan at once, not by a message: the next keys belong to it."""
         if self.selected_item:
             member, operation = self.selected_item
@@ -98,10 +98,10 @@ class OperationsScreen(ListView[OperationRow]):
     def draw_item(self, item: OperationRow, width: int) -> list[Content]:
         """All its facts, also those whose columns are hidden."""
         if item.operation is None:
-            return [heading(item.member, width), *draw_rows([present_backup_lock(item.member)], width)]
+            return [draw_heading(item.member, width), *draw_rows([present_backup_lock(item.member)], width)]
         row = present_operation(item.operation)
-        title = heading(f"{row.label} on {item.member}", width)
-        return [title, paragraph("  ", row.value, width), *draw_rows(row.details, width)]
+        title = draw_heading(f"{row.label} on {item.member}", width)
+        return [title, draw_paragraph("  ", row.value, width), *draw_rows(row.details, width)]
 
     def _start_read(self) -> None:
         if self.is_active and not self._is_reading:
@@ -121,29 +121,33 @@ class OperationsScreen(ListView[OperationRow]):
         operations = [(running.member, operation) for running in members for operation in running.operations]
         operations.sort(key=lambda pair: -pair[1].duration_s)
         self.items = {
-            **{running.member: OperationRow(running.member, None) for running in members if running.backup_lock},
+            **{running.member: OperationRow(running.member, None) for running in members if running.backup_lock_id},
             **{f"{member} {operation.id}": OperationRow(member, operation) for member, operation in operations},
         }
         rows = tuple(Row(key, _make_cells(*entry)) for key, entry in self.items.items())
         answered = [running.member for running in members if not running.problem]
-        summary = Cell(f"{len(operations)} on {join_names(answered)}; values are shown as ?" if answered else "", MUTED)
+        summary = Cell(
+            f"{len(operations)} on {join_names(answered)}; values are shown as ?" if answered else "", MUTED_STYLE
+        )
         empty_text = "no running operations of clients" if answered else "no member can be read"
         self.query_one(Table).show(TableData(TITLE, summary, COLUMNS, rows, empty_text))
         missing = [
             row._replace(label=running.member) for running in members for row in present_listing_problems(running)
         ]
         self.query_one("#evidence", TextBlock).show(lambda width: draw_rows(missing, width) or [Content("")])
-        self.on_table_moved()
+        self.on_table_cursor_moved()
 
 
 def _make_cells(member: str, operation: RunningOperation | None) -> tuple[Cell, ...]:
     if operation is None:
-        return Cell(member), *(Cell(text, WARN) for text in ("-", "backup lock", "all", "", "holds", "", ""))
+        return Cell(member), *(Cell(text, WARNING_STYLE) for text in ("-", "backup lock", "all", "", "holds", "", ""))
     return (
         Cell(member),
-        Cell(format_running_time(operation), WARN if operation.duration_s >= SLOW_OPERATION_THRESHOLD_S else ""),
+        Cell(
+            format_running_time(operation), WARNING_STYLE if operation.duration_s >= SLOW_OPERATION_THRESHOLD_S else ""
+        ),
         *map(Cell, (operation.command, operation.collection, operation.plan.partition(" ")[0])),
-        Cell("waits", WARN) if operation.waits_for_lock else Cell(""),
+        Cell("waits", WARNING_STYLE) if operation.waits_for_lock else Cell(""),
         Cell(operation.client.rpartition(":")[0] or operation.client),
-        Cell(operation.query, MUTED),
+        Cell(operation.query, MUTED_STYLE),
     )

@@ -12,13 +12,22 @@ from console.cluster.base.times import format_time, format_time_of_day
 from console.cluster.text import clean, pluralize
 from console.presentation.records import present_record, summarize_record
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.screens.text import TextScreen
 from console.tui.screens.title import compose_header
 from console.tui.view import View
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.rows import draw_sections
-from console.tui.widgets.styled_text import CHANGING, DOWN, INACTIVE, MUTED, UP, WARN, Cell, paragraph
+from console.tui.widgets.styled_text import (
+    CHANGING_STYLE,
+    DOWN_STYLE,
+    INACTIVE_STYLE,
+    MUTED_STYLE,
+    UP_STYLE,
+    WARNING_STYLE,
+    Cell,
+    draw_paragraph,
+)
 from console.tui.widgets.symbols import format_outcome
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
@@ -31,23 +40,23 @@ COLUMNS = (
     Column("message", 18, expands=True),
 )
 OUTCOME_STYLES = {
-    "success": UP,
-    "done": UP,
-    "failure": DOWN,
-    "failed": WARN,
-    "unknown": DOWN,
-    "refused": DOWN,
-    "partial": WARN,
+    "success": UP_STYLE,
+    "done": UP_STYLE,
+    "failure": DOWN_STYLE,
+    "failed": WARNING_STYLE,
+    "unknown": DOWN_STYLE,
+    "refused": DOWN_STYLE,
+    "partial": WARNING_STYLE,
 }
 
 
-class RecordsScreen(View[None]):
+class JournalRecordsScreen(View[None]):
     """Who made the change, when, why and with which result, and each of its records."""
 
     BINDINGS = make_bindings("records", "view")
     key_scope = "records"
 
-    def __init__(self, feed: Feed, change: PastChange) -> None:
+    def __init__(self, feed: SnapshotFeed, change: PastChange) -> None:
         super().__init__()
         self._feed = feed
         self._change = change
@@ -55,14 +64,14 @@ class RecordsScreen(View[None]):
 
     def compose(self) -> ComposeResult:
         """The change, then its records, the oldest first."""
-        yield from compose_header(self._feed, self._change.title or self._change.subject)
+        yield from compose_header(self._feed, self._change.title or self._change.action_and_target)
         yield TextBlock(lambda width: draw_change(self._change, width), id="whole")
         yield Table(id="records")
         yield from self.compose_footer()
 
     def on_mount(self) -> None:
         rows = tuple(Row(key, _make_cells(record)) for key, record in self._records.items())
-        summary = Cell(pluralize(len(rows), "record"), MUTED)
+        summary = Cell(pluralize(len(rows), "record"), MUTED_STYLE)
         self.query_one(Table).show(TableData("RECORDS", summary, COLUMNS, rows))
 
     def action_detail(self) -> None:
@@ -71,7 +80,7 @@ class RecordsScreen(View[None]):
             draw = partial(draw_sections, present_record(record))
             self.app.push_screen(TextScreen(f"Record {record.seq}", draw, self._feed, self.clipboard_text, record.at))
 
-    def on_table_opened(self) -> None:
+    def on_table_row_opened(self) -> None:
         """Open the record on a second click."""
         self.action_detail()
 
@@ -89,19 +98,19 @@ class RecordsScreen(View[None]):
 
 def draw_change(change: PastChange, width: int) -> list[Content]:
     """A change in full: who and when, why, and how it ended."""
-    run = f", run {change.run}" if change.run else ""
+    run = f", run {change.run_id}" if change.run_id else ""
     when = f"{format_time(change.at)} by {change.operator or 'unknown'}{run}"
-    facts = ((Cell(" when  ", MUTED), when), (Cell(" why   ", MUTED), change.reason))
-    lines = [paragraph(name, clean(text, 1000), width) for name, text in facts if text]
+    facts = ((Cell(" when  ", MUTED_STYLE), when), (Cell(" why   ", MUTED_STYLE), change.reason))
+    lines = [draw_paragraph(name, clean(text, 1000), width) for name, text in facts if text]
     result = format_outcome(change.outcome)
-    return [*lines, paragraph(Cell(f" {result.text}  ", result.style), clean(change.message, 1000), width)]
+    return [*lines, draw_paragraph(Cell(f" {result.text}  ", result.style), clean(change.message, 1000), width)]
 
 
 def _make_cells(record: Record) -> tuple[Cell, ...]:
     message = summarize_record(record)
-    outcome = Cell(clean(record.outcome or ""), OUTCOME_STYLES.get(record.outcome or "", CHANGING))
+    outcome = Cell(clean(record.outcome or ""), OUTCOME_STYLES.get(record.outcome or "", CHANGING_STYLE))
     if record.corruption_reason:
-        outcome, message = Cell("CORRUPT", DOWN), record.corruption_reason
-    kind = Cell(clean(record.kind), INACTIVE if record.kind.startswith("plan") else "")
+        outcome, message = Cell("CORRUPT", DOWN_STYLE), record.corruption_reason
+    kind = Cell(clean(record.kind), INACTIVE_STYLE if record.kind.startswith("plan") else "")
     step = Cell(str(record.step or ""))
     return (Cell(format_time_of_day(record.at, zone=False)), kind, step, outcome, Cell(clean(message, limit=400)))

@@ -12,10 +12,10 @@ from console.replay.player import find_detection_time
 from console.replay.report import IncidentReport
 from console.replay.report_formats import draw_text_charts, render_markdown, save_report
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.screens.text import TextScreen
 from console.tui.widgets.rows import draw_sections
-from console.tui.widgets.styled_text import MUTED, WARN, Cell, heading, line, paragraph
+from console.tui.widgets.styled_text import MUTED_STYLE, WARNING_STYLE, Cell, draw_heading, draw_line, draw_paragraph
 
 CHART_LABELS_WIDTH = 25
 
@@ -26,7 +26,7 @@ class ReportScreen(TextScreen, inherit_bindings=False):
     BINDINGS = make_bindings("report", "view")
     key_scope = "report"
 
-    def __init__(self, feed: Feed, report: IncidentReport, folder: Path) -> None:
+    def __init__(self, feed: SnapshotFeed, report: IncidentReport, folder: Path) -> None:
         super().__init__(f"Report: {report.title}", self._draw_report, feed, render_markdown(report))
         self._report = report
         self._stem = folder / make_file_stem("report", feed.require_archive().cluster, report.incident.id)
@@ -45,8 +45,8 @@ class ReportScreen(TextScreen, inherit_bindings=False):
 
     def _draw_report(self, width: int) -> list[Content]:
         report = self._report
-        lines = [paragraph("", report.subtitle, width, MUTED), *draw_sections(report.sections, width)]
+        lines = [draw_paragraph("", report.subtitle, width, MUTED_STYLE), *draw_sections(report.sections, width)]
         if report.charts:
             charts = draw_text_charts(report, max(20, width - CHART_LABELS_WIDTH))
-            lines += [heading("CHARTS", width), *(line(f"  {text}") for text in charts)]
-        return [*lines, *(paragraph(Cell("  ▲ ", WARN), note, width) for note in report.notes)]
+            lines += [draw_heading("CHARTS", width), *(draw_line(f"  {text}") for text in charts)]
+        return [*lines, *(draw_paragraph(Cell("  ▲ ", WARNING_STYLE), note, width) for note in report.notes)]

@@ -13,11 +13,11 @@ from textual.screen import ModalScreen
 from textual.widgets import Button
 
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.keymap import Keymap
 from console.tui.view import View
 from console.tui.widgets.common import DrawFunction, KeyBar, TextBlock, redraw_text_blocks
-from console.tui.widgets.styled_text import KEY_STYLE, MUTED, Cell, heading, line, paragraph
+from console.tui.widgets.styled_text import KEY_STYLE, MUTED_STYLE, Cell, draw_heading, draw_line, draw_paragraph
 from console.tui.widgets.table import CHANGED_ROW_SYMBOL, CURSOR_SYMBOL, MARKED_ROW_SYMBOL
 
 MIN_TERMINAL_SIZE = (60, 15)
@@ -61,7 +61,7 @@ class TextScreen(View[None]):
     key_scope = "text"
 
     def __init__(
-        self, title: str, draw: DrawFunction, feed: Feed, clipboard_text: str = "", at: datetime | None = None
+        self, title: str, draw: DrawFunction, feed: SnapshotFeed, clipboard_text: str = "", at: datetime | None = None
     ) -> None:
         super().__init__()
         self._heading = title
@@ -98,7 +98,7 @@ class TextScreen(View[None]):
 class HelpScreen(TextScreen):
     """Every key of this console's keymap."""
 
-    def __init__(self, keymap: Keymap, feed: Feed) -> None:
+    def __init__(self, keymap: Keymap, feed: SnapshotFeed) -> None:
         super().__init__("Help: every key", cache(lambda width: draw_help(width, keymap)), feed)
 
 
@@ -122,7 +122,12 @@ class TooSmallScreen(ModalScreen[None]):
     def _draw_message(self, _: int) -> list[Content]:
         width, height = self.app.size
         min_width, min_height = MIN_TERMINAL_SIZE
-        return [line("too small:"), line(f"{width}x{height};"), line("at least"), line(f"{min_width}x{min_height}")]
+        return [
+            draw_line("too small:"),
+            draw_line(f"{width}x{height};"),
+            draw_line("at least"),
+            draw_line(f"{min_width}x{min_height}"),
+        ]
 
 
 class QuestionDialog(ModalScreen[bool]):
@@ -142,7 +147,9 @@ class QuestionDialog(ModalScreen[bool]):
         with Vertical(id="box"):
             yield TextBlock(self._draw_question, id="asks")
             if self._command:
-                yield TextBlock(lambda width: [Content(""), paragraph(Cell("$ ", MUTED), self._command, width)])
+                yield TextBlock(
+                    lambda width: [Content(""), draw_paragraph(Cell("$ ", MUTED_STYLE), self._command, width)]
+                )
             with Horizontal(id="buttons"):
                 yield Button(Content(self._no), id="no", compact=True)
                 yield Button(Content(self._yes), id="yes", compact=True)
@@ -155,7 +162,7 @@ class QuestionDialog(ModalScreen[bool]):
 
     def _draw_question(self, width: int) -> list[Content]:
         text = self._question if isinstance(self._question, str) else self._question()
-        return [paragraph((), row, width) for row in text.splitlines()]
+        return [draw_paragraph((), row, width) for row in text.splitlines()]
 
     def on_button_pressed(self, event: Button.Pressed) -> None:
         self.dismiss(event.button.id == "yes")
@@ -172,11 +179,11 @@ def is_large_enough(size: Size) -> bool:
 def draw_help(width: int, keymap: Keymap) -> list[Content]:
     """The signs in tables, and all commands by screen."""
     legend = f"Before a row: {CURSOR_SYMBOL} selected, {MARKED_ROW_SYMBOL} marked, {CHANGED_ROW_SYMBOL} just changed."
-    lines = [paragraph("  ", legend, width, MUTED), Content("")]
+    lines = [draw_paragraph("  ", legend, width, MUTED_STYLE), Content("")]
     for scope, title in SCREEN_TITLES.items():
-        lines.append(heading(title, width))
+        lines.append(draw_heading(title, width))
         for keys, command in keymap.list_commands(scope):
             prefix = Cell(f"  {keys:<12}", KEY_STYLE), Cell(f"{command.title:<16}", "bold")
-            lines.append(paragraph(prefix, command.help, width))
+            lines.append(draw_paragraph(prefix, command.help, width))
         lines.append(Content(""))
     return lines

@@ -14,13 +14,22 @@ from console.cluster.text import pluralize
 from console.presentation.rows import Status
 from console.presentation.states import SEVERITY_BY_MEMBER_STATE
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.screens.title import format_environment
 from console.tui.screens.verdict import VerdictLine
 from console.tui.themes import ThemeLibrary
 from console.tui.view import View
 from console.tui.widgets.common import TextBlock
-from console.tui.widgets.styled_text import BOLD, CHANGING, KEY_STYLE, MUTED, WARN, Cell, heading, line
+from console.tui.widgets.styled_text import (
+    BOLD,
+    CHANGING_STYLE,
+    KEY_STYLE,
+    MUTED_STYLE,
+    WARNING_STYLE,
+    Cell,
+    draw_heading,
+    draw_line,
+)
 from console.tui.widgets.symbols import (
     CELL_BY_HEALTH,
     CELL_BY_SEVERITY,
@@ -48,7 +57,7 @@ class ThemesScreen(View[None]):
         save: bool
         """Save the theme for this cluster."""
 
-    def __init__(self, feed: Feed, library: ThemeLibrary, cluster: str) -> None:
+    def __init__(self, feed: SnapshotFeed, library: ThemeLibrary, cluster: str) -> None:
         super().__init__()
         self._feed = feed
         self._library = library
@@ -58,7 +67,7 @@ class ThemesScreen(View[None]):
 
     def compose(self) -> ComposeResult:
         """The list and the preview."""
-        yield TextBlock(lambda _: [line(f" Themes   {self._cluster}")], id="title", fixed=True)
+        yield TextBlock(lambda _: [draw_line(f" Themes   {self._cluster}")], id="title", fixed=True)
         yield VerdictLine(self._feed)
         yield Table("records")
         yield TextBlock(self._draw_preview, id="whole")
@@ -69,7 +78,7 @@ class ThemesScreen(View[None]):
         self._previous_theme = self.app.theme
         rows = [Row(theme.name, (Cell(theme.name, BOLD), Cell(_describe(theme)))) for theme in self._library.themes]
         table = self.query_one(Table)
-        table.show(TableData("THEMES", Cell(pluralize(len(rows), "theme"), MUTED), COLUMNS, rows, "no themes"))
+        table.show(TableData("THEMES", Cell(pluralize(len(rows), "theme"), MUTED_STYLE), COLUMNS, rows, "no themes"))
         names = [row.key for row in rows]
         table.cursor = names.index(self._previous_theme) if self._previous_theme in names else 0
 
@@ -78,7 +87,7 @@ class ThemesScreen(View[None]):
         if not self._is_chosen and self.app.theme != self._previous_theme:
             self.app.theme = self._previous_theme
 
-    def on_table_moved(self) -> None:
+    def on_table_cursor_moved(self) -> None:
         """Apply the selected theme as a preview."""
         if (name := self.query_one(Table).selected_key) and self.app.theme != name and self._previous_theme:
             self.app.theme = name
@@ -100,10 +109,10 @@ class ThemesScreen(View[None]):
             "pools": _add_gaps(pools),
             "members": _add_gaps(members),
             "findings": [*_add_gaps([*severity, format_environment("production")]), format_environment("test")],
-            "text": [Cell("► changing  ", CHANGING), Cell("warning  ", WARN), Cell("a key", KEY_STYLE)],
+            "text": [Cell("► changing  ", CHANGING_STYLE), Cell("warning  ", WARNING_STYLE), Cell("a key", KEY_STYLE)],
         }
-        rows = [[Cell(f"  {label:<10}", MUTED), *cells] for label, cells in examples.items()]
-        return [heading("PREVIEW", width), *(part for row in rows for part in _wrap_cells(row, width))]
+        rows = [[Cell(f"  {label:<10}", MUTED_STYLE), *cells] for label, cells in examples.items()]
+        return [draw_heading("PREVIEW", width), *(part for row in rows for part in _wrap_cells(row, width))]
 
 
 def _wrap_cells(row: list[Cell], width: int) -> Iterator[Content]:
@@ -111,10 +120,10 @@ def _wrap_cells(row: list[Cell], width: int) -> Iterator[Content]:
     margin, cells = len(row[0].text), row[:1]
     for cell in row[1:]:
         if sum(len(part.text) for part in cells) + len(cell.text.rstrip()) > width:
-            yield line(*cells)
+            yield draw_line(*cells)
             cells = [Cell(" " * margin)]
         cells.append(cell)
-    yield line(*cells)
+    yield draw_line(*cells)
 
 
 def _add_gaps(cells: list[Cell]) -> list[Cell]:

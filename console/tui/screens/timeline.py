@@ -27,22 +27,22 @@ from console.presentation.incidents import (
 from console.presentation.rows import Section
 from console.replay.player import find_detection_time
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.list_view import ListView
 from console.tui.screens.text import TextScreen
 from console.tui.screens.title import compose_header
 from console.tui.widgets.common import TextBlock, redraw_text_blocks
 from console.tui.widgets.rows import draw_rows, draw_sections
 from console.tui.widgets.styled_text import (
-    DOWN,
-    INACTIVE,
-    MUTED,
-    UNKNOWN,
-    WARN,
+    DOWN_STYLE,
+    INACTIVE_STYLE,
+    MUTED_STYLE,
+    UNKNOWN_STYLE,
+    WARNING_STYLE,
     Cell,
+    draw_heading,
+    draw_paragraph,
     format_duration,
-    heading,
-    paragraph,
 )
 from console.tui.widgets.symbols import format_outcome
 from console.tui.widgets.table import Table
@@ -62,7 +62,7 @@ class TimelineScreen(ListView[Incident]):
     BINDINGS = make_bindings("timeline", "view")
     key_scope = "timeline"
 
-    def __init__(self, feed: Feed, folder: Path, cluster: str) -> None:
+    def __init__(self, feed: SnapshotFeed, folder: Path, cluster: str) -> None:
         super().__init__()
         self._feed = feed
         self._folder = folder
@@ -167,17 +167,17 @@ class TimelineScreen(ListView[Incident]):
         empty_text = "no incidents are known; the journal has not been read" if self._problem else EMPTY_TIMELINE_TEXT
         failures = pluralize(sum(item.is_failure for item in self._incidents), "incident")
         changed = pluralize(sum(item.kind == "change" for item in self._incidents), "change")
-        summary = Cell(f"{failures}, {changed}", MUTED) if rows else Cell("")
+        summary = Cell(f"{failures}, {changed}", MUTED_STYLE) if rows else Cell("")
         self.query_one(Table).show(TableData("TIMELINE", summary, COLUMNS, rows, empty_text))
         if is_first_list and rows and today and self._feed.is_replay:
             self.query_one(Table).cursor = _find_row_at(self._incidents, today)
         redraw_text_blocks(self, "since")
-        self.on_table_moved()
+        self.on_table_cursor_moved()
 
     def draw_item(self, item: Incident, width: int) -> list[Content]:
         """Its start, its complete title, and its details."""
-        title = paragraph("  ", item.title, width)
-        return [heading(format_time(item.started_at), width), title, *draw_rows(present_incident(item), width)]
+        title = draw_paragraph("  ", item.title, width)
+        return [draw_heading(format_time(item.started_at), width), title, *draw_rows(present_incident(item), width)]
 
     def _draw_period(self, width: int) -> list[Content]:
         tracker = self._feed.tracker
@@ -190,8 +190,8 @@ class TimelineScreen(ListView[Incident]):
         problems = filter(
             None, (self._problem, *self._feed.damage, obstacle, describe_history_problem(self._feed.snapshot))
         )
-        warnings = (paragraph(Cell(" ▲ ", WARN), problem, width, WARN) for problem in problems)
-        return [paragraph(Cell(" ", MUTED), sources, width, MUTED), *warnings]
+        warnings = (draw_paragraph(Cell(" ▲ ", WARNING_STYLE), problem, width, WARNING_STYLE) for problem in problems)
+        return [draw_paragraph(Cell(" ", MUTED_STYLE), sources, width, MUTED_STYLE), *warnings]
 
 
 def _find_row_at(rows: tuple[Incident, ...], at: datetime) -> int:
@@ -204,9 +204,9 @@ def _find_row_at(rows: tuple[Incident, ...], at: datetime) -> int:
 def _make_cells(incident: Incident, now: datetime | None) -> tuple[Cell, ...]:
     return (
         Cell(format_time(incident.started_at, now=now, zone=False)),
-        Cell("open" if incident.is_open else format_duration(incident.duration_s), MUTED),
+        Cell("open" if incident.is_open else format_duration(incident.duration_s), MUTED_STYLE),
         _format_kind(incident),
-        Cell(incident.summary, DOWN if incident.is_open else ""),
+        Cell(incident.summary, DOWN_STYLE if incident.is_open else ""),
     )
 
 
@@ -214,7 +214,7 @@ def _format_kind(incident: Incident) -> Cell:
     if incident.kind == "change":
         return format_outcome(next(entry.outcome for entry in incident.entries if entry.operator))
     if incident.cause.code == NOT_OBSERVED_CODE:
-        return Cell("? gap", UNKNOWN)
+        return Cell("? gap", UNKNOWN_STYLE)
     if not incident.is_failure:
-        return Cell("· event", INACTIVE)
-    return Cell("■ INCIDENT", DOWN) if incident.is_open else Cell("○ incident", WARN)
+        return Cell("· event", INACTIVE_STYLE)
+    return Cell("■ INCIDENT", DOWN_STYLE) if incident.is_open else Cell("○ incident", WARNING_STYLE)

@@ -6,33 +6,33 @@ from textual.content import Content
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import clean
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.screens.verdict import LiveLine, VerdictLine
-from console.tui.widgets.styled_text import ALERT, KEY_STYLE, Cell, line
+from console.tui.widgets.styled_text import ALERT_STYLE, KEY_STYLE, Cell, draw_line
 
 
-def compose_header(feed: Feed, title: str, run: str = "") -> ComposeResult:
+def compose_header(feed: SnapshotFeed, title: str, run: str = "") -> ComposeResult:
     """Both lines, for a title that does not change."""
     yield LiveLine(feed, lambda width: draw_title(title, feed, width, run), "title")
     yield VerdictLine(feed)
 
 
-def draw_title(title: str, feed: Feed, width: int, run: str = "") -> Content:
+def draw_title(title: str, feed: SnapshotFeed, width: int, run: str = "") -> Content:
     """A title with cluster and environment."""
     if feed.is_replay and feed.snapshot is not None:
         mark, name = format_replay_indicator(feed.snapshot), f"   {feed.snapshot.cluster}"
-        return line(mark, f" {clean(title, max(10, width - len(mark.text) - len(name) - 1))}{name}")
+        return draw_line(mark, f" {clean(title, max(10, width - len(mark.text) - len(name) - 1))}{name}")
     if not feed.connected:
-        return line(Cell(f" {title}", "bold"))
+        return draw_line(Cell(f" {title}", "bold"))
     cluster, badge = f"   {feed.session.cluster}  ", format_environment(feed.session.environment, feed.session.cluster)
     tail = f"   run {run}" if run and width >= 100 else ""
     room = max(10, width - len(cluster) - len(badge.text) - len(tail) - 2)
-    return line(f" {clean(title, room)}{cluster}", badge, tail)
+    return draw_line(f" {clean(title, room)}{cluster}", badge, tail)
 
 
 def format_replay_indicator(snapshot: Snapshot) -> Cell:
     """The beginning of every screen of a replay."""
-    return Cell(f" REPLAY {format_time(snapshot.at)} ", ALERT)
+    return Cell(f" REPLAY {format_time(snapshot.at)} ", ALERT_STYLE)
 
 
 def format_environment(name: str, cluster: str = "") -> Cell:
@@ -40,4 +40,4 @@ def format_environment(name: str, cluster: str = "") -> Cell:
     production = name.lower().startswith(("prod", "live"))
     if name == cluster and not production:
         return Cell("")
-    return Cell(f" {name.upper()} " if production else name, ALERT if production else KEY_STYLE)
+    return Cell(f" {name.upper()} " if production else name, ALERT_STYLE if production else KEY_STYLE)

@@ -7,36 +7,36 @@ from textual.content import Content
 from console.cluster.assessment.verdict import Condition
 from console.cluster.snapshot import Availability, FaultTolerance, ServiceAvailability, SuccessState
 from console.cluster.text import pluralize
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.styled_text import (
     BOLD,
-    CHANGING,
-    DOWN,
-    MUTED,
-    UNKNOWN,
-    UP,
-    WARN,
+    CHANGING_STYLE,
+    DOWN_STYLE,
+    MUTED_STYLE,
+    UNKNOWN_STYLE,
+    UP_STYLE,
+    WARNING_STYLE,
     Cell,
+    draw_line,
     format_duration,
-    line,
 )
 
 CELL_BY_CLUSTER_CONDITION = {
-    Condition.READING: Cell("◎ READING", CHANGING),
-    Condition.HEALTHY: Cell("● HEALTHY", UP + " bold"),
-    Condition.DEGRADED: Cell("▲ DEGRADED", WARN + " bold"),
-    Condition.CRITICAL: Cell("■ CRITICAL", DOWN),
-    Condition.NOT_SERVING: Cell("■ NOT SERVING", DOWN),
-    Condition.NO_PRIMARY: Cell("■ NO PRIMARY", DOWN),
-    Condition.NO_MAJORITY: Cell("■ NO MAJORITY", DOWN),
-    Condition.UNKNOWN: Cell("? UNKNOWN", UNKNOWN),
+    Condition.READING: Cell("◎ READING", CHANGING_STYLE),
+    Condition.HEALTHY: Cell("● HEALTHY", UP_STYLE + " bold"),
+    Condition.DEGRADED: Cell("▲ DEGRADED", WARNING_STYLE + " bold"),
+    Condition.CRITICAL: Cell("■ CRITICAL", DOWN_STYLE),
+    Condition.NOT_SERVING: Cell("■ NOT SERVING", DOWN_STYLE),
+    Condition.NO_PRIMARY: Cell("■ NO PRIMARY", DOWN_STYLE),
+    Condition.NO_MAJORITY: Cell("■ NO MAJORITY", DOWN_STYLE),
+    Condition.UNKNOWN: Cell("? UNKNOWN", UNKNOWN_STYLE),
 }
 OUTAGE_CONDITIONS = (Condition.NOT_SERVING, Condition.NO_PRIMARY, Condition.NO_MAJORITY)
 """Clients are affected now: the time is shown in seconds."""
 
 
-def format_condition(feed: Feed) -> Cell:
+def format_condition(feed: SnapshotFeed) -> Cell:
     """The state and for how long: `■ NO PRIMARY for 8 s`."""
     if feed.verdict is None or feed.snapshot is None:
         return Cell("")
@@ -51,7 +51,7 @@ def format_condition(feed: Feed) -> Cell:
 class LiveLine(TextBlock):
     """One line that is drawn again with each snapshot."""
 
-    def __init__(self, feed: Feed, draw: Callable[[int], Content], id: str) -> None:
+    def __init__(self, feed: SnapshotFeed, draw: Callable[[int], Content], id: str) -> None:
         super().__init__(lambda width: [draw(width)], id=id, fixed=True)
         self._feed = feed
 
@@ -62,24 +62,24 @@ class LiveLine(TextBlock):
 class VerdictLine(LiveLine):
     """The second line of every screen of a cluster."""
 
-    def __init__(self, feed: Feed) -> None:
+    def __init__(self, feed: SnapshotFeed) -> None:
         super().__init__(feed, lambda width: draw_verdict(feed, width), "verdict-line")
 
 
-def draw_verdict(feed: Feed, width: int) -> Content:
+def draw_verdict(feed: SnapshotFeed, width: int) -> Content:
     """The state and both answers; then why, and what can still be lost, as far as there is room."""
     if feed.verdict is None or feed.newest_snapshot is None:
-        return line(Cell(" connecting…", CHANGING))
+        return draw_line(Cell(" connecting…", CHANGING_STYLE))
     condition, reason = feed.verdict.condition, feed.verdict.message
     if condition is Condition.READING:
         return _join([format_condition(feed), Cell(reason)])
     detailed, brief = (
         [format_condition(feed), *_describe_service(feed.newest_snapshot.service, figures)] for figures in (True, False)
     )
-    losses = [Cell(text, MUTED) for text in _describe_losses(feed.newest_snapshot.tolerance)]
+    losses = [Cell(text, MUTED_STYLE) for text in _describe_losses(feed.newest_snapshot.fault_tolerance)]
     choices = [[*detailed, Cell(reason), losses[0]]]
     if condition is Condition.HEALTHY:
-        choices += [[*brief, Cell(reason), loss] for loss in losses if feed.verdict.is_noteworthy]
+        choices += [[*brief, Cell(reason), loss] for loss in losses if feed.verdict.has_informative_message]
         choices += [[*answers, loss] for loss in losses for answers in (detailed, brief)]
     else:
         room = width - _join(brief).cell_length - 3
@@ -91,14 +91,14 @@ def _describe_answer(name: str, answer: Availability, figures: bool = False) -> 
     """`requests ok 238/s`, `66 % of requests fail`."""
     match answer.result:
         case SuccessState.YES:
-            return Cell(f"{name} ok {answer.headline_value * figures}".rstrip(), UP)
+            return Cell(f"{name} ok {answer.headline_value * figures}".rstrip(), UP_STYLE)
         case SuccessState.PARTLY:
             share = f"{answer.headline_value} of" if answer.headline_value else "some"
-            return Cell(f"{share} {name} fail", DOWN)
+            return Cell(f"{share} {name} fail", DOWN_STYLE)
         case SuccessState.NO:
-            return Cell(f"{name} fail", DOWN)
+            return Cell(f"{name} fail", DOWN_STYLE)
         case SuccessState.NOT_MEASURED:
-            return Cell(f"{name} not measured", MUTED)
+            return Cell(f"{name} not measured", MUTED_STYLE)
 
 
 def _describe_service(service: ServiceAvailability, figures: bool) -> list[Cell]:
@@ -115,4 +115,4 @@ def _describe_losses(limit: FaultTolerance) -> tuple[str, ...]:
 
 
 def _join(cells: list[Cell]) -> Content:
-    return line(Cell(" "), cells[0], *(part for cell in cells[1:] for part in (Cell("  "), cell)))
+    return draw_line(Cell(" "), cells[0], *(part for cell in cells[1:] for part in (Cell("  "), cell)))

@@ -6,7 +6,7 @@ from math import ceil, floor, log10
 
 from console.cluster.history.samples import RETENTION_S, SAMPLE_INTERVAL_S
 from console.cluster.history.series import DataPoint, Series
-from console.tui.widgets.styled_text import BOLD, CHANGING, MUTED, Cell
+from console.tui.widgets.styled_text import BOLD, CHANGING_STYLE, MUTED_STYLE, Cell
 
 AXIS_LABEL_WIDTH = 6
 MAX_SAMPLE_GAP_S = 3 * SAMPLE_INTERVAL_S
@@ -34,7 +34,9 @@ def draw_chart(series: Series, now_s: float, width: int, height: int, braille: b
         series.points, now_s, (width - AXIS_LABEL_WIDTH - 1) * (2 if braille else 1), series.span_s
     )
     rows = (_plot_braille if braille else _plot_blocks)(ranges, top, height)
-    axis = [Cell(f"{label:>{AXIS_LABEL_WIDTH}}┤", MUTED) for label in (format_number(top), *[""] * (height - 2), "0")]
+    axis = [
+        Cell(f"{label:>{AXIS_LABEL_WIDTH}}┤", MUTED_STYLE) for label in (format_number(top), *[""] * (height - 2), "0")
+    ]
     return [_draw_title(series, width), *([tick, Cell(row, "$primary")] for tick, row in zip(axis, rows, strict=True))]
 
 
@@ -55,7 +57,7 @@ def draw_trend(
     title = f"{series.title:<{max(1, width - len(value.text))}}"[: max(0, width - len(value.text))]
     peak = f"max {_format_with_unit(round(max(values), 1), series.unit)}" if values else "no data yet"
     return [
-        [Cell(title, MUTED), value],
+        [Cell(title, MUTED_STYLE), value],
         *([Cell(row, "$primary")] for row in rows),
         _add_marks(f"{peak:<{width}}"[:width], [floor(width * (1 - (now_s - at_s) / series.span_s)) for at_s in marks]),
     ]
@@ -78,7 +80,7 @@ def format_latest_value(series: Series) -> Cell:
     """The newest value with its unit."""
     value = series.points[-1][1] if series.points else None
     if value is None:
-        return Cell("unknown" if series.known_values else "-", "$unknown bold" if series.known_values else MUTED)
+        return Cell("unknown" if series.known_values else "-", "$unknown bold" if series.known_values else MUTED_STYLE)
     return Cell(_format_with_unit(round(value, 1), series.unit), BOLD)
 
 
@@ -93,7 +95,10 @@ def _find_axis_max(series: Series) -> float:
 def _add_marks(text: str, columns: Sequence[int]) -> list[Cell]:
     """A line with a mark in some of its free columns."""
     free = {column for column in columns if len(text.rstrip()) < column < len(text)}
-    return [Cell(EVENT_MARKER_SYMBOL, CHANGING) if n in free else Cell(letter, MUTED) for n, letter in enumerate(text)]
+    return [
+        Cell(EVENT_MARKER_SYMBOL, CHANGING_STYLE) if n in free else Cell(letter, MUTED_STYLE)
+        for n, letter in enumerate(text)
+    ]
 
 
 def _align_time(now_s: float, column_s: float) -> float:
@@ -149,7 +154,7 @@ def _draw_title(series: Series, width: int) -> list[Cell]:
     if values:
         span = f"   min {format_number(min(values))}, max {format_number(max(values))}"
         if sum(len(cell.text) for cell in cells) + len(span) <= width:
-            cells.append(Cell(span, MUTED))
+            cells.append(Cell(span, MUTED_STYLE))
     return [*cells, Cell(" " * max(0, width - sum(len(cell.text) for cell in cells)))]
 
 

@@ -22,7 +22,15 @@ from textual.widgets import Input
 
 from console.tui.commands import Command, list_commands
 from console.tui.keymap import get_keymap
-from console.tui.widgets.styled_text import CHANGING, DOWN, KEY_STYLE, WARN, Cell, line, paragraph
+from console.tui.widgets.styled_text import (
+    CHANGING_STYLE,
+    DOWN_STYLE,
+    KEY_STYLE,
+    WARNING_STYLE,
+    Cell,
+    draw_line,
+    draw_paragraph,
+)
 from console.tui.widgets.text_field import TextField
 
 PROMPT_KEYS = (("enter", "accept"), ("tab", "complete"), ("esc", "cancel"))
@@ -30,12 +38,16 @@ DrawFunction = Callable[[int], Sequence[Content]]
 """Returns the lines for a width."""
 SCREEN_TO_NOTICE_HEIGHT_RATIO = 4
 """Notices take at most one of so many parts of the height: findings and the selected row stay visible."""
-NOTICE_PREFIXES = {"information": Cell(" ► ", CHANGING), "warning": Cell(" ▲ ", WARN), "error": Cell(" ■ ", DOWN)}
+NOTICE_PREFIXES = {
+    "information": Cell(" ► ", CHANGING_STYLE),
+    "warning": Cell(" ▲ ", WARNING_STYLE),
+    "error": Cell(" ■ ", DOWN_STYLE),
+}
 """What is before a notice, by severity."""
 
 
 @dataclass
-class RowActionRequested(Message):
+class RowPageRequested(Message):
     """The user requests the `detail`, `raw` output or `logs` of one row."""
 
     page: str
@@ -84,7 +96,7 @@ class TextBlock(Widget):
             return list(self._draw(width))
         except Exception as error:  # noqa: BLE001 - any mistake must leave the rest of the screen usable
             self.app._handle_exception(error)
-            return [line(Cell(" ■ internal error: this part cannot be shown", DOWN))]
+            return [draw_line(Cell(" ■ internal error: this part cannot be shown", DOWN_STYLE))]
 
 
 def redraw_text_blocks(parent: Widget, *ids: str) -> None:
@@ -177,12 +189,14 @@ class KeyBar(TextBlock):
         if isinstance(self.screen.focused, Prompt):
             self._click_areas = []
             hints = [cell for key, label in PROMPT_KEYS for cell in (Cell(f" {key} ", KEY_STYLE), Cell(f"{label} "))]
-            return [*self._draw_notices(width), line(*hints)]
+            return [*self._draw_notices(width), draw_line(*hints)]
         keymap = get_keymap(self.app)
         typing = isinstance(self.screen.focused, Input)
         titles: Mapping[str, str] = getattr(self.screen, "key_titles", {})  # those that depend on the selected row
         commands = [replace(c, title=titles.get(c.id, c.title)) for c in self._commands]
-        shown = [(_choose_key(keymap.format_keys(c), typing), c) for c in commands if is_enabled(self.screen, c)]
+        shown = [
+            (_choose_key(keymap.format_keys(c), typing), c) for c in commands if is_command_enabled(self.screen, c)
+        ]
         while sum(len(key) + len(c.title) + 3 for key, c in shown) > width:
             optional = [pair for pair in shown[1:] if not pair[1].always_in_key_bar]
             if not optional:
@@ -195,14 +209,14 @@ class KeyBar(TextBlock):
             self._click_areas.append((x, x + length, command))
             cells += [Cell(f" {key} ", KEY_STYLE), Cell(f"{command.title} ")]
             x += length
-        return [*self._draw_notices(width), line(*cells)]
+        return [*self._draw_notices(width), draw_line(*cells)]
 
 
 def draw_notices(notices: Iterable[Notification], width: int, max_lines: int) -> list[Content]:
     """The newest notices that fit in so many lines, the newest last; of the newest one at least the beginning."""
     lines: list[Content] = []
     for severity, message in reversed(dict.fromkeys((notice.severity, notice.message) for notice in notices)):
-        text = paragraph(NOTICE_PREFIXES[severity], message, width).split("\n")
+        text = draw_paragraph(NOTICE_PREFIXES[severity], message, width).split("\n")
         if lines and len(text) + len(lines) > max_lines:
             break
         if len(text) > max_lines:
@@ -217,7 +231,7 @@ def _choose_key(keys: str, typing: bool) -> str:
     return next((key for key in (first, *others) if len(key) > 1), first) if typing else first
 
 
-def is_enabled(screen: Screen[Any], command: Command) -> bool:
+def is_command_enabled(screen: Screen[Any], command: Command) -> bool:
     """Whether a command is available on this screen now."""
     _, name, parameters = parse(command.action)
     is_offered = getattr(screen.app, "is_action_offered", lambda *_: True)

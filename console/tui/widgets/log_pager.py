@@ -24,7 +24,7 @@ class LogPager(Pager):
     ]
     COMPONENT_CLASSES: ClassVar[set[str]] = {"pager--cursor"}
 
-    class Opened(Message):
+    class LineOpened(Message):
         """The selected line was clicked."""
 
     def __init__(self) -> None:
@@ -68,7 +68,7 @@ class LogPager(Pager):
         if row < len(self._rows):
             line = self._rows[row][0]
             if line == self.cursor:
-                self.post_message(self.Opened())
+                self.post_message(self.LineOpened())
             self.action_move(line - self.cursor)
 
     def draw_gutter(self, index: int, severity: str) -> Cell:

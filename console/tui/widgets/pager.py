@@ -12,7 +12,7 @@ from textual.style import Style
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
-from console.tui.widgets.styled_text import BOLD, DOWN, WARN, Cell
+from console.tui.widgets.styled_text import BOLD, DOWN_STYLE, WARNING_STYLE, Cell
 
 MAX_LINE_LENGTH = 2000
 GUTTER_WIDTH = 6
@@ -38,8 +38,8 @@ def parse_log_line(text: str) -> Line:
     line = clean(text.expandtabs(4), MAX_LINE_LENGTH)
     level, unquoted = _LEVEL.search(line), _QUOTED.sub('""', line)
     if (level and level[1].lower() != "warn") or _ERROR.search(unquoted):
-        return Line(line, DOWN, "error")
-    return Line(line, WARN, "warn") if level or _WARNING.search(unquoted) else Line(line)
+        return Line(line, DOWN_STYLE, "error")
+    return Line(line, WARNING_STYLE, "warn") if level or _WARNING.search(unquoted) else Line(line)
 
 
 def wrap_line(text: str, room: int) -> list[str]:

@@ -6,7 +6,7 @@ from textual.content import Content
 from textual.widget import Widget
 
 from console.tui.widgets.common import TextBlock
-from console.tui.widgets.styled_text import Cell, heading, line
+from console.tui.widgets.styled_text import Cell, draw_heading, draw_line
 
 PanelContent = tuple[str, Sequence[Content]]
 """The title and the lines; without a title, a part without a frame has only its lines."""
@@ -36,10 +36,10 @@ class Panel(TextBlock):
         def draw_with_title(width: int) -> Sequence[Content]:
             title, lines = draw(width)
             if not has_frame(self):
-                return [heading(title, width), *lines] if title else lines
+                return [draw_heading(title, width), *lines] if title else lines
             if title != self._title:
                 self._title = title
-                self.border_title = line(Cell(title, "bold"))
+                self.border_title = draw_line(Cell(title, "bold"))
             return lines
 
         self.show(draw_with_title)

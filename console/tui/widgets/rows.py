@@ -6,7 +6,7 @@ from rich.cells import cell_len
 from textual.content import Content
 
 from console.presentation.rows import Row, Section
-from console.tui.widgets.styled_text import BOLD, MUTED, Cell, heading, pad_to_width, paragraph
+from console.tui.widgets.styled_text import BOLD, MUTED_STYLE, Cell, draw_heading, draw_paragraph, pad_to_width
 from console.tui.widgets.symbols import format_status
 
 MAX_LABEL_WIDTH = 18
@@ -21,12 +21,14 @@ def draw_rows(rows: Sequence[Row], width: int, indent: int = 2) -> list[Content]
     lines, previous_label = [], ""
     for label, value, status, details in rows:
         shown_label = pad_to_width(f"{label} " if label != previous_label else "", label_width) if label else ""
-        prefix, badge = [Cell(" " * indent + shown_label, MUTED)], format_status(status)
+        prefix, badge = [Cell(" " * indent + shown_label, MUTED_STYLE)], format_status(status)
         if status.label:
             prefix.append(Cell(f"{badge.text:<{status_width}}  ", badge.style))
         style = BOLD if details else "" if status.label else badge.style
         crowded = sum(len(cell.text) for cell in prefix) > width // 2
-        lines.append(paragraph(prefix, value, width, style, indent=indent + max(2, label_width) if crowded else None))
+        lines.append(
+            draw_paragraph(prefix, value, width, style, indent=indent + max(2, label_width) if crowded else None)
+        )
         lines += draw_rows(details, width, indent + (len(shown_label) if value else 2))
         previous_label = label
     return lines
@@ -34,4 +36,4 @@ def draw_rows(rows: Sequence[Row], width: int, indent: int = 2) -> list[Content]
 
 def draw_sections(sections: Iterable[Section], width: int) -> list[Content]:
     """The rows of each section below its title in capitals."""
-    return [text for title, rows in sections for text in (heading(title.upper(), width), *draw_rows(rows, width))]
+    return [text for title, rows in sections for text in (draw_heading(title.upper(), width), *draw_rows(rows, width))]

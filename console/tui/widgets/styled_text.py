@@ -18,17 +18,23 @@ class Cell(NamedTuple):
     style: str = ""
 
 
-UP, DOWN, UNKNOWN, CHANGING, INACTIVE = "$success", "$error bold", "$unknown bold", "$changing", "$off"
+UP_STYLE, DOWN_STYLE, UNKNOWN_STYLE, CHANGING_STYLE, INACTIVE_STYLE = (
+    "$success",
+    "$error bold",
+    "$unknown bold",
+    "$changing",
+    "$off",
+)
 KEY_STYLE = "$primary bold"
-MUTED, BOLD, ALERT, WARN = "$quiet", "bold", "$on-loud on $loud bold", "$warning"
+MUTED_STYLE, BOLD, ALERT_STYLE, WARNING_STYLE = "$quiet", "bold", "$on-loud on $loud bold", "$warning"
 
 
 def format_duration(seconds: float | None) -> str:
     """A duration in one unit: 42 s, 5 min, 3 h, 12 d; `-` for None."""
-    return "-" if seconds is None else duration.format_time_span(seconds)
+    return "-" if seconds is None else duration.format_rounded_duration(seconds)
 
 
-def line(*cells: Cell | str) -> Content:
+def draw_line(*cells: Cell | str) -> Content:
     """One line of styled text."""
     parts = [Cell(cell) if isinstance(cell, str) else cell for cell in cells]
     return Content.assemble(*[(clean(part.text, limit=2000), part.style) for part in parts])
@@ -39,7 +45,7 @@ def pad_to_width(text: str, width: int) -> str:
     return text + " " * (width - cell_len(text))
 
 
-def paragraph(
+def draw_paragraph(
     prefix: str | Cell | Iterable[Cell], text: str, width: int, style: str = "", *, indent: int | None = None
 ) -> Content:
     """Wrap a text after a prefix; further lines are indented to the width of the prefix."""
@@ -52,10 +58,10 @@ def paragraph(
         initial_indent=" " * prefix_width,
         subsequent_indent=" " * margin,
     ) or [""]
-    first_line = line(*cells, Cell(rows[0][prefix_width:], style))
-    return Content("\n").join([first_line, *(line(" " * margin, Cell(row[margin:], style)) for row in rows[1:])])
+    first_line = draw_line(*cells, Cell(rows[0][prefix_width:], style))
+    return Content("\n").join([first_line, *(draw_line(" " * margin, Cell(row[margin:], style)) for row in rows[1:])])
 
 
-def heading(text: str, width: int) -> Content:
+def draw_heading(text: str, width: int) -> Content:
     """A title with a horizontal rule."""
-    return line(Cell(f"── {text} ", "bold"), Cell("─" * max(0, width - len(text) - 4), "$frame"))
+    return draw_line(Cell(f"── {text} ", "bold"), Cell("─" * max(0, width - len(text) - 4), "$frame"))

@@ -3,29 +3,38 @@
 from console.change.model.events import EventKind, Outcome
 from console.cluster.assessment.topology import FailureDomain
 from console.cluster.snapshot import Admin, Health, MemberState
-from console.presentation.rows import Level, Status
+from console.presentation.rows import Status, StatusLevel
 from console.presentation.states import (
     FINDING_SEVERITY_LEVELS,
     SPARE_NODE_STATUS,
     STATUS_BY_HEALTH,
     classify_pool_member,
 )
-from console.tui.widgets.styled_text import CHANGING, DOWN, INACTIVE, MUTED, UNKNOWN, UP, WARN, Cell
+from console.tui.widgets.styled_text import (
+    CHANGING_STYLE,
+    DOWN_STYLE,
+    INACTIVE_STYLE,
+    MUTED_STYLE,
+    UNKNOWN_STYLE,
+    UP_STYLE,
+    WARNING_STYLE,
+    Cell,
+)
 
 SEVERITY_SYMBOLS = {
-    Level.PLAIN: Cell(" "),
-    Level.QUIET: Cell("·", MUTED),
-    Level.INFO: Cell("·", INACTIVE),
-    Level.OK: Cell("●", UP),
-    Level.CHANGING: Cell("◎", CHANGING),
-    Level.OFF: Cell("○", INACTIVE),
-    Level.WARNING: Cell("▲", WARN),
-    Level.FAILED: Cell("■", DOWN),
-    Level.UNKNOWN: Cell("?", UNKNOWN),
+    StatusLevel.PLAIN: Cell(" "),
+    StatusLevel.QUIET: Cell("·", MUTED_STYLE),
+    StatusLevel.INFO: Cell("·", INACTIVE_STYLE),
+    StatusLevel.OK: Cell("●", UP_STYLE),
+    StatusLevel.CHANGING: Cell("◎", CHANGING_STYLE),
+    StatusLevel.OFF: Cell("○", INACTIVE_STYLE),
+    StatusLevel.WARNING: Cell("▲", WARNING_STYLE),
+    StatusLevel.FAILED: Cell("■", DOWN_STYLE),
+    StatusLevel.UNKNOWN: Cell("?", UNKNOWN_STYLE),
 }
 MEMBER_STATE_SYMBOLS: dict[str, Cell] = {
-    MemberState.PRIMARY: Cell("◆", UP + " bold"),
-    MemberState.ARBITER: Cell("○", UP),
+    MemberState.PRIMARY: Cell("◆", UP_STYLE + " bold"),
+    MemberState.ARBITER: Cell("○", UP_STYLE),
 }
 """The states with a symbol of their own."""
 
@@ -42,45 +51,45 @@ CELL_BY_SEVERITY = {
     severity: format_status(Status(severity, level)) for severity, level in FINDING_SEVERITY_LEVELS.items()
 }
 CELL_BY_EVENT_KIND = {
-    EventKind.REFUSED: Cell("■ refused", DOWN),
-    EventKind.DOING: Cell("► running", CHANGING),
-    EventKind.PROVED: Cell("● proved", UP),
-    EventKind.FAILED: Cell("■ failed", DOWN),
-    EventKind.UNDOING: Cell("◄ rollback", CHANGING),
-    EventKind.UNDONE: Cell("○ undone", INACTIVE),
-    EventKind.DONE: Cell("● done", UP),
-    EventKind.UNKNOWN: Cell("? unknown", UNKNOWN),
+    EventKind.REFUSED: Cell("■ refused", DOWN_STYLE),
+    EventKind.STEP_STARTED: Cell("► running", CHANGING_STYLE),
+    EventKind.STEP_VERIFIED: Cell("● proved", UP_STYLE),
+    EventKind.FAILED: Cell("■ failed", DOWN_STYLE),
+    EventKind.UNDOING: Cell("◄ rollback", CHANGING_STYLE),
+    EventKind.UNDONE: Cell("○ undone", INACTIVE_STYLE),
+    EventKind.DONE: Cell("● done", UP_STYLE),
+    EventKind.UNKNOWN: Cell("? unknown", UNKNOWN_STYLE),
 }
 CELL_BY_OUTCOME = {
-    Outcome.REFUSED: Cell("■ REFUSED", DOWN),
-    Outcome.DONE: Cell("● DONE", UP),
-    Outcome.FAILED: Cell("○ FAILED", WARN),
-    Outcome.UNKNOWN: Cell("? UNKNOWN", UNKNOWN),
-    Outcome.PARTIAL: Cell("▲ STOPPED between two steps", WARN),
+    Outcome.REFUSED: Cell("■ REFUSED", DOWN_STYLE),
+    Outcome.DONE: Cell("● DONE", UP_STYLE),
+    Outcome.FAILED: Cell("○ FAILED", WARNING_STYLE),
+    Outcome.UNKNOWN: Cell("? UNKNOWN", UNKNOWN_STYLE),
+    Outcome.PARTIAL: Cell("▲ STOPPED between two steps", WARNING_STYLE),
 }
 
 CELL_BY_JOURNAL_OUTCOME = {
-    "": Cell("◎ not finished", CHANGING),
-    "done": Cell("● done", UP),
-    "failed": Cell("○ failed, rolled back", WARN),
-    "partial": Cell("▲ stopped", WARN),
-    "unknown": Cell("? unknown", UNKNOWN),
-    "refused": Cell("■ REFUSED", DOWN),
-    "taken over": Cell("· taken over", INACTIVE),
-    "closed": Cell("· closed", INACTIVE),
-    "rolled back": Cell("○ rolled back", INACTIVE),
-    "interrupted": Cell("▲ INTERRUPTED", WARN),
-    "recorded": Cell("· recorded", INACTIVE),
-    "CORRUPT": Cell("■ CORRUPT", DOWN),
+    "": Cell("◎ not finished", CHANGING_STYLE),
+    "done": Cell("● done", UP_STYLE),
+    "failed": Cell("○ failed, rolled back", WARNING_STYLE),
+    "partial": Cell("▲ stopped", WARNING_STYLE),
+    "unknown": Cell("? unknown", UNKNOWN_STYLE),
+    "refused": Cell("■ REFUSED", DOWN_STYLE),
+    "taken over": Cell("· taken over", INACTIVE_STYLE),
+    "closed": Cell("· closed", INACTIVE_STYLE),
+    "rolled back": Cell("○ rolled back", INACTIVE_STYLE),
+    "interrupted": Cell("▲ INTERRUPTED", WARNING_STYLE),
+    "recorded": Cell("· recorded", INACTIVE_STYLE),
+    "CORRUPT": Cell("■ CORRUPT", DOWN_STYLE),
 }
 
-FAULT_TOLERANCE_SYMBOLS = {True: Cell("●"), False: Cell("■", DOWN), None: Cell("?", UNKNOWN)}
+FAULT_TOLERANCE_SYMBOLS = {True: Cell("●"), False: Cell("■", DOWN_STYLE), None: Cell("?", UNKNOWN_STYLE)}
 """Whether service and writes continue without a failure domain."""
 
 
 def format_domain_failure_impact(domain: FailureDomain) -> Cell:
     """The impact of losing a whole failure domain."""
-    symbol = FAULT_TOLERANCE_SYMBOLS[domain.is_loss_tolerated] if domain.name else Cell("", MUTED)
+    symbol = FAULT_TOLERANCE_SYMBOLS[domain.is_loss_tolerated] if domain.name else Cell("", MUTED_STYLE)
     return Cell(f"{symbol.text} {domain.summary}".strip(), symbol.style)
 
 
@@ -92,5 +101,5 @@ def format_outcome(outcome: str) -> Cell:
 def format_server_state(admin: Admin, check: Health) -> Cell:
     """The state of a server on a load balancer, for a narrow column."""
     level = classify_pool_member(admin, check)
-    style = "" if level is Level.OK else SEVERITY_SYMBOLS[level].style
+    style = "" if level is StatusLevel.OK else SEVERITY_SYMBOLS[level].style
     return Cell(f"{admin} {'?' if check is Health.UNKNOWN else check}", style)

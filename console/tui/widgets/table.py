@@ -21,7 +21,7 @@ from console.tui.commands import make_bindings
 from console.tui.widgets.changed_rows import RecentChanges
 from console.tui.widgets.columns import ColumnLayout
 from console.tui.widgets.panel import has_frame
-from console.tui.widgets.styled_text import Cell, line
+from console.tui.widgets.styled_text import Cell, draw_line
 from console.tui.widgets.table_data import Row, SortOrder, TableData, list_row_keys, sort_rows
 
 HEADER_HEIGHT = 2
@@ -38,16 +38,16 @@ class Table(ScrollView, can_focus=True):
     cursor: reactive[int] = reactive(0, repaint=False)
     filter_text: reactive[str] = reactive("", repaint=False)
     """The filter; an empty one shows all rows."""
-    order: reactive[SortOrder | None] = reactive(None, repaint=False)
+    row_order: reactive[SortOrder | None] = reactive(None, repaint=False)
     """The sort order; None keeps the original one."""
     problems_only: reactive[bool] = reactive(False, repaint=False)
-    marks: reactive[frozenset[str]] = reactive(frozenset(), repaint=False)
+    marked_names: reactive[frozenset[str]] = reactive(frozenset(), repaint=False)
     """The names of the marked rows; an action applies to all of them."""
 
-    class Moved(Message):
+    class CursorMoved(Message):
         """Another row was selected."""
 
-    class Opened(Message):
+    class RowOpened(Message):
         """The selected row was clicked."""
 
     def __init__(self, id: str, *, mark_changes: bool = False) -> None:
@@ -74,7 +74,7 @@ class Table(ScrollView, can_focus=True):
     @property
     def marked_keys(self) -> tuple[str, ...]:
         """The names of the marked rows in table order, including rows that a filter hides."""
-        return tuple(key for key in list_row_keys(self._data.rows) if key in self.marks)
+        return tuple(key for key in list_row_keys(self._data.rows) if key in self.marked_names)
 
     @property
     def full_height(self) -> int:
@@ -91,16 +91,16 @@ class Table(ScrollView, can_focus=True):
         """Show other contents; only the differences are drawn."""
         old, rows, key = self._data, self._rows, self.selected_key
         self._data = data
-        if self.order is not None and self.order.column >= len(data.columns):  # `seen` exists only for old data
-            self.set_reactive(Table.order, None)
+        if self.row_order is not None and self.row_order.column >= len(data.columns):  # `seen` exists only for old data
+            self.set_reactive(Table.row_order, None)
         self._rows = self._filter_rows(data)
         self._highlight_changes(old, rows)
         keys = list_row_keys(self._rows)
-        if self.marks:  # rows that no longer exist lose their marks
-            self.set_reactive(Table.marks, self.marks & {*list_row_keys(data.rows)})
+        if self.marked_names:  # rows that no longer exist lose their marks
+            self.set_reactive(Table.marked_names, self.marked_names & {*list_row_keys(data.rows)})
         self.set_reactive(Table.cursor, keys.index(key) if key in keys else min(self.cursor, max(0, len(keys) - 1)))
         if self.selected_key != key:  # the selected row has disappeared
-            self.post_message(self.Moved())
+            self.post_message(self.CursorMoved())
         if self._fit_columns() or len(rows) != len(self._rows) or not keys or key != self.selected_key:
             self._strips.clear()
             self._set_height()
@@ -125,9 +125,9 @@ class Table(ScrollView, can_focus=True):
 
     def _filter_rows(self, data: TableData) -> Sequence[Row]:
         """The rows to show, filtered and sorted."""
-        rows, collapsed = data.rows, data.hide_normal_rows and not self.filter_text and self.order is None
+        rows, collapsed = data.rows, data.hide_normal_rows and not self.filter_text and self.row_order is None
         if (collapsed or self.problems_only) and data.abnormal_row_keys is not None:
-            keys = data.abnormal_row_keys | self.marks
+            keys = data.abnormal_row_keys | self.marked_names
             rows = [rows[index] for index, key in enumerate(list_row_keys(rows)) if key in keys]
         if self.filter_text:
             is_match = make_matcher(self.filter_text)
@@ -135,21 +135,21 @@ class Table(ScrollView, can_focus=True):
         if self.problems_only:
             rows = [row for row in rows if row.has_problem]
         elif collapsed:
-            rows = [row for row in rows if row.has_abnormal_state or row.key in self.marks]
-        return rows if self.order is None else sort_rows(rows, self.order)
+            rows = [row for row in rows if row.has_abnormal_state or row.key in self.marked_names]
+        return rows if self.row_order is None else sort_rows(rows, self.row_order)
 
     def action_sort(self, letter: str) -> None:
         """Sort by the column that starts with the letter; again: in reverse; a third time: in the original order."""
         columns = [n for n, column in enumerate(self._data.columns) if column.title.lower().startswith(letter)]
         orders = [SortOrder(index, descending) for index in columns for descending in (False, True)]
         if orders:
-            position = orders.index(self.order) + 1 if self.order in orders else 0
-            self.order = orders[position] if position < len(orders) else None
+            position = orders.index(self.row_order) + 1 if self.row_order in orders else 0
+            self.row_order = orders[position] if position < len(orders) else None
 
     def toggle_mark(self) -> None:
         """Mark or unmark the selected row, and go to the next one."""
         if self.selected_key is not None:
-            self.marks = self.marks ^ {self.selected_key}
+            self.marked_names = self.marked_names ^ {self.selected_key}
             self.select(self.cursor + 1)
 
     def _highlight_changes(self, old: TableData, rows: Sequence[Row]) -> None:
@@ -179,14 +179,14 @@ class Table(ScrollView, can_focus=True):
         self.show(self._data)
         self.refresh()
 
-    watch_filter_text = watch_problems_only = watch_order = watch_marks = _redraw_rows
+    watch_filter_text = watch_problems_only = watch_row_order = watch_marked_names = _redraw_rows
 
     def watch_cursor(self, old: int, new: int) -> None:
         """Draw the previously and the newly selected row."""
         self._scroll_to_row(new)
         self._repaint(old)
         self._repaint(new)
-        self.post_message(self.Moved())
+        self.post_message(self.CursorMoved())
 
     def watch_scroll_y(self, old_value: float, new_value: float) -> None:
         """Update the number of rows below the visible ones."""
@@ -224,7 +224,7 @@ class Table(ScrollView, can_focus=True):
         index = y - self._header_height + self.scroll_offset.y
         if y >= self._header_height and index < len(self._rows):
             if index == self.cursor:
-                self.post_message(self.Opened())
+                self.post_message(self.RowOpened())
             self.cursor = index
 
     def on_focus(self) -> None:
@@ -274,7 +274,7 @@ class Table(ScrollView, can_focus=True):
             is_selected = self.has_focus and index == self.cursor
             row = self._rows[index]
             changed = CHANGED_ROW_SYMBOL if row.key in self._changed else " "
-            mark = MARKED_ROW_SYMBOL if row.key in self.marks else CURSOR_SYMBOL if is_selected else changed
+            mark = MARKED_ROW_SYMBOL if row.key in self.marked_names else CURSOR_SYMBOL if is_selected else changed
             self._strips[index] = self._draw_row(row.cells, "table--cursor" if is_selected else "", mark)
         return self._strips[index]
 
@@ -283,13 +283,13 @@ class Table(ScrollView, can_focus=True):
         title = tuple(self._draw_title()) if self._framed else ()
         if title != self._frame_title:
             self._frame_title = title
-            self.border_title = line(*title) if title else None
+            self.border_title = draw_line(*title) if title else None
 
     def _draw_title(self) -> list[Cell]:
         """The title, active filters and marks, and the summary."""
         data, flags = self._data, []
-        if self.marks:
-            flags.append(Cell(f"{MARKED_ROW_SYMBOL} {len(self.marks)} marked  ", "$accent bold"))
+        if self.marked_names:
+            flags.append(Cell(f"{MARKED_ROW_SYMBOL} {len(self.marked_names)} marked  ", "$accent bold"))
         if self.problems_only:
             flags.append(Cell("! faults  ", "$warning bold"))
         if self.filter_text:
@@ -303,9 +303,9 @@ class Table(ScrollView, can_focus=True):
     def _format_heading(self, index: int) -> str:
         """The title of a column, with an arrow if the rows are sorted by it."""
         title = self._data.columns[index].title
-        if self.order is None or self.order.column != index:
+        if self.row_order is None or self.row_order.column != index:
             return title
-        return f"{title}{'▼' if self.order.descending else '▲'}"
+        return f"{title}{'▼' if self.row_order.descending else '▲'}"
 
     def _draw_row(self, cells: Sequence[Cell], component: str, mark: str) -> Strip:
         parts = [Cell(mark, "$accent")]

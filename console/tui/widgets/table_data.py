@@ -5,11 +5,18 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple, overload
 
 from console.cluster.base.immutable import Immutable
-from console.tui.widgets.styled_text import CHANGING, DOWN, INACTIVE, UNKNOWN, WARN, Cell
+from console.tui.widgets.styled_text import (
+    CHANGING_STYLE,
+    DOWN_STYLE,
+    INACTIVE_STYLE,
+    UNKNOWN_STYLE,
+    WARNING_STYLE,
+    Cell,
+)
 
-PROBLEM_STYLES = (DOWN, UNKNOWN, WARN)
+PROBLEM_STYLES = (DOWN_STYLE, UNKNOWN_STYLE, WARNING_STYLE)
 """The styles of cells with problems, including unknown states."""
-ABNORMAL_STATE_STYLES = (*PROBLEM_STYLES, CHANGING, INACTIVE)
+ABNORMAL_STATE_STYLES = (*PROBLEM_STYLES, CHANGING_STYLE, INACTIVE_STYLE)
 """Also those of nodes that are out of service by plan."""
 
 DIGITS_PATTERN = re.compile(r"(\d+)")

@@ -48,7 +48,7 @@ class ContainerService:
     """Starts and stops one container."""
 
     program = ""
-    list_setting = "container"
+    multi_value_setting = "container"
 
     class Settings(ContainerSettings, kw_only=True, forbid_unknown_fields=True):
         """The `service` table of a node."""
@@ -105,7 +105,7 @@ class ContainerService:
 
     async def log(self, lines: int) -> str:
         """The last lines of stdout and stderr, by time. Raises ShellError with the fix."""
-        result = await self._commands.read_log(self._commands.full_argv(self._make_log_argv(lines)))
+        result = await self._commands.read_log(self._commands.make_full_argv(self._make_log_argv(lines)))
         if not result.stderr.strip():
             return result.stdout
         merged = [*result.stdout.splitlines(), *result.stderr.splitlines()]
@@ -124,9 +124,11 @@ class ContainerService:
     async def _check_sudo(self) -> str:
         """Choose the form of `stop` that sudo allows; return the missing rule, if any. Raises ReadError."""
         start = self._make_argv("start")
-        problem = await self._commands.check_sudo([self._make_argv("stop"), start])
+        problem = await self._commands.find_sudo_problem([self._make_argv("stop"), start])
         may_fall_back = bool(problem) and self._settings.stop_s == STOP_TIMEOUT_S  # a configured time is never replaced
-        self._uses_legacy_rule = may_fall_back and not await self._commands.check_sudo([self._legacy_stop_argv, start])
+        self._uses_legacy_rule = may_fall_back and not await self._commands.find_sudo_problem(
+            [self._legacy_stop_argv, start]
+        )
         return "" if self._uses_legacy_rule else problem
 
     @property
@@ -175,7 +177,7 @@ def make_inspect_argv(program: str, name: str) -> list[str]:
 
 async def inspect_container(commands: CommandRunner, program: str, name: str) -> dict[str, Any]:
     """The output of `inspect` for a container. Raises ReadError."""
-    text = await commands.read(commands.full_argv(make_inspect_argv(program, name)))
+    text = await commands.read(commands.make_full_argv(make_inspect_argv(program, name)))
     try:
         decoded = msgspec.json.decode(text.encode())
     except (msgspec.DecodeError, RecursionError):

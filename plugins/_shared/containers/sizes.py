@@ -17,7 +17,7 @@ UNLIMITED_SWAP = -1
 """In contrast, 0 means "not set"."""
 
 
-class ContainerSize:
+class ContainerResizer:
     """Reads and changes the memory and the CPUs of one container."""
 
     program = ""
@@ -49,9 +49,9 @@ class ContainerSize:
                 cgroup = await find_cgroup(self._commands, int(container["State"].get("Pid") or 0))
                 usage = await self._meter.read(cgroup)
             else:
-                usage = Usage(_parse_limits(self._limits), memory_bytes=0)
-            size = get_effective_size(usage.size, host_size)
-            forbidden = await self._check_engine() or await self._commands.check_sudo([self._make_argv(size)])
+                usage = Usage(_parse_limits(self._limits), used_memory_bytes=0)
+            size = get_effective_size(usage.limits, host_size)
+            forbidden = await self._check_engine() or await self._commands.find_sudo_problem([self._make_argv(size)])
         except ReadError as problem:
             return SizeView(node=node, size=None, reason=str(problem), live=live)
         except MALFORMED as problem:

@@ -41,7 +41,7 @@ class Volume(Protocol):
 class NodeDisk:
     """The storage below the data directory of one node; without a volume, only free space is used."""
 
-    only_lvm = False
+    grows_only_lvm = False
 
     def __init__(self, context: api.Context, volume: Volume | None, *, sudo: bool, device: str = "") -> None:
         self._commands = CommandRunner(context, COMMAND_TIMEOUT_S, sudo=sudo)
@@ -59,14 +59,16 @@ class NodeDisk:
             if self._volume is None:
                 task = (
                     "add space to its volume group"
-                    if self.only_lvm
+                    if self.grows_only_lvm
                     else "enlarge it, or set `grow` in its `disk` table,"
                 )
                 lowest = replace(lowest, max_bytes=lowest.size_bytes + lowest.free_bytes, limit_reason=f"{task} first")
                 return replace(facts, layers=(lowest, *upper))
             volume_bytes = await self._volume.read_size()
             return replace(
-                facts, layers=(await self._limit_unclear_disk(lowest, volume_bytes), *upper), volume_bytes=volume_bytes
+                facts,
+                layers=(await self._limit_unclear_disk(lowest, volume_bytes), *upper),
+                hypervisor_disk_bytes=volume_bytes,
             )
 
     async def grow(self, layer: api.Layer, size_bytes: int) -> None:
@@ -110,7 +112,7 @@ class NodeDisk:
         for argv in make_grow_argvs(disk, size_bytes):
             await self._commands.run_change(argv)
         facts = await self.read_layers()
-        if self._volume is None or max(facts.layers[0].size_bytes, facts.volume_bytes or 0) >= size_bytes:
+        if self._volume is None or max(facts.layers[0].size_bytes, facts.hypervisor_disk_bytes or 0) >= size_bytes:
             return False
         await self._volume.grow(size_bytes)
         return True
@@ -130,7 +132,9 @@ class NodeDisk:
         if not mounts.strip():
             fix = "set `data_path` to a directory on the same file system that this user can reach"
             raise api.Refused(f"findmnt does not find {path}: {fix}")
-        return parse_layout(path, mounts, await self._commands.read(LIST_DEVICES_COMMAND), only_lvm=self.only_lvm)
+        return parse_layout(
+            path, mounts, await self._commands.read(LIST_DEVICES_COMMAND), grows_only_lvm=self.grows_only_lvm
+        )
 
     async def _require_commands(self, facts: api.DiskFacts) -> None:
         """Every layer can be enlarged, before the first one is."""
@@ -143,7 +147,9 @@ class NodeDisk:
     async def _measure(self, found: api.LayerSize) -> api.LayerSize:
         if not (argv := make_read_argv(found.layer)):
             return found
-        return PARSER_BY_LAYER_KIND[found.layer.kind](found, await self._commands.read(self._commands.full_argv(argv)))
+        return PARSER_BY_LAYER_KIND[found.layer.kind](
+            found, await self._commands.read(self._commands.make_full_argv(argv))
+        )
 
     async def _limit_unclear_disk(self, disk: api.LayerSize, volume_bytes: int | None) -> api.LayerSize:
         """Only its size shows which device a hypervisor's drive is, unless `device` says it."""
@@ -169,7 +175,7 @@ class NodeDisk:
 
 async def require_sudo(commands: CommandRunner, argvs: list[list[str]]) -> None:
     """Raises ReadError unless sudo allows all these commands."""
-    if denial := await commands.check_sudo(argvs):
+    if denial := await commands.find_sudo_problem(argvs):
         raise ReadError(f"{denial} on {commands.host}; `watchkeeper config roles --use administrator` prints all rules")
 
 

@@ -49,19 +49,19 @@ async def find_cgroup(commands: CommandRunner, process_id: int) -> str:
 class Usage(Immutable):
     """Limits and usage of a service."""
 
-    size: Size
+    limits: Size
     """Its limits; None without a limit."""
-    memory_bytes: int | None = None
+    used_memory_bytes: int | None = None
     """Memory in use, without the page cache; None if the kernel does not count it."""
-    cpus: float | None = None
+    used_cpus: float | None = None
     """CPUs used since the previous reading; None for the first one, or if the kernel does not count them."""
 
     def to_view(self, node: str, host: Size, *, live: bool, forbidden: str) -> SizeView:
         return SizeView(
             node=node,
-            size=get_effective_size(self.size, host),
-            in_use_bytes=self.memory_bytes,
-            cpus_used=self.cpus,
+            size=get_effective_size(self.limits, host),
+            in_use_bytes=self.used_memory_bytes,
+            cpus_used=self.used_cpus,
             most=host,
             live=live,
             forbidden=forbidden,

@@ -49,7 +49,7 @@ class LinuxInstallation:
         self._settings = settings
         self._commands = CommandRunner(context, COMMAND_TIMEOUT_S, sudo=settings.sudo)
         self._files = [
-            *((api.ComparedItemKind.KEY, path) for path in settings.key_files),
+            *((api.ComparedItemKind.KEY_FILE, path) for path in settings.key_files),
             *((api.ComparedItemKind.FILE, path) for path in settings.equal_files),
             *([(api.ComparedItemKind.VERSION, settings.version_file)] if settings.version_file else []),
         ]
@@ -80,7 +80,7 @@ class LinuxInstallation:
             output = await self._read(self._make_argv(kind, path))
         except ReadError as problem:
             is_optional = isinstance(problem, MissingFileError) and path in self._settings.optional_files
-            return api.ComparedItem(kind=kind, path=shown, problem=str(problem), is_optional=is_optional)
+            return api.ComparedItem(kind=kind, path=shown, problem=str(problem), is_default_path_missing=is_optional)
         if kind is api.ComparedItemKind.VERSION and (match := re.match(VERSION_PATTERN, output)):
             return api.ComparedItem(kind=kind, path=shown, value=match[0])
         if match := DIGEST_PATTERN.match(output):
@@ -105,9 +105,9 @@ class LinuxInstallation:
         """Uses sudo only if it is needed and allowed: it reports a refused command to root. Raises ReadError."""
         result = await self._run_as_user(argv)
         if DENIED_MESSAGE in result.stderr and self._settings.sudo:
-            if await self._commands.check_sudo([argv]):
+            if await self._commands.find_sudo_problem([argv]):
                 raise ReadError("permission denied; `watchkeeper config roles` prints the sudo rule")
-            result = await self._run_as_user(self._commands.full_argv(argv))
+            result = await self._run_as_user(self._commands.make_full_argv(argv))
         if result.status and result.stderr:
             if MISSING_MESSAGE in result.stderr and result.status != 127:
                 raise MissingFileError("no such file")

@@ -64,7 +64,7 @@ class CommandRunner:
 
     async def run_change(self, argv: Sequence[str], *, statuses: Sequence[int] = (0,)) -> str:
         """Run a command that changes something, and return what it prints. Raises Refused or Unclear."""
-        full_argv = self.full_argv(argv)
+        full_argv = self.make_full_argv(argv)
         try:
             result = await self._run(full_argv)
         except TimeoutError:
@@ -76,15 +76,15 @@ class CommandRunner:
             raise Refused(f"{self.host_label}: {await self._describe_failure(full_argv, result)}")
         return result.stdout
 
-    def full_argv(self, argv: Sequence[str]) -> list[str]:
+    def make_full_argv(self, argv: Sequence[str]) -> list[str]:
         """The command with `sudo -n` if it is configured."""
         return list(with_sudo(argv, sudo=self._sudo))
 
     def format(self, argv: Sequence[str]) -> str:
         """The command as typed into a shell."""
-        return shlex.join(self.full_argv(argv))
+        return shlex.join(self.make_full_argv(argv))
 
-    async def check_sudo(self, argvs: Sequence[Sequence[str]], pattern: str = "") -> str:
+    async def find_sudo_problem(self, argvs: Sequence[Sequence[str]], pattern: str = "") -> str:
         """Why sudo does not allow one of these commands, found without running it; empty: all are allowed.
 
         `pattern` is a regular expression for the arguments if these commands are only examples.
@@ -104,7 +104,7 @@ class CommandRunner:
     async def require_sudo(self, argv: Sequence[str]) -> None:
         """Raises Refused with the fix unless this command is allowed."""
         try:
-            refusal = await self.check_sudo([argv])
+            refusal = await self.find_sudo_problem([argv])
         except ReadError as problem:
             refusal = str(problem)
         if refusal:

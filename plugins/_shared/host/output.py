@@ -25,7 +25,7 @@ class Stream(Protocol):
 
 
 @contextmanager
-def raise_output_limit(limit_bytes: int) -> Iterator[None]:
+def override_output_limit(limit_bytes: int) -> Iterator[None]:
     """Raise the limit for the commands that the current task runs within this block."""
     token = _limit_bytes.set(limit_bytes)
     try:

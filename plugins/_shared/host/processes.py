@@ -46,7 +46,7 @@ class HostProcess(Immutable, kw_only=True):
         """Its paths may not be those of the host."""
         return self.pid != self.namespace_pid
 
-    def get_option(self, option: str) -> list[str]:
+    def get_option_values(self, option: str) -> list[str]:
         """All values of an option in its command line."""
         return find_option_values(self.arguments, option)
 

@@ -111,7 +111,7 @@ class SudoEnvironment(Immutable):
     user: str
     version: str
     """The version, such as `Sudo version 1.9.13p3` or `sudo-rs 0.2.5`."""
-    program: str
+    program_path: str
     """The full path of the program."""
 
     def format_line(self, arguments: Sequence[str], pattern: str = "", run_as: str = "root") -> str:
@@ -119,7 +119,7 @@ class SudoEnvironment(Immutable):
         user = self.user.replace("\\", "\\\\")
         quoted_user = user if UNQUOTED_USER_PATTERN.fullmatch(user) else f'"{self.user}"'
         allowed = f"^{pattern}$" if pattern and self._supports_regex else self._format_arguments(" ".join(arguments))
-        return f"{quoted_user} ALL=({run_as}) NOPASSWD: {self.program} {allowed}"
+        return f"{quoted_user} ALL=({run_as}) NOPASSWD: {self.program_path} {allowed}"
 
     @property
     def _supports_regex(self) -> bool:

@@ -8,7 +8,7 @@ from pathlib import PurePosixPath
 
 from console import api
 from plugins._shared.host import sudo
-from plugins._shared.host.output import get_message, raise_output_limit
+from plugins._shared.host.output import get_message, override_output_limit
 from plugins._shared.host.sudo import SudoCommand, with_sudo
 
 COMMAND_TIMEOUT_S = 10.0
@@ -34,13 +34,13 @@ class TextFile(api.Immutable):
         if (size or 0) > api.CONFIG_LIMIT_BYTES:
             limit_kib = api.CONFIG_LIMIT_BYTES // 1024
             raise api.Refused(f"cannot edit {self.path} on {self.host}: it is larger than {limit_kib} KiB")
-        with raise_output_limit(api.CONFIG_LIMIT_BYTES):
+        with override_output_limit(api.CONFIG_LIMIT_BYTES):
             text = await self._run_checked("cat", "--", self.path)
         if "\ufffd" in text or len(text.encode()) != size:
             raise api.Refused(f"cannot edit {self.path} on {self.host}: it is not UTF-8 text, or is too large")
         return text
 
-    async def check_writable(self) -> str:
+    async def find_write_problem(self) -> str:
         """Why the file cannot be replaced, from a dry run; empty: it can."""
         try:
             target = await self._resolve_path()

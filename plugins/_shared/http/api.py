@@ -7,12 +7,12 @@ from urllib.parse import quote, urlsplit
 
 from console.api import Health, Immutable, Reason, ReasonCode, Refused, Secret, Tunnel, Unclear, clean
 from plugins._shared.http.client import Client
-from plugins._shared.http.settings import Endpoint, RequestError
+from plugins._shared.http.settings import EndpointSettings, RequestError
 
 MAX_RESPONSE_BYTES = 8 * 1024 * 1024
 
 
-class ApiSettings(Endpoint, kw_only=True, forbid_unknown_fields=True):
+class ApiSettings(EndpointSettings, kw_only=True, forbid_unknown_fields=True):
     """The settings of an API with a username and password; `url` is its base, including the version."""
 
     username: str = ""
@@ -43,7 +43,7 @@ class ApiClient:
 
     def __init__(
         self,
-        endpoint: Endpoint,
+        endpoint: EndpointSettings,
         *,
         credentials: tuple[str, str] | None = None,
         headers: Mapping[str, str] | None = None,

@@ -40,7 +40,7 @@ class ClientSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
             raise ValueError("deadline_s must be more than 0")
 
 
-class Endpoint(ClientSettings, kw_only=True, forbid_unknown_fields=True):
+class EndpointSettings(ClientSettings, kw_only=True, forbid_unknown_fields=True):
     """The settings of every plugin with one URL; their secrets are sent over https only."""
 
     url: str

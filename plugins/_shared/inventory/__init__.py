@@ -37,8 +37,8 @@ class InventoryReader:
             services=tuple(service.name for service in services),
             size=await _read_size(shell, services[0].limits if services else api.Size()),
             virtual_addresses=await find_virtual_addresses(shell, units, node.address) if program else (),
-            failover=find_failover_service(units) if program else {},
-            application="passwork" if application else "",
+            failover_settings=find_failover_service(units) if program else {},
+            health_plugin="passwork" if application else "",
             application_settings=application,
             notes=tuple(notes),
         )

@@ -28,7 +28,7 @@ from .process import MongodProcess, read_process
 
 READ_TIMEOUT_S = 10.0
 CHANGE_TIMEOUT_S = 300.0
-SAME_PROCESS_TIMEOUT_S = 3.0
+PROCESS_ID_CHECK_TIMEOUT_S = 3.0
 WRITE_CONCERN_FAILED_CODE = 64
 
 
@@ -79,7 +79,7 @@ class MemberAccess:
         except DRIVER_ERRORS as error:
             raise api.Refused(_describe_error(error)) from None
 
-    async def poll(
+    async def query_as_monitor(
         self, member: str, read: Callable[[Client], Coroutine[Any, Any, ResultT]], privilege: str
     ) -> ResultT:
         """Read over the open connections of the monitoring user: frequent logins would fill the member's log."""
@@ -142,7 +142,7 @@ def format_command(command: Document, member: str) -> str:
 async def _send_to_process(client: Client, command: Document, process: str) -> Document:
     await client.admin.command("ping")  # the login may take long
     # One deadline for both: a console that was suspended between them must not send to a restarted member.
-    with pymongo.timeout(SAME_PROCESS_TIMEOUT_S):
+    with pymongo.timeout(PROCESS_ID_CHECK_TIMEOUT_S):
         if not process or get_process_id(await client.admin.command("hello")) != process:
             raise api.Refused("the member was restarted since it was read")
         return await client.admin.command(dict(command))

@@ -24,7 +24,7 @@ async def inspect_cache(access: MemberAccess, member: str) -> api.CacheFacts:
     facts = api.CacheFacts(
         size_bytes=int(status["maximum bytes configured"]),
         used_bytes=int(status["bytes currently in the cache"]),
-        is_fixed=process.get_option(CACHE_SETTING) is not None,
+        is_size_explicit=process.get_option(CACHE_SETTING) is not None,
     )
     try:
         file = await open_cache_config_file(access, member, process)
@@ -32,9 +32,9 @@ async def inspect_cache(access: MemberAccess, member: str) -> api.CacheFacts:
         write_setting(text, CACHE_SETTING, 1)  # refuses a layout that cannot be edited
         stored_gib = read_setting(text, CACHE_SETTING)
         stored_bytes = int(stored_gib * 1024) * MIB if stored_gib else None  # as mongod rounds it
-        facts = replace(facts, config_path=file.path, stored_bytes=stored_bytes)
+        facts = replace(facts, config_path=file.path, configured_bytes=stored_bytes)
         await access.require_privilege(member, "setParameter")
-        return replace(facts, problem=await file.check_writable())
+        return replace(facts, problem=await file.find_write_problem())
     except api.Refused as problem:
         return replace(facts, problem=str(problem))
 

@@ -44,7 +44,7 @@ async def inspect_certificates(
     host: MemberHost, process: MongodProcess, served_der: bytes, names: Collection[str], options: ClientOptions
 ) -> api.CertificateInfo:
     """Check the files for these host names, with the authorities of the member and of this console. Raises Refused."""
-    await host.require_process(process)
+    await host.require_process_on_host(process)
     command = await host.make_script_command(f"/proc/{process.pid}")
 
     async def read(option: str) -> PemFile | None:

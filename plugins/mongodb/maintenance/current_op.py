@@ -19,12 +19,12 @@ ACTIVE_CLIENT_FILTER = {
     **{f"command.{name}": {"$exists": False} for name in ("hello", "isMaster", "ismaster", "currentOp")},
 }
 """Without the threads of the server, and without clients that only wait for changes."""
-RUNNING_MICROSECONDS = {"$max": [0, "$microsecs_running", {"$multiply": ["$waitForWriteConcernDurationMillis", 1000]}]}
+RUNNING_TIME_US_EXPR = {"$max": [0, "$microsecs_running", {"$multiply": ["$waitForWriteConcernDurationMillis", 1000]}]}
 """The timer of an insert stops while it waits for the secondaries."""
 INTERNAL_DRIVERS = ("NetworkInterfaceTL", "MongoDB Internal Client")
 SYSTEM_USER = {"user": "__system", "db": "local"}
 READ_COMMANDS = ("find", "count", "distinct", "explain", "listCollections", "listIndexes", "collStats", "dbStats")
-PROTECTED_COMMANDS = ("fsync", "shutdown", "setFeatureCompatibilityVersion", "commitTransaction", "abortTransaction")
+UNKILLABLE_COMMANDS = ("fsync", "shutdown", "setFeatureCompatibilityVersion", "commitTransaction", "abortTransaction")
 
 
 async def read_running_operations(
@@ -36,7 +36,7 @@ async def read_running_operations(
     pipeline: list[Document] = [
         {"$currentOp": {"allUsers": True, "truncateOps": True}},
         {"$match": ACTIVE_CLIENT_FILTER if number is None else {**ACTIVE_CLIENT_FILTER, "opid": number}},
-        {"$set": {"microsecs_running": RUNNING_MICROSECONDS}},
+        {"$set": {"microsecs_running": RUNNING_TIME_US_EXPR}},
         {"$sort": {"microsecs_running": -1}},
         {"$limit": MAX_OPERATIONS + 1},
     ]
@@ -46,7 +46,7 @@ async def read_running_operations(
         member=member,
         operations=tuple(parse_operation(e, process) for e in entries[:MAX_OPERATIONS] if not is_internal(e)),
         is_truncated=len(entries) > MAX_OPERATIONS,
-        backup_lock=_make_id(next(iter(lock["inprog"]), {}), process) if lock.get("fsyncLock") else "",
+        backup_lock_id=_make_id(next(iter(lock["inprog"]), {}), process) if lock.get("fsyncLock") else "",
     )
 
 
@@ -111,6 +111,6 @@ def _is_read(name: str, command: Document) -> bool:
 def _find_protection(name: str) -> str:
     if name == "createIndexes":
         return "all members build this index together; stop it with dropIndexes"
-    if name in PROTECTED_COMMANDS or name.startswith(("replSet", "_")):
+    if name in UNKILLABLE_COMMANDS or name.startswith(("replSet", "_")):
         return f"an interrupted {name} has an unknown result; wait for its end"
     return ""

@@ -29,7 +29,7 @@ async def read_directory(host: MemberHost, path: str, process: MongodProcess | N
     old_kib, moved_at_s, free_blocks, block_bytes = map(int, numbers)
     return api.DataDirectoryInfo(
         directory=api.DataDirectory(real_path, identity),
-        old_data=api.OldDataState[state],
+        old_data_state=api.OldDataState[state],
         old_data_path=f"{real_path}/{OLD_DATA_DIR_NAME}",
         old_data_bytes=old_kib * 1024,
         moved_at_s=moved_at_s,

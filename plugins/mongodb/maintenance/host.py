@@ -40,7 +40,7 @@ class MemberHost:
         except api.ShellError as problem:
             raise api.Refused(str(problem)) from None
 
-    async def require_process(self, process: MongodProcess, fix: str = "") -> None:
+    async def require_process_on_host(self, process: MongodProcess, fix: str = "") -> None:
         """Refuse unless the process runs directly on this host, so that its paths are valid here."""
         result = await self.run(("sh", "-c", VERIFY_PROCESS_SCRIPT, "sh", str(process.pid)))
         if result.status or result.stdout.strip().lower() != process.hostname.lower():
@@ -53,7 +53,7 @@ class MemberHost:
         """The path of its data directory on this host: `data_path` of its node, or else what the process reports."""
         reported = str(process.get_option("storage.dbPath") or DEFAULT_DATA_PATH)
         if not self._data_path:
-            await self.require_process(process, ". For a container, set `data_path` to its volume on the host")
+            await self.require_process_on_host(process, ". For a container, set `data_path` to its volume on the host")
         return require_absolute_path(self._data_path or reported)
 
     async def open_config(self, process: MongodProcess) -> TextFile:
@@ -61,7 +61,9 @@ class MemberHost:
         if not (path := process.get_option("config")):
             raise api.Refused("its mongod was started without a configuration file")
         if not self.config_path:
-            await self.require_process(process, ". For a container, set `config_path` to its mongod.conf on the host")
+            await self.require_process_on_host(
+                process, ". For a container, set `config_path` to its mongod.conf on the host"
+            )
         path = self.config_path or path
         file = await self.open_file(require_absolute_path(path))
         # Ask first: sudo reports each refused command as an incident.

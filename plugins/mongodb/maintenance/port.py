@@ -17,7 +17,7 @@ from .running import RunningOperationsMixin
 
 MIB = 2**20
 RETENTION_SETTING, RETENTION_FLAG = "storage.oplogMinRetentionHours", "--oplogMinRetentionHours"
-SOURCE_TIMEOUT_S = 3.0
+PRIMARY_READ_TIMEOUT_S = 3.0
 MIN_VERSION_WITH_CONFIRM_OPTION = 7
 ROTATE_CERTIFICATES_COMMAND = {"rotateCertificates": 1}
 
@@ -30,7 +30,9 @@ class MaintenanceMixin(RunningOperationsMixin):
     async def inspect(self, request: api.InspectionRequest) -> api.Inspection:
         match request.topic:
             case api.InspectionTopic.DATA:
-                return api.Inspection(request=request, data=await self._inspect_data(request.member, request.path))
+                return api.Inspection(
+                    request=request, data_directory=await self._inspect_data(request.member, request.path)
+                )
             case api.InspectionTopic.OPLOG:
                 return api.Inspection(request=request, oplog=await self._inspect_oplog(request.member))
             case api.InspectionTopic.CACHE:
@@ -66,35 +68,35 @@ class MaintenanceMixin(RunningOperationsMixin):
     def resize_oplog_command(self, member: str, size_bytes: int | None, hours: float | None) -> str:
         return format_command(_make_resize_command(size_bytes, hours), member)
 
-    async def store_retention(self, member: str, path: str, hours: float | None) -> None:
+    async def save_oplog_retention(self, member: str, path: str, hours: float | None) -> None:
         file = await self._open_retention_file(member, await self._access.read_process(member))
         if file.path != path:
             raise api.Refused(f"{member} now uses {file.path} instead of {path}")
         await _store_setting(file, RETENTION_SETTING, hours)
 
-    def store_retention_command(self, member: str, path: str, hours: float | None) -> str:
+    def save_oplog_retention_command(self, member: str, path: str, hours: float | None) -> str:
         change = f"remove {RETENTION_SETTING}" if hours is None else f"{RETENTION_SETTING}: {hours:g}"
         return f"{member}: in {path}: {change}"
 
-    async def set_cache(self, member: str, size_bytes: int) -> None:
+    async def set_cache_size(self, member: str, size_bytes: int) -> None:
         await self._access.send(member, make_cache_command(size_bytes))
         self._access.expire_measurements(member)
 
-    def set_cache_command(self, member: str, size_bytes: int) -> str:
+    def set_cache_size_command(self, member: str, size_bytes: int) -> str:
         return format_command(make_cache_command(size_bytes), member)
 
-    async def store_cache(self, member: str, size_bytes: int | None) -> None:
+    async def save_cache_size(self, member: str, size_bytes: int | None) -> None:
         file = await open_cache_config_file(self._access, member, await self._access.read_process(member))
         await _store_setting(file, CACHE_SETTING, size_bytes and size_bytes / GIB)
 
-    def store_cache_command(self, member: str, size_bytes: int | None) -> str:
+    def save_cache_size_command(self, member: str, size_bytes: int | None) -> str:
         change = f"remove {CACHE_SETTING}" if size_bytes is None else f"{CACHE_SETTING}: {size_bytes / GIB:.15g}"
         return f"{member}: in its configuration file: {change}"
 
-    async def set_compatibility(self, series: str) -> None:
+    async def set_compatibility_version(self, series: str) -> None:
         await self._access.send("", _make_compatibility_command(series))
 
-    def set_compatibility_command(self, series: str) -> str:
+    def set_compatibility_version_command(self, series: str) -> str:
         return format_command(_make_compatibility_command(series), "the Primary")
 
     async def rotate_certificates(self, member: str, fingerprint: str) -> None:
@@ -113,7 +115,7 @@ class MaintenanceMixin(RunningOperationsMixin):
         else:
             process = await self._access.read_process(member)
             facts = await read_directory(host, await host.find_data_path(process), process)
-        timeout_s = SOURCE_TIMEOUT_S if known_path else None  # a rollback must not depend on the Primary
+        timeout_s = PRIMARY_READ_TIMEOUT_S if known_path else None  # a rollback must not depend on the Primary
         with suppress(api.Refused, TimeoutError):  # the size stays unknown, which the plan reports
             async with asyncio.timeout(timeout_s), self._access.open_monitoring_client("") as primary:
                 facts = replace(
@@ -139,7 +141,7 @@ class MaintenanceMixin(RunningOperationsMixin):
             facts = replace(
                 facts, config_path=file.path, configured_retention_hours=read_setting(text, RETENTION_SETTING)
             )
-            return replace(facts, config_problem=await file.check_writable())
+            return replace(facts, config_problem=await file.find_write_problem())
         except api.Refused as problem:
             return replace(facts, config_problem=str(problem))
 

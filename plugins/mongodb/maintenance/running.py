@@ -35,7 +35,7 @@ class RunningOperationsMixin:
         try:
             while True:
                 process, running = await self._read_running(member)
-                if running.backup_lock != lock:
+                if running.backup_lock_id != lock:
                     return
                 if not (await self._access.send(member, UNLOCK_COMMAND, process=process))["lockCount"]:
                     return
@@ -53,13 +53,15 @@ class RunningOperationsMixin:
         return api.Inspection(request=request, operation=found and replace(found, query=""))
 
     async def _inspect_backup_lock(self, request: api.InspectionRequest) -> api.Inspection:
-        if lock := (await self.list_operations(request.member)).backup_lock:
+        if lock := (await self.list_operations(request.member)).backup_lock_id:
             await self._access.require_privilege(request.member, "unlock")
-        return api.Inspection(request=request, backup_lock=lock)
+        return api.Inspection(request=request, backup_lock_id=lock)
 
     async def _find_operation(self, member: str, operation: str) -> tuple[str, api.RunningOperation | None]:
         process, running = await self._read_running(member, parse_operation_number(operation))
         return process, next((found for found in running.operations if found.id == operation), None)
 
     async def _read_running(self, member: str, number: int | None = None) -> tuple[str, api.MemberOperations]:
-        return await self._access.poll(member, partial(read_running_operations, member=member, number=number), "inprog")
+        return await self._access.query_as_monitor(
+            member, partial(read_running_operations, member=member, number=number), "inprog"
+        )

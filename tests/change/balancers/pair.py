@@ -35,14 +35,14 @@ class Clients(list[str]):
 
     def __init__(self, world: World) -> None:
         self._world, self._problems = world, list[str]()
-        world.commands = self
+        world.command_log = self
 
     def append(self, command: str) -> None:
         self.list_problems()
         super().append(command)
 
     def list_problems(self) -> list[str]:
-        holders = self._world.address.find_holders()
+        holders = self._world.vrrp_election.find_holders()
         if not holders or not all(map(self._world.is_up, holders)):
             self._problems.append(f"outage after {self[-1:]}")
         elif any(self._world.balancers[name].admin_states["web", "app2"] is Admin.READY for name in holders):

@@ -20,19 +20,19 @@ CASES = ("stop", "start", "restart", "resize", "move-address", "move-address nop
 
 def make_world(case: str) -> World:
     world = World()
-    world.address.configure(preempts="nopreempt" not in case)
+    world.vrrp_election.configure(preempts="nopreempt" not in case)
     for balancer in world.balancers.values():
         balancer.admin_states |= dict.fromkeys((("app", "app2"), ("web", "app2")), Admin.MAINT)
         balancer.config_refusal = "read-only" * ("read-only" in case)
     if case == "start":
-        world.stopped_nodes, world.address.stopped_hosts = {"lb1"}, {"lb1"}
+        world.stopped_nodes, world.vrrp_election.stopped_hosts = {"lb1"}, {"lb1"}
         world.kill("lb1")
     return world
 
 
 def describe_state(world: World) -> object:
     pools = [(b.admin_states, b.config_lines) for name, b in world.balancers.items() if world.is_up(name)]
-    return deepcopy((pools, world.stopped_nodes, world.address.stopped_hosts, world.address.find_holders()))
+    return deepcopy((pools, world.stopped_nodes, world.vrrp_election.stopped_hosts, world.vrrp_election.find_holders()))
 
 
 @pytest.mark.parametrize(
@@ -40,12 +40,12 @@ def describe_state(world: World) -> object:
 )
 @pytest.mark.timeout(600)
 async def test_a_kill_at_any_step(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, case: str, resumes: bool) -> None:
-    monkeypatch.setattr("console.change.journal.unfinished.is_alive", lambda body: False)
+    monkeypatch.setattr("console.change.journal.unfinished.is_writer_alive", lambda body: False)
     WORLDS_BY_NAME[cluster := tmp_path.name] = make_world(case)
     async with open_pair(tmp_path / "complete", cluster) as (session, finished):
         plan = await make_plan(session, case.split(maxsplit=1)[0], "lb1", **({"cpus": 1} if case == "resize" else {}))
         await complete(session, plan)
-        records = [record for record in session.journal.read_records() if record.run == session.run.id]
+        records = [record for record in session.journal.read_records() if record.run_id == session.run.id]
     for count, record in enumerate(records, 1):
         for applied in (record.step - 1, record.step) if record.kind == "step.intent" else ():
             folder, WORLDS_BY_NAME[cluster] = tmp_path / f"{count}-{applied}", make_world(case)
@@ -56,8 +56,8 @@ async def test_a_kill_at_any_step(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
             written(folder / "after", cluster, records[:count])
             async with open_pair(folder / "after", cluster) as (session, world):
                 recover = session.resume if resumes else session.undo
-                run = recover(record.run, Confirmation("a test", typed_name=plan.confirm_text))
+                run = recover(record.run_id, Confirmation("a test", typed_text=plan.text_to_type))
                 assert await run.wait() is Outcome.DONE, (record.step, applied, run.events[-1].message)
                 assert describe_state(world) == describe_state(finished if resumes else make_world(case))
                 assert not clients.list_problems()
-                assert not resumes or clients == finished.commands, "each command is sent exactly once"
+                assert not resumes or clients == finished.command_log, "each command is sent exactly once"

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from console.change.model.plan import PlanError, describe_refusals
+from console.change.model.plan import PlanError, describe_blocking_checks
 from console.cluster.assessment.next_step import suggest_next_step
 from console.cluster.incidents.tracker import IncidentTracker
 from console.cluster.snapshot import Admin, SuccessState
@@ -20,11 +20,11 @@ Fault = Callable[[World], object]
 
 
 def configure(*names: str, **fields: object) -> Fault:
-    return lambda world: world.address.configure(*names, **fields)
+    return lambda world: world.vrrp_election.configure(*names, **fields)
 
 
 def split(world: World) -> None:
-    world.address.is_partitioned = True
+    world.vrrp_election.is_partitioned = True
 
 
 CASE = ActionCase(
@@ -42,7 +42,7 @@ CASE = ActionCase(
     ("fault", "expected"),
     [
         (configure("lb2", is_eligible=False), "on lb2: fault"),
-        (lambda world: world.address.stopped_hosts.add("lb2"), "run `start lb2` first"),
+        (lambda world: world.vrrp_election.stopped_hosts.add("lb2"), "run `start lb2` first"),
         (lambda world: world.kill("lb2"), "lb2 can serve the clients: no, down"),
         (lambda world: world.balancers["lb1"].admin_states.update({("web", "app2"): Admin.MAINT}), "`maint app2`"),
         (lambda world: (lb := world.balancers["lb2"]).weights.update(dict.fromkeys(lb.weights, 0)), "no server of app"),
@@ -52,13 +52,13 @@ CASE = ActionCase(
 async def test_the_other_host_is_checked(tmp_path: Path, action: str, fault: Fault, expected: str) -> None:
     async with open_pair(tmp_path) as (session, world):
         fault(world)
-        assert expected in describe_refusals((await make_plan(session, action, "lb1")).refusals)
+        assert expected in describe_blocking_checks((await make_plan(session, action, "lb1")).blocking_checks)
 
 
 async def test_the_plan_announces_broken_requests(tmp_path: Path) -> None:
     async with open_pair(tmp_path) as (session, _):
         plan = await make_plan(session, "move-address", "lb1")
-        assert (plan.confirm_text, "requests in flight break" in plan.impact.summary) == ("lb1", True)
+        assert (plan.text_to_type, "requests in flight break" in plan.impact.summary) == ("lb1", True)
         assert not (await make_plan(session, "move-address", "lb2")).steps
 
 
@@ -70,7 +70,7 @@ async def test_a_wrong_target_gives_no_plan(tmp_path: Path, target: str, expecte
 
 
 @pytest.mark.parametrize(
-    "fault", [lambda world: world.kill("lb1"), lambda world: world.address.stopped_hosts.update(world.balancers)]
+    "fault", [lambda world: world.kill("lb1"), lambda world: world.vrrp_election.stopped_hosts.update(world.balancers)]
 )
 async def test_the_next_step_ends_the_outage(tmp_path: Path, fault: Fault) -> None:
     async with open_pair(tmp_path) as (session, world):
@@ -81,7 +81,7 @@ async def test_the_next_step_ends_the_outage(tmp_path: Path, fault: Fault) -> No
         assert snapshot.findings[0].code in ("address-holder-down", "address-without-holder")
         step = suggest_next_step(snapshot.findings[0], snapshot)
         await run_action(session, step.action, step.target)
-        assert world.is_up(*world.address.find_holders())
+        assert world.is_up(*world.vrrp_election.find_holders())
         assert not session.snapshot.service.requests.is_failing
 
 
@@ -110,7 +110,7 @@ async def test_findings(tmp_path: Path, fault: Fault, expected: str) -> None:
 async def test_reads_from_before_and_after_a_move_raise_no_alarm(tmp_path: Path) -> None:
     async with open_pair(tmp_path) as (session, world):
         for priority in (200, 100) * 2:
-            world.address.configure("lb2", priority=priority)
+            world.vrrp_election.configure("lb2", priority=priority)
             for _ in range(10):
                 await asyncio.sleep(0.5)
                 assert not session.snapshot.findings
@@ -120,7 +120,7 @@ async def test_an_incident_is_named_after_the_lost_address(tmp_path: Path) -> No
     async with open_pair(tmp_path) as (session, world):
         tracker = IncidentTracker()
         tracker.update(session.snapshot)
-        world.address.stopped_hosts.update(world.balancers)
+        world.vrrp_election.stopped_hosts.update(world.balancers)
         for _ in range(15):
             await asyncio.sleep(1)
             tracker.update(session.snapshot)

@@ -34,7 +34,7 @@ async def test_a_moment_that_cannot_be_avoided_needs_a_typed_confirmation(tmp_pa
         await run_action(session, "maint", "app2")
         world.balancers["lb1"].config_refusal = "read-only"
         plan = await make_plan(session, "reload", "lb1")
-        assert (plan.confirm_text, plan.impact.summary[:23]) == ("lb1", "requests can reach app2")
+        assert (plan.text_to_type, plan.impact.summary[:23]) == ("lb1", "requests can reach app2")
         await complete(session, plan)
         assert world.get_admin_states("app2") == {Admin.MAINT}
 
@@ -44,7 +44,7 @@ async def test_an_error_after_the_plan_was_made_is_refused(tmp_path: Path) -> No
         plan = await make_plan(session, "reload", "lb1")
         world.balancers["lb1"].config_error = "unknown keyword 'sever'"
         run = start_confirmed(session, plan)
-        assert (await run.wait(), world.commands) == (Outcome.REFUSED, [])
+        assert (await run.wait(), world.command_log) == (Outcome.REFUSED, [])
         assert "unknown keyword" in run.events[-1].message
 
 
@@ -53,7 +53,9 @@ async def test_the_file_decides_on_weights_except_for_zero(tmp_path: Path) -> No
         await run_action(session, "set-weight", "app1", weight=50)
         await run_action(session, "set-weight", "app2", weight=0)
         plan = await make_plan(session, "reload", "lb1")
-        assert [check.value for check in plan.checks if not check.ok] == ["the configuration gives app1 weight 100"]
+        assert [check.actual_value for check in plan.checks if not check.ok] == [
+            "the configuration gives app1 weight 100"
+        ]
         await complete(session, plan)
         assert (world.get_weights("app1"), world.get_weights("app2")) == ({50, 100}, {0})
 
@@ -63,4 +65,6 @@ async def test_a_file_without_a_server_in_service_is_refused(tmp_path: Path) -> 
         await run_action(session, "drain", "app2")
         del world.balancers["lb1"].config_lines["web", "app1"]
         world.balancers["lb1"].config_lines["web", "app3"] += " disabled"
-        assert [check.value for check in (await make_plan(session, "reload", "lb1")).refusals] == ["none in web"]
+        assert [check.actual_value for check in (await make_plan(session, "reload", "lb1")).blocking_checks] == [
+            "none in web"
+        ]

@@ -34,7 +34,7 @@ async def test_a_new_console_gives_it_what_changed_during_its_stop(tmp_path: Pat
         await run_action(session, "start", "lb1")
         first, second = world.balancers.values()
         assert (first.admin_states, first.weights) == (second.admin_states, second.weights)
-        assert (clients.list_problems(), world.address.holder, session.snapshot.find_planned_stop("lb1")) == (
+        assert (clients.list_problems(), world.vrrp_election.holder, session.snapshot.find_planned_stop("lb1")) == (
             [],
             "lb1",
             None,
@@ -70,15 +70,15 @@ async def test_a_rollback_gives_no_clients_to_a_broken_load_balancer(tmp_path: P
         else:
             world.balancers["lb1"].config_lines.clear()
         assert await run.wait() is Outcome.UNKNOWN
-        assert (clients.list_problems(), world.address.stopped_hosts) == ([], {"lb1"})
+        assert (clients.list_problems(), world.vrrp_election.stopped_hosts) == ([], {"lb1"})
 
 
 async def test_a_host_that_does_not_hear_the_holder_is_withdrawn_again(tmp_path: Path) -> None:
     async with open_pair(tmp_path) as (session, world):
         await run_action(session, "stop", "lb2")
-        world.address.is_partitioned = True
+        world.vrrp_election.is_partitioned = True
         assert await start_confirmed(session, await make_plan(session, "start", "lb2")).wait() is Outcome.FAILED
-        assert world.address.find_holders() == ["lb1"]
+        assert world.vrrp_election.find_holders() == ["lb1"]
 
 
 @pytest.mark.parametrize("name", ["rolling-patch", "rolling-restart"])
@@ -89,13 +89,13 @@ async def test_runbooks_include_them_on_request(
     runbook = Runbook.read(BUNDLED_DIR / f"{name}.toml")
     values = runbook.resolve_values({"only": "none", **given})
     async with open_pair(tmp_path) as (session, world):
-        runbook.check_names(values, await read_all(session))
+        runbook.check_node_names(values, await read_all(session))
         stages = dry_run(runbook, values, session.snapshot, session.plan_on_snapshot)
         assert [stage.message for stage in stages if stage.status == "refused"] == []
         run, events = await followed(await RunbookRun.start(session, Says(), runbook, values, "kernel"))
         assert (told(events, "problem"), run.progress.outcome) == ([], "done")
-        assert [command[:3] for command in world.commands if "systemctl stop" in command] == expected
-        assert not world.stopped_nodes | world.address.stopped_hosts
+        assert [command[:3] for command in world.command_log if "systemctl stop" in command] == expected
+        assert not world.stopped_nodes | world.vrrp_election.stopped_hosts
 
 
 async def test_without_failover_the_runbook_is_refused_before_its_first_stage(tmp_path: Path) -> None:

@@ -87,9 +87,9 @@ async def test_an_ordinary_step_down_is_measured_and_replaces_a_damaged_file(tmp
         world.election_duration_s = 2.0
         await session.start(session.make_plan("step-down", ""), Confirmation("a test")).wait()
     [result] = history.list_results("step-down")
-    assert result.requests is None
-    assert result.writes
-    assert result.writes.longest_outage_s == pytest.approx(2, abs=0.15)
+    assert result.request_probe is None
+    assert result.write_probe
+    assert result.write_probe.longest_outage_s == pytest.approx(2, abs=0.15)
 
 
 async def test_the_server_drill_shows_requests_that_do_not_recover_and_restores_the_server(tmp_path: Path) -> None:

@@ -57,7 +57,7 @@ async def test_two_consoles_on_two_machines_only_one_acts_and_the_other_says_who
         assert "another change is running: " in last(refused)
         assert " UTC: Drain app2 (reason: " in last(refused)
         assert f"reason: kernel 6.18, run {done.id}" in last(refused)
-        assert len(world.commands) == 4
+        assert len(world.command_log) == 4
 
 
 async def test_the_last_two_servers_are_not_drained_by_two_consoles_one_each(tmp_path: Path) -> None:
@@ -68,11 +68,11 @@ async def test_the_last_two_servers_are_not_drained_by_two_consoles_one_each(tmp
         world.kill("app3")
         for session in (one, two):
             await session.refresh()
-        first = one.start(one.make_plan("drain", "app1"), Confirmation("x", typed_name="app1"))
-        second = two.start(two.make_plan("drain", "app2"), Confirmation("x", typed_name="app2"))
+        first = one.start(one.make_plan("drain", "app1"), Confirmation("x", typed_text="app1"))
+        second = two.start(two.make_plan("drain", "app2"), Confirmation("x", typed_text="app2"))
         assert sorted([await finished(first), await finished(second)]) == [Outcome.DONE, Outcome.REFUSED]
         await two.refresh()
-        again = two.start(two.make_plan("drain", "app2"), Confirmation("x", typed_name=two.cluster))
+        again = two.start(two.make_plan("drain", "app2"), Confirmation("x", typed_text=two.cluster))
         assert await finished(again) is Outcome.REFUSED
         assert {Admin.READY} in [world.get_admin_states("app1"), world.get_admin_states("app2")]
 
@@ -87,7 +87,7 @@ async def test_other_consoles_see_who_has_the_lease_and_follow_the_run(tmp_path:
         lease = await seen(two, "Drain app2: 12 sessions left")
         assert (lease.run, lease.reason, lease.ours, lease.fence) == (run.id, "kernel", False, 1)
         [check] = [c for c in two.make_plan("drain", "app1").checks if c.name == "other running changes"]
-        assert run.id in check.value
+        assert run.id in check.actual_value
         run.stop("the test")
         await finished(run)
 
@@ -135,8 +135,8 @@ async def test_without_a_primary_a_server_is_changed_only_when_that_is_confirmed
         run = session.start(plan, Confirmation("x", without_lease=True))
         assert await finished(run) is Outcome.REFUSED
         assert f"Type {session.cluster} to confirm" in last(run)
-        assert world.commands == []
-        run = session.start(plan, Confirmation("x", typed_name=session.cluster, without_lease=True))
+        assert world.command_log == []
+        run = session.start(plan, Confirmation("x", typed_text=session.cluster, without_lease=True))
         assert await finished(run) is Outcome.DONE
         assert "lease.degraded" in kinds(session)
 
@@ -145,18 +145,18 @@ async def test_without_a_primary_the_set_is_not_changed_whatever_is_confirmed(tm
     async with memory_session(tmp_path) as (session, world):
         plan = session.make_plan("step-down", "db1")
         world.lease_store.refusal_reason = "the user 'operator' may not keep it"
-        run = session.start(plan, Confirmation("x", typed_name=session.cluster, without_lease=True))
+        run = session.start(plan, Confirmation("x", typed_text=session.cluster, without_lease=True))
         assert await finished(run) is Outcome.REFUSED
         assert "you can only change app servers and load balancers, or repair the replica set" in last(run)
-        assert world.commands == []
+        assert world.command_log == []
 
 
 async def test_a_lease_that_another_has_is_not_gone_round_by_going_without(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.lease_store.grant_to("bob@two")
-        confirmation = Confirmation("x", typed_name=session.cluster, without_lease=True)
+        confirmation = Confirmation("x", typed_text=session.cluster, without_lease=True)
         assert await finished(session.start(session.make_plan("drain", "app2"), confirmation)) is Outcome.REFUSED
-        assert world.commands == []
+        assert world.command_log == []
 
 
 async def test_a_cluster_that_keeps_no_lease_is_changed_without_a_word_of_it(tmp_path: Path) -> None:
@@ -204,8 +204,8 @@ async def test_a_set_that_elects_again_and_again_is_not_changed(tmp_path: Path) 
             await world.hand_over_primary(successor)
             await session.refresh()
         plan = session.make_plan("step-down", "")
-        assert [(c.name, c.value) for c in plan.refusals] == [("elections in the last minute", "3")]
-        assert not session.make_plan("drain", "app2").refusals
+        assert [(c.name, c.actual_value) for c in plan.blocking_checks] == [("elections in the last minute", "3")]
+        assert not session.make_plan("drain", "app2").blocking_checks
 
 
 async def test_the_lease_is_given_back_whatever_the_outcome(tmp_path: Path) -> None:
@@ -215,7 +215,7 @@ async def test_the_lease_is_given_back_whatever_the_outcome(tmp_path: Path) -> N
         world.kill("app1")
         world.kill("app3")
         await session.refresh()
-        refused = session.start(session.make_plan("drain", "app2"), Confirmation("x", typed_name=session.cluster))
+        refused = session.start(session.make_plan("drain", "app2"), Confirmation("x", typed_text=session.cluster))
         assert await finished(refused) is Outcome.REFUSED
         assert world.lease_store.state.holder is None
         assert [event.kind for event in refused.events] == [EventKind.REFUSED]
@@ -273,7 +273,7 @@ async def test_a_run_that_died_on_this_machine_is_not_shown_as_running(tmp_path:
         assert not [c for c in here.make_plan("drain", "app1").checks if c.name == "other running changes"]
         assert (await elsewhere.refresh()).lease
         [check] = [c for c in elsewhere.make_plan("drain", "app1").checks if c.name == "other running changes"]
-        assert re.search(r"lease until \d\d:\d\d:\d\d UTC unless renewed", check.value)
+        assert re.search(r"lease until \d\d:\d\d:\d\d UTC unless renewed", check.actual_value)
 
 
 RACING = """
@@ -366,12 +366,12 @@ async def test_a_person_takes_over_only_after_seeing_the_unfinished_change(tmp_p
             await session.refresh()
             plan = session.make_plan("drain", "app2")
             [warning] = [check for check in plan.checks if not check.ok]
-            assert warning.value.startswith("Drain app1 by bob@two")
+            assert warning.actual_value.startswith("Drain app1 by bob@two")
         else:
             run = session.start(plan, confirmation)
             assert await finished(run) is Outcome.REFUSED
             assert re.search("did not finish: lease held by bob@two .*: Drain app1", last(run))
-            assert world.commands == []
+            assert world.command_log == []
         assert await finished(session.start(plan, confirmation)) is Outcome.DONE
         assert kinds(session).count("lease.taken_over") == 1
         assert (await session.refresh()).expired_lease is None
@@ -387,7 +387,7 @@ async def test_capacity_is_checked_again_after_another_console_has_drained(tmp_p
         world.lease_store.refusal_reason = "the replica set has no Primary" if without_lease else ""
         await asyncio.gather(ann.refresh(), bob.refresh())
         first, second = ann.make_plan("drain", "app1"), bob.make_plan("drain", "app2")
-        assert not second.refusals
+        assert not second.blocking_checks
         for session, plan, outcome in ((ann, first, Outcome.DONE), (bob, second, Outcome.REFUSED)):
             words = session.cluster if without_lease else plan.target
             run = session.start(plan, Confirmation("a test", words, without_lease=without_lease))

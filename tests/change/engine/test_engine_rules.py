@@ -57,14 +57,14 @@ class Rig:
         self.forgotten: list[str] = []
         self.locks: list[ClusterLock] = []
         self.write_s, self.secrets, self.plugins = 0.0, (), SimpleNamespace(balancers={})
-        self.safety = SimpleNamespace(lease_ttl_s=60, block_s=300)
-        self.watch = SimpleNamespace(
+        self.safety_settings = SimpleNamespace(lease_ttl_s=60, block_s=300)
+        self.poller = SimpleNamespace(
             snapshot=lambda: self.snapshot,
             set_holds=lambda holds: None,
             forget_state_lost_on_reload=self.forgotten.append,
         )
         self.journal = SimpleNamespace(
-            path=folder / "journal", cluster="prod", append=self.record, list_unfinished=list
+            path=folder / "journal", cluster="prod", append=self.record, list_unfinished_runs=list
         )
         self._start_s = time.monotonic()
 
@@ -81,7 +81,9 @@ class Rig:
         await asyncio.sleep(self.write_s)
 
     def prove_after(self, seconds: float, **flags: bool) -> Any:
-        return SimpleNamespace(inspection=None, evaluate=lambda *_: ProofResult(self.now_s >= seconds, "seen", **flags))
+        return SimpleNamespace(
+            inspection_request=None, evaluate=lambda *_: ProofResult(self.now_s >= seconds, "seen", **flags)
+        )
 
     def make_step(self, after_s: float = 0, **changes: Any) -> Step:
         return replace(
@@ -196,7 +198,7 @@ async def test_when_and_how_a_rollback_ends(
 
 
 async def test_a_precondition_is_given_up_at_its_deadline(rig: Rig) -> None:
-    assert await wait_for_precondition(rig.make_step(precondition=rig.prove_after(inf)), rig.watch) == "seen"
+    assert await wait_for_precondition(rig.make_step(precondition=rig.prove_after(inf)), rig.poller) == "seen"
     assert rig.now_s == 15
 
 
@@ -214,7 +216,7 @@ async def test_a_resumed_run_that_is_stopped_counts_the_earlier_steps(rig: Rig) 
 
 
 async def test_a_step_without_effect_needs_no_rollback(rig: Rig) -> None:
-    step = rig.make_step(proof=rig.prove_after(inf, is_unchanged=True, is_final=True))
+    step = rig.make_step(proof=rig.prove_after(inf, is_unchanged=True, is_permanent_failure=True))
     assert await finish(rig.start(step)) == "failed: seen. No changes were made"
 
 
@@ -222,7 +224,7 @@ async def test_a_rollback_continues_after_a_restart_and_reports_its_first_failur
     steps = (
         rig.make_step(undo=REFUSED),
         rig.make_step(undo=REFUSED),
-        rig.make_step(undo=make_op(), stops_rollback=True),
+        rig.make_step(undo=make_op(), undo_failure_stops_rollback=True),
     )
     assert "step 2 could not" in await finish(rig.start(*steps, rolls_back=True))
     assert rig.kinds.count("step.undone") == 3
@@ -278,7 +280,7 @@ async def test_the_log_is_shown_after_a_refused_start(
 
 async def test_an_exited_service_fails_neither_a_proof_that_holds_nor_another_rollback(rig: Rig) -> None:
     rig.serve()
-    rig.snapshot = with_node(WORKING, "app2", service=ServiceState.STOPPED, service_state_age_s=0)
+    rig.snapshot = with_node(WORKING, "app2", service_state=ServiceState.STOPPED, service_state_age_s=0)
     assert await rig.start(rig.make_step(op=START, stable_for_s=4)).wait() is Outcome.DONE
     first = rig.make_step(undo=make_op(), undo_proof=rig.prove_after(9), timeout_s=9)
     assert await rig.start(first, rig.make_step(undo=START), rolls_back=True).wait() is Outcome.DONE
@@ -414,7 +416,7 @@ async def test_the_lease_of_a_run_that_died_here_is_taken_over_without_a_questio
 ) -> None:
     rig.leave_dead_run("ffff0000")
     rig.stored.grant_to("bob")
-    rig.journal.list_unfinished = lambda: [SimpleNamespace(run="other", summary="another run")]
+    rig.journal.list_unfinished_runs = lambda: [SimpleNamespace(run_id="other", summary="another run")]
     run, _ = await rig.lock(confirmation=replace(YES, interactive=True), run_id=run_id)
     assert run.events[-1].message.endswith(ending)
 
@@ -452,23 +454,23 @@ async def test_a_lease_is_renewed_after_a_quarter_and_trusted_for_nine_tenths_of
     await asyncio.sleep(2.6)
     rig.stored.refusal_reason = "denied"
     await asyncio.sleep(8.9)
-    assert await lease.detect_loss() == ""
+    assert await lease.read_loss_reason() == ""
     await asyncio.sleep(0.1)
-    assert "could not be renewed" in await lease.detect_loss()
+    assert "could not be renewed" in await lease.read_loss_reason()
 
 
 async def test_an_earlier_change_of_the_set_does_not_acknowledge_a_new_one(rig: Rig) -> None:
     lease = await rig.lease(60)
-    assert await lease.detect_loss("step-down db1") == ""
-    rig.stored.applies_changes = False
-    assert "not acknowledged" in await lease.detect_loss("step-down db2")
+    assert await lease.read_loss_reason("step-down db1") == ""
+    rig.stored.applies_unanswered_changes = False
+    assert "not acknowledged" in await lease.read_loss_reason("step-down db2")
 
 
 async def test_a_lost_lease_keeps_its_first_reason(rig: Rig) -> None:
     lease = await rig.lease(60)
     for owner in ("bob", "eve"):
         rig.stored.grant_to(owner)
-        assert "held by bob" in await lease.detect_loss()
+        assert "held by bob" in await lease.read_loss_reason()
 
 
 async def test_a_release_waits_for_a_renewal_in_flight_and_for_nothing_else(rig: Rig) -> None:
@@ -497,7 +499,7 @@ async def test_a_run_has_its_own_id_and_knows_its_newest_step(rig: Rig) -> None:
     run, other = rig.start(rig.make_step(), rig.make_step()), rig.start()
     assert [event async for event in run.follow()] == run.events
     assert (run.step, run.confirmation, len({run.id, other.id})) == (2, Confirmation(), 2)
-    await run.emit(EventKind.DOING, 1, "late", ("wait", "undo"))
+    await run.emit(EventKind.STEP_STARTED, 1, "late", ("wait", "undo"))
     assert [(event.message, event.question) for event in (run.events[0], run.events[-1])] == [
         ("change", ""),
         ("late: wait, undo?", "late"),
@@ -507,7 +509,7 @@ async def test_a_run_has_its_own_id_and_knows_its_newest_step(rig: Rig) -> None:
 async def test_a_pause_of_exactly_its_lifetime_does_not_lose_the_lease(rig: Rig) -> None:
     lease = await rig.lease(0.5)
     rig.skip(0.5)
-    assert await lease.detect_loss() == ""
+    assert await lease.read_loss_reason() == ""
 
 
 async def test_only_the_step_with_the_election_may_interrupt_service(rig: Rig) -> None:

@@ -24,7 +24,7 @@ def last(run: Run) -> str:
 
 
 def kinds(run: Run) -> list[EventKind]:
-    return [event.kind for event in run.events if event.kind is not EventKind.DOING]
+    return [event.kind for event in run.events if event.kind is not EventKind.STEP_STARTED]
 
 
 def journalled(session: Session) -> list[str]:
@@ -40,8 +40,8 @@ async def test_a_drain_reaches_every_place_and_each_intent_stands_before_its_res
         assert world.get_admin_states("app1") == {Admin.READY}
         step = ["step.intent", "step.result", "step.verified"]
         assert journalled(session) == ["plan.confirmed", *step, *step, "hold.begun", "plan.finished"]
-        assert len(world.commands) == 4
-        assert kinds(run) == [EventKind.PROVED, EventKind.PROVED, EventKind.DONE]
+        assert len(world.command_log) == 4
+        assert kinds(run) == [EventKind.STEP_VERIFIED, EventKind.STEP_VERIFIED, EventKind.DONE]
 
 
 async def test_no_change_starts_without_a_reason(tmp_path: Path) -> None:
@@ -50,14 +50,14 @@ async def test_no_change_starts_without_a_reason(tmp_path: Path) -> None:
             run = session.start(session.make_plan("drain", "app2"), confirmation)
             assert await finished(run) is Outcome.REFUSED
             assert "a reason is required" in last(run)
-        assert world.commands == []
+        assert world.command_log == []
 
 
 async def test_nothing_to_do_is_done_and_sends_nothing(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         run = session.start(session.make_plan("ready", "app2"), YES)
         assert await finished(run) is Outcome.DONE
-        assert world.commands == []
+        assert world.command_log == []
 
 
 async def test_a_refused_plan_sends_nothing_and_stands_in_the_journal(tmp_path: Path) -> None:
@@ -65,10 +65,10 @@ async def test_a_refused_plan_sends_nothing_and_stands_in_the_journal(tmp_path: 
         world.kill("app1")
         world.kill("app3")
         await session.refresh()
-        run = session.start(session.make_plan("drain", "app2"), Confirmation("a test", typed_name=session.cluster))
+        run = session.start(session.make_plan("drain", "app2"), Confirmation("a test", typed_text=session.cluster))
         assert await finished(run) is Outcome.REFUSED
         assert "of app2: 0 (expected: at least 1)" in last(run)
-        assert (world.commands, journalled(session)) == ([], ["refused"])
+        assert (world.command_log, journalled(session)) == ([], ["refused"])
 
 
 async def test_a_state_that_moved_after_the_plan_was_read_is_refused_with_the_difference(tmp_path: Path) -> None:
@@ -78,7 +78,7 @@ async def test_a_state_that_moved_after_the_plan_was_read_is_refused_with_the_di
         run = session.start(plan, YES)
         assert await finished(run) is Outcome.REFUSED
         assert "lb1: app/app2 was ready, check up, is drain, check up" in last(run)
-        assert world.commands == []
+        assert world.command_log == []
 
 
 async def test_a_degraded_plan_without_its_words_is_refused(tmp_path: Path) -> None:
@@ -86,18 +86,18 @@ async def test_a_degraded_plan_without_its_words_is_refused(tmp_path: Path) -> N
         world.kill("app3")
         await session.refresh()
         plan = session.make_plan("drain", "app2")
-        assert plan.confirm_text == "app2"
+        assert plan.text_to_type == "app2"
         assert await finished(session.start(plan, YES)) is Outcome.REFUSED
-        assert await finished(session.start(plan, Confirmation("x", typed_name="app1"))) is Outcome.REFUSED
-        assert world.commands == []
-        assert await finished(session.start(plan, Confirmation("x", typed_name="app2"))) is Outcome.DONE
+        assert await finished(session.start(plan, Confirmation("x", typed_text="app1"))) is Outcome.REFUSED
+        assert world.command_log == []
+        assert await finished(session.start(plan, Confirmation("x", typed_text="app2"))) is Outcome.DONE
 
 
 async def test_a_yes_for_another_plan_is_refused(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         run = session.start(session.make_plan("drain", "app2"), Confirmation("x", plan_hash="0123456789abcdef"))
         assert await finished(run) is Outcome.REFUSED
-        assert world.commands == []
+        assert world.command_log == []
 
 
 @pytest.fixture
@@ -133,7 +133,7 @@ async def test_a_lost_answer_is_unknown_until_what_was_sent_is_seen(tmp_path: Pa
         world.drop_responses("lb1", applied=True)
         run = session.start(session.make_plan("drain", "app2"), YES)
         assert await finished(run) is Outcome.DONE
-        assert kinds(run) == [EventKind.UNKNOWN, EventKind.PROVED, EventKind.PROVED, EventKind.DONE]
+        assert kinds(run) == [EventKind.UNKNOWN, EventKind.STEP_VERIFIED, EventKind.STEP_VERIFIED, EventKind.DONE]
         assert world.get_admin_states("app2") == {Admin.DRAIN}
 
 
@@ -177,7 +177,7 @@ async def test_a_read_only_session_changes_nothing(tmp_path: Path) -> None:
         run = session.start(session.make_plan("drain", "app2"), YES)
         assert await finished(run) is Outcome.REFUSED
         assert "read-only" in last(run)
-        assert world.commands == []
+        assert world.command_log == []
 
 
 async def test_a_journal_that_cannot_be_written_changes_nothing(tmp_path: Path) -> None:
@@ -186,7 +186,7 @@ async def test_a_journal_that_cannot_be_written_changes_nothing(tmp_path: Path) 
         run = session.start(session.make_plan("drain", "app2"), YES)
         assert await finished(run) is Outcome.REFUSED
         assert "No changes were made: Cannot read journal" in last(run)
-        assert world.commands == []
+        assert world.command_log == []
 
 
 async def test_a_journal_that_others_can_read_is_not_written_and_changes_nothing(tmp_path: Path) -> None:
@@ -198,7 +198,7 @@ async def test_a_journal_that_others_can_read_is_not_written_and_changes_nothing
         run = session.start(session.make_plan("drain", "app2"), YES)
         assert await finished(run) is Outcome.REFUSED
         assert "has mode 0644. Run `chmod 600" in last(run)
-        assert (world.commands, world.get_admin_states("app2")) == ([], {Admin.READY})
+        assert (world.command_log, world.get_admin_states("app2")) == ([], {Admin.READY})
 
 
 async def test_a_plan_leaves_a_trace_of_who_ran_it_and_why(tmp_path: Path) -> None:

@@ -28,7 +28,7 @@ async def finished(run: Run) -> Outcome:
 
 
 def told(world: World, balancer: str) -> list[str]:
-    return [command.removeprefix(f"{balancer}: ") for command in world.commands if command.startswith(balancer)]
+    return [command.removeprefix(f"{balancer}: ") for command in world.command_log if command.startswith(balancer)]
 
 
 async def test_a_server_of_a_mixed_set_is_drained_where_it_can_be_and_in_maintenance_everywhere(
@@ -37,7 +37,7 @@ async def test_a_server_of_a_mixed_set_is_drained_where_it_can_be_and_in_mainten
     async with memory_session(tmp_path) as (session, world):
         await bare(session, world, "lb2")
         plan = session.make_plan("maint", "app2")
-        assert not plan.refusals
+        assert not plan.blocking_checks
         assert [step.description for step in plan.steps] == [
             "drain app2 on lb1",
             "wait until app2 has no sessions",
@@ -67,7 +67,7 @@ async def test_a_drain_that_one_balancer_has_not_is_refused_with_what_does_nearl
         run = session.start(session.make_plan("drain", "app2"), YES)
         assert await finished(run) is Outcome.REFUSED
         assert "drain in backend app on lb2: not supported" in run.events[-1].message
-        assert world.commands == []
+        assert world.command_log == []
 
 
 @pytest.mark.parametrize("balancers", [("lb2",), ("lb1", "lb2")])
@@ -96,7 +96,7 @@ async def test_what_is_not_well_by_its_own_word_is_not_put_back_on_trust(tmp_pat
         assert await finished(session.start(session.make_plan("maint", "app2"), YES)) is Outcome.DONE
         await session.refresh()
         plan = session.make_plan("ready", "app2")
-        world.balancers["lb1"].before_command = lambda command: world.kill("app2")
+        world.balancers["lb1"].before_command_hook = lambda command: world.kill("app2")
         run = session.start(plan, YES)
         assert await finished(run) is Outcome.FAILED
         assert run.events[-1].message.endswith("Rolled back; no changes remain")
@@ -125,7 +125,7 @@ async def test_a_server_that_is_not_well_when_it_joins_a_mixed_set_is_gone_again
     async with memory_session(tmp_path) as (session, world):
         await bare(session, world, "lb1", "lb2")
         plan = session.make_plan("add-server", "app4", {"hold": 1})
-        world.balancers["lb2"].before_command = lambda command: world.kill("app4")
+        world.balancers["lb2"].before_command_hook = lambda command: world.kill("app4")
         assert await finished(session.start(plan, YES)) is Outcome.FAILED
         assert world.get_pool_entries("app4") == set()
 
@@ -155,7 +155,7 @@ async def test_sessions_that_one_balancer_does_not_tell_are_not_known_and_not_no
     async with memory_session(tmp_path) as (session, world):
         world.set_sessions("app2", 3)
         await bare(session, world, "lb2")
-        server = session.snapshot.app_server("app2")
+        server = session.snapshot.find_app_server("app2")
         assert server
         assert server.sessions is None
         assert [pool.sessions for pool in server.entries] == [3, 3, None, None]

@@ -33,7 +33,7 @@ async def test_a_run_that_a_bug_has_ended_can_be_resumed(tmp_path: Path, monkeyp
         last = list(session.journal.read_records())[-1]
         assert (last.kind, last.outcome, last.detail["says"]) == ("plan.finished", "unknown", message)
         world.set_sessions("app2", 0)
-        assert [left.run for left in session.list_unfinished_runs()] == [run.id]
+        assert [left.run_id for left in session.list_unfinished_runs()] == [run.id]
         assert await finished(session.resume(run.id, YES)) is Outcome.DONE
         assert world.get_admin_states("app2") == {Admin.MAINT}
 
@@ -43,11 +43,11 @@ async def test_an_operation_that_fails_by_a_bug_of_its_plugin_has_an_unknown_res
 ) -> None:
 
     def bug(command: str) -> None:
-        world.balancers["lb2"].before_command = lambda command: None
+        world.balancers["lb2"].before_command_hook = lambda command: None
         raise KeyError(command)
 
     async with memory_session(tmp_path) as (session, world):
-        world.balancers["lb2"].before_command = bug
+        world.balancers["lb2"].before_command_hook = bug
         run = session.start(session.make_plan("drain", "app2"), YES)
         assert await finished(run) is Outcome.FAILED
         assert [event.message for event in run.events if event.kind is EventKind.UNKNOWN] == [
@@ -81,4 +81,4 @@ async def test_nothing_is_sent_without_its_intent_in_the_journal(
         assert await finished(run) is outcome
         assert run.events[-1].message == message
         assert world.get_admin_states("app2") == {Admin.DRAIN if writable else Admin.READY}
-        assert [left.run for left in session.list_unfinished_runs()] == [run.id] * writable
+        assert [left.run_id for left in session.list_unfinished_runs()] == [run.id] * writable

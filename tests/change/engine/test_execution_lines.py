@@ -83,7 +83,7 @@ async def test_where_the_second_configuration_cannot_be_written_all_is_as_it_was
             if command.startswith("write "):
                 raise Refused("lb2: haproxy -c says no")
 
-        world.balancers["lb2"].before_command = refuse
+        world.balancers["lb2"].before_command_hook = refuse
         run = await change(session, action, target, given)
         assert run.outcome is Outcome.FAILED
         assert run.events[-1].message.endswith(". Rolled back; no changes remain")
@@ -101,7 +101,7 @@ async def test_a_line_that_changed_since_the_plan_is_not_overwritten(
             if not command.startswith("write "):
                 world.balancers["lb1"].config_lines["app", target] = f"server {target} elsewhere:1 check weight 5"
 
-        world.balancers["lb1"].before_command = write
+        world.balancers["lb1"].before_command_hook = write
         run = session.start(plan, YES)
         assert await asyncio.wait_for(run.wait(), 60) is Outcome.FAILED
         assert "the line was changed in the meantime" in run.events[-1].message
@@ -129,10 +129,10 @@ async def test_where_a_configuration_cannot_be_written_the_plan_is_refused_with_
         world.balancers["lb2"].config_refusal = "this user may not write there"
         await session.refresh()
         plan = session.make_plan(action, target, given)
-        assert {check.name for check in plan.refusals} == {
+        assert {check.name for check in plan.blocking_checks} == {
             f"lb2 can write the configuration of backend {backend}" for backend in ("app", "web")
         }
-        assert {check.value for check in plan.refusals} == {"this user may not write there"}
+        assert {check.actual_value for check in plan.blocking_checks} == {"this user may not write there"}
 
 
 async def test_what_writes_itself_needs_no_line(tmp_path: Path) -> None:
@@ -141,8 +141,8 @@ async def test_what_writes_itself_needs_no_line(tmp_path: Path) -> None:
         await session.refresh()
         run = await change(session, "maint", "app2", {"persist": "yes"})
         assert run.outcome is Outcome.DONE
-        assert not [command for command in world.commands if command.startswith("lb2: write")]
-        assert [command for command in world.commands if command.startswith("lb1: write")]
+        assert not [command for command in world.command_log if command.startswith("lb2: write")]
+        assert [command for command in world.command_log if command.startswith("lb1: write")]
 
 
 async def test_the_way_back_of_what_was_written_is_written_too(tmp_path: Path) -> None:

@@ -24,8 +24,8 @@ async def finished(run: Run) -> Outcome:
 
 def start(session: Session, action: str, target: str, **parameters: str | int | float) -> Run:
     plan = session.make_plan(action, target, {name.replace("_", "-"): value for name, value in parameters.items()})
-    assert not plan.refusals, plan.refusals
-    return session.start(plan, Confirmation("a test", typed_name=plan.confirm_text, skip_cooldown=True))
+    assert not plan.blocking_checks, plan.blocking_checks
+    return session.start(plan, Confirmation("a test", typed_text=plan.text_to_type, skip_cooldown=True))
 
 
 def votes(world: World) -> dict[str, int]:
@@ -91,17 +91,17 @@ async def test_a_foreign_change_before_the_yes_is_refused_with_the_difference(tm
     async with memory_session(tmp_path) as (session, world):
         plan = session.make_plan("remove-member", "db3")
         world.configure(replace(line, priority=0.5) if line.address == "db2:27017" else line for line in world.config)
-        run = session.start(plan, Confirmation("a test", typed_name="db3"))
+        run = session.start(plan, Confirmation("a test", typed_text="db3"))
         assert await finished(run) is Outcome.REFUSED
         assert "db2:27017 in the configuration was votes 1 priority 1, is votes 1 priority 0.5" in last(run)
-        assert world.commands == []
+        assert world.command_log == []
 
 
 async def test_a_higher_version_alone_is_no_foreign_change(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         plan = session.make_plan("remove-member", "db3")
         world.configure(world.config)
-        run = session.start(plan, Confirmation("a test", typed_name="db3"))
+        run = session.start(plan, Confirmation("a test", typed_text="db3"))
         assert await finished(run) is Outcome.DONE, last(run)
 
 
@@ -162,7 +162,7 @@ async def test_the_chosen_successor_leads_and_every_priority_is_as_before(tmp_pa
         assert await finished(run) is Outcome.DONE, last(run)
         assert world.primary == "db3"
         assert world.config == before
-        assert [event.step for event in run.events if event.kind is EventKind.PROVED] == [1, 2, 3]
+        assert [event.step for event in run.events if event.kind is EventKind.STEP_VERIFIED] == [1, 2, 3]
 
 
 async def test_a_step_down_that_is_refused_sets_the_priority_back(tmp_path: Path) -> None:
@@ -199,7 +199,9 @@ async def test_a_freeze_is_done_by_its_answer(tmp_path: Path) -> None:
         run = start(session, "freeze", "db2", seconds=300)
         assert await finished(run) is Outcome.DONE, last(run)
         assert world.freeze_seconds_by_member == {"db2": 300}
-        assert "a freeze cannot be read back" in next(e.message for e in run.events if e.kind is EventKind.PROVED)
+        assert "a freeze cannot be read back" in next(
+            e.message for e in run.events if e.kind is EventKind.STEP_VERIFIED
+        )
         run = start(session, "unfreeze", "db2")
         assert await finished(run) is Outcome.DONE, last(run)
         assert world.freeze_seconds_by_member == {}
@@ -211,7 +213,7 @@ async def test_a_freeze_whose_answer_is_lost_is_never_called_done(tmp_path: Path
         run = start(session, "freeze", "db2", seconds=300)
         assert await finished(run) is Outcome.UNKNOWN
         assert "whether the freeze is active cannot be read back" in last(run)
-        assert world.commands[-1] == "db.adminCommand({replSetFreeze: 0})  on db2:27017"
+        assert world.command_log[-1] == "db.adminCommand({replSetFreeze: 0})  on db2:27017"
 
 
 async def test_after_a_lost_majority_the_one_that_is_left_is_forced_to_go_on(tmp_path: Path) -> None:
@@ -220,13 +222,13 @@ async def test_after_a_lost_majority_the_one_that_is_left_is_forced_to_go_on(tmp
         world.kill("db3")
         await session.refresh()
         plan = session.make_plan("force-reconfigure", "db2")
-        run = session.start(plan, Confirmation("a test", typed_name=session.cluster))
+        run = session.start(plan, Confirmation("a test", typed_text=session.cluster))
         assert await finished(run) is Outcome.REFUSED
         assert "give --without-lease" in last(run)
-        run = session.start(plan, Confirmation("a test", typed_name=session.cluster, without_lease=True))
+        run = session.start(plan, Confirmation("a test", typed_text=session.cluster, without_lease=True))
         assert await finished(run) is Outcome.DONE, last(run)
         assert (world.primary, world.members) == ("db2", ("db2",))
-        assert world.commands == ["force on db2:27017: db1:27017 is missing; db3:27017 is missing"]
+        assert world.command_log == ["force on db2:27017: db1:27017 is missing; db3:27017 is missing"]
         world.revive("db1")
         snapshot = await session.refresh()
         outside = {f.subject: f.severity for f in snapshot.findings if f.code == "member-outside"}
@@ -238,11 +240,11 @@ async def test_force_without_the_clusters_name_is_refused(tmp_path: Path) -> Non
         world.kill("db1")
         world.kill("db3")
         await session.refresh()
-        confirmation = Confirmation("a test", typed_name="db2", without_lease=True)
+        confirmation = Confirmation("a test", typed_text="db2", without_lease=True)
         run = session.start(session.make_plan("force-reconfigure", "db2"), confirmation)
         assert await finished(run) is Outcome.REFUSED
         assert f"Type {session.cluster} to confirm" in last(run)
-        assert world.commands == []
+        assert world.command_log == []
 
 
 async def test_a_step_down_while_the_primary_is_unknown_is_refused_with_the_reason(tmp_path: Path) -> None:
@@ -251,7 +253,7 @@ async def test_a_step_down_while_the_primary_is_unknown_is_refused_with_the_reas
             world.pause(name)
         await session.refresh()
         plan = session.make_plan("step-down", "")
-        run = session.start(plan, Confirmation("a test", typed_name=plan.confirm_text, skip_cooldown=True))
+        run = session.start(plan, Confirmation("a test", typed_text=plan.text_to_type, skip_cooldown=True))
         assert await finished(run) is Outcome.REFUSED
         assert "Primary: unknown, no answer from db1 and db2" in last(run)
 

@@ -21,12 +21,12 @@ GIB = 2**30
 
 async def carried_out(session: Session, action: str, target: str, **given: str | int | float) -> tuple[Outcome, Run]:
     plan = session.make_plan(action, target, given)
-    run = session.start(plan, Confirmation("a test", typed_name=plan.confirm_text))
+    run = session.start(plan, Confirmation("a test", typed_text=plan.text_to_type))
     return await asyncio.wait_for(run.wait(), 300), run
 
 
 def turned(world: World) -> list[str]:
-    return [command for command in world.commands if "systemctl" in command or "resize" in command]
+    return [command for command in world.command_log if "systemctl" in command or "resize" in command]
 
 
 async def test_a_server_is_resized_while_it_is_out_of_every_pool_and_is_back_afterwards(tmp_path: Path) -> None:
@@ -35,8 +35,8 @@ async def test_a_server_is_resized_while_it_is_out_of_every_pool_and_is_back_aft
         assert outcome is Outcome.DONE
         assert world.sizes["app2"].cpus == 4.0
         assert world.get_admin_states("app2") == {Admin.READY}
-        stopped = world.commands.index("app2: systemctl stop app2")
-        assert all("state ready" not in command for command in world.commands[:stopped])
+        stopped = world.command_log.index("app2: systemctl stop app2")
+        assert all("state ready" not in command for command in world.command_log[:stopped])
         assert turned(world) == [
             "app2: systemctl stop app2",
             "app2: resize cpus=4.0",
@@ -124,7 +124,7 @@ async def test_a_server_whose_service_was_started_by_hand_only_needs_traffic_aga
         world.stopped_nodes.clear()
         await session.refresh("app2")
         unhealthy = session.make_plan("start", "app2")
-        assert [check.name for check in unhealthy.refusals] == ["health of app2"]
+        assert [check.name for check in unhealthy.blocking_checks] == ["health of app2"]
         world.revive("app2")
         await session.refresh("app2")
         assert [step.description for step in session.make_plan("start", "app2").steps] == [
@@ -161,5 +161,5 @@ async def test_a_set_without_a_majority_gets_its_members_back_without_the_lease(
             await session.plugins.get_service(member).turn("stop")
         await session.refresh("db1", "db2")
         plan = session.make_plan("start", "db1")
-        run = session.start(plan, Confirmation("a test", typed_name=session.cluster, without_lease=True))
+        run = session.start(plan, Confirmation("a test", typed_text=session.cluster, without_lease=True))
         assert await asyncio.wait_for(run.wait(), 300) is Outcome.DONE, run.events[-1].message

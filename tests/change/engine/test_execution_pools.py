@@ -43,7 +43,7 @@ def copied(world: World) -> list[Any]:
 async def at(run: Run, does: str, then: Callable[[], None]) -> None:
     """Do something as soon as a step of these words begins, or its command is told."""
     async for event in run.follow():
-        if event.kind is EventKind.DOING and does in event.message:
+        if event.kind is EventKind.STEP_STARTED and does in event.message:
             then()
             return
     raise AssertionError(f"{last(run)}, and never {does!r}")
@@ -63,7 +63,7 @@ async def test_a_spare_server_joins_everywhere_by_rising_weights_and_is_counted(
             {Admin.READY},
             {100},
         )
-        assert [command for command in world.commands if command.startswith("lb1") and "app/" in command] == [
+        assert [command for command in world.command_log if command.startswith("lb1") and "app/" in command] == [
             "lb1: add server app/app4 app4:8080 check inter 500ms fall 2 rise 2 weight 10",
             "lb1: enable health app/app4",
             "lb1: set server app/app4 state drain",
@@ -72,7 +72,7 @@ async def test_a_spare_server_joins_everywhere_by_rising_weights_and_is_counted(
             "lb1: set server app/app4 weight 100",
         ]
         snapshot = await session.refresh()
-        assert (snapshot.tolerance.app_servers, snapshot.spare_servers) == (3, ())
+        assert (snapshot.fault_tolerance.app_servers, snapshot.spare_servers) == (3, ())
 
 
 async def test_a_server_leaves_everywhere_and_a_spare_one_is_a_spare_again(tmp_path: Path) -> None:
@@ -156,7 +156,7 @@ async def test_a_second_balancer_that_refuses_in_mid_plan_takes_every_step_back(
             if told == command:
                 raise Refused("lb2: it is the wrong moment")
 
-        world.balancers["lb2"].before_command = refuse
+        world.balancers["lb2"].before_command_hook = refuse
         run = await change(session, action, target, given)
         assert await finished(run) is Outcome.FAILED
         assert last(run) == "lb2: it is the wrong moment. Rolled back; no changes remain"
@@ -174,7 +174,7 @@ async def test_a_second_balancer_that_dies_in_mid_plan_leaves_an_unknown_that_sa
             if told == command:
                 world.kill("lb2")
 
-        world.balancers["lb2"].before_command = die
+        world.balancers["lb2"].before_command_hook = die
         run = await change(session, action, target, given)
         assert await finished(run) is Outcome.UNKNOWN
         assert (
@@ -189,7 +189,7 @@ async def test_a_server_that_its_balancers_do_not_find_up_gets_no_traffic_and_is
         run = await change(session, "add-server", "app4", {"hold": 1})
         await at(run, "health-check app4", lambda: world.kill("app4"))
         assert await finished(run) is Outcome.FAILED
-        assert not [command for command in world.commands if "app4 state ready" in command]
+        assert not [command for command in world.command_log if "app4 state ready" in command]
         assert world.get_pool_entries("app4") == set()
 
 
@@ -241,7 +241,7 @@ async def test_a_plan_to_join_that_a_reload_overtook_is_refused(tmp_path: Path) 
         run = session.start(plan, YES)
         assert await finished(run) is Outcome.REFUSED
         assert "lb1 process was 100, is 101" in last(run)
-        assert world.commands == []
+        assert world.command_log == []
 
 
 async def test_a_drain_that_a_reload_forgot_is_a_finding_until_it_is_set_again(tmp_path: Path) -> None:
@@ -249,7 +249,7 @@ async def test_a_drain_that_a_reload_forgot_is_a_finding_until_it_is_set_again(t
         assert await finished(await change(session, "drain", "app2", {})) is Outcome.DONE
         world.reload("lb1")
         [lost] = [f for f in (await session.refresh()).findings if f.code == "drain-lost"]
-        action, _, target = lost.fix.partition(" ")
+        action, _, target = lost.fix_action.partition(" ")
         assert await finished(await change(session, action, target, {})) is Outcome.DONE
         assert not [f for f in (await session.refresh()).findings if f.code == "drain-lost"]
         assert world.get_admin_states("app2") == {Admin.DRAIN}
@@ -260,7 +260,7 @@ async def test_a_drain_that_a_reload_forgot_is_let_be_by_making_it_ready(tmp_pat
         assert await finished(await change(session, "drain", "app2", {})) is Outcome.DONE
         for balancer in ("lb1", "lb2"):
             world.reload(balancer)
-        assert [f.fix for f in (await session.refresh()).findings if f.code == "drain-lost"] == ["drain app2"]
+        assert [f.fix_action for f in (await session.refresh()).findings if f.code == "drain-lost"] == ["drain app2"]
         plan = session.make_plan("ready", "app2")
         assert [f.code for f in session.snapshot.findings if f.code == "drain-lost"] == ["drain-lost"]
         assert [step.command for step in plan.steps] == [""]
@@ -273,7 +273,7 @@ async def test_a_server_that_one_balancer_lost_at_a_reload_joins_it_again(tmp_pa
         assert await finished(await change(session, "add-server", "app4", {"hold": 1})) is Outcome.DONE
         world.reload("lb2")
         snapshot = await session.refresh()
-        [lacks] = {f.fix for f in snapshot.findings if f.code == "pool-membership"}
+        [lacks] = {f.fix_action for f in snapshot.findings if f.code == "pool-membership"}
         assert lacks == "add-server app4"
         assert await finished(await change(session, "add-server", "app4", {"hold": 1})) is Outcome.DONE
         assert world.get_pool_entries("app4") == EVERYWHERE

@@ -57,7 +57,7 @@ async def test_sessions_that_are_left_can_be_ended(tmp_path: Path) -> None:
         run.answer("end-sessions")
         assert await finished(run) is Outcome.DONE
         assert world.get_admin_states("app2") == {Admin.DRAIN}
-        assert world.commands[4:] == [
+        assert world.command_log[4:] == [
             f"{balancer}: shutdown sessions server {backend}/app2"
             for balancer in ("lb1", "lb2")
             for backend in ("app", "web")
@@ -133,7 +133,7 @@ async def test_a_stop_ends_a_wait_at_once_and_says_what_stays(tmp_path: Path, at
         assert world.get_admin_states("app2") == {Admin.DRAIN}
         assert session.journal
         assert [record.kind for record in session.journal.read_records()][-2:] == ["session.lost", "plan.finished"]
-        assert [left.run for left in session.journal.list_unfinished()] == [run.id]
+        assert [left.run_id for left in session.journal.list_unfinished_runs()] == [run.id]
 
 
 async def test_a_reload_that_forgets_the_drain_is_no_end_of_the_wait(tmp_path: Path) -> None:
@@ -158,7 +158,7 @@ async def test_sessions_are_ended_once_if_nobody_is_asked(tmp_path: Path) -> Non
         await beginning(run, 2)
         world.reload("lb1")  # app2 is ready there again, and receives new sessions
         assert await asyncio.wait_for(run.wait(), 300) is Outcome.FAILED
-        assert world.commands.count("lb1: shutdown sessions server app/app2") == 1
+        assert world.command_log.count("lb1: shutdown sessions server app/app2") == 1
         assert "app2 is ready again and receives new traffic" in run.events[-1].message
         assert world.get_admin_states("app2") == {Admin.READY}
 
@@ -168,7 +168,7 @@ async def test_a_step_down_is_proved_by_a_higher_term_that_all_see(tmp_path: Pat
         run = session.start(session.make_plan("step-down", ""), YES)
         assert await finished(run) is Outcome.DONE
         assert (world.primary, world.term) == ("db2", 2)
-        [proved] = [event.message for event in run.events if event.kind is EventKind.PROVED]
+        [proved] = [event.message for event in run.events if event.kind is EventKind.STEP_VERIFIED]
         assert re.fullmatch(
             r"db2 is Primary in term 2, confirmed by 3 members; no Primary for \d+ ms as seen from here", proved
         )
@@ -193,6 +193,6 @@ async def test_a_lost_answer_to_a_step_down_is_judged_by_what_is_seen_and_never_
         world.drop_step_down_response(applied=applied)
         run = session.start(session.make_plan("step-down", ""), YES)
         assert await finished(run) is outcome
-        assert len(world.commands) == 1
+        assert len(world.command_log) == 1
         assert EventKind.UNKNOWN in [event.kind for event in run.events]
         assert applied or run.events[-1].message.endswith("db1 is still Primary in term 1. No changes were made")

@@ -14,7 +14,7 @@ from plugins.memory import WORLDS_BY_NAME, World
 from tests.change.memory_session import memory_session
 
 YES = Confirmation("a test")
-BOUNDARIES = [(kind, step) for step in (1, 2, 3, 4) for kind in (EventKind.DOING, EventKind.PROVED)]
+BOUNDARIES = [(kind, step) for step in (1, 2, 3, 4) for kind in (EventKind.STEP_STARTED, EventKind.STEP_VERIFIED)]
 """Start and end of each step of a maint."""
 
 
@@ -71,7 +71,7 @@ async def test_a_console_that_fails_lets_the_current_step_finish(
     verified = [record.step for record in records if record.kind == "step.verified" and record.outcome == "success"]
     assert verified == list(range(1, len(verified) + 1))
     assert len(verified) >= boundary[1] - (
-        boundary in ((EventKind.DOING, 2), (EventKind.DOING, 4))
+        boundary in ((EventKind.STEP_STARTED, 2), (EventKind.STEP_STARTED, 4))
     )  # a wait ends at once
     assert world.get_admin_states("app2") == {Admin.MAINT if 3 in verified else Admin.DRAIN}
     end = records[-1]

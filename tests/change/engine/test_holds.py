@@ -32,7 +32,7 @@ def set_operator(monkeypatch: pytest.MonkeyPatch) -> Iterator[SetOperator]:
 async def run(session: Session, action: str, target: str, reason: str = "disk swap") -> None:
     await session.refresh(target)
     plan = session.make_plan(action, target)
-    started = session.start(plan, Confirmation(reason, plan.confirm_text))
+    started = session.start(plan, Confirmation(reason, plan.text_to_type))
     assert await started.wait() is Outcome.DONE, started.events[-1].message
 
 
@@ -42,7 +42,7 @@ async def test_a_colleague_sees_a_stop_and_must_type_to_end_it(
 ) -> None:
     async with memory_session(tmp_path / "a", name="w") as (ann, _), memory_session(tmp_path, name="w") as (bob, _):
         await run(ann, "stop", target)
-        assert ann.make_plan("start", target).confirm_text is None
+        assert ann.make_plan("start", target).text_to_type is None
         assert ann.journal
         assert all(record.operator.endswith("(stated: Ann)") for record in ann.journal.read_records())
         set_operator("Bob")
@@ -52,7 +52,7 @@ async def test_a_colleague_sees_a_stop_and_must_type_to_end_it(
         assert suggest_next_step(finding, snapshot).label.startswith("wait until ")
         assert "disk swap" in present_node(snapshot, "node", target)[0].rows[0].value
         plan = bob.make_plan("start", target)
-        assert (plan.confirm_text, plan.has_warnings) == (target, True)
+        assert (plan.text_to_type, plan.has_warnings) == (target, True)
         assert await bob.start(plan, Confirmation("not typed")).wait() is Outcome.REFUSED
         await run(bob, "start", target)
         assert not (await ann.refresh()).holds

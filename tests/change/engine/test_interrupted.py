@@ -52,7 +52,7 @@ def last(run: Run) -> str:
 @pytest.fixture(autouse=True)
 def quick_and_dead(monkeypatch: pytest.MonkeyPatch) -> None:
     """Sessions end at once, and whoever wrote the journal before is dead."""
-    monkeypatch.setattr("console.change.journal.unfinished.is_alive", lambda body: False)
+    monkeypatch.setattr("console.change.journal.unfinished.is_writer_alive", lambda body: False)
 
 
 @dataclass(frozen=True)
@@ -69,16 +69,16 @@ async def whole(state_dir: Path, action: str, target: str) -> Whole:
         run = session.start(session.make_plan(action, target), YES)
         assert await finished(run) is Outcome.DONE
         assert session.journal
-        return Whole(session.cluster, list(session.journal.read_records()), list(world.commands))
+        return Whole(session.cluster, list(session.journal.read_records()), list(world.command_log))
 
 
 def written(state_dir: Path, cluster: str, records: list[Record]) -> None:
     """A journal that holds these records and no more."""
     journal = Journal.open(state_dir, cluster)
     for record in records:
-        names = ("run", "action", "target", "step", "outcome", "reason", "plan_hash", "detail")
+        names = ("action", "target", "step", "outcome", "reason", "plan_hash", "detail")
         fields: dict[str, Any] = {name: getattr(record, name) for name in names}
-        journal.append_now(record.kind, **fields)
+        journal.append_blocking(record.kind, run=record.run_id, **fields)
     journal.close()
 
 
@@ -117,7 +117,7 @@ async def killed(
         tell(WORLDS_BY_NAME[run.world], command)
     written(tmp_path / "killed", run.world, left)
     async with memory_session(tmp_path / "killed", name=run.world) as (session, world):
-        yield session, world, run.records[0].run or ""
+        yield session, world, run.records[0].run_id or ""
 
 
 async def test_a_restart_that_is_done_has_so_many_records(tmp_path: Path) -> None:
@@ -132,7 +132,7 @@ async def test_a_maint_that_is_done_has_so_many_records(tmp_path: Path) -> None:
 @pytest.mark.parametrize("after", range(1, RECORDS))
 async def test_a_kill_after_any_record_is_resumed_to_the_end(tmp_path: Path, after: int, applied: bool) -> None:
     async with killed(tmp_path, after, applied=applied) as (session, world, run):
-        assert [left.run for left in session.list_unfinished_runs()] == [run]
+        assert [left.run_id for left in session.list_unfinished_runs()] == [run]
         resumed = session.resume(run, Confirmation("a test"))
         assert await finished(resumed) is Outcome.DONE, last(resumed)
         assert world.get_admin_states("app2") == {Admin.MAINT}
@@ -171,7 +171,7 @@ async def test_without_a_primary_a_run_is_rolled_back_only_after_typing_the_name
             assert await finished(refused) is Outcome.REFUSED
             assert asks_for in last(refused)
             assert world.get_admin_states("app2") == {Admin.MAINT}
-        undone = session.undo(run, Confirmation("x", typed_name=session.cluster, without_lease=True))
+        undone = session.undo(run, Confirmation("x", typed_text=session.cluster, without_lease=True))
         assert await finished(undone) is Outcome.DONE, last(undone)
         assert world.get_admin_states("app2") == {Admin.READY}
 
@@ -186,7 +186,7 @@ async def test_a_restart_that_was_killed_leaves_no_server_standing(tmp_path: Pat
         assert world.stopped_nodes == set()
         assert session.list_unfinished_runs() == []
         newest = {event.step: event.kind for event in resumed.events if event.step}
-        assert newest == dict.fromkeys(range(1, len(resumed.plan.steps) + 1), EventKind.PROVED)
+        assert newest == dict.fromkeys(range(1, len(resumed.plan.steps) + 1), EventKind.STEP_VERIFIED)
 
 
 async def test_a_restart_that_was_killed_goes_back_too(tmp_path: Path) -> None:
@@ -203,7 +203,7 @@ async def test_the_rollback_of_a_restart_does_not_stop_the_service_again(tmp_pat
         undone = session.undo(run, Confirmation("go back"))
         assert await finished(undone) is Outcome.DONE, last(undone)
         assert world.get_admin_states("app2") == {Admin.READY}
-        assert not [command for command in world.commands if command.startswith("systemctl stop")]
+        assert not [command for command in world.command_log if command.startswith("systemctl stop")]
 
 
 async def test_a_rollback_that_would_stop_service_is_refused(tmp_path: Path) -> None:
@@ -219,7 +219,7 @@ async def test_a_rollback_that_would_stop_service_is_refused(tmp_path: Path) -> 
 async def test_what_had_its_effect_is_not_sent_again(tmp_path: Path) -> None:
     async with killed(tmp_path, 9, applied=True) as (session, world, run):
         assert await finished(session.resume(run, YES)) is Outcome.DONE
-        assert world.commands == []
+        assert world.command_log == []
 
 
 async def test_the_steps_are_told_as_they_are_seen_before_anything_is_done(tmp_path: Path) -> None:
@@ -243,8 +243,8 @@ async def test_an_unfinished_run_keeps_others_from_its_target_and_says_the_ways_
         assert f"`watchkeeper journal resume {run}` resumes it, `undo {run}` rolls it back, `close {run}`" in last(
             refused
         )
-        assert world.commands == []
-        other = session.start(session.make_plan("drain", "app1"), Confirmation("x", typed_name="app1"))
+        assert world.command_log == []
+        other = session.start(session.make_plan("drain", "app1"), Confirmation("x", typed_text="app1"))
         assert await finished(other) is Outcome.DONE
 
 
@@ -254,7 +254,7 @@ async def test_what_is_closed_keeps_nobody_from_anything_and_stands_in_the_journ
         assert session.list_unfinished_runs() == []
         assert session.journal
         [closed] = [record for record in session.journal.read_records() if record.kind == "plan.abandoned"]
-        assert (closed.run, closed.target, closed.reason) == (run, "app2", "the server is gone")
+        assert (closed.run_id, closed.target, closed.reason) == (run, "app2", "the server is gone")
         assert await finished(session.start(session.make_plan("ready", "app2"), YES)) is Outcome.DONE
         with pytest.raises(PlanError, match="outcome abandoned"):
             session.resume(run, YES)
@@ -264,7 +264,7 @@ async def test_a_degraded_plan_is_resumed_only_with_its_words(tmp_path: Path) ->
     async with memory_session(tmp_path / "whole") as (session, world):
         world.kill("app3")
         await session.refresh()
-        done = session.start(session.make_plan("drain", "app2"), Confirmation("x", typed_name="app2"))
+        done = session.start(session.make_plan("drain", "app2"), Confirmation("x", typed_text="app2"))
         assert await finished(done) is Outcome.DONE
         assert session.journal
         records, cluster = list(session.journal.read_records())[:2], session.cluster
@@ -275,7 +275,7 @@ async def test_a_degraded_plan_is_resumed_only_with_its_words(tmp_path: Path) ->
         refused = session.resume(done.id, YES)
         assert await finished(refused) is Outcome.REFUSED
         assert "Type app2 to confirm" in last(refused)
-        assert await finished(session.resume(done.id, Confirmation("x", typed_name="app2"))) is Outcome.DONE
+        assert await finished(session.resume(done.id, Confirmation("x", typed_text="app2"))) is Outcome.DONE
 
 
 async def test_what_must_hold_is_asked_again_before_a_run_goes_on(tmp_path: Path) -> None:
@@ -286,7 +286,7 @@ async def test_what_must_hold_is_asked_again_before_a_run_goes_on(tmp_path: Path
         assert await finished(refused) is Outcome.REFUSED
         assert "of app2: 0 (expected: at least 1)" in last(refused)
         assert world.get_admin_states("app2") == {Admin.READY}
-        assert [left.run for left in session.list_unfinished_runs()] == [run]
+        assert [left.run_id for left in session.list_unfinished_runs()] == [run]
 
 
 async def test_a_kill_while_it_is_resumed_is_found_again(tmp_path: Path) -> None:
@@ -296,7 +296,7 @@ async def test_a_kill_while_it_is_resumed_is_found_again(tmp_path: Path) -> None
         async for event in resumed.follow():
             if event.step == 2 and "sessions left" in event.message:
                 break
-        assert [left.run for left in session.list_unfinished_runs()] == [run]
+        assert [left.run_id for left in session.list_unfinished_runs()] == [run]
         resumed.stop("the test")
         assert await finished(resumed) is Outcome.PARTIAL
 
@@ -313,7 +313,7 @@ async def test_a_run_that_was_stopped_keeps_nobody_from_anything_and_can_still_g
             assert await finished(run) is Outcome.PARTIAL
             assert f"`watchkeeper journal resume {run.id}` resumes the run, `undo {run.id}` rolls it back" in last(run)
             [left] = session.list_unfinished_runs()
-            assert (left.run, left.outcome, left.blocks_target) == (run.id, "partial", False)
+            assert (left.run_id, left.outcome, left.blocks_target) == (run.id, "partial", False)
             assert "stopped after step 1 of 4; last started: " in left.summary
             world.set_sessions("app2", 0)
             assert await finished(getattr(session, way)(run.id, YES)) is Outcome.DONE
@@ -348,10 +348,10 @@ async def test_a_step_down_that_was_killed_is_done_or_sent_once_more(tmp_path: P
     async with memory_session(tmp_path / "killed", name=run.world) as (session, world):
         if applied:
             await world.hand_over_primary("db2")
-        id = run.records[0].run or ""
+        id = run.records[0].run_id or ""
         assert await finished(session.resume(id, YES)) is Outcome.DONE
         assert world.term == 2
-        assert len(world.commands) == (0 if applied else 1)
+        assert len(world.command_log) == (0 if applied else 1)
 
 
 async def test_a_step_down_that_happened_is_not_undone_and_says_why(tmp_path: Path) -> None:
@@ -360,7 +360,7 @@ async def test_a_step_down_that_happened_is_not_undone_and_says_why(tmp_path: Pa
     written(tmp_path / "killed", run.world, run.records[:2])
     async with memory_session(tmp_path / "killed", name=run.world) as (session, world):
         await world.hand_over_primary("db2")
-        undone = session.undo(run.records[0].run or "", YES)
+        undone = session.undo(run.records[0].run_id or "", YES)
         assert await finished(undone) is Outcome.REFUSED
         assert "step 1 is applied and cannot be rolled back: only a new step-down moves the Primary back" in last(
             undone

@@ -79,23 +79,23 @@ async def test_a_run_that_is_known_to_be_dead_is_taken_over_at_once(kept: Set) -
 async def test_a_holder_that_slept_past_its_time_finds_it_lost_once_another_has_it(kept: Set) -> None:
     async with tenure(kept.console()) as held:
         kept.kept.grant_to("bob@two")
-        assert "the loss of the lease: lease held by bob@two since" in await held.detect_loss()
-        assert "bob@two" in await held.detect_loss()
+        assert "the loss of the lease: lease held by bob@two since" in await held.read_loss_reason()
+        assert "bob@two" in await held.read_loss_reason()
 
 
 async def test_a_holder_that_slept_and_was_not_missed_goes_on(kept: Set) -> None:
     async with tenure(kept.console()) as held:
         kept.kept.advance_time(100)
-        assert await held.detect_loss() == ""
+        assert await held.read_loss_reason() == ""
         assert (await kept.console().look()).lease is not None
 
 
 async def test_without_a_primary_it_is_ours_until_its_time_is_over_and_no_longer(kept: Set) -> None:
     async with tenure(kept.console(), ttl_s=1.0) as held:
         kept.leads = False
-        assert await held.detect_loss() == ""
+        assert await held.read_loss_reason() == ""
         await asyncio.sleep(1.0)
-        assert "could not be renewed: the replica set has no Primary" in await held.detect_loss()
+        assert "could not be renewed: the replica set has no Primary" in await held.read_loss_reason()
 
 
 class LostAnswers(MemoryLease):
@@ -107,16 +107,16 @@ class LostAnswers(MemoryLease):
 
 async def test_what_is_read_back_after_a_lost_answer_counts_only_as_long_as_it_stands(kept: Set) -> None:
     async with tenure(LostAnswers(kept.kept, lambda: True), ttl_s=1.0) as held:
-        assert await held.detect_loss() == ""
-        assert "the loss of the lease: it could not be renewed" in await held.detect_loss("step-down db1")
+        assert await held.read_loss_reason() == ""
+        assert "the loss of the lease: it could not be renewed" in await held.read_loss_reason("step-down db1")
         await asyncio.sleep(0.95)
-        assert "the loss of the lease: it could not be renewed" in await held.detect_loss()
+        assert "the loss of the lease: it could not be renewed" in await held.read_loss_reason()
 
 
 async def test_a_change_of_the_set_does_not_begin_while_it_cannot_be_written_down(kept: Set) -> None:
     async with tenure(kept.console()) as held:
         kept.leads = False
-        assert "could not be renewed" in await held.detect_loss("step-down db1")
+        assert "could not be renewed" in await held.read_loss_reason("step-down db1")
 
 
 async def test_a_lost_answer_is_no_grant_and_leaves_nothing_behind(kept: Set) -> None:

@@ -52,7 +52,7 @@ def lose(what: str, world: World, state_dir: Path) -> None:
 def recorded(session: Session, run: Run) -> tuple[str, str]:
     """Outcome and message of the newest end of a run, and whether the loss was recorded before it."""
     assert session.journal
-    records = [record for record in session.journal.read_records() if record.run == run.id]
+    records = [record for record in session.journal.read_records() if record.run_id == run.id]
     assert "lease.lost" in [record.kind for record in records]
     assert records[-1].kind == "plan.finished"
     return str(records[-1].outcome), str(records[-1].detail["says"])
@@ -106,7 +106,7 @@ async def test_a_rollback_that_was_stopped_is_completed_with_a_new_lease(
         assert await finished(run) is Outcome.UNKNOWN
         world.refuse_changes("lb2", "")
         for expected in (Outcome.UNKNOWN, Outcome.DONE):
-            assert [left.run for left in session.list_unfinished_runs()] == [run.id]
+            assert [left.run_id for left in session.list_unfinished_runs()] == [run.id]
             world.lease_store.advance_time(61)
             assert await finished(session.undo(run.id, YES)) is expected
         assert world.get_admin_states("app2") == {Admin.READY}
@@ -139,4 +139,4 @@ async def test_nothing_is_sent_if_the_lease_is_lost_while_the_intent_is_written(
     monkeypatch.setattr(Journal, "append", append_slowly)
     async with memory_session(tmp_path) as (session, world):
         assert await finished(session.start(session.make_plan("drain", "app2"), YES)) is Outcome.PARTIAL
-        assert world.commands == []
+        assert world.command_log == []

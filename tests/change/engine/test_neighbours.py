@@ -12,7 +12,7 @@ from tests.cluster.pictures import with_pools, with_server
 
 
 def with_https_node(snapshot: Snapshot, address: str = "APP2:443") -> Snapshot:
-    server = snapshot.app_server("app2")
+    server = snapshot.find_app_server("app2")
     assert server
     entry = replace(server.entries[0], backend="https")
     second = replace(server, name="app2-2", address=address, entries=(entry,))
@@ -24,8 +24,8 @@ def with_https_node(snapshot: Snapshot, address: str = "APP2:443") -> Snapshot:
 async def test_a_node_in_another_backend_is_a_warning(tmp_path: Path, action: str, address: str) -> None:
     async with memory_session(tmp_path) as (session, _):
         plan = session.plan_on_snapshot(with_https_node(session.snapshot, address), action, "app2", {})
-    assert "app2-2 (https) keeps serving" in [check.value for check in plan.checks if not check.ok]
-    assert not plan.refusals
+    assert "app2-2 (https) keeps serving" in [check.actual_value for check in plan.checks if not check.ok]
+    assert not plan.blocking_checks
 
 
 async def test_another_instance_in_the_same_backend_is_a_note(tmp_path: Path) -> None:

@@ -36,7 +36,7 @@ async def test_the_engine_accepts_no_data_from_before_a_step_or_its_rollback(
         evaluations.add((state, since_s <= time.monotonic() - earliest_s))
         if state is Admin.DRAIN:
             earliest_s = time.monotonic()
-            return ProofResult(False, "failed by the test", is_final=True)
+            return ProofResult(False, "failed by the test", is_permanent_failure=True)
         return evaluate(proof, snapshot, since_s)
 
     async with memory_session(tmp_path) as (session, _):

@@ -54,7 +54,7 @@ async def finish(run: Run, outcome: Outcome = Outcome.DONE) -> str:
 async def interrupt(session: Session, world: World, action: str = "maint") -> str:
     """The id of a run that was stopped after its drain."""
     run = session.start(session.make_plan(action, "app2"), YES)
-    world.balancers["lb2"].before_command = lambda _: run.stop("a test")
+    world.balancers["lb2"].before_command_hook = lambda _: run.stop("a test")
     await finish(run, Outcome.PARTIAL)
     return run.id
 
@@ -167,7 +167,7 @@ async def test_a_repeated_drain_keeps_the_hold_unless_it_sets_an_end(session: Se
 
 async def test_the_end_of_a_hold_that_cannot_be_stored_is_reported(session: Session, world: World) -> None:
     await interrupt(session, world)
-    world.balancers["lb2"].before_command = lambda _: world.lease_store.grant_to("bob")
+    world.balancers["lb2"].before_command_hook = lambda _: world.lease_store.grant_to("bob")
     assert "the end of the hold was recorded in the local" in await finish(
         session.start(session.make_plan("ready", "app2"), YES)
     )
@@ -177,7 +177,7 @@ async def test_the_end_of_a_hold_that_cannot_be_stored_is_reported(session: Sess
 async def test_a_lease_is_lost_after_a_suspension(session: Session) -> None:
     lease = await HeldLease.acquire(session.lease_store, owner="ann", run="aaaa", reason="", status=str, ttl_s=0.02)
     time.sleep(0.03)  # noqa: ASYNC251 - blocks the console
-    assert "suspended or blocked" in await lease.detect_loss()
+    assert "suspended or blocked" in await lease.read_loss_reason()
     await lease.release()
 
 
@@ -189,7 +189,7 @@ async def test_an_unchanged_lease_is_renewed_four_times_in_its_lifetime(session:
         expiries.add(world.lease_store.expires_at)
     assert len(expiries) == 1 + 4
     await session.lease_store.release(lease.state.rid)
-    assert "it is free now" in await lease.detect_loss()
+    assert "it is free now" in await lease.read_loss_reason()
     await lease.release()
 
 
@@ -223,7 +223,7 @@ async def test_a_change_that_times_out_without_its_lease_is_not_reported_as_harm
     session: Session, world: World
 ) -> None:
     world.drop_responses("lb2", applied=False)
-    world.balancers["lb2"].before_command = lambda _: world.lease_store.grant_to("bob")
+    world.balancers["lb2"].before_command_hook = lambda _: world.lease_store.grant_to("bob")
     assert "Not rolled back: step 1" in await finish(
         session.start(session.make_plan("drain", "app2"), YES), Outcome.UNKNOWN
     )
@@ -247,7 +247,7 @@ async def test_a_lease_is_released_after_its_renewal_has_crashed(session: Sessio
 async def test_a_lease_that_was_given_up_is_not_renewed(session: Session, world: World) -> None:
     lease = await HeldLease.acquire(session.lease_store, owner="ann", run="aaaa", reason="", status=str, ttl_s=0.02)
     time.sleep(0.03)  # noqa: ASYNC251 - blocks the console
-    assert await lease.detect_loss()
+    assert await lease.read_loss_reason()
     await asyncio.sleep(0.1)
     assert (await session.lease_store.look()).lease is None
     await lease.release()
@@ -362,7 +362,7 @@ async def test_a_resumed_run_is_checked_only_if_a_step_remains(
 
 
 async def test_the_checks_of_a_run_do_not_wait_for_background_sources(session: Session, world: World) -> None:
-    with patch.object(session.watch, "refresh", wraps=session.watch.refresh) as refresh:
+    with patch.object(session.poller, "refresh", wraps=session.poller.refresh) as refresh:
         await session.reconcile(await interrupt(session, world))
     assert [call.kwargs["background"] for call in refresh.call_args_list] == [False, False]
 
@@ -392,7 +392,7 @@ async def test_a_stopped_drain_records_no_hold(session: Session, world: World) -
 
 async def test_a_resumed_run_reports_a_step_that_a_later_one_has_replaced(session: Session, world: World) -> None:
     run = session.start(session.make_plan("maint", "app2"), YES)
-    world.balancers["lb2"].before_command = lambda command: command.endswith("maint") and run.stop("a test")
+    world.balancers["lb2"].before_command_hook = lambda command: command.endswith("maint") and run.stop("a test")
     await finish(run, Outcome.PARTIAL)
     resumed = session.resume(run.id, YES)
     await finish(resumed)

@@ -54,9 +54,9 @@ async def test_errors_after_the_drain_stop_a_restart_which_can_be_rolled_back(tm
             assert await follow_run(run, as_json=True) == 5
         assert run.events[-1].message.startswith("service got worse after step ")
         assert f"journal undo {run.id}" in run.events[-1].message
-        node = (await session.refresh("app2")).node("app2")
+        node = (await session.refresh("app2")).find_node("app2")
         assert node
-        assert node.service is ServiceState.RUNNING
+        assert node.service_state is ServiceState.RUNNING
         assert await session.undo(run.id, YES).wait() is Outcome.DONE
         assert world.get_admin_states("app2") == {Admin.READY}
 
@@ -120,7 +120,7 @@ async def test_an_interruption_is_tolerated_until_service_has_recovered(
     async with memory_session(tmp_path) as (session, _):
         run = session.start(session.make_plan("drain", "app2"), YES)
         await run.wait()
-        guard, snapshot = ServiceGuard(run, session.watch), session.snapshot
+        guard, snapshot = ServiceGuard(run, session.poller), session.snapshot
     reports = []
     with patch("time.monotonic", return_value=0) as clock:
         guard.expect_interruption()

@@ -24,7 +24,7 @@ CALM = calm()
 
 def make_snapshot(requests: str = "yes", writes: str = "yes", *, pending: bool = False, rate: float = 0) -> Snapshot:
     service = ServiceAvailability(
-        requests=Availability(result=SuccessState(requests), pending=pending),
+        requests=Availability(result=SuccessState(requests), needs_more_readings=pending),
         writes=Availability(result=SuccessState(writes)),
     )
     return replace(CALM, service=service, load=replace(CALM.load, requests_per_s=rate))
@@ -98,7 +98,11 @@ async def test_the_wait_after_a_step(command: str, step: int, after: Snapshot, h
     [("www", False), ("fw", False), ("fww", True), ("fpww", True), ("fwpw", False), ("pww", False), ("fwfw", False)],
 )
 async def test_an_announced_interruption_ends_with_a_stable_recovery(history: str, harmed: bool) -> None:
-    snapshots = {"w": WORKING, "f": NO_WRITES, "p": make_snapshot(pending=True)}  # working, failing, pending
+    snapshots = {
+        "w": WORKING,
+        "f": NO_WRITES,
+        "p": make_snapshot(pending=True),
+    }  # working, failing, pending
     guard = make_guard("step-down db1", 1, WORKING, WORKING)
     guard.expect_interruption()
     for letter in history:

@@ -61,7 +61,7 @@ class Engine:
 
         async def execute(run: Run) -> tuple[Outcome, str]:
             runner = StepRunner(run, cluster, ClusterLock(run, cluster))
-            with cluster.watch.poll_fast("app2"):
+            with cluster.poller.poll_fast("app2"):
                 async with asyncio.timeout(25):
                     return await (runner.roll_back(len(steps)) if rolls_back else runner.run(1))
 
@@ -97,7 +97,7 @@ async def test_events_and_records_of_a_failed_step_and_its_rollback(engine: Engi
     await finish(run, Outcome.FAILED, "timed out after 2 s: lb1: app/app2 has weight 20, not yet 7. Rolled back")
     events = ", ".join(f"{event.kind} {event.step}" for event in run.events[:-1])
     assert events == "doing 1, proved 1, doing 2, failed 2, undoing 2, undone 2, undoing 1, undone 1"
-    records = [record for record in engine.session.journal.read_records() if record.run == run.id]
+    records = [record for record in engine.session.journal.read_records() if record.run_id == run.id]
     kinds = ["step.intent", "step.result", "step.verified"] * 2 + ["step.undo", "step.result", "step.undone"] * 2
     assert [record.kind for record in records] == kinds
     assert [record.outcome for record in records if record.outcome] == ["success", "failure"]
@@ -119,7 +119,7 @@ async def test_a_step_whose_precondition_fails_is_neither_sent_nor_rolled_back(e
     await finish(
         engine.start(make_step(), make_step(50, 20, precondition=NEVER)), Outcome.FAILED, "step 2 was not started"
     )
-    assert [command.split()[-1] for command in engine.world.commands] == ["50", "100"]
+    assert [command.split()[-1] for command in engine.world.command_log] == ["50", "100"]
 
 
 async def test_an_operation_without_a_command_is_refused_and_not_sent(engine: Engine) -> None:
@@ -135,7 +135,7 @@ async def test_a_rollback_without_a_proof_needs_an_accepted_operation(engine: En
     balancer = engine.world.balancers["lb1"]
     balancer.refusal_reason, balancer.drops_responses = "denied" if fault == "refusal" else "", fault == "lost answer"
     if fault == "error":
-        balancer.before_command = int
+        balancer.before_command_hook = int
     run = engine.start(make_step(undo_proof=None), rolls_back=True)
     assert await run.wait() is Outcome.UNKNOWN
     assert run.events[-1].message.startswith("step 1 could not be rolled back")
@@ -163,7 +163,9 @@ async def test_a_refused_rollback_ends_soon_and_may_stop_the_earlier_ones(
 ) -> None:
     engine.set_weight(20, after_s=0)
     run = engine.start(
-        make_step(), make_step(50, 20, undo=UNSUPPORTED, stops_rollback=stops, timeout_s=9.0), rolls_back=True
+        make_step(),
+        make_step(50, 20, undo=UNSUPPORTED, undo_failure_stops_rollback=stops, timeout_s=9.0),
+        rolls_back=True,
     )
     assert 1 < await finish(run, Outcome.UNKNOWN, "step 2 could not be rolled back: there is no load balancer") < 3
     assert engine.weight == weight
@@ -200,7 +202,7 @@ async def test_the_answer_at_a_deadline(engine: Engine, choice: str, questions: 
             run.answer(choice)
     assert run.outcome is Outcome.DONE
     assert sum(bool(event.choices) for event in run.events) == questions
-    progress = [event.message for event in run.events if event.kind is EventKind.DOING and not event.choices]
+    progress = [event.message for event in run.events if event.kind is EventKind.STEP_STARTED and not event.choices]
     assert progress == ["wait", "lb1: app/app2 has weight 100, not yet 7"]
 
 

@@ -39,7 +39,7 @@ def journal(tmp_path: Path) -> Iterator[Journal]:
     ],
 )
 def test_any_value_can_stand_in_a_detail(journal: Journal, value: object, kept: object) -> None:
-    journal.append_now("step.result", run="a", detail={"value": value})
+    journal.append_blocking("step.result", run="a", detail={"value": value})
     [record] = journal.read_records()
     assert record.detail["value"] == kept
     assert verify_chain(journal._folder / JOURNAL_FILE).ok
@@ -61,30 +61,30 @@ def texts(value: Any) -> list[str]:
     ids=["one text", "many texts", "many items", "many names", "a text that grows when it is encoded"],
 )
 def test_no_record_is_larger_than_its_limit_and_what_was_cut_is_told(journal: Journal, detail: dict[str, Any]) -> None:
-    journal.append_now("step.result", run="a", target="app2", detail=detail)
+    journal.append_blocking("step.result", run="a", target="app2", detail=detail)
     [line] = export_records(journal._folder / JOURNAL_FILE)
     [record] = journal.read_records()
     assert len(line.encode()) < MAX_BODY_BYTES + 200
-    assert (record.run, record.target) == ("a", "app2")
+    assert (record.run_id, record.target) == ("a", "app2")
     assert "sha256 " in json.dumps(dict(record.detail))
 
 
 def test_a_long_list_tells_how_long_it_was(journal: Journal) -> None:
-    lines = journal.append_now("step.result", run="a", detail={"lines": ["z" * 300] * 500}).detail["lines"]
+    lines = journal.append_blocking("step.result", run="a", detail={"lines": ["z" * 300] * 500}).detail["lines"]
     assert lines[:100] == ["z" * 300] * 100
     assert lines[100].startswith("… (500 items, sha256 ")
 
 
 def test_a_record_at_the_limit_is_kept_whole(journal: Journal) -> None:
     answer = "x" * (MAX_BODY_BYTES - 2000)
-    assert journal.append_now("step.result", run="a", detail={"answer": answer}).detail["answer"] == answer
+    assert journal.append_blocking("step.result", run="a", detail={"answer": answer}).detail["answer"] == answer
 
 
 def test_no_secret_stands_anywhere_in_the_file(journal: Journal) -> None:
     for secret in ("hush", "hush-hush"):
         journal.add_secret(secret)
     detail = {"hush-hush": ["a hush-hush", {"b": ("hush",)}], "path": Path("/x/hush")}
-    journal.append_now("step.intent", run="hush", target="hush", reason="hush-hush!", detail=detail)
+    journal.append_blocking("step.intent", run="hush", target="hush", reason="hush-hush!", detail=detail)
     [record] = journal.read_records()
     assert record.reason == "***!"
     assert record.detail == {"***": ["a ***", {"b": ["***"]}], "path": "/x/***"}
@@ -93,12 +93,12 @@ def test_no_secret_stands_anywhere_in_the_file(journal: Journal) -> None:
 
 def test_a_secret_that_looks_like_a_kind_does_not_hide_an_intent(journal: Journal) -> None:
     journal.add_secret("intent")
-    assert journal.append_now("step.intent", run="a", reason="intent").kind == "step.intent"
+    assert journal.append_blocking("step.intent", run="a", reason="intent").kind == "step.intent"
 
 
 def test_an_empty_secret_changes_nothing(journal: Journal) -> None:
     journal.add_secret("")
-    assert journal.append_now("step.intent", run="a", reason="why").reason == "why"
+    assert journal.append_blocking("step.intent", run="a", reason="why").reason == "why"
 
 
 def test_the_environment_cannot_forge_who_wrote(journal: Journal, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -108,7 +108,7 @@ def test_the_environment_cannot_forge_who_wrote(journal: Journal, monkeypatch: p
     monkeypatch.setenv("SUDO_USER", "anna")
     identify_writer.cache_clear()
     try:
-        record = journal.append_now("session.opened")
+        record = journal.append_blocking("session.opened")
     finally:
         identify_writer.cache_clear()
     assert record.user == pwd.getpwuid(os.getuid()).pw_name

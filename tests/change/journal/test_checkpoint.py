@@ -16,7 +16,7 @@ import pytest
 
 from console.change.journal import Journal, checkpoint, export_records, find_confirmed_plan, verify_chain
 from console.change.journal.unfinished import list_unfinished_runs
-from console.change.runbook.progress import list_runbook_runs, read_changes, read_progress
+from console.change.runbook.progress import list_runbook_runs, read_change_records, read_progress
 from plugins.memory import cluster_file
 from tests.change.journal.long_journal import append_bodies, repeat_run
 
@@ -27,7 +27,7 @@ RUNBOOK = {"runbook_run": "book", "text": min((ROOT / "console" / "runbooks").gl
 @pytest.fixture
 def journal(tmp_path: Path) -> Iterator[Journal]:
     with closing(Journal.open(tmp_path, "prod")) as opened:
-        opened.append_now("plan.confirmed", run="old", action="drain", target="app1", detail={"plan": "stored"})
+        opened.append_blocking("plan.confirmed", run="old", action="drain", target="app1", detail={"plan": "stored"})
         add_finished(opened)
         assert checkpoint.read_checkpoint(opened.path)[0] == 201
         yield opened
@@ -39,7 +39,7 @@ def add_finished(journal: Journal, record_count: int = 200) -> None:
 
 
 def list_unfinished(journal: Journal) -> list[str]:
-    return [run.run for run in journal.list_unfinished()]
+    return [run.run_id for run in journal.list_unfinished_runs()]
 
 
 def execute(journal: Journal, statement: str) -> None:
@@ -90,7 +90,7 @@ def test_interrupted_work_of_a_release_is_found(tmp_path: Path, release: str) ->
         Path(shutil.copy(file, tmp_path)).chmod(0o600)
     with closing(Journal.open(tmp_path, "prod")) as journal:
         add_finished(journal)
-        assert journal.list_unfinished() == list_unfinished_runs(journal.read_records()) != []
+        assert journal.list_unfinished_runs() == list_unfinished_runs(journal.read_records()) != []
         expected = [
             (run.summary, run.run_ids) for run in list_runbook_runs(journal.read_records()) if not run.is_finished
         ]
@@ -99,31 +99,35 @@ def test_interrupted_work_of_a_release_is_found(tmp_path: Path, release: str) ->
 
 
 def test_a_stopped_run_that_was_replaced_is_found_again_when_it_is_resumed(journal: Journal) -> None:
-    journal.append_now("step.intent", run="old", step=1, detail={"command": "set server"})
-    journal.append_now("plan.finished", run="old", outcome="partial")
+    journal.append_blocking("step.intent", run="old", step=1, detail={"command": "set server"})
+    journal.append_blocking("plan.finished", run="old", outcome="partial")
     add_finished(journal)
     assert list_unfinished(journal) == ["old"]
     for kind in ("plan.confirmed", "plan.finished"):
-        journal.append_now(kind, run="later", action="ready", target="app1")
+        journal.append_blocking(kind, run="later", action="ready", target="app1")
     add_finished(journal)
     assert journal.read_open_records() == []
     assert find_confirmed_plan(journal.read_run("old"), "old") == "stored"
-    journal.append_now("plan.resumed", run="old")
+    journal.append_blocking("plan.resumed", run="old")
     add_finished(journal)
-    assert [(run.target, run.step) for run in journal.list_unfinished()] == [("app1", 1)]
+    assert [(run.target, run.last_started_step) for run in journal.list_unfinished_runs()] == [("app1", 1)]
     assert verify_chain(journal.path).ok
 
 
 def test_a_runbook_is_found_until_it_is_done_with_an_older_run_that_it_resumed(journal: Journal) -> None:
-    journal.append_now("runbook.began", detail=RUNBOOK)
-    journal.append_now("runbook.started", detail={"runbook_run": "book", "run": "old"})
-    journal.append_now("plan.resumed", run="old")
-    journal.append_now("plan.finished", run="old")
-    journal.append_now("runbook.finished", detail={"runbook_run": "book", "outcome": "stopped"})
+    journal.append_blocking("runbook.began", detail=RUNBOOK)
+    journal.append_blocking("runbook.started", detail={"runbook_run": "book", "run": "old"})
+    journal.append_blocking("plan.resumed", run="old")
+    journal.append_blocking("plan.finished", run="old")
+    journal.append_blocking("runbook.finished", detail={"runbook_run": "book", "outcome": "stopped"})
     add_finished(journal)
     [run] = list_runbook_runs(journal.read_open_records())
-    assert [record.kind for record in read_changes(journal, run)] == ["plan.confirmed", "plan.resumed", "plan.finished"]
-    journal.append_now("runbook.finished", detail={"runbook_run": "book", "outcome": "done"})
+    assert [record.kind for record in read_change_records(journal, run)] == [
+        "plan.confirmed",
+        "plan.resumed",
+        "plan.finished",
+    ]
+    journal.append_blocking("runbook.finished", detail={"runbook_run": "book", "outcome": "done"})
     assert journal.read_open_records() == []
     assert read_progress(journal, "book").is_finished
 
@@ -141,7 +145,7 @@ def test_no_run_that_all_records_show_as_unfinished_is_missed(
         started.add(number)
         body = {"event.kind": kind, "plan.id": f"r{number}", "target.name": f"app{number}", "detail": {"command": "x"}}
         append_bodies(journal.path, [{**body, "event.outcome": choose(("done", "failed", "partial", "unknown"))}])
-        assert journal.list_unfinished() == list_unfinished_runs(journal.read_records())
+        assert journal.list_unfinished_runs() == list_unfinished_runs(journal.read_records())
     assert verify_chain(journal.path).ok
 
 
@@ -163,7 +167,7 @@ def test_a_checkpoint_that_cannot_be_written_is_no_error(journal: Journal, tmp_p
 def test_the_checkpoint_is_not_used_for_an_older_backup_that_was_continued(journal: Journal) -> None:
     execute(journal, "DELETE FROM record WHERE seq > 2")
     add_finished(journal)
-    assert len(journal.list_unfinished()) == 2
+    assert len(journal.list_unfinished_runs()) == 2
 
 
 @pytest.mark.parametrize("damage", ["DELETE FROM record", "UPDATE record SET body = x'00'"])

@@ -56,7 +56,7 @@ def journal(tmp_path: Path) -> Iterator[Journal]:
 
 def write(journal: Journal, count: int) -> None:
     for number in range(count):
-        journal.append_now("step.intent", run="r1", target="app1", step=number)
+        journal.append_blocking("step.intent", run="r1", target="app1", step=number)
 
 
 async def test_every_record_arrives_once_and_in_its_order(journal: Journal) -> None:

@@ -38,21 +38,21 @@ if sys.argv[2] == "from the beginning":
     sys.exit()
 journal = Journal.open(state, "prod")
 about = dict(run="a", action="drain", target="app2")
-journal.append_now("plan.confirmed", **about)
-journal.append_now("step.intent", **about, step=1, detail={"does": "drain app2"})
+journal.append_blocking("plan.confirmed", **about)
+journal.append_blocking("step.intent", **about, step=1, detail={"does": "drain app2"})
 fill(disk)
 long = {"command": "x" * 20_000}  # more than what is left of the last page
 for kind in ("step.intent", "step.undo", "plan.confirmed", "refused"):
-    print(refusal(lambda: journal.append_now(kind, **about, step=2, detail=long)))
+    print(refusal(lambda: journal.append_blocking(kind, **about, step=2, detail=long)))
 print((state / "journal.reserve").exists(), bool(journal.read_only_reason))
-journal.append_now("step.result", **about, step=1, detail={"answer": "y" * 20_000})
+journal.append_blocking("step.result", **about, step=1, detail={"answer": "y" * 20_000})
 print((state / "journal.reserve").exists(), journal.read_only_reason)
-print(refusal(lambda: journal.append_now("step.intent", **about, step=2)))
+print(refusal(lambda: journal.append_blocking("step.intent", **about, step=2)))
 print([record.kind for record in journal.read_records()], verify_chain(state / JOURNAL_FILE).ok)
 journal.close()
 (disk / "filler").unlink()
 journal = Journal.open(state, "prod")
-print(journal.append_now("plan.abandoned", **about).seq, (state / "journal.reserve").stat().st_size)
+print(journal.append_blocking("plan.abandoned", **about).seq, (state / "journal.reserve").stat().st_size)
 journal.close()
 """
 
@@ -121,7 +121,7 @@ def test_any_umask_gives_the_same_modes(tmp_path: Path, umask: int) -> None:
     before = os.umask(umask)
     try:
         with closing(Journal.open(tmp_path / "state", "prod")) as journal:
-            journal.append_now("session.opened")
+            journal.append_blocking("session.opened")
     finally:
         os.umask(before)
     names = (".", JOURNAL_FILE, "journal.anchor", "journal.reserve")
@@ -164,12 +164,12 @@ def test_a_state_directory_that_is_a_file_is_a_sentence(tmp_path: Path) -> None:
 @pytest.mark.parametrize("replaced", [False, True])
 def test_a_journal_moved_away_while_open_takes_nothing_more(tmp_path: Path, replaced: bool) -> None:
     with closing(Journal.open(tmp_path, "prod")) as journal:
-        journal.append_now("session.opened")
+        journal.append_blocking("session.opened")
         (tmp_path / JOURNAL_FILE).rename(tmp_path / "rotated")
         if replaced:
             shutil.copy(tmp_path / "rotated", tmp_path / JOURNAL_FILE)
         with pytest.raises(JournalError, match="moved or deleted while open: restore it and restart the console"):
-            journal.append_now("plan.confirmed", run="a")
+            journal.append_blocking("plan.confirmed", run="a")
         assert journal.read_only_reason
     assert verify_chain(tmp_path / "rotated").record_count == 1
 
@@ -180,7 +180,7 @@ def test_a_journal_opened_to_look_only_takes_nothing(tmp_path: Path) -> None:
         closing(Journal.open(tmp_path, "prod", read_only=True)) as journal,
         pytest.raises(JournalError, match="was opened read-only"),
     ):
-        journal.append_now("plan.confirmed", run="a")
+        journal.append_blocking("plan.confirmed", run="a")
 
 
 def test_looking_where_there_is_no_journal_makes_none(tmp_path: Path) -> None:

@@ -10,9 +10,9 @@ from console.change.journal.record import identify_writer
 AT = datetime(2026, 11, 23, 2, 40, tzinfo=UTC)
 
 
-def record(seq: int, kind: str, **fields: Any) -> Record:
+def record(seq: int, kind: str, run: str | None = None, **fields: Any) -> Record:
     body = {"cluster": fields.pop("cluster", "prod")}
-    return Record(seq=seq, at=AT + timedelta(seconds=seq), kind=kind, user="ada", body=body, **fields)
+    return Record(seq=seq, at=AT + timedelta(seconds=seq), kind=kind, user="ada", body=body, run_id=run, **fields)
 
 
 def test_a_run_is_one_deed_with_its_reason_and_its_end_and_the_newest_stands_first() -> None:
@@ -57,7 +57,7 @@ def test_what_was_abandoned_is_closed() -> None:
 
 
 def results(*records: Record) -> list[tuple[str, str, str]]:
-    return [(one.subject, one.outcome, one.reason) for one in list_past_changes(records)]
+    return [(one.action_and_target, one.outcome, one.reason) for one in list_past_changes(records)]
 
 
 def test_each_run_has_one_row_with_its_result() -> None:
@@ -115,4 +115,4 @@ async def test_a_session_that_only_looks_reads_the_file_and_without_one_there_is
 def test_a_run_that_begins_with_a_record_about_its_lease_has_its_action() -> None:
     confirmed = record(2, "plan.confirmed", run="1a", action="stop", target="db2")
     [change] = list_past_changes([record(1, "lease.taken_over", run="1a"), confirmed])
-    assert (change.subject, change.effect.stops_service) == ("stop db2", True)
+    assert (change.action_and_target, change.effect.stops_service) == ("stop db2", True)

@@ -23,7 +23,7 @@ def test_nothing_is_left_behind(tmp_path: Path) -> None:
     assert run_test(tmp_path)[1]["verdict"] == "ok"
     assert [path.name for path in tmp_path.iterdir()] == ["shop.toml"]
     with closing(Journal.open(tmp_path / "state", "shop")) as journal:
-        journal.append_now("note")
+        journal.append_blocking("note")
     before = {path: path.read_bytes() for path in (tmp_path / "state").iterdir()}
     assert run_test(tmp_path)[0] == 0
     assert {path: path.read_bytes() for path in (tmp_path / "state").iterdir()} == before

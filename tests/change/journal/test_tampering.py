@@ -24,7 +24,7 @@ def untouched(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("untouched")
     with closing(Journal.open(folder, "prod")) as journal:
         for number in range(RECORDS):
-            journal.append_now("step.intent", run="a", step=number, detail={"does": f"thing {number}"})
+            journal.append_blocking("step.intent", run="a", step=number, detail={"does": f"thing {number}"})
     return folder
 
 
@@ -46,7 +46,7 @@ def tamper(path: Path, *statements: str) -> None:
 def write_on(path: Path, records: int) -> None:
     with closing(Journal.open(path.parent, "prod")) as journal:
         for _ in range(records):
-            journal.append_now("session.opened")
+            journal.append_blocking("session.opened")
 
 
 @pytest.mark.parametrize("column", ["body", "prev", "hash"])
@@ -156,8 +156,8 @@ def test_a_table_of_other_types_breaks_no_reader(path: Path, column: str, value:
     assert len(list(export_records(path))) == RECORDS
     with closing(Journal.open(path.parent, "prod")) as journal:
         assert [record.seq for record in journal.read_records() if record.corruption_reason] == [RECORDS]
-        journal.list_unfinished()
-        journal.append_now("session.opened")
+        journal.list_unfinished_runs()
+        journal.append_blocking("session.opened")
 
 
 @pytest.mark.parametrize("body", [b"[]", b"7", b'"x"', b"{}", b"[" * 100_000, b'{"@timestamp":7}', b"\xff", b""])
@@ -169,7 +169,7 @@ def test_a_body_that_is_no_record_is_shown_as_corrupt(path: Path, body: bytes) -
         assert [(record.seq, record.kind) for record in journal.read_records() if record.corruption_reason] == [
             (RECORDS, "?")
         ]
-        assert journal.append_now("session.opened").seq == RECORDS + 1
+        assert journal.append_blocking("session.opened").seq == RECORDS + 1
     lines = [json.loads(line) for line in export_records(path)]
     assert [line["seq"] for line in lines if "corrupt" in line] == [RECORDS]
 
@@ -180,7 +180,7 @@ def test_the_last_number_there_is_ends_the_journal_with_a_sentence(path: Path) -
         closing(Journal.open(path.parent, "prod")) as journal,
         pytest.raises(JournalError, match="Cannot write to journal"),
     ):
-        journal.append_now("session.opened")
+        journal.append_blocking("session.opened")
 
 
 def test_no_flipped_bit_goes_unseen_and_none_breaks_the_verifier(path: Path, tmp_path: Path) -> None:

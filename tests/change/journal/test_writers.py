@@ -32,7 +32,7 @@ for number in range(30):
     if not child:
         journal = Journal.open(Path(sys.argv[1]), "prod")
         while True:
-            os.write(writing, b"%d\\n" % journal.append_now("step.intent", run=str(number)).seq)
+            os.write(writing, b"%d\\n" % journal.append_blocking("step.intent", run=str(number)).seq)
     os.close(writing)
     with open(reading, "rb") as answers:
         if number % 3:  # else it may also die while it opens the journal
@@ -50,7 +50,7 @@ from pathlib import Path
 from console.change.journal import Journal
 journal = Journal.open(Path(sys.argv[1]), "prod")
 for number in range(60):
-    journal.append_now("step.intent", run=sys.argv[2], step=number)
+    journal.append_blocking("step.intent", run=sys.argv[2], step=number)
 journal.close()
 """
 
@@ -84,7 +84,7 @@ def test_two_consoles_write_one_chain_and_the_anchor_never_goes_back(tmp_path: P
 
 def test_consoles_that_open_an_empty_journal_together_share_its_id(tmp_path: Path) -> None:
     with closing(Journal.open(tmp_path, "prod")) as one, closing(Journal.open(tmp_path, "prod")) as other:
-        ids = {journal.append_now("session.opened").body["journal_id"] for journal in (one, other)}
+        ids = {journal.append_blocking("session.opened").body["journal_id"] for journal in (one, other)}
     assert len(ids) == 1
     assert verify_chain(tmp_path / JOURNAL_FILE).ok
 
@@ -92,17 +92,17 @@ def test_consoles_that_open_an_empty_journal_together_share_its_id(tmp_path: Pat
 def test_a_reader_that_pauses_does_not_stop_a_writer(tmp_path: Path) -> None:
     with closing(Journal.open(tmp_path, "prod")) as journal:
         for _ in range(3):
-            journal.append_now("session.opened")
+            journal.append_blocking("session.opened")
         reading, lines = journal.read_records(), export_records(tmp_path / JOURNAL_FILE)  # both are held open
         assert next(reading).seq == 1
         assert '"seq"' in next(lines)
-        assert journal.append_now("plan.confirmed", run="a").seq == 4
+        assert journal.append_blocking("plan.confirmed", run="a").seq == 4
         assert [record.seq for record in reading][:2] == [2, 3]
 
 
 def test_records_are_read_over_the_edge_of_a_page(tmp_path: Path) -> None:
     with closing(Journal.open(tmp_path, "prod")) as journal:
-        journal.append_now("session.opened")
+        journal.append_blocking("session.opened")
         with closing(sqlite3.connect(tmp_path / JOURNAL_FILE)) as connection:
             connection.executemany(
                 "INSERT INTO record SELECT ?, body, prev, hash FROM record WHERE seq = 1",
@@ -122,7 +122,7 @@ async def test_a_signal_may_write_at_once_while_records_are_under_way(tmp_path: 
         under_way = [asyncio.ensure_future(journal.append("step.result", run="a")) for _ in range(30)]
         await asyncio.sleep(0)
         for _ in range(30):
-            journal.append_now("session.lost", run="a")
+            journal.append_blocking("session.lost", run="a")
         await asyncio.gather(*under_way)
         assert [record.seq for record in journal.read_records()] == list(range(1, 61))
     assert verify_chain(tmp_path / JOURNAL_FILE).ok
@@ -141,7 +141,7 @@ async def test_a_record_that_missed_its_deadline_is_not_written_later(
             other.execute("ROLLBACK")
         monkeypatch.setattr(store, "WRITE_TIMEOUT_S", 5.0)
         await journal.append("step.intent", run="next")
-        assert [record.run for record in journal.read_records()] == ["next"]
+        assert [record.run_id for record in journal.read_records()] == ["next"]
 
 
 @pytest.mark.real_time
@@ -156,7 +156,7 @@ async def test_a_cancelled_caller_does_not_take_back_a_record_that_still_waits(t
             await asyncio.wait(waiting)
             other.execute("ROLLBACK")
         await journal.append("plan.finished", run="b")
-        assert [record.run for record in journal.read_records()] == ["a", "b", "b"]
+        assert [record.run_id for record in journal.read_records()] == ["a", "b", "b"]
 
 
 @pytest.mark.real_time
@@ -166,7 +166,7 @@ async def test_a_closed_journal_says_so(tmp_path: Path) -> None:
     with pytest.raises(JournalError, match="is closed"):
         await journal.append("step.intent")
     with pytest.raises(JournalError, match="closed"):
-        journal.append_now("step.intent")
+        journal.append_blocking("step.intent")
 
 
 def test_records_are_written_in_one_thread_of_their_own(tmp_path: Path) -> None:
@@ -192,10 +192,10 @@ def head_at(path: Path, at: datetime) -> None:
 @pytest.mark.parametrize(("ahead_s", "kinds"), [(3600, ["journal.clock_stepped", "step.result"]), (1, ["step.result"])])
 def test_a_clock_that_went_back_is_a_record_of_its_own(tmp_path: Path, ahead_s: int, kinds: list[str]) -> None:
     with closing(Journal.open(tmp_path, "prod")) as journal:
-        journal.append_now("step.intent", run="a")
+        journal.append_blocking("step.intent", run="a")
         head_at(tmp_path / JOURNAL_FILE, datetime.now(UTC) + timedelta(seconds=ahead_s))
-        assert journal.append_now("step.result", run="a").seq == 1 + len(kinds)
-        journal.append_now("step.verified", run="a")
+        assert journal.append_blocking("step.result", run="a").seq == 1 + len(kinds)
+        journal.append_blocking("step.verified", run="a")
         records = list(journal.read_records(after=1))
     assert [record.kind for record in records] == [*kinds, "step.verified"]
     if ahead_s > 2:

@@ -1,7 +1,7 @@
 """What the tests of the maintenance actions share."""
 
 from console.change.model.action import ParameterValue
-from console.change.model.plan import Plan, describe_refusals
+from console.change.model.plan import Plan, describe_blocking_checks
 from console.session import Session
 from plugins.memory import World
 
@@ -14,10 +14,10 @@ async def make_plan(session: Session, action: str, target: str, **parameters: Pa
 
 
 async def read_refusals(session: Session, action: str, target: str, **parameters: ParameterValue) -> str:
-    return describe_refusals((await make_plan(session, action, target, **parameters)).refusals)
+    return describe_blocking_checks((await make_plan(session, action, target, **parameters)).blocking_checks)
 
 
 def set_versions(world: World, compatibility: str = "7.0", version: str = "8.0.23", **exceptions: str) -> None:
-    world.compatibility = compatibility
+    world.compatibility_version = compatibility
     for name in world.members:
         world.files[name].version = exceptions.get(name, version)

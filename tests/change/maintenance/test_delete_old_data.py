@@ -24,10 +24,12 @@ async def test_it_needs_old_data_a_typed_name_and_other_copies(tmp_path: Path) -
         assert await session.start(plan, Confirmation("a test")).wait() is Outcome.REFUSED
         world.kill("db3")
         assert await start_confirmed(session, plan).wait() is Outcome.REFUSED
-        assert world.files["db2"].data.old_data is OldDataState.MOVED
+        assert world.files["db2"].data_directory.old_data_state is OldDataState.MOVED
 
 
 async def test_partly_moved_data_is_not_deleted(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.files["db2"].data = replace(world.files["db2"].data, old_data=OldDataState.PARTLY_MOVED)
+        world.files["db2"].data_directory = replace(
+            world.files["db2"].data_directory, old_data_state=OldDataState.PARTLY_MOVED
+        )
         assert "resume or roll back" in await read_refusals(session, "delete-old-data", "db2")

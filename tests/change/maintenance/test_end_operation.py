@@ -28,10 +28,10 @@ CASE = ActionCase((EXAMPLE,), (), "test_kills.py and test_running_live.py kill i
 async def test_only_a_write_needs_a_typed_name(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         plan = await EXAMPLE.prepare(session, "end-operation")
-        assert plan.confirm_text is None
+        assert plan.text_to_type is None
         await complete(session, plan)
         assert world.operations["db1"] == [WRITE]
-        assert (await make_plan(session, "end-operation", "db1", id=WRITE.id)).confirm_text == "db1"
+        assert (await make_plan(session, "end-operation", "db1", id=WRITE.id)).text_to_type == "db1"
 
 
 @pytest.mark.parametrize("text", ["", "49155", "all", "1-5D41402A", "9" * 30 + "-5d41402a", "1-5d41402a\n"])
@@ -47,7 +47,7 @@ async def test_another_operation_with_the_same_number_is_not_ended(tmp_path: Pat
         assert "not found" in await read_refusals(session, "end-operation", "db2", id=SLOW_QUERY.id)
         world.operations["db1"] = [replace(SLOW_QUERY, id="49155-00000000")]
         assert await start_confirmed(session, plan).wait() is Outcome.REFUSED
-        assert not world.commands
+        assert not world.command_log
 
 
 @pytest.mark.parametrize("is_lost", [False, True])

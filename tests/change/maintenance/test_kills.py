@@ -37,11 +37,11 @@ async def test_a_killed_resize_is_resumed(tmp_path: Path, monkeypatch: pytest.Mo
 
 
 async def kill_and_resume(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, action: str, example: Example) -> None:
-    monkeypatch.setattr("console.change.journal.unfinished.is_alive", lambda body: False)
+    monkeypatch.setattr("console.change.journal.unfinished.is_writer_alive", lambda body: False)
     async with memory_session(tmp_path / "complete") as (session, finished):
         plan, cluster = await example.prepare(session, action), session.cluster
         await complete(session, plan)
-        records = [record for record in session.journal.read_records() if record.run == session.run.id]
+        records = [record for record in session.journal.read_records() if record.run_id == session.run.id]
     for count in range(1, len(records)):
         sent = [plan.steps[record.step - 1].op for record in records[:count] if record.kind == "step.intent"]
         for applied in (sent, sent[:-1]) if records[count - 1].kind == "step.intent" else (sent,):
@@ -52,6 +52,6 @@ async def kill_and_resume(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, actio
                     await operation.apply(session.plugins)
             written(folder / "after", cluster, records[:count])
             async with memory_session(folder / "after", name=cluster) as (session, world):
-                run = session.resume(records[0].run, Confirmation("a test", typed_name=plan.confirm_text))
+                run = session.resume(records[0].run_id, Confirmation("a test", typed_text=plan.text_to_type))
                 assert await run.wait() is Outcome.DONE, (count, run.events[-1].message)
-                assert world.commands == finished.commands, "each operation is sent exactly once"
+                assert world.command_log == finished.command_log, "each operation is sent exactly once"

@@ -24,6 +24,6 @@ async def test_it_needs_a_typed_name_and_is_not_repeated(tmp_path: Path) -> None
     async with memory_session(tmp_path) as (session, world):
         set_versions(world)
         plan = await make_plan(session, "raise-compatibility", "")
-        assert plan.confirm_text == "db1"
+        assert plan.text_to_type == "db1"
         await complete(session, plan)
         assert not (await make_plan(session, "raise-compatibility", "")).steps

@@ -13,7 +13,7 @@ from tests.change.memory_session import memory_session
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 
-EXAMPLE = Example("db2", arrange=lambda world: world.locked.add("db2"))
+EXAMPLE = Example("db2", arrange=lambda world: world.backup_locked_members.add("db2"))
 CASE = ActionCase((EXAMPLE,), (), "test_kills.py and test_running_live.py kill it at each step")
 
 
@@ -22,29 +22,29 @@ async def test_it_needs_a_typed_name_and_the_lock_of_the_plan(tmp_path: Path) ->
         assert not (await make_plan(session, "release-backup-lock", "db2")).steps
         plan = await EXAMPLE.prepare(session, "release-backup-lock")
         assert await session.start(plan, Confirmation("a test")).wait() is Outcome.REFUSED
-        world.lock_id = "next backup"
+        world.backup_lock_id = "next backup"
         assert await start_confirmed(session, plan).wait() is Outcome.REFUSED
-        assert world.locked == {"db2"}
+        assert world.backup_locked_members == {"db2"}
 
 
 @pytest.mark.parametrize(("locked", "blocks"), [(["db1"], True), (["db2"], False), (["db2", "db3"], True)])
 async def test_a_lock_that_blocks_the_lease_can_be_released(tmp_path: Path, locked: list[str], blocks: bool) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.locked.update(locked)
+        world.backup_locked_members.update(locked)
         plan = await make_plan(session, "release-backup-lock", locked[0])
         override = find_required_override(session, plan)
         assert override.without_lease == blocks
         world.lease_store.refusal_reason = "timed out" if blocks else ""
         confirmation = Confirmation("a test", override.confirm_text, without_lease=blocks)
         assert await session.start(plan, confirmation).wait() is Outcome.DONE
-        assert world.locked == set(locked[1:])
+        assert world.backup_locked_members == set(locked[1:])
 
 
 async def test_with_the_lease_the_name_of_the_cluster_confirms_only_a_repair(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         confirmation = Confirmation("a test", session.cluster, without_lease=True)
         run = session.start(await make_plan(session, "resync", "db2"), confirmation)
-        assert (await run.wait(), world.commands) == (Outcome.REFUSED, [])
+        assert (await run.wait(), world.command_log) == (Outcome.REFUSED, [])
         assert "Type db2 to confirm" in run.events[-1].message
         plan = await EXAMPLE.prepare(session, "release-backup-lock")
         assert await session.start(plan, confirmation).wait() is Outcome.DONE

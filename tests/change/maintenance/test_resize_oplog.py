@@ -47,13 +47,13 @@ async def test_hours_that_were_set_by_hand_are_stored(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.files["db2"].oplog = replace(world.files["db2"].oplog, retention_hours=24.0)
         await complete(session, await make_plan(session, "resize-oplog", "db2", hours=24))
-        assert world.commands == ["db2: write 24 hours to /etc/mongod.conf"]
+        assert world.command_log == ["db2: write 24 hours to /etc/mongod.conf"]
 
 
 async def test_shrinking_leaves_no_member_behind(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         plan = await make_plan(session, "resize-oplog", "db1", size="1GiB")
-        assert (plan.refusals, plan.confirm_text) == ((), "db1")
+        assert (plan.blocking_checks, plan.text_to_type) == ((), "db1")
         world.set_lag("db3", 7 * 3600)
         assert "oplog window afterwards" in await read_refusals(session, "resize-oplog", "db1", size="1GiB")
         world.kill("db3")

@@ -25,7 +25,9 @@ CASE = ActionCase((Example("db2"), Example("db3", arrange=lambda world: world.ma
 
 
 def change_data(**fields: object) -> Callable[[World], None]:
-    return lambda world: setattr(world.files["db2"], "data", replace(world.files["db2"].data, **fields))
+    return lambda world: setattr(
+        world.files["db2"], "data_directory", replace(world.files["db2"].data_directory, **fields)
+    )
 
 
 @pytest.mark.parametrize(
@@ -36,10 +38,10 @@ def change_data(**fields: object) -> Callable[[World], None]:
         ("db2", lambda world: world.kill("db3"), "current data: db1 (expected: at least 2"),
         ("db2", lambda world: world.set_lag("db3", 60), "current data: db1 (expected: at least 2"),
         ("db2", lambda world: world.kill("db2"), "start it"),
-        ("db2", lambda world: world.locked.add("db2"), "backup lock on db2"),
+        ("db2", lambda world: world.backup_locked_members.add("db2"), "backup lock on db2"),
         ("db2", change_data(free_bytes=2**31), "free disk space of db2: 2 GiB"),
         ("db2", change_data(primary_data_bytes=None), "which is unknown"),
-        ("db2", change_data(old_data=OldDataState.MOVED), "run `delete-old-data db2` first"),
+        ("db2", change_data(old_data_state=OldDataState.MOVED), "run `delete-old-data db2` first"),
     ],
 )
 async def test_refusals(tmp_path: Path, target: str, arrange: Callable[[World], None], refusal: str) -> None:
@@ -52,7 +54,7 @@ async def test_refusals(tmp_path: Path, target: str, arrange: Callable[[World], 
 async def test_only_the_oplogs_of_the_others_count(tmp_path: Path, member: str, is_refused: bool) -> None:
     async with memory_session(tmp_path) as (session, _):
         snapshot = with_member(await session.refresh_for_plan("resync", "db2"), member, oplog_full_s=60.0)
-        assert bool(session.plan_on_snapshot(snapshot, "resync", "db2", {}).refusals) == is_refused
+        assert bool(session.plan_on_snapshot(snapshot, "resync", "db2", {}).blocking_checks) == is_refused
 
 
 async def test_nothing_is_moved_if_the_stopped_service_was_another_one(
@@ -63,7 +65,7 @@ async def test_nothing_is_moved_if_the_stopped_service_was_another_one(
         run = start_confirmed(session, await make_plan(session, "resync", "db2"))
         assert await run.wait() is Outcome.FAILED
         assert "db2 may still run" in run.events[-1].message
-        assert world.commands == ["db2: systemctl stop db2", "db2: systemctl start db2"]
+        assert world.command_log == ["db2: systemctl stop db2", "db2: systemctl start db2"]
 
 
 async def test_nothing_is_moved_if_another_member_fails_during_the_stop(tmp_path: Path) -> None:
@@ -72,7 +74,7 @@ async def test_nothing_is_moved_if_another_member_fails_during_the_stop(tmp_path
         async for event in run.follow():
             if event.step == 1:
                 world.make_stale("db3")
-        assert world.commands == ["db2: systemctl stop db2", "db2: systemctl start db2"]
+        assert world.command_log == ["db2: systemctl stop db2", "db2: systemctl start db2"]
 
 
 async def test_an_interrupted_sync_is_not_rolled_back_or_resumed_in_another_directory(tmp_path: Path) -> None:
@@ -82,13 +84,13 @@ async def test_an_interrupted_sync_is_not_rolled_back_or_resumed_in_another_dire
         async for event in run.follow():
             if "1.0 of 2.0 GiB, 50 %" in event.message:
                 run.stop("a test")
-        sent, confirmation = list(world.commands), Confirmation("a test", typed_name="db2")
+        sent, confirmation = list(world.command_log), Confirmation("a test", typed_text="db2")
         assert await session.undo(run.id, confirmation).wait() is Outcome.REFUSED
         change_data(directory=DataDirectory("/var/lib/mongodb", "second disk"))(world)
         resumed = session.resume(run.id, confirmation)
         assert await resumed.wait() is Outcome.REFUSED
         assert "another host or file system" in resumed.events[-1].message
-        assert world.commands == sent
+        assert world.command_log == sent
 
 
 async def test_a_member_without_users_is_reported_as_syncing(tmp_path: Path) -> None:
@@ -112,6 +114,6 @@ async def test_a_resume_needs_free_space_until_the_sync_has_begun(tmp_path: Path
             if event.step == step:
                 run.stop("a test")
         change_data(free_bytes=2**30)(world)
-        resumed = session.resume(run.id, Confirmation("a test", typed_name="db2"))
+        resumed = session.resume(run.id, Confirmation("a test", typed_text="db2"))
         assert await resumed.wait() is outcome
         assert ("free disk space" in resumed.events[-1].message) == (outcome is Outcome.REFUSED)

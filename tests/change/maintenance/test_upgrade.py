@@ -36,7 +36,7 @@ async def test_the_upgrade_path(tmp_path: Path, compatibility: str, version: str
         set_versions(world, compatibility, "7.0.34")
         check = check_upgrade_path(await session.refresh(), version)
     assert check.ok == (not problem)
-    assert problem in check.value
+    assert problem in check.actual_value
 
 
 async def test_a_forgotten_package_stops_it_and_a_new_run_does_the_rest(tmp_path: Path) -> None:
@@ -55,7 +55,7 @@ async def test_a_forgotten_package_stops_it_and_a_new_run_does_the_rest(tmp_path
             run, _ = await followed(await begun(session, Says(answer), RUNBOOK, VALUES))
             assert run.progress.outcome == outcome
         assert questions == ["backup", "db2", "db3", "backup", "db3", "db1"]
-        assert world.compatibility == "7.0"
+        assert world.compatibility_version == "7.0"
 
 
 def test_it_is_the_only_bundled_runbook_without_a_rehearsal(tmp_path: Path) -> None:

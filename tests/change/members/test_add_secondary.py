@@ -35,7 +35,7 @@ def voters(count: int) -> Snapshot:
 
 def test_it_is_added_without_a_vote_and_gets_it_after_the_initial_sync() -> None:
     made = plan(with_spare(calm()))
-    assert not made.refusals
+    assert not made.blocking_checks
     joined, copied, counted = made.steps
     before = list_member_configs(calm().replica_set)
     assert isinstance(joined.op, Reconfigure)
@@ -72,7 +72,7 @@ def test_without_a_vote_there_are_two_steps_and_no_warning() -> None:
 def test_a_fourth_voter_is_allowed_with_a_warning() -> None:
     made = plan(with_spare(calm(), domain="rack-d"))
     assert made.impact.grade is SafetyGrade.DEGRADED
-    assert made.confirm_text == "db4"
+    assert made.text_to_type == "db4"
     assert made.impact.summary.endswith("4 voters is an even number: majority 3, tolerates 1")
     assert "number of voters afterwards: 4, majority 3, tolerates 1; now 3, majority 2, tolerates 1" in warned(made)
 
@@ -84,13 +84,13 @@ def test_a_vote_that_changes_the_default_write_concern_is_refused_before_the_ini
     """Three with data and an arbiter: MongoDB would refuse the fourth's vote, after hours of copying."""
     made = plan(with_member(voters(4), "db3", **ARBITER))
     assert 'would change from w: 1 to w: "majority", which MongoDB refuses; whether' in refusal(made)
-    assert not plan(with_member(voters(4), "db3", **ARBITER), votes=0).refusals
+    assert not plan(with_member(voters(4), "db3", **ARBITER), votes=0).blocking_checks
 
 
 def test_in_a_set_with_one_data_member_and_an_arbiter_it_gets_its_vote_before_its_priority() -> None:
     db1, _, db3 = calm().replica_set.members
     made = plan(with_spare(with_members(calm(), db1, replace(db3, **ARBITER))))
-    assert not made.refusals
+    assert not made.blocking_checks
     given = [step.op.after[-1] for step in made.steps if isinstance(step.op, Reconfigure)]
     assert [(line.votes, line.priority) for line in given] == [(0, 0.0), (1, 0.0), (1, 1.0)]
     assert made.steps[-1].undo == Reconfigure(made.steps[-1].op.after, made.steps[-1].op.before, best_effort=True)
@@ -98,7 +98,7 @@ def test_in_a_set_with_one_data_member_and_an_arbiter_it_gets_its_vote_before_it
 
 def test_a_fifth_voter_is_safe() -> None:
     made = plan(voters(4))
-    assert not made.refusals
+    assert not made.blocking_checks
     assert not warned(made)
     assert "even" not in made.impact.summary
 
@@ -107,7 +107,7 @@ def test_an_eighth_voter_is_refused_with_the_alternative() -> None:
     assert "8 members, 8 with a vote / at most 50 members, 7 with a vote; use --votes 0 for more" in refusal(
         plan(voters(7))
     )
-    assert not plan(voters(7), votes=0).refusals
+    assert not plan(voters(7), votes=0).blocking_checks
 
 
 @pytest.mark.parametrize(
@@ -154,7 +154,7 @@ def test_an_unsuitable_spare_member_is_refused_with_the_reason(changes: dict[str
 
 def test_a_former_member_of_this_set_continues_from_its_data() -> None:
     made = plan(with_spare(calm(), empty=False, former=True))
-    assert not made.refusals
+    assert not made.blocking_checks
     assert any("continues from its data" in note for note in made.notes)
 
 
@@ -198,7 +198,7 @@ def test_without_a_primary_no_member_is_added() -> None:
 
 def test_missing_permission_is_refused() -> None:
     was = with_spare(calm())
-    poor = replace(was, replica_set=replace(was.replica_set, can_operate=False))
+    poor = replace(was, replica_set=replace(was.replica_set, has_operator_privileges=False))
     assert "permission to change the replica set: no" in refusal(plan(poor))
 
 
@@ -217,7 +217,7 @@ def test_a_member_is_not_added_again() -> None:
 def test_a_changed_configuration_changes_the_fingerprint_and_a_new_version_alone_does_not() -> None:
     was = with_spare(calm())
     bumped = replace(was, replica_set=replace(was.replica_set, config_version=4))
-    assert plan(was).fingerprint == plan(bumped).fingerprint
+    assert plan(was).state_fingerprint == plan(bumped).state_fingerprint
     other = with_spare(with_member(calm(), "db3", priority=2.0))
     assert "10.0.2.13:27017 in the configuration was votes 1 priority 1 _id=2, is votes 1 priority 2" in plan(
         was

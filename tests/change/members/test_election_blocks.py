@@ -6,7 +6,7 @@ import pytest
 
 from console.change.engine.run import Confirmation
 from console.change.model.events import Outcome
-from console.change.model.plan import describe_refusals
+from console.change.model.plan import describe_blocking_checks
 from console.cluster.analysis.candidates import list_candidates
 from console.session import Session
 from tests.change.engine.test_cluster_lock import finished
@@ -16,7 +16,7 @@ from tests.change.memory_session import memory_session
 async def carried_out(session: Session, action: str, target: str, **parameters: str | int) -> None:
     await session.refresh()
     plan = session.make_plan(action, target, parameters)
-    words = Confirmation("a test", typed_name=plan.confirm_text, skip_cooldown=True)
+    words = Confirmation("a test", typed_text=plan.text_to_type, skip_cooldown=True)
     assert await finished(session.start(plan, words)) is Outcome.DONE
     await session.refresh()
 
@@ -37,8 +37,8 @@ async def test_a_member_that_has_stepped_down_is_no_candidate_in_any_console(tmp
         last = two.snapshot.replica_set.primary
         assert last
         assert last.name not in ("db1", primary.name)
-        assert "secondaries that can take over: none" in describe_refusals(
-            two.make_plan("step-down", last.name).refusals
+        assert "secondaries that can take over: none" in describe_blocking_checks(
+            two.make_plan("step-down", last.name).blocking_checks
         )
 
 
@@ -46,9 +46,11 @@ async def test_a_freeze_is_known_until_it_is_ended(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
         await carried_out(session, "freeze", "db2", seconds=600)
         await carried_out(session, "freeze", "db3", seconds=600)
-        assert "db2: election not allowed for" in describe_refusals(session.make_plan("step-down", "db1").refusals)
+        assert "db2: election not allowed for" in describe_blocking_checks(
+            session.make_plan("step-down", "db1").blocking_checks
+        )
         await carried_out(session, "unfreeze", "db3")
-        assert describe_refusals(session.make_plan("step-down", "db1").refusals) == ""
+        assert describe_blocking_checks(session.make_plan("step-down", "db1").blocking_checks) == ""
         assert [bar.address for bar in session.snapshot.election_freezes] == [
             session.snapshot.replica_set.members[1].address
         ]

@@ -43,7 +43,7 @@ def targets(snapshot: Snapshot) -> tuple[str, ...]:
 
 def test_it_keeps_the_members_that_answer_and_has_no_rollback() -> None:
     made = plan(majority_lost())
-    assert not made.refusals
+    assert not made.blocking_checks
     [step] = made.steps
     assert isinstance(step.op, ForceReconfigure)
     assert step.op.address == "10.0.2.12:27017"
@@ -55,7 +55,7 @@ def test_it_keeps_the_members_that_answer_and_has_no_rollback() -> None:
 def test_it_is_always_unsafe_and_warns_of_lost_writes() -> None:
     made = plan(majority_lost())
     assert made.impact.grade is SafetyGrade.UNSAFE
-    assert made.confirm_text == "passwork-prod"
+    assert made.text_to_type == "passwork-prod"
     assert made.impact.summary.startswith("writes that only db1 and db3 had are lost, including majority writes")
     assert any("rolled back" in note for note in made.notes)
     assert any("their own Primary" in note for note in made.notes)
@@ -99,7 +99,7 @@ def test_a_lost_member_that_others_reach_is_refused() -> None:
 
 def test_a_lost_member_that_may_still_be_running_is_a_warning() -> None:
     made = plan(with_member(majority_lost(), "db3", health=Health.UNKNOWN, reason="no answer within 1.5 s"))
-    assert not made.refusals
+    assert not made.blocking_checks
     assert "lost members that may still be running: db3" in warned(made)
 
 
@@ -115,7 +115,7 @@ def test_a_remaining_member_must_be_able_to_become_primary() -> None:
 
 def test_unknown_permission_is_refused() -> None:
     was = majority_lost()
-    poor = assess_snapshot(replace(was, replica_set=replace(was.replica_set, can_operate=None)))
+    poor = assess_snapshot(replace(was, replica_set=replace(was.replica_set, has_operator_privileges=None)))
     assert "permission to change the replica set: unknown" in refusal(plan(poor))
 
 

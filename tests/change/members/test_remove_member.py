@@ -26,7 +26,7 @@ def plan(snapshot: Snapshot, target: str = "db3") -> Plan:
 
 def test_one_reconfiguration_removes_it_and_the_rollback_restores_all_its_settings() -> None:
     made = plan(with_member(calm(), "db3", priority=5.0, options=("_id=2", 'tags.use="backup"')))
-    assert not made.refusals
+    assert not made.blocking_checks
     [step] = made.steps
     assert isinstance(step.op, Reconfigure)
     assert [line.address for line in step.op.after] == ["10.0.2.11:27017", "10.0.2.12:27017"]
@@ -44,7 +44,7 @@ def test_two_voters_are_a_warning() -> None:
 
 def test_a_member_without_a_vote_is_removed_without_a_warning() -> None:
     made = plan(with_member(calm(), "db3", votes=0, priority=0.0))
-    assert not made.refusals
+    assert not made.blocking_checks
     assert not [check for check in made.checks if "number of voters" in check.name]
 
 
@@ -54,7 +54,7 @@ def test_the_primary_is_refused_with_the_command_to_run_first() -> None:
 
 def test_a_dead_member_can_be_removed_while_the_others_are_up() -> None:
     made = plan(with_member(calm(), "db3", **DEAD))
-    assert not made.refusals
+    assert not made.blocking_checks
 
 
 def test_a_healthy_member_stays_when_its_vote_is_needed() -> None:
@@ -97,7 +97,7 @@ def test_an_arbiter_stays_until_the_default_write_concern_is_set() -> None:
         'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}})'
     )
     assert "; whether an administrator has set one is unknown / unchanged" in refusal(plan(with_arbiter()))
-    assert not plan(with_arbiter(write_concern=WriteConcern(w="majority", explicit=True))).refusals
+    assert not plan(with_arbiter(write_concern=WriteConcern(w="majority", explicit=True))).blocking_checks
 
 
 def test_without_a_primary_no_member_is_removed() -> None:
@@ -112,7 +112,7 @@ def test_a_member_outside_the_configuration_cannot_be_removed() -> None:
 def test_the_fingerprint_has_every_line_of_the_configuration() -> None:
     lines = list_member_configs(calm().replica_set)
     assert [f"{line.address} in the configuration" for line in lines] == [
-        what for what, _ in plan(calm()).fingerprint[2:]
+        what for what, _ in plan(calm()).state_fingerprint[2:]
     ]
 
 

@@ -28,7 +28,7 @@ def freeze(snapshot: Snapshot, target: str = "db2", **parameters: Any) -> Plan:
 
 def test_one_value_is_changed_and_rolled_back() -> None:
     made = plan(calm(), "db2", 0.5)
-    assert not made.refusals
+    assert not made.blocking_checks
     [step] = made.steps
     assert isinstance(step.op, Reconfigure)
     assert [(line.votes, line.priority) for line in step.op.after] == [(1, 1.0), (1, 0.5), (1, 1.0)]
@@ -43,7 +43,7 @@ def test_the_current_priority_needs_no_step() -> None:
 def test_the_primary_keeps_a_priority_above_0() -> None:
     words = refusal(plan(calm(), "db1", 0))
     assert "priority of the Primary afterwards: 0 / above 0; for 0 run `step-down db1` first" in words
-    assert not plan(calm(), "db2", 0).refusals
+    assert not plan(calm(), "db2", 0).blocking_checks
 
 
 @pytest.mark.parametrize(
@@ -82,7 +82,7 @@ def test_without_a_primary_no_priority_changes() -> None:
 
 def test_the_rollback_of_a_freeze_ends_it() -> None:
     made = freeze(calm(), seconds=300)
-    assert not made.refusals
+    assert not made.blocking_checks
     [step] = made.steps
     assert step.op == Freeze("10.0.2.12:27017", 300)
     assert (step.undo, step.undo_proof, step.undo_note) == (Freeze("10.0.2.12:27017", 0), None, "end the freeze")
@@ -108,14 +108,14 @@ def test_a_member_that_does_not_answer_is_not_frozen() -> None:
 
 
 def test_the_impact_does_not_count_a_frozen_member_as_electable() -> None:
-    assert freeze(calm()).impact.after.electable == 2
+    assert freeze(calm()).impact.after.electable_count == 2
 
 
 def choose_priority(snapshot: Snapshot, chance: Random) -> Asked | None:
     """A priority that differs from the current one and does not exceed the Primary's."""
     if (found := any_of(lasting(snapshot), chance)) is None:
         return None
-    member = snapshot.member(found[0])
+    member = snapshot.find_member(found[0])
     return found[0], {"priority": "0.5" if member and member.priority == 1 else "1"}
 
 

@@ -12,7 +12,7 @@ from console.change.members.step_down import PARAMETERS
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
 from console.cluster.analysis.whatif import SafetyGrade
-from console.cluster.base.freshness import MAX_AGE_S
+from console.cluster.base.freshness import MAX_OBSERVATION_AGE_S
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from tests.change.action_cases import ActionCase, Example
 from tests.cluster.pictures import calm, primary_lost, unknown, with_member, with_members
@@ -25,8 +25,8 @@ def plan(snapshot: Snapshot, target: str = "") -> Plan:
 
 
 def refusal(made: Plan) -> str:
-    assert made.refusals, "it was not refused"
-    return "; ".join(f"{c.name}: {c.value} / {c.requirement}" for c in made.refusals)
+    assert made.blocking_checks, "it was not refused"
+    return "; ".join(f"{c.name}: {c.actual_value} / {c.requirement}" for c in made.blocking_checks)
 
 
 def both(snapshot: Snapshot, **changes: Any) -> Snapshot:
@@ -39,11 +39,11 @@ def test_the_primary_is_the_default_target() -> None:
     [step] = made.steps
     db1, db2, db3 = (m.address for m in calm().replica_set.members)
     assert step.op == StepDown(
-        address=db1, period_s=60, catch_up_timeout_s=10, term=7, sync_sources=((db2, db1), (db3, db2))
+        address=db1, step_down_period_s=60, catch_up_timeout_s=10, term=7, sync_sources=((db2, db1), (db3, db2))
     )
     assert step.undo is None
     assert step.undo_note
-    assert not made.refusals
+    assert not made.blocking_checks
 
 
 def follow(snapshot: Snapshot) -> tuple[tuple[str, str], ...]:
@@ -78,7 +78,7 @@ def test_a_healthy_set_steps_down_safely_and_one_without_a_spare_member_is_degra
     assert plan(calm()).impact.grade is SafetyGrade.SAFE
     two = with_member(calm(), "db3", state=MemberState.DOWN, health=Health.DOWN, lag_s=None)
     assert plan(two).impact.grade is SafetyGrade.DEGRADED
-    assert plan(two).confirm_text == "db1"
+    assert plan(two).text_to_type == "db1"
 
 
 def test_a_member_that_is_not_primary_is_refused_with_the_current_primary() -> None:
@@ -109,7 +109,7 @@ def test_without_an_electable_candidate_it_is_refused_with_the_first_failing_val
 
 def test_one_bad_candidate_beside_a_good_one_is_shown_and_does_not_refuse() -> None:
     made = plan(with_member(calm(), "db2", lag_s=48.0))
-    assert not made.refusals
+    assert not made.blocking_checks
     [bad] = [check for check in made.checks if check.name == "candidate db2"]
     assert not bad.ok
     assert bad.is_warning_only
@@ -136,7 +136,7 @@ def test_without_one_primary_nothing_is_stepped_down(snapshot: Snapshot, why: st
 def test_a_temporary_lag_is_checked_again_before_the_command_instead_of_refusing() -> None:
     idle = both(calm(), lag_s=19.0)
     made = plan(idle)
-    assert not made.refusals
+    assert not made.blocking_checks
     assert {check.name for check in made.checks if check.is_warning_only and not check.ok} >= {
         "members with the newest writes",
         "secondaries that can take over",
@@ -144,12 +144,12 @@ def test_a_temporary_lag_is_checked_again_before_the_command_instead_of_refusing
     assert made.hash == plan(calm()).hash
     expects = made.steps[0].precondition
     assert expects == CanHandOver()
-    assert expects.evaluate(calm(), MAX_AGE_S).is_satisfied
-    assert "db2: lag 19.0 s, needs at most 10 s" in expects.evaluate(idle, MAX_AGE_S).message
+    assert expects.evaluate(calm(), MAX_OBSERVATION_AGE_S).is_satisfied
+    assert "db2: lag 19.0 s, needs at most 10 s" in expects.evaluate(idle, MAX_OBSERVATION_AGE_S).message
     beside = with_member(calm(), "db3", state=MemberState.RECOVERING)
-    assert expects.evaluate(beside, MAX_AGE_S).is_satisfied
+    assert expects.evaluate(beside, MAX_OBSERVATION_AGE_S).is_satisfied
     alone = with_members(calm(), *beside.replica_set.members, *with_three_dead())
-    assert expects.evaluate(alone, MAX_AGE_S).message == "2 members have the newest writes, 3 are needed"
+    assert expects.evaluate(alone, MAX_OBSERVATION_AGE_S).message == "2 members have the newest writes, 3 are needed"
 
 
 def with_three_dead() -> list[Member]:
@@ -168,7 +168,7 @@ def test_old_data_is_a_refusal_with_its_age() -> None:
 
 def test_missing_permission_is_refused_with_the_command_that_prints_it() -> None:
     was = calm()
-    poor = replace(was, replica_set=replace(was.replica_set, can_operate=False))
+    poor = replace(was, replica_set=replace(was.replica_set, has_operator_privileges=False))
     assert (
         "permission to change the replica set: no / yes, through a [replica_set.operator] user as "
         "`config roles` prints it"
@@ -177,9 +177,9 @@ def test_missing_permission_is_refused_with_the_command_that_prints_it() -> None
 
 def test_without_access_control_no_user_is_expected() -> None:
     was = calm()
-    free = plan(replace(was, replica_set=replace(was.replica_set, access_control=False)))
+    free = plan(replace(was, replica_set=replace(was.replica_set, has_access_control=False)))
     [check] = [check for check in free.checks if check.name == "permission to change the replica set"]
-    assert (check.ok, check.value, check.limit) == (True, "yes, access control is off", "yes")
+    assert (check.ok, check.actual_value, check.expected_value) == (True, "yes, access control is off", "yes")
 
 
 def test_a_note_warns_that_a_preferred_primary_returns() -> None:
@@ -189,7 +189,7 @@ def test_a_note_warns_that_a_preferred_primary_returns() -> None:
 
 
 def test_the_fingerprint_holds_primary_term_and_configuration() -> None:
-    assert [what for what, _ in plan(calm()).fingerprint] == ["Primary", "term", "config version"]
+    assert [what for what, _ in plan(calm()).state_fingerprint] == ["Primary", "term", "config version"]
 
 
 def test_an_unknown_member_is_refused_with_all_names() -> None:
@@ -200,11 +200,13 @@ def test_an_unknown_member_is_refused_with_all_names() -> None:
 def test_a_member_that_was_removed_from_the_set_need_not_see_the_new_primary() -> None:
     outside = {"configured": False, "votes": 0, "state": MemberState.REMOVED, "believes_primary": None}
     assert (
-        HasNewPrimary(old_primary="db9", term=6).evaluate(with_member(calm(), "db3", **outside), MAX_AGE_S).is_satisfied
+        HasNewPrimary(old_primary="db9", term=6)
+        .evaluate(with_member(calm(), "db3", **outside), MAX_OBSERVATION_AGE_S)
+        .is_satisfied
     )
     assert (
         not HasNewPrimary(old_primary="db9", term=6)
-        .evaluate(with_member(calm(), "db3", believes_primary=None), MAX_AGE_S)
+        .evaluate(with_member(calm(), "db3", believes_primary=None), MAX_OBSERVATION_AGE_S)
         .is_satisfied
     )
 

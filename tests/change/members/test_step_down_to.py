@@ -9,7 +9,7 @@ from console.change.members.election_proofs import CanHandOver, HasNewPrimary
 from console.change.members.operations import Reconfigure, StepDown
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
-from console.cluster.base.freshness import MAX_AGE_S
+from console.cluster.base.freshness import MAX_OBSERVATION_AGE_S
 from console.cluster.snapshot import Snapshot
 from tests.change.refusals import refusal
 from tests.cluster.pictures import calm, with_member
@@ -22,7 +22,7 @@ def plan(snapshot: Snapshot, to: str = "db3", **parameters: Any) -> Plan:
 
 def test_its_priority_is_raised_only_during_the_handover() -> None:
     made = plan(calm())
-    assert not made.refusals
+    assert not made.blocking_checks
     raised, handed, back = made.steps
     assert isinstance(raised.op, Reconfigure)
     assert [line.priority for line in raised.op.after] == [1.0, 1.0, 2.0]
@@ -55,12 +55,12 @@ def test_a_member_that_cannot_take_over_is_refused_with_the_reason() -> None:
 
 def test_a_temporary_lag_of_the_chosen_member_is_checked_again_before_the_step_down() -> None:
     made = plan(with_member(calm(), "db3", lag_s=12.0))
-    assert not made.refusals
+    assert not made.blocking_checks
     assert made.hash == plan(calm()).hash
     assert made.steps[1].precondition == CanHandOver("db3")
     assert (
         "db3 cannot take over (db3: lag 12.0 s"
-        in CanHandOver("db3").evaluate(with_member(calm(), "db3", lag_s=12.0), MAX_AGE_S).message
+        in CanHandOver("db3").evaluate(with_member(calm(), "db3", lag_s=12.0), MAX_OBSERVATION_AGE_S).message
     )
 
 
@@ -105,5 +105,5 @@ def test_without_a_choice_it_is_the_plain_step_down() -> None:
     ],
 )
 def test_only_a_raised_priority_needs_the_checks_of_a_reconfiguration(snapshot: Snapshot, check: str) -> None:
-    assert [failed.name for failed in plan(snapshot).refusals] == [check]
-    assert not plan(with_member(snapshot, "db3", priority=2.0)).refusals
+    assert [failed.name for failed in plan(snapshot).blocking_checks] == [check]
+    assert not plan(with_member(snapshot, "db3", priority=2.0)).blocking_checks

@@ -27,19 +27,19 @@ def test_a_member_that_the_default_needs_stays(action: str, target: str) -> None
     assert "setDefaultRWConcern" in refusal(refused)
     assert refused.impact.grade is SafetyGrade.UNSAFE
     allowed = plan(with_default(build_set(3, 1), 3), action, target)
-    assert (allowed.refusals, allowed.impact.grade) == ((), SafetyGrade.DEGRADED)
+    assert (allowed.blocking_checks, allowed.impact.grade) == ((), SafetyGrade.DEGRADED)
 
 
 @pytest.mark.parametrize("action", ["restart", "remove-member"])
 def test_a_lost_member_can_be_repaired_while_the_default_is_unmet(action: str) -> None:
-    assert plan(with_default(with_lost(calm(), "db3"), 3), action, "db3").refusals == ()
+    assert plan(with_default(with_lost(calm(), "db3"), 3), action, "db3").blocking_checks == ()
 
 
 def test_start_is_always_safe() -> None:
-    stopped = with_node(with_lost(calm(), "db3"), "db3", service=ServiceState.STOPPED)
+    stopped = with_node(with_lost(calm(), "db3"), "db3", service_state=ServiceState.STOPPED)
     for snapshot in (with_default(stopped, 3), with_locks(stopped, "db1", "db2"), with_cut(stopped, "db1", "db2")):
         start = plan(snapshot, "start", "db3")
-        assert (start.refusals, start.impact.grade) == ((), SafetyGrade.SAFE)
+        assert (start.blocking_checks, start.impact.grade) == ((), SafetyGrade.SAFE)
 
 
 @pytest.mark.parametrize("action", STOPPING)
@@ -74,14 +74,14 @@ def test_a_locked_secondary_replaces_no_other_member() -> None:
     snapshot = with_locks(calm(), "db3")
     assert "db3 is locked for a backup" in refusal(plan(snapshot, "stop", "db2"))
     assert "backup lock" in refusal(plan(snapshot, "step-down", "db1", to="db3"))
-    assert plan(snapshot, "step-down", "db1").refusals == ()
+    assert plan(snapshot, "step-down", "db1").blocking_checks == ()
 
 
 @pytest.mark.parametrize("action", STOPPING)
 @pytest.mark.parametrize("builder", ["db1", "db3"])
 def test_an_index_build_is_a_warning(action: str, builder: str) -> None:
     snapshot = with_member(build_set(3, 1), builder, index_builds=("shop.orders",))
-    assert plan(snapshot, action, "db3").refusals == ()
+    assert plan(snapshot, action, "db3").blocking_checks == ()
     assert "shop.orders" in warned(plan(snapshot, action, "db3"))
     assert "shop.orders" not in warned(plan(snapshot, action, "db4"))
 
@@ -90,16 +90,16 @@ def test_the_primary_stays_while_the_secondaries_are_cut_off() -> None:
     snapshot = with_cut(calm(), "db2", "db3")
     assert "db2 and db3 cannot reach each other" in refusal(plan(snapshot, "stop", "db1"))
     assert "link to db3 broken" in refusal(plan(snapshot, "step-down", "db1"))
-    assert plan(snapshot, "restart", "db3").refusals == ()
+    assert plan(snapshot, "restart", "db3").blocking_checks == ()
 
 
 def test_the_successor_must_be_chosen_if_mongodb_could_choose_one_that_is_cut_off() -> None:
     snapshot = with_cut(build_set(5), "db2", "db3")
     assert "`step-down --to db4`" in refusal(plan(snapshot, "step-down", "db1"))
-    assert plan(snapshot, "step-down", "db1", to="db4").refusals == ()
+    assert plan(snapshot, "step-down", "db1", to="db4").blocking_checks == ()
 
 
 def test_the_only_link_between_two_members_is_not_removed_but_can_become_primary() -> None:
     snapshot = with_cut(calm(), "db1", "db3")
     assert "db1 and db3 cannot reach each other" in refusal(plan(snapshot, "remove-member", "db2"))
-    assert plan(snapshot, "step-down", "db1").refusals == ()
+    assert plan(snapshot, "step-down", "db1").blocking_checks == ()

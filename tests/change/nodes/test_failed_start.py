@@ -38,7 +38,11 @@ def test_an_exit_needs_evidence_from_after_the_start(
             restarting = word == "restarting"
             state = ServiceState.UNKNOWN if restarting else ServiceState(word)
             node = Node(
-                name="db1", address="", service=state, service_restarting=restarting, service_state_age_s=10 - at_s
+                name="db1",
+                address="",
+                service_state=state,
+                service_restarting=restarting,
+                service_state_age_s=10 - at_s,
             )
             results.append(detector.describe_exit(replace(calm(), nodes=(node,))))
     assert any(results) is exited
@@ -58,7 +62,7 @@ class FailedMongod:
 
 async def test_the_error_before_the_last_lines_is_shown() -> None:
     mongod: Any = FailedMongod()
-    reach = PluginInstances(balancers={}, hosts={}, replica_set=mongod, services={"db1": mongod})
+    reach = PluginInstances(balancers={}, shell_name_by_node={}, replica_set=mongod, services={"db1": mongod})
     assert await read_log_tail(reach, "db1", ()) == [
         "log of db1: CONTROL  Wrong mongod version",
         *["log of db1: CONTROL  Shutting down"] * 5,

@@ -52,7 +52,7 @@ async def test_a_key_that_changes_after_the_plan_is_refused(
         (tmp_path / target / "key").write_text("wrong-key")
         assert await session.start(plan, Confirmation("a test")).wait() is Outcome.REFUSED
         assert "differs from that of app1" in refusal(session.make_plan(action, target))
-        assert not world.commands
+        assert not world.command_log
         finding = session.snapshot.findings[0]
         assert (finding.code, finding.severity, finding.subject) == ("server-key-differs", "critical", target)
         stored = msgspec.json.encode(session.snapshot.installations)
@@ -67,7 +67,7 @@ async def test_other_differences_unread_files_and_the_only_task_server_warn(tmp_
     (tmp_path / "app2/tasks/task-1.log").touch()
     async with memory_session(tmp_path / "state", more=table) as (session, _):
         plan = session.make_plan("add-server", "app4")
-        assert not plan.refusals
+        assert not plan.blocking_checks
         assert plan.notes[0].startswith("The encryption key of app4 was NOT checked: no such file.")
         assert "NOT checked" not in " ".join(session.make_plan("ready", "app2").notes)
         for text in ("not checked: no such file", "config of app4: differs", "is 7.2.0, but 7.1.4"):
@@ -91,7 +91,7 @@ async def test_other_differences_unread_files_and_the_only_task_server_warn(tmp_
 )
 def test_the_servers_in_service_are_the_reference(keys: str, drained: str, expected: dict[str, bool]) -> None:
     installations = tuple(
-        Installation(node=f"app{number}", items=(ComparedItem(kind=ComparedItemKind.KEY, path="/key", value=key),))
+        Installation(node=f"app{number}", items=(ComparedItem(kind=ComparedItemKind.KEY_FILE, path="/key", value=key),))
         for number, key in enumerate(keys, 1)
     )
     snapshot = msgspec.structs.replace(calm(), installations=installations)

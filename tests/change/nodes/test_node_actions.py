@@ -17,7 +17,7 @@ from console.change.planning.registry import find_action
 from console.change.pools.operations import SetAdminState
 from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.base.bytesize import ByteSize
-from console.cluster.base.freshness import MAX_AGE_S
+from console.cluster.base.freshness import MAX_OBSERVATION_AGE_S
 from console.cluster.sizing import compute_default_cache_bytes
 from console.cluster.snapshot import Admin, Balancer, Health, MemberState, ReplicaSet, ServiceState, Size, Snapshot
 from tests.change.refusals import warned
@@ -33,8 +33,8 @@ def plan(snapshot: Snapshot, action: str, target: str, **given: Any) -> Plan:
 
 
 def refusal(made: Plan) -> str:
-    assert made.refusals, "it was not refused"
-    return "; ".join(f"{c.name}: {c.value} / {c.requirement}" for c in made.refusals)
+    assert made.blocking_checks, "it was not refused"
+    return "; ".join(f"{c.name}: {c.actual_value} / {c.requirement}" for c in made.blocking_checks)
 
 
 def kinds(made: Plan) -> list[type]:
@@ -43,7 +43,7 @@ def kinds(made: Plan) -> list[type]:
 
 def test_a_server_is_drained_and_in_maintenance_while_it_restarts() -> None:
     made = plan(calm(), "restart", "app2")
-    assert not made.refusals
+    assert not made.blocking_checks
     assert kinds(made) == [SetAdminState, Wait, SetAdminState, Wait, ControlService, ControlService, SetAdminState]
     out, back = made.steps[2].op, made.steps[-1].op
     assert isinstance(out, SetAdminState)
@@ -56,13 +56,13 @@ def test_a_server_is_drained_and_in_maintenance_while_it_restarts() -> None:
 @pytest.mark.parametrize("action", ["restart", "resize"])
 def test_a_node_whose_role_in_the_cluster_is_unknown_is_refused(action: str) -> None:
     given = {"memory": ByteSize(8 * GIB)} if action == "resize" else {}
-    unread = replace(calm(), replica_set=ReplicaSet(known=False))
+    unread = replace(calm(), replica_set=ReplicaSet(is_known=False))
     assert "db1 in the replica set: unknown" in refusal(plan(unread, action, "db1", **given))
     balancers = (calm().balancers[0], Balancer(name="lb2"))
     servers = tuple(replace(server, entries=()) for server in calm().app_servers)
     unread = replace(calm(), balancers=balancers, app_servers=servers)
     assert "app1 in the backends: unknown, never read from lb2" in refusal(plan(unread, action, "app1", **given))
-    assert not plan(replace(unread, balancers=balancers[:1]), action, "app1", **given).refusals
+    assert not plan(replace(unread, balancers=balancers[:1]), action, "app1", **given).blocking_checks
 
 
 def test_a_server_that_was_out_of_service_stays_out() -> None:
@@ -78,7 +78,7 @@ def test_a_server_that_was_out_of_service_stays_out() -> None:
 
 def test_a_secondary_is_stopped_resized_started_and_its_size_is_read_inside_it() -> None:
     made = plan(calm(), "resize", "db2", memory="8GiB", cpus=4)
-    assert not made.refusals
+    assert not made.blocking_checks
     assert kinds(made) == [ControlService, Resize, ControlService, Wait]
     resized = made.steps[1].op
     assert isinstance(resized, Resize)
@@ -90,7 +90,7 @@ def test_a_secondary_is_stopped_resized_started_and_its_size_is_read_inside_it()
 
 def test_the_primary_steps_down_before_it_is_stopped() -> None:
     made = plan(calm(), "resize", "db1", memory="8GiB")
-    assert not made.refusals
+    assert not made.blocking_checks
     assert kinds(made) == [StepDown, ControlService, Resize, ControlService, Wait]
     assert any("is likely to become Primary" in note for note in made.notes)
 
@@ -98,7 +98,7 @@ def test_the_primary_steps_down_before_it_is_stopped() -> None:
 def test_with_three_members_a_restart_is_degraded_and_confirmed_by_name() -> None:
     made = plan(calm(), "restart", "db2")
     assert made.impact.grade is SafetyGrade.DEGRADED
-    assert made.confirm_text == "db2"
+    assert made.text_to_type == "db2"
 
 
 def test_a_member_is_not_stopped_while_another_is_down_or_behind() -> None:
@@ -115,18 +115,18 @@ def test_a_temporary_lag_is_checked_again_before_the_stop_instead_of_refusing() 
     idle = with_member(with_member(calm(), "db3", lag_s=19.0), "db2", lag_s=12.0)
     for target in ("db1", "db2"):
         made = plan(idle, "restart", target)
-        assert not made.refusals
+        assert not made.blocking_checks
         assert made.hash == plan(calm(), "restart", target).hash
 
 
 def test_the_oplog_must_cover_twice_the_absence() -> None:
     one = with_member(calm(), "db3", oplog_window_s=200.0, oplog_full_s=200.0)
-    assert not plan(one, "restart", "db2").refusals  # the oplog of db1 is enough
+    assert not plan(one, "restart", "db2").blocking_checks  # the oplog of db1 is enough
     short = with_member(one, "db1", oplog_window_s=150.0, oplog_full_s=150.0)
     young = with_member(short, "db3", oplog_full_s=86_400.0)
-    assert not plan(young, "restart", "db2").refusals  # its oplog is not full yet
+    assert not plan(young, "restart", "db2").blocking_checks  # its oplog is not full yet
     assert "3 min 20 s / at least 4 min" in refusal(plan(short, "restart", "db2"))
-    assert not plan(short, "restart", "db2", absence=60).refusals
+    assert not plan(short, "restart", "db2", absence=60).blocking_checks
 
 
 def test_the_impact_includes_the_absence() -> None:
@@ -140,7 +140,7 @@ def test_an_oplog_that_is_a_finding_is_also_a_warning_in_the_plan() -> None:
         short = with_member(short, member, oplog_window_s=1800.0, oplog_full_s=1800.0)
     made = plan(short, "restart", "db2")
     assert "oplog-window-short" in [finding.code for finding in short.findings]
-    assert not made.refusals
+    assert not made.blocking_checks
     assert warned(made) == "oplog window of the other members: 30 min"
     assert made.impact.grade is SafetyGrade.DEGRADED
 
@@ -166,13 +166,13 @@ def test_a_size_is_changed_only_while_the_service_is_stopped() -> None:
     ],
 )
 def test_a_member_is_stopped_only_if_the_set_can_do_without_it(snapshot: Snapshot, says: str) -> None:
-    verdict = MemberCanStop("db2").evaluate(snapshot, MAX_AGE_S)
+    verdict = MemberCanStop("db2").evaluate(snapshot, MAX_OBSERVATION_AGE_S)
     assert (verdict.is_satisfied, verdict.message) == (says.startswith("db2 is not Primary"), says)
 
 
 def hung(*, sees: Health = Health.DOWN) -> Snapshot:
     """db2 does not answer this console; its service runs, and its peers report this health."""
-    db2 = calm().member("db2")
+    db2 = calm().find_member("db2")
     assert db2
     views = tuple((name, replace(view, health=sees)) for name, view in db2.seen_by)
     return with_member(
@@ -182,17 +182,17 @@ def hung(*, sees: Health = Health.DOWN) -> Snapshot:
 
 def test_a_member_that_answers_nobody_can_be_restarted() -> None:
     made = plan(hung(), "restart", "db2")
-    assert not made.refusals
+    assert not made.blocking_checks
     assert kinds(made) == [ControlService, ControlService]
-    assert MemberCanStop("db2").evaluate(hung(), MAX_AGE_S).is_satisfied
+    assert MemberCanStop("db2").evaluate(hung(), MAX_OBSERVATION_AGE_S).is_satisfied
 
 
 def test_a_member_that_answers_others_is_not_stopped_blindly() -> None:
     seen = hung(sees=Health.UP)
     assert "state of db2: unknown" in refusal(plan(seen, "restart", "db2"))
-    assert MemberCanStop("db2").evaluate(seen, MAX_AGE_S).is_data_missing
+    assert MemberCanStop("db2").evaluate(seen, MAX_OBSERVATION_AGE_S).is_data_missing
     old = with_member(hung(), "db3", age_s=9.0)
-    assert MemberCanStop("db2").evaluate(old, MAX_AGE_S).is_data_missing
+    assert MemberCanStop("db2").evaluate(old, MAX_OBSERVATION_AGE_S).is_data_missing
 
 
 def test_no_member_is_stopped_without_a_primary() -> None:
@@ -206,7 +206,7 @@ def test_a_member_without_recent_data_does_not_count_as_up() -> None:
 
 def test_a_voter_with_priority_0_counts_as_up() -> None:
     reserve = with_member(calm(), "db3", priority=0.0)
-    assert not plan(with_member(reserve, "db3", hidden=True), "restart", "db2").refusals
+    assert not plan(with_member(reserve, "db3", hidden=True), "restart", "db2").blocking_checks
 
 
 def test_the_last_server_in_service_is_not_stopped() -> None:
@@ -232,7 +232,7 @@ def test_a_cache_below_the_minimum_of_wired_tiger_is_refused() -> None:
 def test_more_than_the_maximum_is_refused() -> None:
     limited = with_node(calm(), "app2", max_size=Size(cpus=16.0))
     assert "--cpus for app2: 64 cpus / at most 16 cpus" in refusal(plan(limited, "resize", "app2", cpus=64))
-    assert not plan(limited, "resize", "app2", cpus=16).refusals
+    assert not plan(limited, "resize", "app2", cpus=16).blocking_checks
 
 
 def test_an_option_that_does_not_apply_is_refused() -> None:
@@ -254,8 +254,8 @@ def still(snapshot: Snapshot, made: Plan) -> str:
 def test_an_interrupted_run_is_not_resumed_while_the_state_of_the_service_is_unknown() -> None:
     for target in ("app2", "db2"):
         made = plan(calm(), "restart", target)
-        assert still(with_node(calm(), target, service=ServiceState.STOPPED), made) == ""
-        lost = with_node(calm(), target, service=ServiceState.UNKNOWN)
+        assert still(with_node(calm(), target, service_state=ServiceState.STOPPED), made) == ""
+        lost = with_node(calm(), target, service_state=ServiceState.UNKNOWN)
         assert still(lost, made) == f"service of {target}"
 
 
@@ -267,17 +267,19 @@ def test_a_resumed_run_does_not_stop_the_last_server_in_service() -> None:
 
 def test_the_current_size_needs_no_step() -> None:
     made = plan(calm(), "resize", "app2", memory="16GiB", cpus=8)
-    assert (made.steps, made.refusals) == ((), ())
+    assert (made.steps, made.blocking_checks) == ((), ())
 
 
 def test_a_size_that_takes_effect_at_once_needs_no_stop() -> None:
     made = plan(with_node(calm(), "app2", can_resize_live=True), "resize", "app2", cpus=16)
     assert kinds(made) == [Resize]
-    assert not made.refusals
+    assert not made.blocking_checks
 
 
 def test_a_node_without_service_or_size_is_refused_with_the_setting_to_add() -> None:
-    bare = with_node(calm(), "app2", has_service=False, has_size=False, service=ServiceState.UNKNOWN, size=None)
+    bare = with_node(
+        calm(), "app2", has_service=False, has_size_config=False, service_state=ServiceState.UNKNOWN, size=None
+    )
     assert "not configured / configured with `service` in its [[nodes]] table" in refusal(plan(bare, "restart", "app2"))
     assert "not configured / configured with `size` in its [[nodes]] table" in refusal(
         plan(bare, "resize", "app2", cpus=2)
@@ -286,16 +288,16 @@ def test_a_node_without_service_or_size_is_refused_with_the_setting_to_add() -> 
 
 def test_a_service_that_is_not_running_is_not_restarted() -> None:
     for state in (ServiceState.UNKNOWN, ServiceState.STOPPED):
-        assert f"{state} / running" in refusal(plan(with_node(calm(), "app2", service=state), "restart", "app2"))
+        assert f"{state} / running" in refusal(plan(with_node(calm(), "app2", service_state=state), "restart", "app2"))
 
 
 def test_an_unknown_cluster_refuses_a_restart() -> None:
     for target in ("app1", "db1", "db2"):
-        assert plan(unknown(), "restart", target).refusals
+        assert plan(unknown(), "restart", target).blocking_checks
 
 
 def test_a_spare_is_restarted_without_other_steps() -> None:
-    spare = with_node(calm(), "app3", spare=True)
+    spare = with_node(calm(), "app3", is_spare=True)
     spare = replace(spare, app_servers=spare.app_servers[:2])
     assert kinds(plan(spare, "restart", "app3")) == [ControlService, ControlService]
 
@@ -331,7 +333,7 @@ def test_the_default_cache_is_that_of_mongod() -> None:
 def test_an_arbiter_can_be_restarted() -> None:
     arbiter = with_member(calm(), "db3", arbiter=True, priority=0.0, state=MemberState.ARBITER, lag_s=None)
     made = plan(arbiter, "restart", "db3")
-    assert not made.refusals
+    assert not made.blocking_checks
     assert made.steps[-1].proof.evaluate(arbiter, 5.0).is_satisfied
 
 

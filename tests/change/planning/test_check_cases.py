@@ -50,9 +50,9 @@ LEASE = with_spares(CALM).lease
 FIVE, WITH_NON_VOTER, LEADERLESS = build_set(5), build_set(3, 1), primary_lost()
 TWO_OF_FIVE = with_lost(with_lost(with_lost(FIVE, "db1"), "db4"), "db5")
 IN_MAINT = with_pools(CALM, "app2", admin=Admin.MAINT)
-STOPPED = NODE(service=ServiceState.STOPPED)
+STOPPED = NODE(service_state=ServiceState.STOPPED)
 ARBITER = DB3(arbiter=True, state=MemberState.ARBITER, priority=0, lag_s=None, oplog_full_s=None, oplog_window_s=None)
-LOOPBACK = with_members(CALM, *(replace(CALM.member(f"db{n}"), address=f"127.0.0.{n}:1") for n in (1, 2, 3)))
+LOOPBACK = with_members(CALM, *(replace(CALM.find_member(f"db{n}"), address=f"127.0.0.{n}:1") for n in (1, 2, 3)))
 
 
 @pytest.mark.parametrize(
@@ -65,8 +65,8 @@ LOOPBACK = with_members(CALM, *(replace(CALM.member(f"db{n}"), address=f"127.0.0
         ("drain app2", CALM, "lease", ""),
         ("drain app2", LB2(health=DOWN), "health of lb2", "warning"),
         ("drain app2", LB2(health=UNKNOWN), "lb2 accepts", ""),
-        ("stop db1", SET(can_operate=False), "permission to change", "failed"),
-        ("stop db2", SET(known=False), "db2 in the replica set", ""),
+        ("stop db1", SET(has_operator_privileges=False), "permission to change", "failed"),
+        ("stop db2", SET(is_known=False), "db2 in the replica set", ""),
         ("stop db2", LB2(health=UNKNOWN), "db2 in the backends", ""),
         ("stop app2", LB2(health=UNKNOWN), "app2 in the backends", ""),
         ("stop app4", with_balancer(SPARE_SERVER, "lb2", age_s=None), "app4 in the backends", "failed"),
@@ -85,19 +85,19 @@ LOOPBACK = with_members(CALM, *(replace(CALM.member(f"db{n}"), address=f"127.0.0
         ("start app2", with_server(IN_MAINT, "app2", health=DOWN), "health of app2", "failed"),
         (
             "start app2",
-            with_node(with_server(CALM, "app2", health=UNKNOWN), "app2", service=ServiceState.STOPPED),
+            with_node(with_server(CALM, "app2", health=UNKNOWN), "app2", service_state=ServiceState.STOPPED),
             "another",
             "warning",
         ),
         ("start db2", with_cut(STOPPED, "db2", "db1", "db3"), "another process", "failed"),
-        ("start db4", with_node(STOPPED, "db2", name="db4", spare=True), "another process", "failed"),
+        ("start db4", with_node(STOPPED, "db2", name="db4", is_spare=True), "another process", "failed"),
         (ADD, DB3(**OUTSIDE, process_id=""), "identity", "ok"),
         (ADD, LOOPBACK, "members with a loopback", "failed"),
         (ADD, with_spare(LOOPBACK, address="127.0.0.4:1"), "members with a loopback", "ok"),
         (ADD, with_spare(LEADERLESS, version=""), "version of", "failed"),
         (ADD, SPARE(compatibility="6.x"), "feature", "failed"),
         (ADD, ARBITER, "oplog", "ok"),
-        (ADD, SET(can_operate=False), "permission to change the replica set", "failed"),
+        (ADD, SET(has_operator_privileges=False), "permission to change the replica set", "failed"),
         (ADD, DB3(health=DOWN, config_version=1), "configuration version", "ok"),
         ("remove-member db2", unknown(), "configuration version", "failed"),
         ("remove-member db3", with_member(DB2(priority=0), "db3", priority=0), "other members that can", "ok"),
@@ -144,7 +144,9 @@ def test_the_results_of_the_checks_with_one_name(command: str, snapshot: Snapsho
     ],
 )
 def test_the_value_that_a_check_reports(command: str, snapshot: Snapshot, name: str, value: str) -> None:
-    assert [check.value for check in make_plan(snapshot, command).checks if check.name.startswith(name)] == [value]
+    assert [check.actual_value for check in make_plan(snapshot, command).checks if check.name.startswith(name)] == [
+        value
+    ]
 
 
 @pytest.mark.parametrize(
@@ -161,7 +163,7 @@ def test_the_last_server_is_not_its_own_replacement(servers: int, change: dict[s
     for server in snapshot.app_servers:
         snapshot = with_pools(snapshot, server.name, **change)
     check = check_capacity(snapshot, snapshot.app_servers[0], Admin.MAINT)
-    assert (check.result, check.value[0], check.fix) == (result, "0", "")
+    assert (check.result, check.actual_value[0], check.fix) == (result, "0", "")
 
 
 @pytest.mark.parametrize(
@@ -232,12 +234,12 @@ def test_the_essential_checks_of_a_stop_are_not_marked_as_warnings() -> None:
 
 
 def test_an_outdated_primary_is_neither_up_nor_writable() -> None:
-    member = configuration.mark_outdated_members_unknown(DB1(age_s=9.0)).member("db1")
+    member = configuration.mark_outdated_members_unknown(DB1(age_s=9.0)).find_member("db1")
     assert (member.health, member.writable) == (Health.UNKNOWN, False)
 
 
 def test_every_configuration_of_a_plan_must_keep_the_implicit_default() -> None:
-    same, other = map(configuration.read_config, (CALM, ARBITER))
+    same, other = map(configuration.get_member_configs, (CALM, ARBITER))
     assert judge(configuration.check_write_concern(CALM.replica_set, same, other), "implicit") == "failed"
 
 

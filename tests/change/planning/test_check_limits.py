@@ -89,7 +89,7 @@ LIMITS = [
     (ADD, "oplog", DB2, "data_bytes", {None: "ok", 9000 * GIB: "failed"}),
     (ADD, "oplog", partial(DB3, oplog_full_s=1.0), "configured", FORBIDDEN),
     (ADD, "permission to change the conf", SET, "can_reconfigure", REQUIRED),
-    (ADD, "permission to change the conf", partial(SET, can_reconfigure=False), "can_operate", FORBIDDEN),
+    (ADD, "permission to change the conf", partial(SET, can_reconfigure=False), "has_operator_privileges", FORBIDDEN),
     (ADD, "configuration version", partial(DB3, config_version=1), "configured", FORBIDDEN),
     (ADD, "votes up", SET, "majority", {0: "failed", 1: "ok", 3: "ok", 4: "failed"}),
     (ADD, "votes up", LAST_SECONDARY, "age_s", AGES),
@@ -160,13 +160,13 @@ LIMITS = [
         "start app4",
         "another process",
         partial(with_node, SPARE_SERVER, "app4"),
-        "service",
+        "service_state",
         {ServiceState.RUNNING: "ok", ServiceState.STOPPED: "failed"},
     ),
     ("start app1", "reason why", partial(replace, CALM), "holds", {with_spares(CALM).holds: "ok"}),
     ("resize db2 cpus=2", "size of", NODE, "size_reading_age_s", {90.0: "ok", 90.1: "failed", None: "failed"}),
     ("resize db2 cpus=2", "size of", NODE, "size", {None: "failed"}),
-    ("resize db2 cpus=2", "size of", NODE, "has_size", REQUIRED),
+    ("resize db2 cpus=2", "size of", NODE, "has_size_config", REQUIRED),
     ("resize db2 cpus=2", "permission to resize", NODE, "resize_denial_reason", NO_TEXT),
     ("resize db2 cpus=2", "--cpus", NODE, "max_size", {Size(cpus=2): "ok", Size(cpus=1.9): "failed"}),
     (
@@ -202,12 +202,12 @@ def test_one_value_decides_one_check(
     ],
 )
 def test_the_limits_of_memory_and_cache(size: Size, allowed: bool) -> None:
-    assert all(check.ok for check in check_size(CALM.node("db2"), size)) is allowed
+    assert all(check.ok for check in check_size(CALM.find_node("db2"), size)) is allowed
 
 
 @pytest.mark.parametrize(("members", "voters", "result"), [(49, 6, "ok"), (50, 6, "failed"), (49, 7, "failed")])
 def test_the_largest_set(members: int, voters: int, result: str) -> None:
-    replica_set = SET(members=(CALM.member("db2"),) * members, votes=voters).replica_set
+    replica_set = SET(members=(CALM.find_member("db2"),) * members, votes=voters).replica_set
     assert judge(check_candidate(replica_set, CALM.spare_members[0], 1), "size of") == result
 
 
@@ -220,9 +220,9 @@ def test_only_a_member_that_certainly_acknowledges_nothing_may_leave_an_unmet_de
 @pytest.mark.parametrize(
     ("command", "snapshot", "check"),
     [
-        ("restart db1", SET(can_operate=False), "permission to change"),
-        ("restart db2", SET(known=False, members=()), "db2 in the replica set"),
-        ("restart db2", NODE(service=ServiceState.UNKNOWN), "service of"),
+        ("restart db1", SET(has_operator_privileges=False), "permission to change"),
+        ("restart db2", SET(is_known=False, members=()), "db2 in the replica set"),
+        ("restart db2", NODE(service_state=ServiceState.UNKNOWN), "service of"),
         ("restart db2", NODE(has_service=False), "service of"),
         ("restart app2", LB2(writable=False), "lb2 accepts"),
         (HAND_OVER, primary_lost(), "Primary"),
@@ -252,26 +252,30 @@ def test_the_targets_and_values_that_are_offered() -> None:
     step_down, leaderless = find_action("step-down"), primary_lost()
     assert [step_down.list_targets(snapshot) for snapshot in (CALM, leaderless)] == [("db1",), ()]
     assert [step_down_to.list_successors(snapshot) for snapshot in (CALM, leaderless)] == [("db2", "db3"), ()]
-    assert [step_down.read_settings(snapshot, "", {})["to"].display_text for snapshot in (CALM, leaderless)] == [
+    assert [step_down.read_current_values(snapshot, "", {})["to"].display_text for snapshot in (CALM, leaderless)] == [
         "db1",
         "none",
     ]
-    assert step_down.read_settings(DB3(priority=0), "", {})["to"].range_hint.startswith("db2;")
+    assert step_down.read_current_values(DB3(priority=0), "", {})["to"].range_hint.startswith("db2;")
     assert find_action("freeze").list_targets(leaderless) == ("db1", "db2", "db3")
     assert find_action("freeze").list_targets(DB3(**OUTSIDE)) == ("db2",)
     for snapshot, name, lowest in ((CALM, "db1", "above 0"), (CALM, "db2", "0"), (leaderless, "db2", "above 0")):
-        assert find_action("set-priority").read_settings(snapshot, name, {})["priority"].range_hint.startswith(lowest)
+        assert (
+            find_action("set-priority")
+            .read_current_values(snapshot, name, {})["priority"]
+            .range_hint.startswith(lowest)
+        )
     minority = with_member(with_lost(with_lost(build_set(3, 2), "db1"), "db3"), "db5", **OUTSIDE)
     assert find_action("force-reconfigure").list_targets(with_member(minority, "db2", arbiter=True)) == ("db4",)
     assert find_action("force-reconfigure").list_targets(leaderless) == ()
     assert [
-        find_action("start").repairs_target(NODE(service=state), "db2")
+        find_action("start").repairs_target(NODE(service_state=state), "db2")
         for state in (ServiceState.STOPPED, ServiceState.RUNNING)
     ] == [True, False]
 
 
 def test_a_cache_can_be_set_where_the_memory_is_unknown() -> None:
-    node = replace(CALM.node("db2"), size=Size(cache_bytes=GIB))
+    node = replace(CALM.find_node("db2"), size=Size(cache_bytes=GIB))
     assert {check.result for check in check_size(node, Size(cache_bytes=2 * GIB))} == {"ok"}
 
 
@@ -303,7 +307,7 @@ def test_a_check_names_its_evidence(command: str, snapshot: Snapshot, text: str)
 def test_a_forced_configuration_names_the_remaining_members_and_is_bound_to_them() -> None:
     plan = make_plan(ALONE, FORCE)
     assert plan.title.endswith("with only db2")
-    state = dict(plan.fingerprint)
+    state = dict(plan.state_fingerprint)
     assert [state[key] for key in ("Primary", "db1 answers", "db2 answers")] == ["none", "no", "yes"]
 
 
@@ -318,7 +322,7 @@ def test_a_forced_configuration_names_the_remaining_members_and_is_bound_to_them
     ],
 )
 def test_a_plan_is_bound_to_the_state_of_the_set(command: str, changed: Snapshot) -> None:
-    assert make_plan(CALM, command).fingerprint != make_plan(changed, command).fingerprint
+    assert make_plan(CALM, command).state_fingerprint != make_plan(changed, command).state_fingerprint
 
 
 @pytest.mark.parametrize(
@@ -369,11 +373,13 @@ def test_capacity_is_not_assumed_while_no_pool_can_be_read() -> None:
 
 
 def test_an_unread_replica_set_does_not_prevent_the_restart_of_a_server() -> None:
-    assert make_plan(SET(known=False, members=()), "restart app2").refusals == ()
+    assert make_plan(SET(is_known=False, members=()), "restart app2").blocking_checks == ()
 
 
 def test_too_little_memory_does_not_prevent_a_change_of_cpus() -> None:
-    assert make_plan(NODE(size=Size(cpus=1, memory_bytes=GIB, cache_bytes=GIB)), "resize db2 cpus=2").refusals == ()
+    assert (
+        make_plan(NODE(size=Size(cpus=1, memory_bytes=GIB, cache_bytes=GIB)), "resize db2 cpus=2").blocking_checks == ()
+    )
 
 
 @pytest.mark.parametrize(("neighbours", "shortened"), [(5, False), (7, True)])

@@ -63,5 +63,5 @@ async def test_each_change_of_what_is_done_changes_the_hash(tmp_path: Path) -> N
         replace(step, timeout_s=0.125),
     ]
     plans = [replace(plan, steps=(changed,)) for changed in steps]
-    plans += [replace(plan, fingerprint=()), replace(plan, parameters={}), replace(plan, target="app1")]
+    plans += [replace(plan, state_fingerprint=()), replace(plan, parameters={}), replace(plan, target="app1")]
     assert len({changed.hash for changed in plans}) == len(plans)

@@ -35,7 +35,7 @@ def compared(snapshot: Snapshot) -> dict[str, Any]:
         "lines": sorted((m.name, m.votes, m.priority, m.hidden) for m in replica_set.members),
         "majority": (replica_set.votes, replica_set.majority),
         "sizes": {node.name: node.size for node in snapshot.nodes if node.size},
-        "tolerates": snapshot.tolerance,
+        "tolerates": snapshot.fault_tolerance,
         "findings": sorted((finding.code, finding.subject) for finding in snapshot.findings),
     }
 

@@ -15,7 +15,7 @@ from plugins.memory import World
 from tests.change.memory_session import memory_session
 from tests.cluster.pictures import calm, with_balancer
 
-UNTYPED, TYPED = Confirmation("a test"), Confirmation("a test", typed_name="app2")
+UNTYPED, TYPED = Confirmation("a test"), Confirmation("a test", typed_text="app2")
 
 
 async def finish(run: Run, expected: Outcome = Outcome.DONE) -> str:
@@ -52,8 +52,8 @@ async def test_a_change_needs_a_typed_confirmation_and_the_difference_is_reporte
         plan = session.make_plan(action, target, parameters)
         assert decode_plan(encode_plan(plan)) == plan
         assert "lb2 is down and will not be changed" in await finish(session.start(plan, UNTYPED), Outcome.REFUSED)
-        await finish(session.start(plan, Confirmation("a test", typed_name=target)))
-        assert not [command for command in world.commands if command.startswith("lb2")]
+        await finish(session.start(plan, Confirmation("a test", typed_text=target)))
+        assert not [command for command in world.command_log if command.startswith("lb2")]
         start_again(world)
         assert code in await read_codes(session)
     async with memory_session(tmp_path / "later", name=session.cluster) as (later, _):
@@ -66,7 +66,7 @@ def test_it_needs_recent_proof_and_another_load_balancer(action: str, other: Hea
     snapshot = with_balancer(with_balancer(calm(), "lb1", health=other), "lb2", health=Health.DOWN, age_s=age_s)
     found = find_action(action)
     assert "health of lb2" in [
-        check.name for check in found.make_plan(snapshot, "app2", found.parse_parameters({})).refusals
+        check.name for check in found.make_plan(snapshot, "app2", found.parse_parameters({})).blocking_checks
     ]
 
 
@@ -95,10 +95,10 @@ async def test_nothing_is_stopped_after_it_has_returned(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.kill("lb2")
         await session.refresh("app2")
-        world.balancers["lb1"].before_command = lambda _: world.revive("lb2")
+        world.balancers["lb1"].before_command_hook = lambda _: world.revive("lb2")
         run = session.start(session.make_plan("restart", "app2"), TYPED)
         assert "lb2 is no longer down" in await finish(run, Outcome.FAILED)
-        assert "app2: systemctl stop app2" not in world.commands
+        assert "app2: systemctl stop app2" not in world.command_log
         assert world.get_admin_states("app2") == {Admin.READY}
 
 
@@ -111,7 +111,7 @@ async def test_an_interrupted_run_continues_without_it(
         world.balancers["lb1"].supports_only_maint = alone_drains
         await session.refresh("app2")
         run = session.start(session.make_plan("stop", "app2", {"deadline": 2, "at-deadline": "wait"}), TYPED)
-        world.balancers["lb2"].before_command = lambda _: run.stop("SIGHUP")
+        world.balancers["lb2"].before_command_hook = lambda _: run.stop("SIGHUP")
         await finish(run, Outcome.PARTIAL)
         world.kill("lb2")
         await session.refresh("app2")
@@ -130,5 +130,5 @@ async def test_a_server_is_not_stopped_if_no_load_balancer_can_be_read(tmp_path:
         world.pause("lb2")
     async with memory_session(tmp_path, name=first.cluster) as (session, _):
         plan = session.make_plan(action, "app2", {"cpus": 4} if action == "resize" else {})
-        assert [check.name for check in plan.refusals] == [f"app2 in the backends of lb{n}" for n in (1, 2)]
+        assert [check.name for check in plan.blocking_checks] == [f"app2 in the backends of lb{n}" for n in (1, 2)]
         assert plan.impact.summary == "unknown: no load balancer can be read"

@@ -39,13 +39,13 @@ def added(snapshot: Snapshot | None = None, target: str = "app4", **given: Any) 
 
 
 def refusal(made: Plan) -> str:
-    assert made.refusals, "it was not refused"
-    return "; ".join(f"{c.name}: {c.value} / {c.requirement}" for c in made.refusals)
+    assert made.blocking_checks, "it was not refused"
+    return "; ".join(f"{c.name}: {c.actual_value} / {c.requirement}" for c in made.blocking_checks)
 
 
 def without(snapshot: Snapshot, name: str, **where: str) -> Snapshot:
     """The snapshot without a server, in the given balancer and backend or in all."""
-    server = snapshot.app_server(name)
+    server = snapshot.find_app_server(name)
     assert server
     gone = [p for p in server.entries if all(getattr(p, key) == value for key, value in where.items())]
     return with_server(snapshot, name, entries=tuple(p for p in server.entries if p not in gone))
@@ -53,7 +53,7 @@ def without(snapshot: Snapshot, name: str, **where: str) -> Snapshot:
 
 def test_a_spare_server_is_added_in_maintenance_tested_without_traffic_and_then_raised_in_steps() -> None:
     made = added()
-    assert not made.refusals
+    assert not made.blocking_checks
     join, trial, first, second, third = made.steps
     assert isinstance(join.op, AddServers)
     assert [(e.location.balancer, e.location.backend) for e in join.op.server_specs] == PLACES
@@ -125,7 +125,7 @@ def test_notes_of_a_load_balancer_are_shown_with_their_backends() -> None:
 def test_one_more_server_is_safe() -> None:
     impact = added().impact
     assert (impact.grade, impact.before.servers_up, impact.after.servers_up) == (SafetyGrade.SAFE, 3, 4)
-    assert impact.after.app_servers == 4
+    assert impact.after.regular_server_count == 4
 
 
 @pytest.mark.parametrize("health", [Health.DOWN, Health.UNKNOWN])
@@ -183,7 +183,7 @@ def test_targets_are_spare_servers_and_servers_missing_in_a_backend() -> None:
 
 def test_a_server_is_deleted_after_drain_and_maintenance_and_the_rollback_restores_it() -> None:
     made = plan(calm(), "remove-server")
-    assert not made.refusals
+    assert not made.blocking_checks
     assert [type(step.op) for step in made.steps] == [SetAdminState, Wait, SetAdminState, Wait, DeleteServers]
     deletion = made.steps[-1]
     assert isinstance(deletion.undo, AddServers)
@@ -210,7 +210,7 @@ def test_removing_one_of_three_is_safe_and_one_of_two_is_degraded() -> None:
         == "2 of 2 application servers stay in service; one more can be lost"
     )
     two = plan(with_pools(calm(), "app3", admin=Admin.MAINT), "remove-server")
-    assert (two.impact.grade, two.confirm_text) == (SafetyGrade.DEGRADED, "app2")
+    assert (two.impact.grade, two.text_to_type) == (SafetyGrade.DEGRADED, "app2")
 
 
 def test_a_note_warns_that_a_reload_adds_a_configured_server_again() -> None:
@@ -253,14 +253,14 @@ def test_the_default_weight_is_that_of_the_others() -> None:
 
 def test_weight_zero_is_checked_like_a_drain() -> None:
     made = plan(calm(), "set-weight", weight=0)
-    assert not made.refusals
+    assert not made.blocking_checks
     assert made.impact.after.servers_up == 2
     assert "`drain app2` also shows" in made.notes[0]
     two = with_pools(calm(), "app3", admin=Admin.MAINT)
     assert plan(two, "set-weight", weight=0).impact.grade is SafetyGrade.DEGRADED
     alone = with_pools(two, "app1", admin=Admin.DRAIN)
     assert "every backend of app2: 0 / at least 1" in refusal(plan(alone, "set-weight", weight=0))
-    assert not plan(alone, "set-weight", weight=1).refusals
+    assert not plan(alone, "set-weight", weight=1).blocking_checks
 
 
 def test_a_note_warns_that_a_reload_reverts_a_weight_that_is_not_configured() -> None:
@@ -280,7 +280,7 @@ def test_a_backend_that_cannot_change_weights_refuses_with_its_reason() -> None:
 
 @pytest.mark.parametrize("action", ["add-server", "remove-server", "set-weight"])
 def test_an_unknown_cluster_refuses_every_change(action: str) -> None:
-    assert plan(unknown(), action).refusals
+    assert plan(unknown(), action).blocking_checks
 
 
 @pytest.mark.parametrize(

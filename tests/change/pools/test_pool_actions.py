@@ -21,13 +21,13 @@ def plan(snapshot: Snapshot, action: str = "drain", target: str = "app2", **give
 
 
 def refusal(made: Plan) -> str:
-    assert made.refusals, "it was not refused"
-    return "; ".join(f"{c.name}: {c.value} / {c.requirement}" for c in made.refusals)
+    assert made.blocking_checks, "it was not refused"
+    return "; ".join(f"{c.name}: {c.actual_value} / {c.requirement}" for c in made.blocking_checks)
 
 
 def test_a_drain_covers_every_backend_in_one_step_and_then_waits() -> None:
     made = plan(calm())
-    assert not made.refusals
+    assert not made.blocking_checks
     drained, waited = made.steps
     assert isinstance(drained.op, SetAdminState)
     assert {(p.balancer, p.backend, admin) for p, admin in drained.op.states} == {
@@ -41,10 +41,10 @@ def test_a_drain_covers_every_backend_in_one_step_and_then_waits() -> None:
 
 def test_a_drain_with_three_servers_is_safe_and_with_two_it_is_degraded() -> None:
     assert plan(calm()).impact.grade is SafetyGrade.SAFE
-    assert plan(calm()).confirm_text is None
+    assert plan(calm()).text_to_type is None
     two = plan(with_pools(calm(), "app3", admin=Admin.MAINT))
     assert two.impact.grade is SafetyGrade.DEGRADED
-    assert two.confirm_text == "app2"
+    assert two.text_to_type == "app2"
 
 
 def test_the_last_server_in_service_is_not_drained() -> None:
@@ -61,14 +61,14 @@ def test_a_refusal_names_the_drained_servers_that_can_be_put_back_first() -> Non
 
 def test_the_last_regular_server_is_not_drained_for_a_backup() -> None:
     with_backup = with_pools(calm(), "app3", backup=True)
-    assert with_backup.tolerance.app_servers == 1
-    assert not plan(with_backup, target="app1").refusals
-    assert not plan(with_backup, target="app3").refusals
+    assert with_backup.fault_tolerance.app_servers == 1
+    assert not plan(with_backup, target="app1").blocking_checks
+    assert not plan(with_backup, target="app3").blocking_checks
     alone = with_pools(with_backup, "app1", admin=Admin.DRAIN)
-    assert alone.tolerance.app_servers == 0
+    assert alone.fault_tolerance.app_servers == 0
     assert "only backup server app3 / at least 1" in refusal(plan(alone))
     assert "only backup server app3" in refusal(plan(alone, "maint"))
-    assert not plan(alone, target="app3").refusals
+    assert not plan(alone, target="app3").blocking_checks
 
 
 def test_every_backup_that_would_take_over_is_named() -> None:
@@ -88,9 +88,9 @@ def test_a_backend_without_a_backup_is_not_reported_with_one() -> None:
 
 def test_a_server_whose_check_requests_no_new_clients_does_not_count_as_in_service() -> None:
     stopping = with_pools(with_pools(calm(), "app1", stopping=True), "app3", admin=Admin.MAINT)
-    assert stopping.tolerance.app_servers == 0
+    assert stopping.fault_tolerance.app_servers == 0
     assert "of app2: 0 / at least 1" in refusal(plan(stopping))
-    assert not plan(stopping, target="app1").refusals
+    assert not plan(stopping, target="app1").blocking_checks
 
 
 def test_a_server_whose_health_is_unknown_does_not_count_as_in_service() -> None:
@@ -106,7 +106,7 @@ def test_the_last_server_of_one_backend_on_one_balancer_is_enough_to_refuse() ->
 
 def test_a_server_out_of_service_may_be_drained_while_only_one_other_is_in_service() -> None:
     lonely = with_pools(with_pools(calm(), "app3", admin=Admin.MAINT), "app2", admin=Admin.MAINT)
-    assert not plan(lonely, target="app3").refusals
+    assert not plan(lonely, target="app3").blocking_checks
 
 
 def test_a_balancer_that_does_not_answer_refuses_the_drain() -> None:
@@ -128,7 +128,7 @@ def test_a_read_only_socket_refuses_the_drain() -> None:
 
 def test_an_unknown_cluster_refuses_every_change() -> None:
     for action in ("drain", "ready", "maint"):
-        assert plan(unknown(), action).refusals
+        assert plan(unknown(), action).blocking_checks
 
 
 def test_a_note_warns_of_sticky_sessions() -> None:
@@ -162,7 +162,7 @@ def test_ready_turns_an_agent_check_on_again() -> None:
 
 def test_draining_a_drained_server_needs_no_step() -> None:
     assert plan(draining()).steps == ()
-    assert not plan(draining()).refusals
+    assert not plan(draining()).blocking_checks
 
 
 def test_a_partial_drain_is_completed_and_rolled_back_to_the_partial_state() -> None:
@@ -191,7 +191,7 @@ def test_maint_of_a_drained_server_still_waits_for_its_sessions() -> None:
 def test_ready_checks_the_health_of_the_server_first() -> None:
     sick = with_server(draining(), "app2", health=Health.DOWN, reason="mongodb: fail")
     assert "health of app2: down, seen 0.4 s ago: mongodb: fail" in refusal(plan(sick, "ready"))
-    assert not plan(draining(), "ready").refusals
+    assert not plan(draining(), "ready").blocking_checks
 
 
 def test_the_hash_depends_on_the_state_that_the_plan_was_made_from() -> None:
@@ -280,7 +280,7 @@ def test_ready_ends_the_hold() -> None:
 
 
 def test_a_passed_check_shows_no_fix() -> None:
-    check = Check(name="Primary", ok=True, value="none", limit="none", fix="run `step-down db1` first")
+    check = Check(name="Primary", ok=True, actual_value="none", expected_value="none", fix="run `step-down db1` first")
     assert check.expected == "none"
     assert replace(check, ok=False).expected == check.requirement == "none; run `step-down db1` first"
 
@@ -290,14 +290,14 @@ def test_a_passed_check_shows_no_fix() -> None:
 )
 def test_a_drain_sends_no_sticky_clients_to_a_server_that_is_down(health: Health, sticky: bool, stays: bool) -> None:
     made = plan(with_server(with_pools(calm(), "app2", admin=Admin.MAINT, sticky=sticky), "app2", health=health))
-    assert not made.refusals
+    assert not made.blocking_checks
     assert bool(made.steps) is not stays
     assert any("stays in maintenance" in note for note in made.notes) is stays
 
 
 def test_a_server_that_is_down_is_drained_where_it_is_not_in_maintenance() -> None:
-    entries = calm().app_server("app2").entries
+    entries = calm().find_app_server("app2").entries
     mixed = tuple(replace(e, admin=Admin.MAINT, sticky=True) if e.balancer == "lb1" else e for e in entries)
     made = plan(with_server(calm(), "app2", health=Health.DOWN, entries=mixed))
-    assert not made.refusals
+    assert not made.blocking_checks
     assert {(entry.balancer, admin) for entry, admin in made.steps[0].op.states} == {("lb2", Admin.DRAIN)}

@@ -8,7 +8,7 @@ import pytest
 from console.change.pools import session_wait
 from console.change.pools.operations import BackendServer
 from console.change.pools.proofs import NoSessions
-from console.change.pools.session_wait import SessionWait
+from console.change.pools.session_wait import SessionDrainMonitor
 from console.cluster.snapshot import Admin
 from console.ports.instances import PluginInstances
 from console.ports.protocols import OldWorkers
@@ -27,9 +27,9 @@ class ScriptedBalancer(MemoryBalancer):
         return self._results.pop(0)
 
 
-def make_wait(*results: OldWorkers, counted: bool = True) -> SessionWait:
-    reach = PluginInstances(balancers={"lb1": ScriptedBalancer(*results)}, hosts={})
-    return SessionWait(NoSessions(PLACES, () if counted else PLACES), reach, 60.0)
+def make_wait(*results: OldWorkers, counted: bool = True) -> SessionDrainMonitor:
+    reach = PluginInstances(balancers={"lb1": ScriptedBalancer(*results)}, shell_name_by_node={})
+    return SessionDrainMonitor(NoSessions(PLACES, () if counted else PLACES), reach, 60.0)
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ def choose_weight(snapshot: Snapshot, chance: Random) -> Asked | None:
     """A weight that differs from the current one."""
     if (found := any_of(servers(snapshot, Admin.READY), chance)) is None:
         return None
-    server = snapshot.app_server(found[0])
+    server = snapshot.find_app_server(found[0])
     usual = server is not None and {pool.weight for pool in server.entries} == {100}
     return found[0], {"weight": "60" if usual else "100"}
 

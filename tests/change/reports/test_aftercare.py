@@ -151,23 +151,25 @@ def test_who_was_drained_before_is_drained_again() -> None:
 
 
 def test_a_start_of_a_running_service_is_not_reversed_by_a_stop() -> None:
-    assert str(find_reversal(plan("start"), with_node(calm(), "app2", service=ServiceState.STOPPED))) == "stop app2"
-    running = with_node(with_pools(calm(), "app2", admin=Admin.MAINT), "app2", service=ServiceState.RUNNING)
+    assert (
+        str(find_reversal(plan("start"), with_node(calm(), "app2", service_state=ServiceState.STOPPED))) == "stop app2"
+    )
+    running = with_node(with_pools(calm(), "app2", admin=Admin.MAINT), "app2", service_state=ServiceState.RUNNING)
     assert str(find_reversal(plan("start"), running)) == "maint app2"
-    assert find_reversal(plan("start", "db1"), with_node(calm(), "db1", service=ServiceState.RUNNING)) is None
+    assert find_reversal(plan("start", "db1"), with_node(calm(), "db1", service_state=ServiceState.RUNNING)) is None
 
 
 def test_a_stop_of_a_stopped_service_is_not_reversed_by_a_start() -> None:
     assert str(find_reversal(plan("stop", "db2"), calm())) == "start db2"
-    assert find_reversal(plan("stop", "db2"), with_node(calm(), "db2", service=ServiceState.STOPPED)) is None
+    assert find_reversal(plan("stop", "db2"), with_node(calm(), "db2", service_state=ServiceState.STOPPED)) is None
 
 
 def test_the_start_of_a_load_balancer_cannot_be_reversed() -> None:
-    assert find_reversal(plan("start", "lb1"), with_node(calm(), "lb1", service=ServiceState.STOPPED)) is None
+    assert find_reversal(plan("start", "lb1"), with_node(calm(), "lb1", service_state=ServiceState.STOPPED)) is None
 
 
 def test_a_server_that_was_in_some_pools_is_not_added_or_removed_in_the_others() -> None:
-    server = calm().app_server("app2")
+    server = calm().find_app_server("app2")
     assert server
     partly = with_server(calm(), "app2", entries=server.entries[:1])
     assert find_reversal(plan("add-server"), partly) is None

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from console.change.engine.cluster_lock import format_owner
+from console.change.engine.cluster_lock import format_user_at_host
 from console.change.engine.run import Confirmation
 from console.change.journal import PastChange, identify_operator
 from console.change.model.events import Outcome
@@ -19,12 +19,17 @@ from tests.change.memory_session import memory_session
 from tests.cluster.pictures import AT, calm, draining, with_node, with_server
 
 HOLD = Hold(
-    target="app2", admin=Admin.DRAIN, owner=format_owner(), reason="kernel", since=AT, until=AT + timedelta(hours=1)
+    target="app2",
+    admin=Admin.DRAIN,
+    owner=format_user_at_host(),
+    reason="kernel",
+    since=AT,
+    until=AT + timedelta(hours=1),
 )
 
 
 def past(does: str, target: str, minutes: int = 42, **changes: Any) -> PastChange:
-    about = {"operator": identify_operator(), "reason": "kernel", "outcome": "done", "run": "1a"} | changes
+    about = {"operator": identify_operator(), "reason": "kernel", "outcome": "done", "run_id": "1a"} | changes
     at = AT - timedelta(minutes=minutes)
     return PastChange(
         at=at, action=does, effect=find_action(does).effect, target=target, cluster=calm().cluster, **about
@@ -42,7 +47,7 @@ def past(does: str, target: str, minutes: int = 42, **changes: Any) -> PastChang
         ),
         (
             [past("stop", "db2", 24 * 60)],
-            with_node(calm(), "db2", service=ServiceState.STOPPED),
+            with_node(calm(), "db2", service_state=ServiceState.STOPPED),
             "db2 stays stopped since 2026-11-22 03:00 UTC",
         ),
         (
@@ -103,7 +108,7 @@ async def test_a_run_that_is_stopped_shows_what_it_leaves(
     async with memory_session(tmp_path) as (session, _):
         await session.refresh(target)
         plan = session.make_plan(action, target)
-        run = session.start(plan, Confirmation("a test", plan.confirm_text))
+        run = session.start(plan, Confirmation("a test", plan.text_to_type))
         async for event in run.follow():
             if event.step == step:
                 break

@@ -15,8 +15,8 @@ AT = datetime(2026, 11, 23, 3, 0, tzinfo=UTC)
 @pytest.fixture
 def found(tmp_path: Path) -> tuple[Incident, ...]:
     journal = Journal.open(tmp_path, "prod")
-    journal.append_now("plan.confirmed", run="a3f2", action="drain", target="app2", reason="kernel | update")
-    journal.append_now("step.intent", run="a3f2", action="drain", target="app2", step=1)
+    journal.append_blocking("plan.confirmed", run="a3f2", action="drain", target="app2", reason="kernel | update")
+    journal.append_blocking("step.intent", run="a3f2", action="drain", target="app2", step=1)
     journal.close()
     return tuple(build_timeline((), read_timeline(None, tmp_path, "prod")))
 

@@ -32,8 +32,8 @@ class Says:
         said = self._at(question.task)
         if isinstance(said, str):
             return Answer(choice="skip", reason=said)
-        words = question.plan.confirm_text if question.plan else None
-        confirmation = Confirmation("a test", typed_name=words, skip_cooldown=True)
+        words = question.plan.text_to_type if question.plan else None
+        confirmation = Confirmation("a test", typed_text=words, skip_cooldown=True)
         return Answer(choice=CONTINUE_CHOICE, confirmation=confirmation) if said else Answer(choice="stop")
 
 

@@ -30,7 +30,7 @@ class Told:
                 seq=seq,
                 at=self._at,
                 kind=kind,
-                run=run,
+                run_id=run,
                 detail=detail or {},
                 hash=hashlib.sha256(f"{seq} {kind} {detail}".encode()).hexdigest(),
                 body={"cluster": self.cluster, "host.name": "bastion1", **fields.pop("body", {})},

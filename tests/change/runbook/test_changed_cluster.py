@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from console.change.engine.cluster_lock import format_owner
+from console.change.engine.cluster_lock import format_user_at_host
 from console.change.engine.run import Confirmation
 from console.change.model.events import Outcome
 from console.change.model.plan import PlanError
@@ -124,7 +124,8 @@ async def test_a_stage_skipped_for_a_difference_is_not_asked_about_again(tmp_pat
         assert (told(moments, "skipped"), run.progress.outcome) == (["4"], "done")
         assert session.journal
         assert (
-            get_runbook_run(session.journal.read_records(), run.progress.id).last_state["servers"]["app3"] != "serves"
+            get_runbook_run(session.journal.read_records(), run.progress.id).last_cluster_state["servers"]["app3"]
+            != "serves"
         )
 
 
@@ -323,7 +324,7 @@ class Second:
         async for snapshot in self._session.follow():
             if snapshot.approvals:
                 break
-        self._patched.setattr(approving, "format_owner", lambda: self._by)
+        self._patched.setattr(approving, "format_user_at_host", lambda: self._by)
         try:
             await approving.answer_approval(self._session, run.progress.id, approve=self._agrees)
         except PlanError as problem:
@@ -360,7 +361,7 @@ async def test_a_refused_approval_stops_the_run(tmp_path: Path, monkeypatch: pyt
 async def test_operators_cannot_approve_their_own_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     async with memory_session(tmp_path) as (session, world):
         run = await begun(session, Says(), APPROVED)
-        second = Second(session, monkeypatch, f"{format_owner().partition('@')[0]}@elsewhere", agrees=True)
+        second = Second(session, monkeypatch, f"{format_user_at_host().partition('@')[0]}@elsewhere", agrees=True)
         moments = await second.follow(run)
         assert "another user must approve" in second.refused
         [says] = told(moments, "stopped")

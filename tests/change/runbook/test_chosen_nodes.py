@@ -31,7 +31,7 @@ async def test_only_the_named_nodes_are_changed(tmp_path: Path) -> None:
         run, moments = await followed(await begun(session, only=" app2, db3,app2"))
         assert run.progress.outcome == "done", told(moments, "problem")
         assert run.progress.targets == {"4": ("app2",), "5": ("db3",)}
-        assert {command.partition(":")[0] for command in world.commands if "systemctl" in command} == {"app2", "db3"}
+        assert {command.partition(":")[0] for command in world.command_log if "systemctl" in command} == {"app2", "db3"}
 
 
 async def test_a_named_node_that_fails_before_its_turn_stops_the_run(tmp_path: Path) -> None:
@@ -49,12 +49,12 @@ async def test_a_named_node_that_fails_before_its_turn_stops_the_run(tmp_path: P
 @pytest.mark.parametrize("name", ["rolling-patch", "rolling-restart", "rolling-update", "vertical-resize"])
 def test_an_unknown_name_is_refused_with_the_nearest_one(name: str) -> None:
     runbook, (known, wrong) = bundled(name), ("db2", "db22") if name == "vertical-resize" else ("app2", "app22")
-    runbook.check_names(
+    runbook.check_node_names(
         runbook.resolve_values({"only": known, "memory": "2GiB"} if "db" in known else {"only": known}), calm()
     )
     given: dict[str, ParameterValue] = {"only": f"{known},{wrong}", **({"memory": "2GiB"} if "db" in known else {})}
     with pytest.raises(RunbookError, match=f"--param only: no available .* '{wrong}'; did you mean '{known}'"):
-        runbook.check_names(runbook.resolve_values(given), calm())
+        runbook.check_node_names(runbook.resolve_values(given), calm())
 
 
 def test_a_text_without_a_name_does_not_mean_all() -> None:

@@ -132,7 +132,7 @@ async def test_a_refused_stage_has_the_changes_that_stay_in_effect(tmp_path: Pat
 async def test_the_dry_run_of_an_interrupted_run_starts_where_it_stopped(tmp_path: Path) -> None:
     left = progress(targets={"4": ("app1", "app3")}, stage_outcomes=dict.fromkeys(("1", "2", "3", "4/app1/1"), "done"))
     async with memory_session(tmp_path) as (session, _):
-        stages = dry_run(left.runbook, left.values, session.snapshot, session.plan_on_snapshot, left)
+        stages = dry_run(left.runbook, left.parameter_values, session.snapshot, session.plan_on_snapshot, left)
     assert stages[0].key == "4/app1/2"
     assert {stage.key.split("/")[1] for stage in stages if stage.key.startswith("4/")} == {"app1", "app3"}
 
@@ -140,13 +140,13 @@ async def test_the_dry_run_of_an_interrupted_run_starts_where_it_stopped(tmp_pat
 async def test_the_dry_run_of_a_run_that_is_rolled_back_has_no_stages(tmp_path: Path) -> None:
     left = progress(targets={"4": ("app1",)}, stage_outcomes={"1": "done"}, is_rolling_back=True)
     async with memory_session(tmp_path) as (session, _):
-        assert dry_run(left.runbook, left.values, session.snapshot, session.plan_on_snapshot, left) == ()
+        assert dry_run(left.runbook, left.parameter_values, session.snapshot, session.plan_on_snapshot, left) == ()
 
 
 async def test_a_group_without_targets_stays_without_targets_in_a_resumed_run(tmp_path: Path) -> None:
     left = progress(targets={"4": ()}, stage_outcomes=dict.fromkeys(("1", "2", "3"), "done"))
     async with memory_session(tmp_path) as (session, _):
-        stages = dry_run(left.runbook, left.values, session.snapshot, session.plan_on_snapshot, left)
+        stages = dry_run(left.runbook, left.parameter_values, session.snapshot, session.plan_on_snapshot, left)
     assert (stages[0].key, stages[0].status) == ("4", "left out")
 
 
@@ -201,7 +201,7 @@ async def test_a_dry_run_changes_nothing(tmp_path: Path) -> None:
         snapshot = await session.refresh(*(node.name for node in session.file.table.nodes))
         runbook = load_runbook("rolling-patch", BUNDLED_DIR)
         assert len(dry_run(runbook, runbook.resolve_values({}), snapshot, session.plan_on_snapshot)) == 4 + 6 * 6
-        assert world.commands == []
+        assert world.command_log == []
 
 
 @pytest.mark.parametrize(

@@ -64,7 +64,7 @@ async def test_every_stage_runs_for_each_target_in_turn(tmp_path: Path) -> None:
         ]
         assert told(moments, "finished") == ["Out and in again: done"]
         assert "2/app2/2: Look at app2." in operator.asked
-        assert [line for line in world.commands if line.startswith("lb1: set server app/app2 weight")] == [
+        assert [line for line in world.command_log if line.startswith("lb1: set server app/app2 weight")] == [
             "lb1: set server app/app2 weight 0",
             "lb1: set server app/app2 weight 100",
         ]
@@ -134,10 +134,10 @@ async def test_resuming_an_interrupted_change_does_not_repeat_the_previous_one(t
         session.run.stop("a test")
         await session.run.wait()
     async with memory_session(tmp_path, name="between") as (session, world):
-        world.commands.clear()
+        world.command_log.clear()
         _, moments = await gone(session, Says(), run.progress.id)
         assert not [moment.message for moment in moments if moment.kind == "check" and not moment.task]
-        assert [line for line in world.commands if "app/app1 weight 0" in line] == []
+        assert [line for line in world.command_log if "app/app1 weight 0" in line] == []
 
 
 async def test_a_stage_that_another_operator_rolled_back_runs_again(tmp_path: Path) -> None:
@@ -157,7 +157,7 @@ async def test_a_stage_to_repeat_is_still_repeated_after_another_interruption(tm
         await session.start(session.make_plan("set-weight", "app1"), Confirmation("another operator")).wait()
         _, moments = await gone(session, Says(lambda task: task.key != "2/app1/1"), first.progress.id)
         assert told(moments, "stopped")
-        world.commands.clear()
+        world.command_log.clear()
         operator = Says(lambda task: task.key != "2/app1/3")
         _, moments = await gone(session, operator, first.progress.id)
         assert told(moments, "done") == ["2/app1/1", "2/app1/2"]

@@ -123,7 +123,7 @@ def test_it_shows_operator_reason_and_each_step_with_check_values_and_record_num
     drained = section(text, "2/app1/1 out: app1")
     assert "- ok: another server serves: 2 others (expected: at least 1)" in drained
     assert "step.intent: drain app1: lb1: set; lb2: set" in drained
-    [verified] = [record for record in told.records if record.kind == "step.verified" and record.run == "c1"]
+    [verified] = [record for record in told.records if record.kind == "step.verified" and record.run_id == "c1"]
     assert f"step.verified: app1 is drain | {verified.seq} `{verified.hash[:12]}` |" in drained
     assert f"- from record 1, hash `{told.records[0].hash}`" in text
     assert f"- to record {len(told.records)}, hash `{told.records[-1].hash}`" in text

@@ -79,7 +79,7 @@ async def test_a_reboot_is_noticed_and_a_missing_one_is_said(tmp_path: Path) -> 
 
         operator = Patches(patch)
         _, moments = await followed(await begun(session, operator))
-        checks = {moment.task.key: moment.check.value for moment in moments if moment.check and moment.task}
+        checks = {moment.task.key: moment.check.actual_value for moment in moments if moment.check and moment.task}
         assert told(moments, "left out") == ["4/app1/3", "5/db2/3"]
         assert checks["5/db2/4"] == "answers; rebooted: yes"
         assert checks["4/app2/4"] == "answers; rebooted: no, its boot ID is unchanged"
@@ -101,13 +101,13 @@ async def test_days_later_another_console_resumes_at_the_node_that_is_still_stop
         assert says[0].startswith("db2 has been out of service for 3 d, since 20")
         assert says[1].startswith("the oplog covers ")
         reboot(world, "db2")  # by hand, while no console was open: it must not be stopped again
-        world.commands.clear()
+        world.command_log.clear()
         moments: list[RunbookEvent] = []
         operator = Says(lambda task: task.key != "5/db3/1")
         await followed(await RunbookRun.resume(session, operator, id), lambda run, moment: moments.append(moment))
         assert told(moments, "done")[0] == "5/db2/2"
         assert told(moments, "left out") == ["5/db2/3"], "the reboot is noticed"
-        assert [command for command in world.commands if command.startswith("db2: systemctl")] == []
+        assert [command for command in world.command_log if command.startswith("db2: systemctl")] == []
 
 
 async def test_a_member_that_somebody_has_started_is_stopped_again_before_its_patch(tmp_path: Path) -> None:
@@ -127,7 +127,10 @@ async def predicted(session: Session, id: str) -> dict[str, DryRunStage]:
     assert session.journal
     snapshot = await session.refresh(*(node.name for node in session.file.table.nodes))
     left = get_runbook_run(session.journal.read_records(), id)
-    return {stage.key: stage for stage in dry_run(left.runbook, left.values, snapshot, session.plan_on_snapshot, left)}
+    return {
+        stage.key: stage
+        for stage in dry_run(left.runbook, left.parameter_values, snapshot, session.plan_on_snapshot, left)
+    }
 
 
 async def test_the_dry_run_of_a_resumed_run_knows_that_a_start_ends_the_hold_of_its_stop(tmp_path: Path) -> None:
@@ -150,9 +153,9 @@ async def test_the_dry_run_of_a_resumed_run_notices_a_reboot(tmp_path: Path) -> 
 def test_what_is_unknown_about_a_host_is_not_taken_for_a_reboot() -> None:
     snapshot, reads = calm(), TARGET_CONDITIONS["the host was rebooted"]
     answers = TARGET_CONDITIONS["the host answers"]
-    assert reads(snapshot, "db2", "first").value == "unknown, its boot ID cannot be read"
+    assert reads(snapshot, "db2", "first").actual_value == "unknown, its boot ID cannot be read"
     known = replace(snapshot, nodes=tuple(replace(node, boot_id="first") for node in snapshot.nodes))
-    assert reads(known, "db2", "").value == "unknown, its boot ID was not read before"
+    assert reads(known, "db2", "").actual_value == "unknown, its boot ID was not read before"
     assert not reads(known, "db2", "first").ok
     assert reads(known, "db2", "zero").ok
     down = replace(known, nodes=tuple(replace(n, health=Health.UNKNOWN, reason="no route") for n in known.nodes))
@@ -180,7 +183,7 @@ async def test_a_rollback_starts_the_node_that_is_still_stopped(tmp_path: Path) 
         assert run.progress.outcome == "unwound", [moment.message for moment in moments][-3:]
         assert not world.stopped_nodes
         assert world.get_admin_states("app2") == {Admin.READY}
-        assert [command for command in world.commands if command.startswith("app1: systemctl")] == [
+        assert [command for command in world.command_log if command.startswith("app1: systemctl")] == [
             "app1: systemctl stop app1",
             "app1: systemctl start app1",
         ], "a node that is in service again is left alone"

@@ -13,14 +13,14 @@ from console.cluster.sizing import GIB, MIB
 from console.cluster.snapshot import Size
 from console.session import Session
 from plugins.memory import World
-from plugins.memory.member_files import CACHE
+from plugins.memory.member_files import DEFAULT_CACHE
 from tests.change.action_cases import complete, read_all, start_confirmed
 from tests.change.maintenance.planning import make_plan, read_refusals
 from tests.change.memory_session import memory_session
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 
-LARGE_CACHE = replace(CACHE, size_bytes=8 * GIB, stored_bytes=8 * GIB, used_bytes=7 * GIB)
+LARGE_CACHE = replace(DEFAULT_CACHE, size_bytes=8 * GIB, configured_bytes=8 * GIB, used_bytes=7 * GIB)
 Cluster = tuple[Session, World]
 
 
@@ -51,9 +51,9 @@ async def test_a_live_resize_has_no_downtime(
     session, world = cluster
     plan = await make_plan(session, "resize", "db2", **parameters)
     assert list_operations(plan) == operations
-    assert (plan.impact.after, plan.impact.considerations, plan.confirm_text) == (plan.impact.before, (), None)
+    assert (plan.impact.after, plan.impact.considerations, plan.text_to_type) == (plan.impact.before, (), None)
     await complete(session, plan)
-    assert world.files["db2"].cache == replace(LARGE_CACHE, size_bytes=cache_bytes, stored_bytes=cache_bytes)
+    assert world.files["db2"].cache == replace(LARGE_CACHE, size_bytes=cache_bytes, configured_bytes=cache_bytes)
 
 
 async def test_a_warm_member_is_restarted_to_free_its_memory(cluster: Cluster) -> None:
@@ -61,7 +61,7 @@ async def test_a_warm_member_is_restarted_to_free_its_memory(cluster: Cluster) -
     world.used_memory_bytes = 9 * GIB
     plan = await make_plan(session, "resize", "db2", memory="4GiB")
     assert list_operations(plan) == "SetCacheSize SaveCacheSize ControlService Resize ControlService Wait Wait"
-    assert (plan.refusals, plan.confirm_text) == ((), "db2")
+    assert (plan.blocking_checks, plan.text_to_type) == ((), "db2")
     world.files["db2"].cache = replace(LARGE_CACHE, used_bytes=GIB)
     assert "memory in use on db2: 9 GiB" in await read_refusals(session, "resize", "db2", memory="4GiB")
 
@@ -81,14 +81,16 @@ async def test_without_permissions_only_a_cache_that_fits_may_stay(
     session, world = cluster
     world.files["db2"].cache = replace(LARGE_CACHE, problem="no privilege")
     plan = await make_plan(session, "resize", "db2", **parameters)
-    check = next(check for check in plan.checks if "no privilege" in check.value)
-    assert (check.result, bool(plan.refusals)) == ("failed" if is_refused else "warning", is_refused)
+    check = next(check for check in plan.checks if "no privilege" in check.actual_value)
+    assert (check.result, bool(plan.blocking_checks)) == ("failed" if is_refused else "warning", is_refused)
 
 
 @pytest.mark.parametrize(("chosen_bytes", "outcome"), [(GIB, Outcome.DONE), (8 * GIB, Outcome.FAILED)])
 async def test_a_cache_that_mongod_chooses_is_proved(cluster: Cluster, chosen_bytes: int, outcome: Outcome) -> None:
     session, world = cluster
-    world.files["db2"].cache = replace(LARGE_CACHE, problem="no privilege", is_fixed=False, stored_bytes=chosen_bytes)
+    world.files["db2"].cache = replace(
+        LARGE_CACHE, problem="no privilege", is_size_explicit=False, configured_bytes=chosen_bytes
+    )
     world.resizes_live = False
     assert await start_confirmed(session, await make_plan(session, "resize", "db2", memory="3GiB")).wait() is outcome
     assert world.sizes["db2"].memory_bytes == (3 if outcome is Outcome.DONE else 17) * GIB

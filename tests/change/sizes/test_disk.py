@@ -9,7 +9,7 @@ from console.change.model.plan import PlanError
 from console.change.runbook.error import RunbookError
 from console.change.runbook.execution import RunbookRun
 from console.cluster.sizing import GIB
-from plugins.memory.member_files import DISK
+from plugins.memory.member_files import DEFAULT_DISK
 from tests.change.action_cases import complete
 from tests.change.maintenance.planning import make_plan, read_refusals
 from tests.change.memory_session import memory_session
@@ -23,13 +23,13 @@ async def test_the_same_size_completes_a_partial_change_of_a_member_that_is_down
     async with memory_session(tmp_path) as (session, world):
         world.kill("db2")
         plan = await make_plan(session, "resize", "db2", disk="200GiB")
-        assert (plan.confirm_text, plan.impact.is_irreversible, plan.impact.after) == ("db2", True, plan.impact.before)
+        assert (plan.text_to_type, plan.impact.is_irreversible, plan.impact.after) == ("db2", True, plan.impact.before)
         await plan.steps[0].op.apply(session.plugins)
         rest = await make_plan(session, "resize", "db2", disk="200GiB")
         assert rest.steps == plan.steps[1:]
         await complete(session, rest)
         again = await make_plan(session, "resize", "db2", disk="200GiB")
-        assert (again.steps, again.refusals, world.files["db2"].disk.usable_bytes) == ((), (), 200 * GIB)
+        assert (again.steps, again.blocking_checks, world.files["db2"].disk.usable_bytes) == ((), (), 200 * GIB)
 
 
 @pytest.mark.parametrize(
@@ -37,21 +37,21 @@ async def test_the_same_size_completes_a_partial_change_of_a_member_that_is_down
     [
         ("db2", "100GB", {}, "never made smaller"),
         ("app2", "200GiB", {}, "configured with `disk`"),
-        ("db2", "200GiB", {"volume_bytes": 300 * GIB}, "right machine and drive"),
+        ("db2", "200GiB", {"hypervisor_disk_bytes": 300 * GIB}, "right machine and drive"),
     ],
 )
 async def test_refusals(tmp_path: Path, target: str, size: str, facts: dict, refusal: str) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.files["db2"].disk = replace(DISK, **facts)
+        world.files["db2"].disk = replace(DEFAULT_DISK, **facts)
         assert refusal in await read_refusals(session, "resize", target, disk=size)
 
 
 async def test_a_directory_that_mongod_does_not_use_is_refused(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         await session.refresh_for_plan("resize", "db2")
-        world.files["db2"].disk = replace(DISK, usable_bytes=50 * GIB)
+        world.files["db2"].disk = replace(DEFAULT_DISK, usable_bytes=50 * GIB)
         await session.refresh()
-        [refusal] = session.make_plan("resize", "db2", {"disk": "200GiB"}).refusals
+        [refusal] = session.make_plan("resize", "db2", {"disk": "200GiB"}).blocking_checks
         assert "data_path" in refusal.fix
 
 
@@ -70,7 +70,7 @@ async def test_the_runbook_enlarges_every_disk_without_a_restart(tmp_path: Path)
         values = runbook.resolve_values({"disk": "150GiB"})
         run, events = await followed(await RunbookRun.start(session, Says(), runbook, values, "a test"))
         assert run.progress.outcome == "done", events[-1].message
-        assert [command.partition(": grow")[0] for command in world.commands] == [
+        assert [command.partition(": grow")[0] for command in world.command_log] == [
             *["db2"] * 3,
             *["db3"] * 3,
             *["db1"] * 3,

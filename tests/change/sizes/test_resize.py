@@ -5,7 +5,7 @@ from random import Random
 
 from console.cluster.snapshot import Admin, Snapshot
 from plugins.memory import World
-from plugins.memory.member_files import CACHE
+from plugins.memory.member_files import DEFAULT_CACHE
 from tests.change.action_cases import ActionCase, Example
 from tests.faults.killed_actions import Asked, Case, any_of, lasting, runs, servers
 from tests.faults.state import State
@@ -16,7 +16,7 @@ MIB = 2**20
 def choose_size(snapshot: Snapshot, chance: Random, names: list[str]) -> Asked | None:
     """A size that differs from the current one: workers of a server, the cache of a member."""
     found = any_of(names, chance)
-    node = snapshot.node(found[0]) if found else None
+    node = snapshot.find_node(found[0]) if found else None
     if node is None or node.size is None:
         return None
     if node.size.workers:
@@ -35,7 +35,7 @@ def is_sized(now: State, asked: Asked) -> bool:
 
 def give_own_cache(world: World, *, live: bool = True) -> None:
     """db2 has 4 GiB, and a cache of 1 GiB that its size plugin does not set."""
-    world.files["db2"].cache, world.resizes_live = CACHE, live
+    world.files["db2"].cache, world.resizes_live = DEFAULT_CACHE, live
 
 
 CACHE_REVERSAL = f"resize db2 --memory {4096 * MIB} --cache {1024 * MIB}"

@@ -72,7 +72,7 @@ def collect_kills(session: Session) -> Iterator[list[Kill]]:
 
     def capture(kind: str) -> None:
         now, last = world(CLUSTER), kills[-1].state if kills else World()
-        is_new = (now.commands, now.lease_store.documents) != (last.commands, last.lease_store.documents)
+        is_new = (now.command_log, now.lease_store.documents) != (last.command_log, last.lease_store.documents)
         if is_new and any(work.is_unfinished for work in session.team.list_runs()):
             kills.append(Kill(kind, stage, copy.deepcopy(replace(now, _subscribers=set()))))
 
@@ -128,4 +128,4 @@ async def take_over(session: Session) -> str:
 
 
 def confirm(session: Session, run: str) -> Confirmation:
-    return Confirmation("ann is ill", session.load_interrupted_plan(run).confirm_text, skip_cooldown=True)
+    return Confirmation("ann is ill", session.load_interrupted_plan(run).text_to_type, skip_cooldown=True)

@@ -52,11 +52,11 @@ async def test_an_altered_runbook_is_refused(
 ) -> None:
     await stop_patch(tmp_path)
     alter_content(lambda content: replace_text(content, old, new), with_checksum=with_checksum)
-    world(CLUSTER).commands.clear()
+    world(CLUSTER).command_log.clear()
     async with open_console(tmp_path, "bob") as bob:
         with pytest.raises(TakeoverRefused, match=message):
             await take_over(bob)
-        assert (list(bob.journal.read_records()), world(CLUSTER).commands) == ([], [])
+        assert (list(bob.journal.read_records()), world(CLUSTER).command_log) == ([], [])
 
 
 async def test_a_shared_reversal_is_not_used(tmp_path: Path) -> None:

@@ -28,7 +28,7 @@ async def test_rolling_patch_has_no_step_twice_and_none_left_out(
     async with open_console(tmp_path, "ann") as ann:
         with collect_kills(ann) as kills:
             whole, _ = await followed(await start_patch(ann, Says(), "app1,db1" if everywhere else "app1"))
-    commands = world(CLUSTER).commands
+    commands = world(CLUSTER).command_log
     if not everywhere:  # check, manual task, question, wait, and each operation
         first = [next(kill for kill in kills if kill.stage == key) for key in ("1", "4/app1/2", "4/app1/3", "4/app1/4")]
         kills = first + [kill for kill in kills if kill.kind == "step.result"]
@@ -40,7 +40,7 @@ async def test_rolling_patch_has_no_step_twice_and_none_left_out(
                 run.roll_back("bob")
             _, events = await followed(run)
             assert run.progress.outcome == ("unwound" if rolls_back else "done"), (place, events[-1].message)
-            assert bob.list_interrupted() == ([], []), place
+            assert bob.list_interrupted_runs_and_runbooks() == ([], []), place
             assert verify_chain(bob.journal.path).ok
         assert (state.stopped_nodes, state.get_admin_states("app1"), state.lease_store.holds) == (
             set(),
@@ -48,7 +48,7 @@ async def test_rolling_patch_has_no_step_twice_and_none_left_out(
             {},
         ), place
         if not rolls_back:
-            assert state.commands == commands, place
+            assert state.command_log == commands, place
             ends = Counter(r.detail["stage"] for r in bob.journal.read_records() if r.kind == "runbook.ended")
             assert ends == Counter(list(whole.progress.stage_outcomes)), place
     record_property("kills", len(kills))
@@ -65,8 +65,10 @@ async def test_each_action_is_planned_again_and_finished(
             pytest.skip("nothing is shared without a Primary")
         with collect_kills(ann) as kills:
             await complete(ann, plan)
-    commands = world(CLUSTER).commands
-    after_operations = list({len(kill.state.commands): kill for kill in kills if kill.kind == "step.result"}.values())
+    commands = world(CLUSTER).command_log
+    after_operations = list(
+        {len(kill.state.command_log): kill for kill in kills if kill.kind == "step.result"}.values()
+    )
     for number, kill in enumerate(after_operations if everywhere else after_operations[-1:]):
         state = kill.restore()
         async with open_console(tmp_path / str(number), "bob", failover=example.failover) as bob:
@@ -74,14 +76,14 @@ async def test_each_action_is_planned_again_and_finished(
             run = bob.resume(id, confirm(bob, id))
             assert await asyncio.wait_for(run.wait(), 120) is Outcome.DONE, run.events[-1].message
             assert run.plan.steps == ann.run.plan.steps
-        assert state.commands == commands
+        assert state.command_log == commands
 
 
 async def test_a_single_run_is_rolled_back(tmp_path: Path) -> None:
     state = await kill_run(tmp_path, "restart", "app2")
     assert state.get_admin_states("app2") == {Admin.DRAIN}
     async with open_console(tmp_path, "bob") as bob:
-        assert any("restart app2 by ann@" in check.value for check in bob.make_plan("ready", "app2").checks)
+        assert any("restart app2 by ann@" in check.actual_value for check in bob.make_plan("ready", "app2").checks)
         id = await take_over(bob)
         assert await bob.undo(id, confirm(bob, id)).wait() is Outcome.DONE
         assert [work.main_change.outcome for work in bob.team.list_runs()] == ["rolled back"]

@@ -28,7 +28,7 @@ async def test_an_open_console_sees_progress_and_one_line_for_each_change(tmp_pa
         await asyncio.sleep(11)
         [work] = bob.team.list_unfinished_runs()
     assert work.summary.endswith("(reason: kernel), stopped at stage 4/app1/2 (patch: app1)")
-    lines = [(change.operator, change.subject, change.outcome) for change in list_shared_changes([work])]
+    lines = [(change.operator, change.action_and_target, change.outcome) for change in list_shared_changes([work])]
     assert lines == [("ann", "stop app1", "done"), ("ann", "runbook rolling-patch", "partial")]
 
 
@@ -97,8 +97,8 @@ async def test_plans_name_the_differences_between_cluster_files(tmp_path: Path) 
             tmp_path, user, str if is_complete else lambda text: remove_lb2(text).replace("db4", "db9")
         ) as session:
             plan = session.make_plan("drain", "app2")
-        assert not plan.refusals
-        return " ".join(check.value for check in plan.checks if not check.ok)
+        assert not plan.blocking_checks
+        return " ".join(check.actual_value for check in plan.checks if not check.ok)
 
     assert await list_warnings("ann", True) == ""
     warning = await list_warnings("bob", False)
@@ -157,12 +157,12 @@ async def test_a_plan_does_not_start_if_a_node_failed_while_it_was_shown(tmp_pat
             if question.kind != "plan":
                 return await super().answer(question)
             world(CLUSTER).kill("db3")
-            return Answer(choice="go on", confirmation=Confirmation("a test", question.confirm_text, interactive=True))
+            return Answer(choice="go on", confirmation=Confirmation("a test", question.text_to_type, interactive=True))
 
     async with open_console(tmp_path, "ann") as ann:
         _, events = await followed(await start_patch(ann, SlowOperator()))
     assert "db3 was SECONDARY and is now" in events[-1].message
-    assert world(CLUSTER).commands == []
+    assert world(CLUSTER).command_log == []
 
 
 async def test_a_long_question_reports_a_failure_and_no_old_data(tmp_path: Path) -> None:

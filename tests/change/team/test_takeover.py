@@ -55,7 +55,7 @@ async def test_both_journals_record_a_takeover_and_the_run_can_be_taken_back(tmp
     async with open_console(tmp_path, "ann") as ann:
         await ann.sharing.sync()
         assert list(ann.journal.read_records())[-1].detail["says"].startswith("taken over by bob@")
-        assert ann.list_interrupted() == ([], [])
+        assert ann.list_interrupted_runs_and_runbooks() == ([], [])
         with pytest.raises(RunTakenOver, match="bob@"):
             await RunbookRun.resume(ann, Says(), id)
         operator = Says()

@@ -36,9 +36,9 @@ def test_a_started_member_follows_the_primary_and_is_seen_by_the_running_ones(ar
         with_lost(with_lost(build_set(5), "db4"), "db5"), "db5", arbiter=arbiter, believes_primary=None
     )
     after = simulation.simulate_node_started(before, "db5")
-    member = after.member("db5")
+    member = after.find_member("db5")
     assert (member.state, member.lag_s) == ((MemberState.ARBITER, None) if arbiter else (MemberState.SECONDARY, 0))
-    assert member.believes_primary == before.member("db1").address
+    assert member.believes_primary == before.find_member("db1").address
     assert [name for name, _ in member.seen_by] == ["db1", "db2", "db3"]
     assert after.replica_set.members[:4] == before.replica_set.members[:4]
     assert simulation.simulate_node_started(before, "db1").replica_set == before.replica_set
@@ -46,26 +46,26 @@ def test_a_started_member_follows_the_primary_and_is_seen_by_the_running_ones(ar
 
 def test_a_start_or_stop_changes_only_its_node() -> None:
     stopped = simulation.simulate_node_stopped(CALM, "app2")
-    assert [node.name for node in stopped.nodes if node.service is ServiceState.STOPPED] == ["app2"]
+    assert [node.name for node in stopped.nodes if node.service_state is ServiceState.STOPPED] == ["app2"]
     assert [server.name for server in stopped.app_servers if server.health is Health.DOWN] == ["app2"]
     started = simulation.simulate_node_started(with_pools(unknown(), "app2", balancer="lb2", checked=False), "app2")
-    assert [node.name for node in started.nodes if node.service is ServiceState.RUNNING] == ["app2"]
+    assert [node.name for node in started.nodes if node.service_state is ServiceState.RUNNING] == ["app2"]
     assert [node.name for node in (*started.app_servers, *started.balancers) if node.health is Health.UP] == ["app2"]
-    assert {entry.balancer for entry in started.app_server("app2").entries if entry.check is Health.UP} == {"lb1"}
+    assert {entry.balancer for entry in started.find_app_server("app2").entries if entry.check is Health.UP} == {"lb1"}
     started = simulation.simulate_node_started(started, "lb2")
     assert [balancer.health for balancer in started.balancers] == [Health.UNKNOWN, Health.UP]
-    assert {entry.balancer for entry in started.app_server("app1").known_pool_entries} == {"lb2"}
+    assert {entry.balancer for entry in started.find_app_server("app1").known_pool_entries} == {"lb2"}
 
 
 @pytest.mark.parametrize(("name", "domain", "spares"), [("app4", "rack-a", 0), ("app5", "", 1)])
 def test_a_new_server_is_like_the_regular_ones(name: str, domain: str, spares: int) -> None:
     after = with_spare_in_service(with_pools(with_spare_server(CALM), "app1", backup=True), name)
-    assert (after.app_server(name).domain, len(after.spare_servers), measure_redundancy(after).servers_up) == (
+    assert (after.find_app_server(name).domain, len(after.spare_servers), measure_redundancy(after).servers_up) == (
         domain,
         spares,
         3,
     )
-    assert simulation.simulate_server_added(after, after.app_server(name)).app_servers == after.app_servers
+    assert simulation.simulate_server_added(after, after.find_app_server(name)).app_servers == after.app_servers
 
 
 @pytest.mark.parametrize(
@@ -84,7 +84,7 @@ def test_a_new_member_takes_the_place_of_its_spare(name: str, votes: int, expect
 
 def test_an_election_changes_the_term_and_the_two_members() -> None:
     before = with_member(with_view(CALM, "db3", "db2", **FAILED), "db3", lag_s=5.0)
-    after = simulation.simulate_new_primary(before.replica_set, CALM.member("db2").address)
+    after = simulation.simulate_new_primary(before.replica_set, CALM.find_member("db2").address)
     assert after.term == 8
     assert [(member.state, member.writable, member.lag_s) for member in after.members] == [
         (MemberState.SECONDARY, False, 0),
@@ -103,14 +103,14 @@ def test_without_a_majority_no_member_sees_a_primary() -> None:
 
 
 def test_a_primary_has_the_newest_writes_without_a_measured_lag() -> None:
-    member = replace(CALM.member("db2"), lag_s=None)
+    member = replace(CALM.find_member("db2"), lag_s=None)
     variants = (member, replace(member, writable=True), replace(member, state=MemberState.PRIMARY))
     assert list(map(is_caught_up, variants)) == [False, True, True]
 
 
 def test_the_heartbeat_of_one_peer_or_the_newest() -> None:
-    member = with_view(CALM, "db1", "db2", heartbeat_age_s=9.0).member("db2")
-    assert (get_heartbeat_age_s(member), get_heartbeat_age_s(member, CALM.member("db1"))) == (1.1, 9.0)
+    member = with_view(CALM, "db1", "db2", heartbeat_age_s=9.0).find_member("db2")
+    assert (get_heartbeat_age_s(member), get_heartbeat_age_s(member, CALM.find_member("db1"))) == (1.1, 9.0)
 
 
 def test_a_small_lag_does_not_change_the_successor() -> None:
@@ -130,8 +130,8 @@ def test_a_small_lag_does_not_change_the_successor() -> None:
     ],
 )
 def test_each_reason_why_a_member_applies_no_writes(change: dict[str, Any]) -> None:
-    assert is_applying_writes(CALM.member("db2"))
-    assert not is_applying_writes(replace(CALM.member("db2"), **change))
+    assert is_applying_writes(CALM.find_member("db2"))
+    assert not is_applying_writes(replace(CALM.find_member("db2"), **change))
 
 
 @pytest.mark.parametrize(
@@ -165,7 +165,9 @@ def test_a_link_that_fails_in_one_direction(reverse: dict[str, Any], age_s: floa
 def test_the_implicit_default_matters_from_version_5(
     compatibility: str, versions: tuple[str, str], refused: bool
 ) -> None:
-    members = tuple(replace(CALM.member("db2"), compatibility=compatibility, version=version) for version in versions)
+    members = tuple(
+        replace(CALM.find_member("db2"), compatibility=compatibility, version=version) for version in versions
+    )
     after = list_member_configs(with_member(CALM, "db3", arbiter=True).replica_set)
     assert bool(find_write_concern_change(replace(CALM.replica_set, members=members), after)) is refused
 
@@ -174,7 +176,7 @@ def test_an_unmet_default_is_reported_only_for_a_known_set_with_a_primary() -> N
     unmet = with_default(CALM, 4).replica_set
     sets = (
         unmet,
-        replace(unmet, known=False),
+        replace(unmet, is_known=False),
         with_default(primary_lost(), 4).replica_set,
         with_default(CALM, 3).replica_set,
     )
@@ -200,17 +202,22 @@ def test_votes_are_unknown_only_if_unread_voters_could_decide() -> None:
 def test_capacity_is_that_of_the_weakest_backend_without_backups() -> None:
     snapshot = with_pools(with_pools(CALM, "app3", backup=True), "app2", backend="web", admin=Admin.DRAIN)
     numbers = measure_redundancy(snapshot)
-    assert (numbers.servers_up, numbers.app_servers, numbers.backups, numbers.capacity) == (1, 2, 1, 0.5)
-    assert measure_redundancy(with_server(snapshot, "app3", health=Health.DOWN)).backups == 0
-    assert measure_redundancy(with_pools(CALM, "app3", backend="web", backup=True)).backups == 0
+    assert (numbers.servers_up, numbers.regular_server_count, numbers.backup_server_count, numbers.capacity_ratio) == (
+        1,
+        2,
+        1,
+        0.5,
+    )
+    assert measure_redundancy(with_server(snapshot, "app3", health=Health.DOWN)).backup_server_count == 0
+    assert measure_redundancy(with_pools(CALM, "app3", backend="web", backup=True)).backup_server_count == 0
     unread = measure_redundancy(with_balancer(with_pools(unknown(), "app3", backup=True), "lb1", health=Health.DOWN))
-    assert (unread.app_servers, unread.are_servers_known) == (2, False)
+    assert (unread.regular_server_count, unread.are_servers_known) == (2, False)
 
 
 def test_one_more_loss_is_that_of_the_heaviest_server_and_only_in_the_changed_tier() -> None:
     snapshot = with_pools(CALM, "app2", weight=200)
     losses = (assess_impact(snapshot, snapshot, tier).after_next_loss for tier in ("app", "replica_set"))
-    assert [(numbers.capacity, numbers.votes_up) for numbers in losses] == [(0.5, 3), (1.0, 2)]
+    assert [(numbers.capacity_ratio, numbers.votes_up) for numbers in losses] == [(0.5, 3), (1.0, 2)]
 
 
 def test_the_oplog_is_weighed_only_for_the_member_with_data_that_goes_down() -> None:
@@ -230,7 +237,7 @@ def test_the_oplog_is_weighed_only_for_the_member_with_data_that_goes_down() -> 
 
 
 def test_the_votes_of_an_unread_configuration_are_unknown() -> None:
-    assert not measure_quorum(replace(CALM.replica_set, known=False, members=())).are_votes_known
+    assert not measure_quorum(replace(CALM.replica_set, is_known=False, members=())).are_votes_known
 
 
 def test_one_more_loss_hits_the_backend_with_the_fewest_servers() -> None:

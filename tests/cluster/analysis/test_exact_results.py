@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from console.cluster.analysis import oplog, reachability, simulation
-from console.cluster.analysis.absence import is_lost
+from console.cluster.analysis.absence import is_unreachable_by_all
 from console.cluster.analysis.candidates import (
     list_candidates,
     list_electable_members,
@@ -66,7 +66,7 @@ CUT = with_cut(CALM, "db2", "db3")
     [
         (FIVE, {"tolerated_losses": 2, "write_concern_margin": 2}),
         (with_default(FIVE, 4), {"tolerated_losses": 1}),
-        (vary(FIVE, "db3 db4 db5", priority=0), {"tolerated_losses": 1, "electable": 2}),
+        (vary(FIVE, "db3 db4 db5", priority=0), {"tolerated_losses": 1, "electable_count": 2}),
         (with_default(vary(FIVE, "db5", too_stale=True), 1), {"tolerated_losses": 1}),
         (
             vary(FIVE, "db1", writable=False),
@@ -80,12 +80,12 @@ CUT = with_cut(CALM, "db2", "db3")
         (vary(CALM, "db2 db3", health=UNKNOWN), {"are_votes_known": False}),
         (vary(CALM, "db2", health=UNKNOWN), {"are_votes_known": True}),
         (
-            replace(CALM, replica_set=replace(build_set(1).replica_set, known=False)),
+            replace(CALM, replica_set=replace(build_set(1).replica_set, is_known=False)),
             {"are_votes_known": True, "can_acknowledge_writes": None},
         ),
-        (CALM, {"backend": "", "are_servers_known": True}),
+        (CALM, {"weakest_backend": "", "are_servers_known": True}),
         (replace(unknown(), balancers=(replace(CALM.balancers[0], health=DOWN),)), {"are_servers_known": True}),
-        (with_server(unknown(), "app3", entries=()), {"app_servers": 3}),
+        (with_server(unknown(), "app3", entries=()), {"regular_server_count": 3}),
     ],
 )
 def test_the_numbers_of_a_snapshot(snapshot: Snapshot, expected: dict[str, object]) -> None:
@@ -114,7 +114,7 @@ def test_the_order_of_candidates(snapshot: Snapshot, order: str) -> None:
 
 def test_a_freeze_does_not_hide_other_reasons() -> None:
     frozen = replace(
-        vary(CALM, "db3", priority=0), election_freezes=(Bar(address=CALM.member("db3").address, until=CALM.at),)
+        vary(CALM, "db3", priority=0), election_freezes=(Bar(address=CALM.find_member("db3").address, until=CALM.at),)
     )
     assert [part.name for part in list_candidates(frozen)[-1].criteria if not part.ok] == ["priority", "election"]
 
@@ -137,7 +137,7 @@ def test_who_can_be_elected_across_broken_links(snapshot: Snapshot, electable: s
 def test_a_link_is_broken_only_between_running_members_that_both_report() -> None:
     for change in ({"health": DOWN}, {"seen_by": ()}):
         assert not reachability.find_broken_links(vary(CUT, "db3", **change).replica_set)
-    assert not is_lost(with_cut(CALM, "db1", "db2", "db3").member("db1"))
+    assert not is_unreachable_by_all(with_cut(CALM, "db1", "db2", "db3").find_member("db1"))
 
 
 def test_only_a_member_without_a_vote_copies_from_another_one() -> None:
@@ -149,7 +149,7 @@ def test_only_a_member_without_a_vote_copies_from_another_one() -> None:
 @pytest.mark.parametrize(
     ("snapshot", "text"),
     [
-        (replace(CALM, replica_set=replace(CALM.replica_set, known=False)), "has not been read yet"),
+        (replace(CALM, replica_set=replace(CALM.replica_set, is_known=False)), "has not been read yet"),
         (replace(CALM, replica_set=replace(CALM.replica_set, members=())), "has not been read yet"),
         (with_lost(WITH_NON_VOTER, "db4"), "3 of 3 votes are up"),
         (primary_lost(), "no answer from db1"),
@@ -248,7 +248,7 @@ def test_a_failure_domain_without_application_servers_is_weighed() -> None:
 
 def test_a_simulation_changes_no_more_than_it_must() -> None:
     assert simulation.simulate_node_started(CALM, "app2").app_servers == CALM.app_servers
-    assert not simulation.simulate_member_down(CALM, "db1").member("db1").writable
+    assert not simulation.simulate_member_down(CALM, "db1").find_member("db1").writable
     assert simulation.simulate_member_removed(primary_lost(), "db9") == primary_lost()
     single = build_set(1).replica_set
     assert simulation.simulate_election(single) == single

@@ -35,43 +35,43 @@ def members(count: int, arbiters: int = 0) -> tuple[Member, ...]:
 @pytest.mark.parametrize("voters", QUORUM)
 def test_the_quorum_table_of_the_manual_is_reproduced(voters: int) -> None:
     snapshot = with_members(calm(), *members(voters))
-    assert (snapshot.replica_set.majority, snapshot.tolerance.members) == QUORUM[voters]
+    assert (snapshot.replica_set.majority, snapshot.fault_tolerance.members) == QUORUM[voters]
 
 
 def test_two_data_members_and_an_arbiter_tolerate_no_loss() -> None:
-    assert with_members(calm(), *members(2, arbiters=1)).tolerance.members == 0
+    assert with_members(calm(), *members(2, arbiters=1)).fault_tolerance.members == 0
 
 
 def test_a_set_without_votes_tolerates_nothing() -> None:
     nobody = (replace(member, votes=0, priority=0.0) for member in members(3))
-    assert with_members(calm(), *nobody).tolerance.members == 0
+    assert with_members(calm(), *nobody).fault_tolerance.members == 0
 
 
 @pytest.mark.parametrize("snapshot", [empty(), unknown()])
 def test_an_unknown_state_tolerates_nothing(snapshot: Snapshot) -> None:
-    assert snapshot.tolerance == FaultTolerance()
+    assert snapshot.fault_tolerance == FaultTolerance()
 
 
 def test_a_drained_server_does_not_count() -> None:
-    assert draining().tolerance == FaultTolerance(app_servers=1, members=1, balancers=1)
+    assert draining().fault_tolerance == FaultTolerance(app_servers=1, members=1, balancers=1)
 
 
 def test_a_server_counts_only_if_its_own_check_and_the_balancers_agree() -> None:
-    assert with_server(calm(), "app1", health=Health.UNKNOWN).tolerance.app_servers == 1
-    assert with_pools(calm(), "app1", balancer="lb2", backend="web", check=Health.DOWN).tolerance.app_servers == 1
-    assert with_pools(calm(), "app1", weight=0).tolerance.app_servers == 1
+    assert with_server(calm(), "app1", health=Health.UNKNOWN).fault_tolerance.app_servers == 1
+    assert with_pools(calm(), "app1", balancer="lb2", backend="web", check=Health.DOWN).fault_tolerance.app_servers == 1
+    assert with_pools(calm(), "app1", weight=0).fault_tolerance.app_servers == 1
 
 
 def test_a_balancer_that_does_not_answer_is_not_counted() -> None:
     lost = with_balancer(calm(), "lb2", health=Health.DOWN)
     for server in ("app1", "app2", "app3"):
         lost = with_pools(lost, server, balancer="lb2", check=Health.UNKNOWN, known=False)
-    assert lost.tolerance.app_servers == 2
+    assert lost.fault_tolerance.app_servers == 2
 
 
 def test_capacity_is_the_share_of_weight_in_the_weakest_backend() -> None:
     heavy = with_pools(with_pools(calm(), "app1", weight=200), "app1", "lb1", "web", admin=Admin.MAINT)
-    assert measure_redundancy(heavy).capacity == 0.5
+    assert measure_redundancy(heavy).capacity_ratio == 0.5
 
 
 @given(
@@ -95,7 +95,7 @@ def test_the_tolerated_number_of_members_can_be_lost_in_any_order(
         for n, (health, state, votes, priority, lag_s) in enumerate(others)
     )
     snapshot = with_members(calm(), primary, *rest)
-    for _ in range(snapshot.tolerance.members):
+    for _ in range(snapshot.fault_tolerance.members):
         up = [m for m in snapshot.replica_set.members if m.up and m.voting]
         worst = min(up, key=lambda m: measure_fault_tolerance(simulate_member_down(snapshot, m.name)).members)
         snapshot = simulate_member_down(snapshot, worst.name)
@@ -108,10 +108,10 @@ def test_the_tolerated_number_of_servers_can_be_lost_without_an_outage(states: l
     snapshot = calm()
     for name, (health, admin) in zip(("app1", "app2", "app3"), states, strict=True):
         snapshot = with_pools(with_server(snapshot, name, health=health), name, admin=admin)
-    serving = [server.name for server in snapshot.app_servers if server.serving]
-    for name in serving[: snapshot.tolerance.app_servers]:
+    serving = [server.name for server in snapshot.app_servers if server.is_serving]
+    for name in serving[: snapshot.fault_tolerance.app_servers]:
         snapshot = simulate_server_in_maint(snapshot, name)
-    assert snapshot.tolerance.app_servers >= 0
+    assert snapshot.fault_tolerance.app_servers >= 0
     assert measure_redundancy(snapshot).servers_up >= bool(serving)
 
 
@@ -129,7 +129,7 @@ def test_a_member_that_cannot_acknowledge_writes_is_not_counted_for_them(changes
     snapshot = with_member(calm(), "db3", **changes)
     now = measure_redundancy(snapshot)
     assert (now.votes_up, now.data_voters_up, now.write_majority) == (3, 2, 2)
-    assert snapshot.tolerance.members == 0
+    assert snapshot.fault_tolerance.members == 0
     assert not measure_redundancy(simulate_member_down(snapshot, "db2")).can_write
     rack_b = next(domain for domain in list_domains(snapshot) if domain.members == ("db2",))
     assert (rack_b.writes_survive, rack_b.summary) == (

@@ -45,7 +45,7 @@ def test_after_the_removal_of_the_primary_another_member_takes_over() -> None:
 def test_an_added_member_counts_with_its_vote(votes: int, expected: tuple[int, int]) -> None:
     spare = SpareMember(name="db4", address="10.0.2.14:27017", domain="rack-d")
     after = simulate_member_added(replace(calm(), spare_members=(spare,)), "db4", votes=votes)
-    added = after.member("db4")
+    added = after.find_member("db4")
     assert added is not None
     assert (added.address, added.domain, added.electable, after.spare_members) == (
         "10.0.2.14:27017",
@@ -59,7 +59,7 @@ def test_an_added_member_counts_with_its_vote(votes: int, expected: tuple[int, i
 def test_a_new_server_serves_in_every_backend_with_the_usual_weight() -> None:
     spare = AppServer(name="app4", address="10.0.1.14:8080", domain="rack-d")
     after = with_spare_in_service(replace(calm(), spare_servers=(spare,)), "app4")
-    added = after.app_server("app4")
+    added = after.find_app_server("app4")
     assert added is not None
     assert {(p.balancer, p.backend, p.weight, p.server) for p in added.entries} == {
         (balancer, backend, 100, "app4") for balancer in ("lb1", "lb2") for backend in ("app", "web")
@@ -69,9 +69,9 @@ def test_a_new_server_serves_in_every_backend_with_the_usual_weight() -> None:
 
 def test_a_removed_server_is_no_missing_capacity() -> None:
     removed, drained = simulate_server_removed(calm(), "app3"), simulate_server_in_maint(calm(), "app3")
-    assert (measure_redundancy(removed).servers_up, measure_redundancy(removed).capacity) == (2, 1.0)
+    assert (measure_redundancy(removed).servers_up, measure_redundancy(removed).capacity_ratio) == (2, 1.0)
     assert measure_redundancy(drained).servers_up == 2
-    assert measure_redundancy(drained).capacity == pytest.approx(2 / 3)
+    assert measure_redundancy(drained).capacity_ratio == pytest.approx(2 / 3)
 
 
 def test_a_server_with_weight_0_does_not_serve() -> None:
@@ -80,7 +80,7 @@ def test_a_server_with_weight_0_does_not_serve() -> None:
 
 
 def test_a_member_with_priority_0_cannot_be_primary() -> None:
-    assert measure_redundancy(simulate_priority(calm(), "db2", 0)).electable == 2
+    assert measure_redundancy(simulate_priority(calm(), "db2", 0)).electable_count == 2
     assert measure_redundancy(simulate_priority(calm(), "db2", 0)).votes_up == 3
 
 

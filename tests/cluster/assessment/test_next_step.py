@@ -33,12 +33,12 @@ LOST: dict[str, Any] = {**DOWN, "state": MemberState.DOWN, "seen_by": ()}
 
 def stopped(snapshot: Snapshot, *names: str) -> Snapshot:
     for name in names:
-        snapshot = with_node(snapshot, name, service=ServiceState.STOPPED)
+        snapshot = with_node(snapshot, name, service_state=ServiceState.STOPPED)
     return snapshot
 
 
 def unwatched(snapshot: Snapshot) -> Snapshot:
-    nodes = (replace(node, has_service=False, service=ServiceState.UNKNOWN) for node in snapshot.nodes)
+    nodes = (replace(node, has_service=False, service_state=ServiceState.UNKNOWN) for node in snapshot.nodes)
     return replace(snapshot, nodes=tuple(nodes))
 
 
@@ -125,7 +125,7 @@ def test_the_operator_who_works_on_a_stopped_server_is_named() -> None:
 
 def test_a_server_that_fails_is_not_made_ready_before_its_service_has_been_read() -> None:
     out = with_pools(calm(), "app2", admin=Admin.MAINT)
-    unread: dict[str, Any] = {"service": ServiceState.UNKNOWN, "service_state_age_s": None}
+    unread: dict[str, Any] = {"service_state": ServiceState.UNKNOWN, "service_state_age_s": None}
     assert step(with_node(out, "app2", **unread), "server-drained").label == "ready app2"
     down = with_server(out, "app2", **DOWN)
     waits = NextStep(label="wait until the service of app2 has been read")
@@ -134,7 +134,7 @@ def test_a_server_that_fails_is_not_made_ready_before_its_service_has_been_read(
 
 
 def test_a_forbidden_service_is_not_offered() -> None:
-    snapshot = with_node(primary_lost(), "db1", service=ServiceState.STOPPED, service_denial_reason="no sudo")
+    snapshot = with_node(primary_lost(), "db1", service_state=ServiceState.STOPPED, service_denial_reason="no sudo")
     assert step(snapshot, "member-down") == NextStep(label="start mongod on db1")
 
 

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from console.cluster.assessment.topology import (
-    count_balancer_servers,
+    count_serving_and_total_servers,
     describe_member_conflicts,
     describe_server_conflicts,
     get_sync_source_name,
@@ -24,13 +24,13 @@ from tests.cluster.pictures import (
 
 
 def of_server(snapshot: Snapshot, name: str) -> str:
-    server = snapshot.app_server(name)
+    server = snapshot.find_app_server(name)
     assert server
     return describe_server_conflicts(snapshot, server)
 
 
 def of_member(snapshot: Snapshot, name: str) -> str:
-    member = snapshot.member(name)
+    member = snapshot.find_member(name)
     assert member
     return describe_member_conflicts(snapshot, member)
 
@@ -62,7 +62,7 @@ def test_after_the_loss_of_the_primary_no_further_domain_with_a_member_can_be_lo
 
 def test_votes_are_counted_while_one_member_has_not_been_read_yet() -> None:
     lost = primary_lost()
-    lost = replace(lost, replica_set=replace(lost.replica_set, known=False))
+    lost = replace(lost, replica_set=replace(lost.replica_set, is_known=False))
     assert list_domains(lost)[1].summary == "writes stop: 2 of 3 servers in service, 1 of 3 votes, 2 needed"
 
 
@@ -91,11 +91,11 @@ def test_nodes_without_a_domain_come_last_and_are_not_lost_together() -> None:
 
 def test_a_balancer_sends_to_healthy_servers() -> None:
     snapshot = with_server(calm(), "app3", health=Health.DOWN, reason="no answer")
-    lb1 = snapshot.balancer("lb1")
+    lb1 = snapshot.find_balancer("lb1")
     assert lb1
-    assert count_balancer_servers(snapshot, lb1) == (2, 3)
+    assert count_serving_and_total_servers(snapshot, lb1) == (2, 3)
     left = with_pools(snapshot, "app1", balancer="lb1", admin=Admin.MAINT)
-    assert count_balancer_servers(left, lb1) == (1, 3)
+    assert count_serving_and_total_servers(left, lb1) == (1, 3)
 
 
 def test_a_healthy_cluster_has_no_contradictions() -> None:
@@ -124,7 +124,7 @@ def test_a_server_without_a_database_contradicts_a_set_with_a_primary() -> None:
 
 
 def test_a_member_that_others_see_differently_is_a_contradiction() -> None:
-    db2 = calm().member("db2")
+    db2 = calm().find_member("db2")
     assert db2
     seen = tuple((peer, replace(view, health=Health.DOWN, state=MemberState.DOWN)) for peer, view in db2.seen_by[:1])
     assert of_member(with_member(calm(), "db2", seen_by=seen), "db2") == "db1 sees DOWN, it reports SECONDARY"

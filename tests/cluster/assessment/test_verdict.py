@@ -42,7 +42,7 @@ def before_one_balancer() -> Snapshot:
 
 def before_the_replica_set() -> Snapshot:
     """Everything has answered except the members."""
-    return replace(calm(), replica_set=ReplicaSet(known=False), findings=())
+    return replace(calm(), replica_set=ReplicaSet(is_known=False), findings=())
 
 
 def one_member_left(others: Health, *, primary: bool = False) -> Snapshot:
@@ -62,7 +62,7 @@ def one_member_left(others: Health, *, primary: bool = False) -> Snapshot:
         (before_the_load_balancers(), Condition.READING, "reading the load balancers"),
         (before_the_replica_set(), Condition.READING, "reading the replica set"),
         (
-            replace(calm(), replica_set=ReplicaSet(known=False, members=(Member(name="db1", address="db1"),))),
+            replace(calm(), replica_set=ReplicaSet(is_known=False, members=(Member(name="db1", address="db1"),))),
             Condition.READING,
             "reading the replica set",
         ),

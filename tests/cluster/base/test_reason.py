@@ -45,6 +45,7 @@ async def test_it_is_printed_and_stored_as_plain_text(tmp_path: Path, capsys: py
     assert json.loads(capsys.readouterr().out) == {"reason": "read-only; allow changes"}
     async with memory_session(tmp_path) as (session, _):
         plan = replace(
-            session.make_plan("drain", "app2"), checks=(Check(name="lease", ok=False, value=reason, limit=""),)
+            session.make_plan("drain", "app2"),
+            checks=(Check(name="lease", ok=False, actual_value=reason, expected_value=""),),
         )
     assert encode_plan(plan)["checks"][0]["value"] == "read-only; allow changes"

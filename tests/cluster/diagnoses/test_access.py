@@ -13,7 +13,7 @@ Found = tuple[str, str, str, str]
 
 def with_access_control(known: bool | None) -> Snapshot:
     was = calm()
-    return assess_snapshot(replace(was, replica_set=replace(was.replica_set, access_control=known)))
+    return assess_snapshot(replace(was, replica_set=replace(was.replica_set, has_access_control=known)))
 
 
 ACCESS: list[tuple[Snapshot, Found]] = [

@@ -501,7 +501,7 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
     ),
     (
         with_member(
-            with_node(calm(), "db2", has_size=False, size=None, memory_bytes=4 * GIB), "db2", cache_bytes=7 * GIB
+            with_node(calm(), "db2", has_size_config=False, size=None, memory_bytes=4 * GIB), "db2", cache_bytes=7 * GIB
         ),
         (
             "cache-too-large",
@@ -664,12 +664,14 @@ def test_there_are_no_findings_before_the_configuration_was_read(health: Health)
     waiting = {**UNSEEN, "configured": False, "votes": 0, "priority": 0.0, "age_s": None, "seen_by": ()}
     snapshot = with_member(with_member(calm(), "db2", **waiting), "db3", **waiting)
     first = with_member(snapshot, "db1", configured=False, votes=0, health=health, writable=False, seen_by=())
-    unread = assess_snapshot(replace(first, replica_set=replace(first.replica_set, known=False, votes=0, majority=1)))
+    unread = assess_snapshot(
+        replace(first, replica_set=replace(first.replica_set, is_known=False, votes=0, majority=1))
+    )
     expected = {Health.UP: [], Health.DOWN: ["member-down"], Health.UNKNOWN: ["member-unknown"]}
     assert [f.code for f in unread.findings] == expected[health]
 
 
 def test_unreachable_members_are_reported_without_a_configuration() -> None:
-    silent = replace(unknown().replica_set, known=False)
+    silent = replace(unknown().replica_set, is_known=False)
     codes = {f.code for f in assess_snapshot(replace(unknown(), replica_set=silent)).findings}
     assert {"primary-unknown", "member-unknown"} <= codes

@@ -16,11 +16,11 @@ Found = tuple[str, str, str, str, str]
 
 
 def found(snapshot: Snapshot, code: str) -> list[Found]:
-    return [(f.code, f.severity.value, f.subject, f.message, f.fix) for f in snapshot.findings if f.code == code]
+    return [(f.code, f.severity.value, f.subject, f.message, f.fix_action) for f in snapshot.findings if f.code == code]
 
 
 def without(balancer: str, backend: str) -> Snapshot:
-    server = calm().app_server("app2")
+    server = calm().find_app_server("app2")
     assert server
     kept = tuple(p for p in server.entries if (p.balancer, p.backend) != (balancer, backend))
     return with_server(calm(), "app2", entries=kept)
@@ -129,7 +129,7 @@ def test_a_finding_names_the_action_that_fixes_it() -> None:
         "server-not-in-pool": (with_server(calm(), "app2", entries=()), "add-server app2"),
     }
     for code, (snapshot, fix) in mends.items():
-        assert {f.fix for f in snapshot.findings if f.code == code} == {fix}
+        assert {f.fix_action for f in snapshot.findings if f.code == code} == {fix}
 
 
 # States lost by a reload, over several snapshots.
@@ -176,7 +176,7 @@ DRAINED, FORGOTTEN = look(entry(Admin.DRAIN)), look(entry(Admin.READY), process_
 
 def test_a_drain_lost_by_a_reload_is_found_in_the_next_snapshot() -> None:
     _, [finding] = looked(DRAINED, FORGOTTEN)
-    assert (finding.subject, finding.fix) == ("app1", "drain app1")
+    assert (finding.subject, finding.fix_action) == ("app1", "drain app1")
 
 
 def test_a_lost_drain_is_reported_until_the_state_is_set_again() -> None:
@@ -225,9 +225,9 @@ def test_a_spare_server_in_no_pool_is_monitored_and_not_counted() -> None:
     [spare] = snapshot.spare_servers
     assert (spare.name, spare.health, spare.entries) == ("app4", Health.UP, ())
     assert [f.code for f in snapshot.findings if f.subject == "app4"] == []
-    node = snapshot.node("app4")
+    node = snapshot.find_node("app4")
     assert node
-    assert node.spare
+    assert node.is_spare
 
 
 def test_a_spare_server_in_a_pool_counts_like_any_other() -> None:

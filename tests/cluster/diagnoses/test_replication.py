@@ -37,13 +37,13 @@ def build_sites(sites: str) -> Snapshot:
 )
 def test_tolerance_follows_the_default(voters: int, non_voters: int, w: int | str, tolerated: int) -> None:
     snapshot = with_default(build_set(voters, non_voters), w)
-    assert snapshot.tolerance.members == tolerated
+    assert snapshot.fault_tolerance.members == tolerated
     assert measure_quorum(snapshot.replica_set).can_acknowledge_writes is True
 
 
 @pytest.mark.parametrize(("sites", "tolerated"), [("aab", 0), ("abc", 1), ("ab-", 0), ("aaabb", 1), ("aabbc", 2)])
 def test_a_custom_mode_counts_different_tag_values(sites: str, tolerated: int) -> None:
-    assert with_default(build_sites(sites), "twoSites", site=2).tolerance.members == tolerated
+    assert with_default(build_sites(sites), "twoSites", site=2).fault_tolerance.members == tolerated
 
 
 def test_a_custom_mode_depends_on_which_member_is_lost() -> None:
@@ -55,7 +55,7 @@ def test_a_custom_mode_depends_on_which_member_is_lost() -> None:
 
 def test_a_mode_without_its_definition_is_not_measured() -> None:
     snapshot = with_default(calm(), "twoSites")
-    assert (snapshot.findings, snapshot.tolerance.members) == ((), 1)
+    assert (snapshot.findings, snapshot.fault_tolerance.members) == ((), 1)
     assert measure_quorum(snapshot.replica_set).can_acknowledge_writes is None
 
 
@@ -82,7 +82,7 @@ def test_an_arbiter_acknowledges_nothing() -> None:
 
 def test_a_locked_member_acknowledges_nothing_and_is_no_candidate() -> None:
     snapshot = with_locks(calm(), "db2")
-    assert (snapshot.tolerance.members, predict_successor(snapshot)) == (0, "db3")
+    assert (snapshot.fault_tolerance.members, predict_successor(snapshot)) == (0, "db3")
     assert messages(snapshot, "write-concern-unmet") == []
     assert "db3 is locked" in messages(with_locks(snapshot, "db3"), "write-concern-unmet")[0]
     assert measure_quorum(with_locks(calm(), "db1").replica_set).can_acknowledge_writes is False
@@ -92,7 +92,7 @@ def test_secondaries_that_are_cut_off_cannot_elect_each_other() -> None:
     snapshot = with_cut(calm(), "db2", "db3")
     (message,) = messages(snapshot, "members-cut-off")
     assert message.startswith("db2 and db3 cannot reach each other")
-    assert (snapshot.findings[0].code, snapshot.tolerance.members) == ("members-cut-off", 0)
+    assert (snapshot.findings[0].code, snapshot.fault_tolerance.members) == ("members-cut-off", 0)
     assert (grade_loss(snapshot, "db1"), grade_loss(snapshot, "db2")) == (SafetyGrade.UNSAFE, SafetyGrade.DEGRADED)
     assert [domain.writes_survive for domain in list_domains(snapshot)] == [False, True, True]
 
@@ -126,7 +126,7 @@ def test_a_link_that_fails_in_one_direction_is_reported() -> None:
 def test_a_member_that_has_just_returned_is_not_cut_off(heard_s: float, reverse: dict[str, Any]) -> None:
     snapshot = with_view(build_set(3), "db2", "db3", **FAILED, heartbeat_age_s=heard_s)
     snapshot = with_view(snapshot, "db3", "db2", **reverse)
-    assert (snapshot.findings, snapshot.tolerance.members) == ((), 1)
+    assert (snapshot.findings, snapshot.fault_tolerance.members) == ((), 1)
 
 
 def test_no_election_is_promised_between_members_that_are_cut_off() -> None:

@@ -157,7 +157,7 @@ def test_what_could_not_be_read_is_critical() -> None:
     assert finding.code == "not-read"
     assert finding.severity is Severity.CRITICAL
     assert "The state of app2 and db1 is unknown" in finding.message
-    replica_set = replace(calm().replica_set, known=False)
+    replica_set = replace(calm().replica_set, is_known=False)
     [finding] = detect_nodes_not_read_yet(replace(calm(), replica_set=replica_set))
     assert "The state of rs0 is unknown" in finding.message
 

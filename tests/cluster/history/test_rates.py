@@ -25,7 +25,7 @@ class Watched:
     def look(self, after_s: Seconds = 0.0, requests: int = 0, errors: int = 0) -> BalancerView:
         self.at_s += after_s
         self.world.add_requests("app1", requests, errors)
-        return self.rates.measure(make_balancer_view(self.world, "lb1"), self.at_s)
+        return self.rates.add_rates(make_balancer_view(self.world, "lb1"), self.at_s)
 
 
 def app1(view: BalancerView) -> tuple[float | None, float | None]:
@@ -82,7 +82,7 @@ def test_counters_that_were_reset_restart_the_rate() -> None:
 def test_a_missed_answer_restarts_the_rate() -> None:
     watched = Watched()
     watched.look()
-    watched.rates.measure(BalancerView(balancer="lb1", health=Health.DOWN), 1.0)
+    watched.rates.add_rates(BalancerView(balancer="lb1", health=Health.DOWN), 1.0)
     assert app1(watched.look(2.0, requests=100)) == (None, None)
 
 
@@ -90,7 +90,7 @@ def test_a_new_server_has_a_rate_since_it_was_added() -> None:
     watched = Watched()
     with_one = watched.look()
     watched.rates = RateTracker()
-    watched.rates.measure(replace(with_one, servers=with_one.servers[1:]), 0.0)
+    watched.rates.add_rates(replace(with_one, servers=with_one.servers[1:]), 0.0)
     assert app1(watched.look(2.0, requests=100)) == (None, None)
     assert app1(watched.look(2.0, requests=100)) == (50.0, 0.0)
 

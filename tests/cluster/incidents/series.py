@@ -37,10 +37,10 @@ def list_titles(tracker: IncidentTracker) -> list[str]:
 
 def kill(snapshot: Snapshot, *names: str, reason: str = "connection refused") -> Snapshot:
     for name in names:
-        if snapshot.member(name):
+        if snapshot.find_member(name):
             lost = {"state": MemberState.DOWN, "writable": False, "seen_by": ()}
             snapshot = with_member(snapshot, name, health=Health.DOWN, reason=reason, **lost)
-        elif snapshot.balancer(name):
+        elif snapshot.find_balancer(name):
             snapshot = with_balancer(snapshot, name, health=Health.DOWN, reason=reason)
             for server in snapshot.app_servers:
                 snapshot = with_pools(snapshot, server.name, name, known=False, check=Health.UNKNOWN, fault=None)

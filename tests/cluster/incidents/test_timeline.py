@@ -13,7 +13,7 @@ HEALTHY = 10, calm()
 
 def add_change(tracker: IncidentTracker, title: str, *seconds: int, outcome: str = "done") -> tuple[Incident, ...]:
     action, target = title.split()
-    fields = {"kind": "action", "tier": "action", "subject": target, "message": title, "title": title, "run": "a1"}
+    fields = {"kind": "action", "tier": "action", "subject": target, "message": title, "title": title, "run_id": "a1"}
     activity = Activity(action, target, read_effect(action))
     records = [TimelineEntry(at=at(s), operator="ann", outcome=outcome, activity=activity, **fields) for s in seconds]
     return build_timeline(tracker.incidents, [*tracker.events, *records])

@@ -141,13 +141,13 @@ def test_a_late_answer_is_no_incident_but_a_long_silence_is() -> None:
 
 @pytest.mark.parametrize("state", [ConsoleState(is_cpu_starved=True), ConsoleState()], ids=["starved", "cut off"])
 def test_a_console_without_answers_reports_a_gap(state: ConsoleState) -> None:
-    blind = assess_snapshot(replace(unknown(), console=state))
+    blind = assess_snapshot(replace(unknown(), console_state=state))
     [gap] = feed(HEALTHY, (2, silence(calm(), "db1")), (39, blind), HEALTHY).incidents
     assert (gap.kind, gap.summary) == ("event", "Not observed for 40 s; same Primary and term afterwards")
 
 
 def test_a_suspended_console_reports_a_gap() -> None:
-    resumed = assess_snapshot(replace(primary_lost(), console=ConsoleState(suspended_s=15.0)))
+    resumed = assess_snapshot(replace(primary_lost(), console_state=ConsoleState(suspended_s=15.0)))
     [gap] = feed((3, resumed), HEALTHY, tracker=feed(HEALTHY), start_s=25).incidents
     assert gap.summary == "Not observed for 15 s; same Primary and term afterwards"
 
@@ -159,7 +159,7 @@ def test_a_stored_incident_continues_and_unobserved_time_is_no_outage() -> None:
     [incident] = list_failures(feed((5, down), HEALTHY, tracker=IncidentTracker([stored], at(20)), start_s=3620))
     assert (incident.id, incident.ended_at) == (stored.id, at(3625))
     assert incident.impact == ("requests failed for at least 15 s in 2 periods (estimated)",)
-    assert [gap.duration_s for gap in incident.unobserved] == [3600]
+    assert [gap.duration_s for gap in incident.unobserved_periods] == [3600]
 
 
 def test_a_new_fault_after_a_long_gap_does_not_join_an_old_incident() -> None:

@@ -29,8 +29,8 @@ def test_the_lease_and_holds_are_in_the_snapshot_with_their_age() -> None:
     assert snapshot.lease
     assert (snapshot.lease.owner, snapshot.lease.left_s) == ("ann@one", 6.0)
     assert (snapshot.lease_error, snapshot.holds) == ("", (HOLD,))
-    assert snapshot.last_set_change
-    assert snapshot.last_set_change.ago_s == 32.0
+    assert snapshot.last_replica_set_change
+    assert snapshot.last_replica_set_change.ago_s == 32.0
 
 
 def test_an_expired_lease_is_free() -> None:

@@ -75,7 +75,7 @@ def test_a_complete_set_has_names_votes_and_lag() -> None:
         ("db3", "rack-3", MemberState.SECONDARY, 1, 3.0),
     ]
     assert found.primary is found.members[0]
-    assert found.can_operate is True
+    assert found.has_operator_privileges is True
 
 
 def test_a_stopped_service_explains_why_a_member_is_unknown() -> None:

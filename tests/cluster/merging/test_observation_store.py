@@ -101,7 +101,7 @@ def test_a_snapshot_has_findings_and_the_tolerated_losses() -> None:
     down = replace(UP, health=Health.DOWN, reason="mongodb: fail")
     snapshot = board((down, 1.0)).make_snapshot(1.0, AT)
     assert ("server-down", "app1") in [(finding.code, finding.subject) for finding in snapshot.findings]
-    assert snapshot.tolerance.app_servers == 0
+    assert snapshot.fault_tolerance.app_servers == 0
 
 
 @given(st.permutations([(UP, 3.0), (replace(UP, health=Health.DOWN), 2.0), (LOOK, 1.0), (HOST, 4.0)]))

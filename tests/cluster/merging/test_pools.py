@@ -101,7 +101,7 @@ def test_the_last_state_from_a_failed_balancer_is_kept_and_never_healthy() -> No
         "lb1: connection refused",
         False,
     )
-    assert not snapshot.app_servers[0].serving
+    assert not snapshot.app_servers[0].is_serving
 
 
 def test_an_old_state_from_a_balancer_is_never_healthy() -> None:

@@ -45,7 +45,7 @@ def with_probes(snapshot: Snapshot, *probes: Probe) -> Snapshot:
 
 
 def with_console(snapshot: Snapshot, **state: Any) -> Snapshot:
-    return assess_snapshot(replace(snapshot, console=ConsoleState(**state)))
+    return assess_snapshot(replace(snapshot, console_state=ConsoleState(**state)))
 
 
 def without_balancers(health: Health) -> Snapshot:
@@ -156,13 +156,13 @@ def test_the_next_step_takes_the_failing_server_out(sticky: bool, action: str) -
 )
 def test_a_failing_or_saturated_server_is_no_replacement(snapshot: Snapshot, refused: bool, grade: SafetyGrade) -> None:
     plan = drain.ACTION.make_plan(snapshot, "app1", drain.ACTION.parse_parameters({}))
-    assert (bool(plan.refusals), plan.impact.grade) == (refused, grade)
+    assert (bool(plan.blocking_checks), plan.impact.grade) == (refused, grade)
 
 
 @pytest.mark.parametrize(("sent", "pending"), [(1, True), (12, False)])
 def test_one_answer_to_a_probe_is_not_enough_without_counters(sent: int, pending: bool) -> None:
     uncounted = with_balancer(calm(), "lb1", facts=BalancerFacts())
-    assert with_probes(uncounted, replace(WORKING, sent_requests=sent)).service.pending is pending
+    assert with_probes(uncounted, replace(WORKING, sent_requests=sent)).service.needs_more_readings is pending
 
 
 def test_service_does_not_continue_on_a_closed_load_balancer() -> None:
@@ -175,7 +175,10 @@ def test_service_does_not_continue_on_a_closed_load_balancer() -> None:
 
 
 def test_a_closed_load_balancer_is_no_spare() -> None:
-    assert (calm().tolerance.balancers, with_frontend(calm(), "lb2", closed=True).tolerance.balancers) == (1, 0)
+    assert (calm().fault_tolerance.balancers, with_frontend(calm(), "lb2", closed=True).fault_tolerance.balancers) == (
+        1,
+        0,
+    )
 
 
 @pytest.mark.parametrize("name", ["requests succeed", "every app server serves", "nothing critical"])

@@ -87,7 +87,7 @@ def test_the_commit_point_and_the_probe(w: int | str, facts: dict[str, Any], res
 
 @pytest.mark.parametrize(("wait_s", "pending"), [(0.0, False), (2.0, True), (6.0, False)])
 def test_only_an_undecided_wait_needs_another_reading(wait_s: float, pending: bool) -> None:
-    assert measured(calm(), commit_wait_s=wait_s).service.writes.pending is pending
+    assert measured(calm(), commit_wait_s=wait_s).service.writes.needs_more_readings is pending
 
 
 def test_the_answer_has_the_latency_and_the_age_of_the_probe() -> None:
@@ -134,7 +134,7 @@ def test_stalled_writes_name_the_lost_member_first() -> None:
 def test_a_member_that_has_just_crashed_has_not_used_up_its_connections() -> None:
     snapshot = changed("db1", **UNREAD, rejecting_clients_for_s=0.5)
     assert "connections-used-up" not in [finding.code for finding in snapshot.findings]
-    assert snapshot.service.writes.pending
+    assert snapshot.service.writes.needs_more_readings
 
 
 @pytest.mark.parametrize(

@@ -37,7 +37,7 @@ async def test_a_change_is_refused_until_the_configuration_of_a_new_term_is_comm
         former, (successor, third) = roles(await read_until(session, is_complete))
         with cluster.enable_fail_point("stopReplProducer", former, third):
             assert await asyncio.to_thread(wait_for, lambda: elect(cluster, successor))
-            await read_until(session, lambda now: now.member(successor).writable)
+            await read_until(session, lambda now: now.find_member(successor).writable)
             before = cluster.run(successor, "replSetGetConfig", commitmentStatus=True)
             assert before["commitmentStatus"] is False
             plan = session.make_plan("set-priority", third, {"priority": 0.5})
@@ -54,19 +54,19 @@ async def test_a_hanging_primary_refuses_changes_until_another_is_elected(cluste
     """The sockets of a stopped process stay open, so only a deadline of the console can notice it."""
     async with cluster.open_session(tmp_path) as session:
         primary, secondaries = roles(await read_until(session, is_complete))
-        successor = max(secondaries, key=lambda name: session.snapshot.member(name).priority)
+        successor = max(secondaries, key=lambda name: session.snapshot.find_member(name).priority)
         for name in secondaries:  # no election before the refusals are checked
             cluster.run(name, "replSetFreeze", 300)
         cluster.processes[primary].send_signal(signal.SIGSTOP)
         try:
-            snapshot = await read_until(session, lambda now: now.member(primary).health is not Health.UP)
-            assert "no answer" in snapshot.member(primary).reason
+            snapshot = await read_until(session, lambda now: now.find_member(primary).health is not Health.UP)
+            assert "no answer" in snapshot.find_member(primary).reason
             assert "Primary" in refusal(session.make_plan("step-down", ""))
             assert "Primary" in refusal(session.make_plan("remove-member", primary))
             cluster.run(successor, "replSetFreeze", 0)
-            await read_until(session, lambda now: now.member(successor).writable)
+            await read_until(session, lambda now: now.find_member(successor).writable)
         finally:
             cluster.processes[primary].send_signal(signal.SIGCONT)
         await read_until(
-            session, lambda now: is_complete(now) and not session.make_plan("step-down", successor).refusals
+            session, lambda now: is_complete(now) and not session.make_plan("step-down", successor).blocking_checks
         )

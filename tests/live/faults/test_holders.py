@@ -61,7 +61,7 @@ async def test_a_console_that_was_stopped_past_its_lease_sends_nothing_more(
     assert records[-1].outcome == "partial"
     if not taken_over and not remaining:
         console.before = 'world("shop").kill("app1"); world("shop").kill("app3")'
-        code, output = console.run("journal", "resume", records[-1].run, "--yes", "--reason=kernel")
+        code, output = console.run("journal", "resume", records[-1].run_id, "--yes", "--reason=kernel")
         assert (code, "other servers in service" in output) == (3, True), output
 
 
@@ -78,7 +78,7 @@ async def test_the_lease_of_a_killed_console_is_taken_over_after_its_step_was_sh
             assert "another change is running" in run.events[-1].message
             await read_until(session, lambda now: now.expired_lease)
             plan = session.make_plan("drain", "app1")
-            assert any(lease.says in check.value and "taken over" in check.value for check in plan.checks)
+            assert any(lease.says in check.actual_value and "taken over" in check.actual_value for check in plan.checks)
             assert await session.start(plan, YES).wait() is Outcome.DONE
             refused, takeover, *_ = session.journal.read_records()
     assert (refused.kind, takeover.kind) == ("refused", "lease.taken_over")
@@ -103,4 +103,4 @@ async def test_a_lease_that_no_majority_acknowledges_refuses_the_change(cluster:
             run = session.start(plan, YES)
             assert await run.wait() is Outcome.REFUSED
         assert "Could not acquire the lease" in run.events[-1].message
-        assert world(tmp_path.name).commands == []
+        assert world(tmp_path.name).command_log == []

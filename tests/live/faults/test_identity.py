@@ -38,7 +38,7 @@ def restart_db3(cluster: Cluster, **options: object) -> Iterator[None]:
 def assert_not_back(snapshot: Snapshot) -> None:
     assert not MemberCaughtUp("db3").evaluate(snapshot, 60).is_satisfied
     assert not MemberRejoined("db3").evaluate(snapshot, 60).is_satisfied
-    assert snapshot.tolerance.members == 0
+    assert snapshot.fault_tolerance.members == 0
 
 
 async def test_a_name_that_resolves_to_a_member_is_not_added(cluster: Cluster, tmp_path: Path) -> None:
@@ -81,7 +81,7 @@ async def test_a_member_comes_back_with_another_replica_set_id(cluster: Cluster,
         with restart_db3(cluster, dbpath=tmp_path / "data"):
             for step in (move_back, reach_higher_term, lambda: cluster.run("db3", "hello")["isWritablePrimary"]):
                 assert await asyncio.to_thread(wait_for, step)
-            snapshot = await read_until(session, lambda now: "replicaSetId" in now.member("db3").reason)
+            snapshot = await read_until(session, lambda now: "replicaSetId" in now.find_member("db3").reason)
             assert_not_back(snapshot)
             assert "another replica set" in MemberCaughtUp("db3").evaluate(snapshot, 60).message
             assert roles(snapshot) == ("db1", ["db2", "db3"])
@@ -94,9 +94,9 @@ async def test_a_member_comes_back_at_another_address(cluster: Cluster, tmp_path
     text = cluster.make_file().replace(str(cluster.ports["db3"]), str(port))
     with restart_db3(cluster, port=port):
         async with cluster.open_session(tmp_path, text) as session:
-            snapshot = await read_until(session, lambda now: now.member("db3").state == "REMOVED")
+            snapshot = await read_until(session, lambda now: now.find_member("db3").state == "REMOVED")
     assert_not_back(snapshot)
-    assert "not in the replica set configuration" in snapshot.member("db3").reason
+    assert "not in the replica set configuration" in snapshot.find_member("db3").reason
     assert any(cluster.members.addresses[2] in finding.message for finding in snapshot.findings)
 
 
@@ -115,6 +115,6 @@ async def test_the_address_of_a_member_leads_to_the_process_of_another(cluster: 
         cluster.processes["db3"].kill()
         cluster.processes["db3"].wait()
         with closing(await asyncio.start_server(forward, HOST, cluster.ports["db3"])):
-            snapshot = await read_until(session, lambda now: now.node("db3").identity_problem)
+            snapshot = await read_until(session, lambda now: now.find_node("db3").identity_problem)
             assert_not_back(snapshot)
             assert "db2 and db3 are the same process" in refusal(session.make_plan("restart", "db3"))

@@ -27,7 +27,10 @@ async def test_a_wrong_password_or_a_missing_role_refuses_the_plan(tmp_path: Pat
             file = ClusterFile.decode(text, Path("shop.toml"), PluginLoader((find_bundled_dir("plugins"),)))
             async with Session.open(file, tmp_path / "state") as session:
                 await read_until(
-                    session, lambda now: now.replica_set.can_operate is not None or "wrong password" in now.lease_error
+                    session,
+                    lambda now: (
+                        now.replica_set.has_operator_privileges is not None or "wrong password" in now.lease_error
+                    ),
                 )
                 plan = session.make_plan("set-priority", members.addresses[0], {"priority": 2})
             assert ("permission to change the replica set" in refusal(plan)) == (user != "operator")

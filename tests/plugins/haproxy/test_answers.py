@@ -257,7 +257,7 @@ backend three from a
 """
     found = parse_config(config)
     assert {name: fact.check_reads_body for name, fact in found.items()} == {"one": True, "two": False, "three": True}
-    assert found["one"].default_server == ("inter", "1s", "fall", "2", "rise", "4")
+    assert found["one"].default_server_options == ("inter", "1s", "fall", "2", "rise", "4")
 
 
 def test_a_server_may_have_a_health_check_of_its_own() -> None:

@@ -214,17 +214,17 @@ def test_an_old_haproxy_takes_weights_and_no_servers(version: str) -> None:
 
 def test_a_template_stands_for_the_servers_that_it_makes() -> None:
     facts = parse_config("backend a\n server-template s 2-3 10.0.0.1:80 check\n server-template t 2 h:80")["a"]
-    assert sorted(facts.servers) == ["s2", "s3", "t1", "t2"]
+    assert sorted(facts.options_by_server) == ["s2", "s3", "t1", "t2"]
 
 
 @pytest.mark.parametrize("numbers", ["x", "", "1-", "-", "9-1", "1-99999999999"])
 def test_a_template_of_anything_is_bounded(numbers: str) -> None:
     facts = parse_config(f"backend a\n server-template s '{numbers}' 10.0.0.1:80")["a"]
-    assert len(facts.servers) <= 10_000
+    assert len(facts.options_by_server) <= 10_000
 
 
 def test_a_weight_that_is_no_number_is_not_told() -> None:
-    assert BackendConfig(servers={"a": ("weight", "$W")}).get_configured_weight("a") is None
+    assert BackendConfig(options_by_server={"a": ("weight", "$W")}).get_configured_weight("a") is None
 
 
 def test_it_can_add_servers_and_set_weights_in_exact_words() -> None:

@@ -37,15 +37,15 @@ def make_prober(settings: str) -> Prober:
 async def test_only_repeated_server_errors_are_a_failure(statuses: Iterator[int], results: list[str]) -> None:
     async with serving(lambda reader, writer: answer(b"", f"{next(statuses)} X")(reader, writer)) as port:
         prober = make_prober(f'url = "http://127.0.0.1:{port}"')
-        assert [(await prober.measure(counted=False)).result for _ in results] == results
+        assert [(await prober.run_round(counted=False)).result for _ in results] == results
 
 
 async def test_the_query_is_sent_but_not_shown() -> None:
     seen: list[bytes] = []
     async with serving(answer(b"", seen=seen)) as port:
         prober = make_prober(f'url = "http://127.0.0.1:{port}/login?token=hunter22"')
-        await prober.measure(counted=True)
-    refused = await prober.measure(counted=True)
+        await prober.run_round(counted=True)
+    refused = await prober.run_round(counted=True)
     assert seen[0].startswith(b"GET /login?token=hunter22 ")
     assert (refused.result, refused.reason) == (SuccessState.NO, "connection refused")
     assert "hunter22" not in repr(refused)
@@ -65,7 +65,7 @@ async def test_the_certificate_is_checked(tmp_path: Path, hours: int, host: str,
 
     async with await asyncio.start_server(talk, "127.0.0.1", 0, ssl=context) as server:
         url = f"https://127.0.0.1:{server.sockets[0].getsockname()[1]}/"
-        probe = await make_prober(f'url = "{url}"\nhost = "{host}"\nca_file = "{authority.ca_file}"').measure(
+        probe = await make_prober(f'url = "{url}"\nhost = "{host}"\nca_file = "{authority.ca_file}"').run_round(
             counted=True
         )
         await asyncio.sleep(0.2)  # TLS connections close in the background

@@ -16,7 +16,7 @@ from console.ports.protocols import NotKept, Refused, Use
 from console.ports.secrets import Secret
 from plugins.mongodb import MongoDB
 from plugins.mongodb.journal_copy import MongoJournalCopy
-from plugins.mongodb.settings import Operator
+from plugins.mongodb.settings import OperatorSettings
 from tests.plugins.support.mongod_set import MONITOR, OPERATOR, Certificates, MongodSet, mongod_set
 
 pytestmark = pytest.mark.live
@@ -102,7 +102,7 @@ async def test_each_user_may_be_in_admin_or_in_the_database_of_the_path(
     keyed_set: MongodSet, user: str, password: str, operator: str
 ) -> None:
     uri = keyed_set.uri().replace("/?", "/ops?")
-    second = Operator(username=operator, password=Secret("change"))
+    second = OperatorSettings(username=operator, password=Secret("change"))
     async with console(uri, username=user, password=Secret(password), operator=second) as port:
         view, _ = await port.look()
         assert (view.itself.health, view.operable) == (Health.UP, True)
@@ -121,7 +121,7 @@ async def test_the_path_does_not_replace_auth_source_or_hide_a_wrong_password(
 
 async def test_grants_name_the_database_of_each_user(keyed_set: MongodSet) -> None:
     uri = keyed_set.uri().replace("/?", "/ops?")
-    unprivileged = Operator(username="monitor", password=Secret("look"))
+    unprivileged = OperatorSettings(username="monitor", password=Secret("look"))
     grant = 'getSiblingDB("ops").grantRolesToUser("monitor"'
     async with console(uri, username="operator", password=Secret("change"), operator=unprivileged) as port:
         [permission] = await port.permissions(Use.OPERATOR)
@@ -195,13 +195,13 @@ async def test_both_users_log_in_by_certificates_and_without_passwords(
         authMechanism="MONGODB-X509",
         authSource="$external",
     )
-    async with console(uri, operator=Operator(certificate_key_file=operator)) as port:
+    async with console(uri, operator=OperatorSettings(certificate_key_file=operator)) as port:
         (view,) = await port.look()
         assert (view.itself.state, view.itself.health, view.operable) == (MemberState.PRIMARY, Health.UP, True)
         assert (await port.lease.acquire(make_claim("r1"))).rid == "r1"
         await port.lease.release("r1")
         assert [right.granted for right in await port.rights()] == [True, True, True]
-    async with console(uri, operator=Operator(username="OU=people,CN=monitor")) as port:
+    async with console(uri, operator=OperatorSettings(username="OU=people,CN=monitor")) as port:
         assert (await port.look())[0].operable is False
 
 

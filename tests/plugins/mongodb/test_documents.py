@@ -289,8 +289,8 @@ def test_a_set_without_access_control_can_be_changed_without_an_operator(
     facts = MemberReadings(
         address="a",
         hello_response={"setName": "rs0"},
-        access_control=access_control,
-        may_change_replica_set=operator_may,
+        has_access_control=access_control,
+        may_step_down=operator_may,
     )
     assert make_member_view(facts).operable is operable
 

@@ -6,7 +6,7 @@ from unittest.mock import AsyncMock
 import pytest
 from bson import Timestamp
 
-from plugins.mongodb.first_write import measure_client_delay
+from plugins.mongodb.first_write import measure_commit_ack_delay
 from tests.cluster.incidents.series import at
 
 
@@ -25,4 +25,4 @@ async def test_the_delay_of_the_first_client(
         "electionCandidateMetrics": {"newTermStartDate": at(0), "wMajorityWriteAvailabilityDate": at(2)},
         "optimes": {"lastCommittedOpTime": {"ts": Timestamp(at(committed_s), 1)}},
     }
-    assert await measure_client_delay({"local": {"oplog.rs": oplog}}, status, {"date": at(read_s - 1)}) == delay
+    assert await measure_commit_ack_delay({"local": {"oplog.rs": oplog}}, status, {"date": at(read_s - 1)}) == delay

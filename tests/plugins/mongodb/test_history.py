@@ -54,7 +54,7 @@ async def test_elections_are_found_without_reading_the_whole_oplog(tmp_path: Pat
         file = ClusterFile.decode(text, tmp_path / "shop.toml", PluginLoader((find_bundled_dir("plugins"),)))
         scanned = admin.command("serverStatus")["metrics"]["queryExecutor"]["scannedObjects"]
         async with Session.open(file, tmp_path, read_only=True, once=True) as session:
-            await session.watch.read_replica_set_history()
+            await session.poller.read_replica_set_history()
             history = session.snapshot.replica_set.history
         scanned = admin.command("serverStatus")["metrics"]["queryExecutor"]["scannedObjects"] - scanned
     assert history is not None

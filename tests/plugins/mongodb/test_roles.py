@@ -21,7 +21,7 @@ from console.ports.plugins import Context
 from console.ports.protocols import Refused, Use
 from console.ports.secrets import Secret
 from plugins.mongodb import MongoDB
-from plugins.mongodb.settings import Operator
+from plugins.mongodb.settings import OperatorSettings
 from tests.plugins.support.mongod_set import Certificates, MongodSet, mongod_set
 from tests.plugins.support.mongosh import typed
 
@@ -62,7 +62,7 @@ def keyed_set(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MongodSet]:
 
 
 MONITOR = {"username": "watcher", "password": Secret(PASSWORD)}
-CHANGES = {**MONITOR, "operator": Operator(username="changer", password=Secret(PASSWORD))}
+CHANGES = {**MONITOR, "operator": OperatorSettings(username="changer", password=Secret(PASSWORD))}
 
 
 async def test_the_read_only_user_reads_everything_that_is_shown_and_nothing_else(keyed_set: MongodSet) -> None:
@@ -150,7 +150,7 @@ async def test_the_administrator_configures(keyed_set: MongodSet) -> None:
 
 
 async def test_one_user_for_both_tables_gets_both_roles(keyed_set: MongodSet) -> None:
-    same = {**MONITOR, "operator": Operator(**MONITOR)}
+    same = {**MONITOR, "operator": OperatorSettings(**MONITOR)}
     text = await grant(keyed_set, Use.OPERATOR, keyed_set.uri(), **same)
     assert text.count("createUser") == 1
     async with console(keyed_set.uri(), **same) as port:
@@ -166,7 +166,7 @@ async def test_users_with_certificates_are_named_by_their_subject(tmp_path: Path
     with mongod_set(tmp_path, key=True, server=(*options, *more), tls=True, tlsCAFile=authority) as found:
         files = {"tlsCAFile": authority, "tlsCertificateKeyFile": monitor}
         uri = found.uri(tls="true", authMechanism="MONGODB-X509", **files)
-        changes = Operator(certificate_key_file=operator)
+        changes = OperatorSettings(certificate_key_file=operator)
         text = await grant(found, Use.OPERATOR, uri, operator=changes)
         assert "pwd" not in text
         async with console(uri, operator=changes) as port:

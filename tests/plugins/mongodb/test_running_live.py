@@ -203,7 +203,7 @@ async def test_the_duration_includes_the_wait_for_secondaries(database: Database
 async def test_nothing_is_ended_after_a_restart_or_without_the_privilege(database: Database) -> None:
     database.start(database.items.find_one, SLOW_FILTER)
     async with Session.open(database.file, database.state_dir) as session:
-        old_process, plugin = (await session.refresh()).member("db1").process_id, session.plugins.replica_set
+        old_process, plugin = (await session.refresh()).find_member("db1").process_id, session.plugins.replica_set
         [old] = (await plugin.list_operations("db1")).operations
     [process] = database.members.processes
     process.kill()

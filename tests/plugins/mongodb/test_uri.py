@@ -10,7 +10,7 @@ from console.ports.plugins import Context
 from console.ports.secrets import Secret
 from plugins.mongodb import MongoDB
 from plugins.mongodb.client import Login, strip_login
-from plugins.mongodb.settings import Operator
+from plugins.mongodb.settings import OperatorSettings
 from plugins.mongodb.uri import MongoUri, format_without_user, parse, resolve
 from tests.plugins.support.dns_server import dns_server
 
@@ -84,13 +84,13 @@ def test_a_user_may_have_a_certificate_of_its_own() -> None:
 
 
 def test_settings_accept_users_without_a_password_only_where_none_is_needed() -> None:
-    assert settings(f"mongodb://a/?{X509}", operator=Operator(username="CN=ops"))
+    assert settings(f"mongodb://a/?{X509}", operator=OperatorSettings(username="CN=ops"))
     with pytest.raises(ValueError, match="user 'monitor' has no password"):
         settings("mongodb://a/", username="monitor")
     with pytest.raises(ValueError, match=r"^operator: user 'ops' has no password"):
-        settings("mongodb://a/", operator=Operator(username="ops"))
+        settings("mongodb://a/", operator=OperatorSettings(username="ops"))
     with pytest.raises(ValueError, match=r"^operator.username: missing"):
-        settings("mongodb://a/", operator=Operator(password=Secret("s")))
+        settings("mongodb://a/", operator=OperatorSettings(password=Secret("s")))
 
 
 def test_a_file_that_cannot_be_used_is_named(tmp_path: Path) -> None:

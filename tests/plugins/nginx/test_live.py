@@ -231,7 +231,7 @@ def nine(nginx: Nginx) -> str:
 async def test_a_reload_loads_only_valid_files(nginx: Nginx, running: NginxProcess) -> None:
     settings = CommandService.Settings(state=["true"], reload=[*running.settings.program, "-s", "reload"])
     service = CommandService(settings, Context(name="lb1", shells=SimpleNamespace(on=lambda _: LocalShell())))
-    plugins = PluginInstances(balancers={"lb1": nginx}, services={"lb1": service}, hosts={})
+    plugins = PluginInstances(balancers={"lb1": nginx}, services={"lb1": service}, shell_name_by_node={})
     before, text = await nginx.look(), (path := running.folder / "nginx.conf").read_text()
     path.write_text(f"{text}\nsever;")
     with pytest.raises(Refused, match="sever"):

@@ -54,9 +54,9 @@ async def test_cpu_use_is_the_difference_between_two_readings(files: type[dict[s
     meter = CgroupMeter(CommandRunner(Context(name="app1", shells=host), 5.0))
     host.now(100.0, files(40.0))
     first = await meter.read(GROUP)
-    assert (first.size, first.memory_bytes, first.cpus) == (Size(cpus=1.5), GIB, None)
+    assert (first.limits, first.used_memory_bytes, first.used_cpus) == (Size(cpus=1.5), GIB, None)
     host.now(110.0, files(47.5))
-    assert (await meter.read(GROUP)).cpus == pytest.approx(0.75)
+    assert (await meter.read(GROUP)).used_cpus == pytest.approx(0.75)
 
 
 @pytest.mark.parametrize("files", [v2, v1])
@@ -68,7 +68,7 @@ async def test_a_service_has_no_more_than_the_groups_that_it_is_in(files: type[d
         limited |= {"cpu/system.slice/cpu.cfs_quota_us": "100000\n", "cpu/system.slice/cpu.cfs_period_us": "100000\n"}
     host.now(100.0, files(1.0) | limited)
     usage = await CgroupMeter(CommandRunner(Context(name="app1", shells=host), 5.0)).read(GROUP)
-    assert (usage.size, usage.memory_bytes) == (Size(cpus=1.0, memory_bytes=2 * GIB), GIB)
+    assert (usage.limits, usage.used_memory_bytes) == (Size(cpus=1.0, memory_bytes=2 * GIB), GIB)
 
 
 async def test_two_readings_at_once_keep_the_measured_value() -> None:
@@ -77,7 +77,7 @@ async def test_two_readings_at_once_keep_the_measured_value() -> None:
     for uptime_s, cpu_s in ((100.0, 40.0), (110.0, 50.0), (110.0 + MIN_SAMPLE_INTERVAL_S / 2, 50.0)):
         host.now(uptime_s, v2(cpu_s))
         usage = await meter.read(GROUP)
-    assert usage.cpus == pytest.approx(1.0)
+    assert usage.used_cpus == pytest.approx(1.0)
 
 
 @pytest.mark.parametrize(("uptime_s", "cpu_s"), [(110.0, 0.2), (5.0, 41.0)], ids=["service", "host"])
@@ -87,9 +87,9 @@ async def test_after_a_restart_cpu_use_is_unknown_until_the_next_reading(uptime_
     host.now(100.0, v2(40.0))
     await meter.read(GROUP)
     host.now(uptime_s, v2(cpu_s))
-    assert (await meter.read(GROUP)).cpus is None
+    assert (await meter.read(GROUP)).used_cpus is None
     host.now(uptime_s + 10, v2(cpu_s + 5))
-    assert (await meter.read(GROUP)).cpus == pytest.approx(0.5)
+    assert (await meter.read(GROUP)).used_cpus == pytest.approx(0.5)
 
 
 async def test_a_kernel_that_does_not_count_cpu_time_leaves_it_unknown() -> None:
@@ -97,16 +97,16 @@ async def test_a_kernel_that_does_not_count_cpu_time_leaves_it_unknown() -> None
     meter = CgroupMeter(CommandRunner(Context(name="app1", shells=host), 5.0))
     for uptime_s in (100.0, 110.0):
         host.now(uptime_s, {path: text for path, text in v2(1.0).items() if not path.endswith("cpu.stat")})
-        assert (await meter.read(GROUP)).cpus is None
+        assert (await meter.read(GROUP)).used_cpus is None
 
 
 async def test_the_real_kernel_counts_the_cpu_time_of_all_processes() -> None:
     meter = CgroupMeter(CommandRunner(Context(name="here", shells=PodmanHost(())), 5.0))
-    assert (await meter.read("/")).cpus is None
+    assert (await meter.read("/")).used_cpus is None
     async with asyncio.timeout(30):
-        while (usage := await meter.read("/")).cpus is None:
+        while (usage := await meter.read("/")).used_cpus is None:
             sum(range(100_000))
-    assert usage.cpus > 0
+    assert usage.used_cpus > 0
 
 
 @pytest.mark.parametrize(
@@ -120,4 +120,4 @@ async def test_the_page_cache_is_not_in_use_but_shared_memory_is(files: type, fo
     host = Host()
     host.now(100.0, files(1.0) | {f"{folder}{GROUP.strip('/')}/memory.stat": counters})
     usage = await CgroupMeter(CommandRunner(Context(name="app1", shells=host), 5.0)).read(GROUP)
-    assert usage.memory_bytes == GIB - 700
+    assert usage.used_memory_bytes == GIB - 700

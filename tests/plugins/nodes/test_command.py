@@ -10,7 +10,7 @@ import pytest
 from console.cluster.snapshot import ServiceState, Size
 from console.ports.plugins import Context
 from console.ports.protocols import Completed, Refused, Shell, ShellError, Unclear
-from plugins.command import CommandService, CommandSize
+from plugins.command import CommandResizer, CommandService
 
 
 class Scripted:
@@ -42,9 +42,9 @@ def service(host: Scripted, **settings: object) -> CommandService:
     return CommandService(msgspec.convert(table, CommandService.Settings), Context(name="app1", shells=host))
 
 
-def size(host: Scripted, **settings: object) -> CommandSize:
+def size(host: Scripted, **settings: object) -> CommandResizer:
     table = {"read": ["size"], "set": ["resize", "--cpus={cpus}", "mem={memory_bytes}"], **settings}
-    return CommandSize(msgspec.convert(table, CommandSize.Settings), Context(name="app1", shells=host))
+    return CommandResizer(msgspec.convert(table, CommandResizer.Settings), Context(name="app1", shells=host))
 
 
 @pytest.mark.parametrize(

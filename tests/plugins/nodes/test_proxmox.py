@@ -258,4 +258,4 @@ async def test_the_memory_in_use_is_read_inside_the_machine_if_possible(health: 
     async with plugin(Proxmox(), "size") as size:
         store.put(await size.look(), 0.0)
     store.put(HostView(node="db1", health=health, memory_used_bytes=GIB // 4), 0.0)
-    assert store.make_snapshot(0.0, datetime.now(UTC)).node("db1").service_memory_bytes == used_bytes
+    assert store.make_snapshot(0.0, datetime.now(UTC)).find_node("db1").service_memory_bytes == used_bytes

@@ -8,7 +8,7 @@ import pytest
 from console.cluster.snapshot import ServiceState, Size
 from console.cluster.text import clean
 from console.ports.protocols import Completed, Refused
-from plugins.systemd import SystemdService, SystemdSize
+from plugins.systemd import SystemdResizer, SystemdService
 from tests.contract.nodes import made
 from tests.contract.replay.host import GIB, said
 from tests.contract.replay.systemd import FILES, UNIT, Systemd
@@ -19,8 +19,8 @@ def service(host: Systemd, **table: Any) -> SystemdService:
     return found
 
 
-def size(host: Systemd, **table: Any) -> SystemdSize:
-    found: SystemdSize = made("systemd", "size", {"unit": UNIT, "sudo": False, **table}, host)
+def size(host: Systemd, **table: Any) -> SystemdResizer:
+    found: SystemdResizer = made("systemd", "size", {"unit": UNIT, "sudo": False, **table}, host)
     return found
 
 

@@ -17,7 +17,7 @@ from console.ports.protocols import Completed, LineChange, Permission, ShellErro
 from plugins._shared.host.local import LocalShell
 from plugins.haproxy import HAProxy
 from plugins.nginx import Nginx
-from plugins.nginx.configuration import Configuration
+from plugins.nginx.configuration import ConfigManager
 from tests.contract.nginx_process import draining_nginx, nginx_process, nodes_at
 from tests.contract.nodes import made
 from tests.contract.replay.docker import NAME, Docker
@@ -228,5 +228,5 @@ async def test_nginx_is_read_only_if_its_reload_needs_a_password(option: str, re
     rules = f"Sudoers entry:\n    Options: {option}\n    Commands:\n\t/usr/sbin/nginx -s reload\n"
     host = Systemd()
     host._programs["sudo"] = lambda words: said(rules if words[2:] == ["-l"] else " ".join(words[2:]))
-    configuration = Configuration("lb1", host, ["/usr/sbin/nginx"], "/run/nginx.pid", sudo=True, deadline_s=5.0)
-    assert await configuration.check_writable([]) == reason
+    configuration = ConfigManager("lb1", host, ["/usr/sbin/nginx"], "/run/nginx.pid", sudo=True, deadline_s=5.0)
+    assert await configuration.find_write_problem([]) == reason

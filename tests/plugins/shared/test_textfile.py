@@ -136,14 +136,14 @@ async def test_a_file_that_is_not_there_is_told(disk: Disk) -> None:
 
 
 async def test_the_dry_run_says_yes_and_leaves_nothing(disk: Disk) -> None:
-    assert await file(disk).check_writable() == ""
+    assert await file(disk).find_write_problem() == ""
     assert disk.names() == ["app.conf"]
 
 
 @pytest.mark.skipif(os.geteuid() == 0, reason="root may write everywhere")
 async def test_the_dry_run_says_no_where_this_user_may_not_write(disk: Disk) -> None:
     disk.folder.chmod(0o500)
-    assert "this user has no write permission; set `sudo = true`" in await file(disk).check_writable()
+    assert "this user has no write permission; set `sudo = true`" in await file(disk).find_write_problem()
     disk.folder.chmod(0o700)
 
 
@@ -157,6 +157,6 @@ async def test_a_sudo_that_asks_for_a_password_is_told_by_the_dry_run(disk: Disk
                 return Completed(status=1, stdout="", stderr="sudo: a password is required")
             return await super().run(argv[2:], timeout_s=timeout_s, stdin=stdin)
 
-    says = await TextFile("lb1", Sudo(), str(disk.path), sudo=True).check_writable()
+    says = await TextFile("lb1", Sudo(), str(disk.path), sudo=True).find_write_problem()
     assert says.startswith("sudo requires a password for 'cp -p -- ")
     assert "'; add `ops ALL=(root) NOPASSWD: /usr/bin/cp -p -- " in says

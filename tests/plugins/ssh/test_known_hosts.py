@@ -49,7 +49,7 @@ def test_a_host_is_found_under_its_name_port_or_alias(
 def test_a_key_without_the_port_is_accepted_and_another_one_is_not_called_a_changed_key(tmp_path: Path) -> None:
     told = known(tmp_path, f"db1.example {PUBLIC}\n", port=2222)
     assert (told.name, told.keys) == ("[db1.example]:2222", ())
-    assert told.key_lists[0] == (KEY.convert_to_public(),)
+    assert told.asyncssh_known_hosts[0] == (KEY.convert_to_public(),)
 
 
 @pytest.mark.skipif(shutil.which("ssh-keygen") is None, reason="ssh-keygen is not installed")

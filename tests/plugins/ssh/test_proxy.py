@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator
 import psutil
 import pytest
 
-from console.ports.connections import ConnectionRow, run_connection_test
+from console.ports.connections import ConnectionTestResult, run_connection_test
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from tests.plugins.support.ssh_server import Network, SSHServer, refusal
 
@@ -40,7 +40,7 @@ def proxy(network: Network, server: SSHServer) -> str:
     return f"ProxyCommand {sys.executable} '{program}' %h {server.port}"
 
 
-async def connections(network: Network) -> dict[str, ConnectionRow]:
+async def connections(network: Network) -> dict[str, ConnectionTestResult]:
     """The rows of the connection test for db1, by topic."""
     file = network.folder / "cluster.toml"
     file.write_text(

@@ -157,11 +157,11 @@ async def test_a_probe_behind_a_silent_host_is_not_measured_and_moves_to_another
     async with serving(answer(b"{}")) as port:
         probe = URLProbe(URLProbe.Settings(url=f"http://{SHOP}:{port}/", deadline_s=2), make_context(network))
         prober = Prober("shop", "", probe)
-        assert (await prober.measure(counted=True)).result is SuccessState.YES
+        assert (await prober.run_round(counted=True)).result is SuccessState.YES
         first.connections[0]._transport.pause_reading()
-        result = await prober.measure(counted=True)
+        result = await prober.run_round(counted=True)
         assert (result.result, result.failure) == (SuccessState.NOT_MEASURED, None)
-        assert (await prober.measure(counted=True)).result is SuccessState.YES
+        assert (await prober.run_round(counted=True)).result is SuccessState.YES
     assert second.destinations
 
 

@@ -186,7 +186,7 @@ def test_the_work_grows_linearly_and_5000_nodes_fit(tmp_path: Path) -> None:
 
     count_calls(1)  # imports the plugins
     assert count_calls(200) < 11 * count_calls(20)
-    assert len(make_instances(tmp_path, make_cluster_text(5000)).sizes) == 5000
+    assert len(make_instances(tmp_path, make_cluster_text(5000)).size_plugins) == 5000
 
 
 @pytest.mark.parametrize("plugin", ["http", "tcp"])

@@ -31,7 +31,7 @@ async def test_a_plugin_that_hangs_or_fails_does_not_keep_the_others_open(caplog
     well, shells = Port(), Port()
     ports = {"lb1": Port(hangs=True), "lb2": Port(fails=True), "lb3": well}
     with caplog.at_level(logging.WARNING):
-        await PluginInstances(balancers=ports, shells=shells, hosts={}).close()  # type: ignore[arg-type]
+        await PluginInstances(balancers=ports, shells=shells, shell_name_by_node={}).close()  # type: ignore[arg-type]
     assert (well.closed, shells.closed) == (True, True)
     assert "could not close its connections" in caplog.text
 

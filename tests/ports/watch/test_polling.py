@@ -19,7 +19,7 @@ from console.cluster.views import BalancerView, HealthView, View
 from console.ports.config.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
 from console.ports.watch import polling as watching
-from console.ports.watch.attention import IDLE_AFTER_S, BalancerChecks
+from console.ports.watch.attention import IDLE_AFTER_S, BalancerCheckTracker
 from console.ports.watch.pace import AdaptiveInterval, strip_measurements
 from console.ports.watch.polling import Poller
 from console.ports.watch.source import HEALTH_BACKOFF_FACTOR, PolledSource
@@ -82,7 +82,7 @@ class Check:
 async def test_a_state_is_published_at_once_and_numbers_later() -> None:
     balancer = Balancer()
     async with Poller(
-        PluginInstances(balancers={"lb1": balancer}, hosts={}), ObservationStore(LAYOUT), RARELY
+        PluginInstances(balancers={"lb1": balancer}, shell_name_by_node={}), ObservationStore(LAYOUT), RARELY
     ) as watch:
         await watch.refresh()
         snapshots = watch.follow()
@@ -99,7 +99,7 @@ async def test_a_state_is_published_at_once_and_numbers_later() -> None:
 
 async def test_a_changed_check_of_a_load_balancer_repeats_the_health_check_of_that_server() -> None:
     balancer, check = Balancer(), Check()
-    plugins = PluginInstances(balancers={"lb1": balancer}, hosts={}, health=check)
+    plugins = PluginInstances(balancers={"lb1": balancer}, shell_name_by_node={}, health=check)
     paces = WatchTable(health_s=1000.0, balancers_s=0.05)
     async with Poller(plugins, ObservationStore(LAYOUT), paces) as watch:
         await watch.refresh()
@@ -116,7 +116,9 @@ async def test_a_changed_check_of_a_load_balancer_repeats_the_health_check_of_th
 
 async def test_old_data_is_read_again_as_soon_as_a_change_is_planned(monkeypatch: pytest.MonkeyPatch) -> None:
     check = Check()
-    async with Poller(PluginInstances(balancers={}, hosts={}, health=check), ObservationStore(LAYOUT), RARELY) as watch:
+    async with Poller(
+        PluginInstances(balancers={}, shell_name_by_node={}, health=check), ObservationStore(LAYOUT), RARELY
+    ) as watch:
         await watch.refresh()
         check.servers.clear()
         check.asked.clear()
@@ -142,7 +144,7 @@ async def test_old_data_is_read_again_as_soon_as_a_change_is_planned(monkeypatch
 def test_only_a_passed_check_of_a_load_balancer_replaces_health_checks(checks: Sequence[Health], suffice: bool) -> None:
     snapshot = ObservationStore(LAYOUT).make_snapshot(0.0, watching.datetime.now(watching.UTC))
     [server] = snapshot.app_servers
-    known = BalancerChecks()
+    known = BalancerCheckTracker()
     changed = known.update(
         replace(snapshot, app_servers=(replace(server, entries=tuple(entry(check) for check in checks)),))
     )
@@ -197,7 +199,7 @@ async def test_the_service_of_a_member_that_fails_is_read_at_once(
     unread = with_member(calm(), "db1", health=Health.UNKNOWN, reason=NOT_READ_YET_REASON)
     failed = with_member(calm(), "db2", health=Health.DOWN)
     snapshots = [failed] if down_at_the_start else [unread, calm(), failed]
-    watch = Poller(PluginInstances(balancers={}, hosts={}), ObservationStore(LAYOUT), RARELY)
+    watch = Poller(PluginInstances(balancers={}, shell_name_by_node={}), ObservationStore(LAYOUT), RARELY)
     reads: list[str] = []
     watch._sources = [  # services of two nodes
         cast("PolledSource", SimpleNamespace(node=name, server="", request_read=partial(reads.append, name)))
@@ -214,7 +216,7 @@ async def test_the_service_of_a_member_that_fails_is_read_at_once(
 def test_less_is_read_while_nothing_needs_attention(monkeypatch: pytest.MonkeyPatch) -> None:
     now_s = [1000.0]
     monkeypatch.setattr("console.ports.watch.attention.time.monotonic", lambda: now_s[0])
-    watch = Poller(PluginInstances(balancers={}, hosts={}), ObservationStore(LAYOUT), RARELY)
+    watch = Poller(PluginInstances(balancers={}, shell_name_by_node={}), ObservationStore(LAYOUT), RARELY)
     source = cast(
         "PolledSource", SimpleNamespace(node="", server="", background=False, pace=AdaptiveInterval(2.0, 2.0))
     )
@@ -236,7 +238,7 @@ def test_a_late_answer_is_not_too_old_while_nothing_needs_attention() -> None:
 async def test_a_change_needs_attention(monkeypatch: pytest.MonkeyPatch) -> None:
     now_s = [1000.0]
     monkeypatch.setattr("console.ports.watch.attention.time.monotonic", lambda: now_s[0])
-    watch = Poller(PluginInstances(balancers={}, hosts={}), ObservationStore(LAYOUT), RARELY)
+    watch = Poller(PluginInstances(balancers={}, shell_name_by_node={}), ObservationStore(LAYOUT), RARELY)
     await watch._put(HealthView(server="app1", health=Health.UP), 1.0)
     now_s[0] += IDLE_AFTER_S
     await watch._put(HealthView(server="app1", health=Health.UP), 2.0)
@@ -249,7 +251,7 @@ async def test_a_critical_finding_needs_attention() -> None:
     balancer = Balancer()
     balancer.entry = entry(Health.DOWN)  # no server is in service
     async with Poller(
-        PluginInstances(balancers={"lb1": balancer}, hosts={}), ObservationStore(LAYOUT), RARELY
+        PluginInstances(balancers={"lb1": balancer}, shell_name_by_node={}), ObservationStore(LAYOUT), RARELY
     ) as watch:
         await watch.refresh()
         watch._activity._last_activity_s = float("-inf")

@@ -42,7 +42,7 @@ class HeardWhileLooking:
 
 
 async def test_a_complete_read_counts_even_if_a_short_observation_came_meanwhile() -> None:
-    plugins = PluginInstances(balancers={}, hosts={}, replica_set=HeardWhileLooking())
+    plugins = PluginInstances(balancers={}, shell_name_by_node={}, replica_set=HeardWhileLooking())
     async with Poller(plugins, ObservationStore(Layout(cluster="small")), WatchTable()) as watch:
         assert (await watch.refresh()).replica_set.name == "rs0"
 
@@ -74,7 +74,7 @@ async def test_a_missed_deadline_is_ignored_if_this_machine_was_too_busy(
     starved: bool, health: Health, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("console.ports.watch.starvation.StallDetector.is_overloaded", lambda _: starved)
-    plugins = PluginInstances(balancers={}, hosts={}, replica_set=Silent())
+    plugins = PluginInstances(balancers={}, shell_name_by_node={}, replica_set=Silent())
     async with Poller(plugins, ObservationStore(Layout(cluster="small")), WatchTable()) as watch:
         assert (await watch.refresh()).replica_set.members[0].health is Health.UP
         assert (await watch.refresh()).replica_set.members[0].health is health

@@ -15,7 +15,7 @@ from console.cluster.base.times import format_time_of_day
 from console.cluster.history.samples import RETENTION_S, SAMPLE_INTERVAL_S
 from console.cluster.history.series import Series, make_cluster_series
 from console.cluster.snapshot import Admin, AppServer, Health, Snapshot
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.dashboard.layout import MIN_GRAPH_HEIGHT, PANEL_BORDER_HEIGHT
 from console.tui.screens.dashboard.running import draw_current_run
@@ -25,7 +25,17 @@ from console.tui.terminal.glyphs import CharacterSet
 from console.tui.view import View
 from console.tui.widgets.chart import EVENT_MARKER_SYMBOL, draw_sparkline, draw_trend, format_latest_value
 from console.tui.widgets.panel import Panel, PanelContent
-from console.tui.widgets.styled_text import BOLD, CHANGING, MUTED, UNKNOWN, UP, WARN, Cell, line, paragraph
+from console.tui.widgets.styled_text import (
+    BOLD,
+    CHANGING_STYLE,
+    MUTED_STYLE,
+    UNKNOWN_STYLE,
+    UP_STYLE,
+    WARNING_STYLE,
+    Cell,
+    draw_line,
+    draw_paragraph,
+)
 from console.tui.widgets.symbols import CELL_BY_HEALTH, format_domain_failure_impact
 
 COLUMNS_BETWEEN_GRAPHS = 3
@@ -41,7 +51,7 @@ MAX_LISTED_NODES = 5
 
 
 def fill_panels(
-    screen: View[None], feed: Feed, driver: RunbookDriver, heights: Mapping[str, int], findings: FindingsText
+    screen: View[None], feed: SnapshotFeed, driver: RunbookDriver, heights: Mapping[str, int], findings: FindingsText
 ) -> None:
     """Fill the panels of the dashboard, for the heights that they have."""
     snapshot = feed.snapshot
@@ -63,7 +73,7 @@ def fill_panels(
     marked_at = next((at for at, change in feed.events if change.kind in CHART_MARKER_EVENT_KINDS), None)
     cache_keys = {
         "trends": (*sample_key, heights["trends"], marked_at, feed.verdict and feed.verdict.condition),
-        "domains": (*sample_key, snapshot.tolerance, feed.verdict),
+        "domains": (*sample_key, snapshot.fault_tolerance, feed.verdict),
     }
     parts: dict[str, Callable[[int], PanelContent]] = {
         "findings": lambda width: findings.with_width(width).draw_panel(max(1, findings_height)),
@@ -80,12 +90,12 @@ def fill_panels(
         screen.query_one(f"#{name}", Panel).set_content(draw, cache_keys.get(name))
 
 
-def draw_trends(feed: Feed, width: int, height: int, braille: bool) -> PanelContent:
+def draw_trends(feed: SnapshotFeed, width: int, height: int, braille: bool) -> PanelContent:
     """Requests, errors, latency and lag of the last minutes side by side; in one line if there is no room for more."""
     title, samples = f"LAST {feed.charts.label.upper()} (z)", feed.chart_samples
     if not samples:
         message = f"the first measurement follows after {SAMPLE_INTERVAL_S:g} s"
-        return title if height > 1 else "", [line(Cell(f" {message}"[:width], MUTED))]
+        return title if height > 1 else "", [draw_line(Cell(f" {message}"[:width], MUTED_STYLE))]
     if feed.verdict and feed.verdict.condition is Condition.HEALTHY and not feed.is_replay:
         ends_s = samples[-1].at_s // HEALTHY_REDRAW_INTERVAL_S * HEALTHY_REDRAW_INTERVAL_S
         earlier = tuple(sample for sample in samples if sample.at_s <= ends_s)
@@ -105,7 +115,7 @@ def draw_trends(feed: Feed, width: int, height: int, braille: bool) -> PanelCont
         )
     columns = [draw_trend(curve, now_s, graph_width, height - 2, braille, marks) for curve in curves]
     gap = Cell(" " * COLUMNS_BETWEEN_GRAPHS)
-    lines = [line(*[cell for part in row for cell in (*part, gap)][:-1]) for row in zip(*columns, strict=True)]
+    lines = [draw_line(*[cell for part in row for cell in (*part, gap)][:-1]) for row in zip(*columns, strict=True)]
     return title if height != MIN_GRAPH_HEIGHT else "", lines
 
 
@@ -115,10 +125,10 @@ def _draw_sparklines(curves: Sequence[Series], now_s: float, width: int) -> Cont
     room = (width - sum(len(title) + len(value.text) + 2 for title, value in labels)) // len(curves)
     cells: list[Cell] = []
     for (title, value), curve in zip(labels, curves, strict=True):
-        cells += [Cell(title, MUTED), value, Cell(" ")]
+        cells += [Cell(title, MUTED_STYLE), value, Cell(" ")]
         if room >= MIN_SPARKLINE_WIDTH:
             cells += [Cell(draw_sparkline(curve, now_s, room), "$primary"), Cell(" ")]
-    return line(*cells)
+    return draw_line(*cells)
 
 
 def measure_grid_height(snapshot: Snapshot, width: int) -> int:
@@ -140,20 +150,20 @@ def draw_server_grid(snapshot: Snapshot, width: int, height: int) -> list[Conten
     groups = group_by_state(snapshot.app_servers)
     serving = Counter({domain: 0 for domain in rows})
     for group in groups:
-        serving[group[0].domain or NO_DOMAIN_LABEL] += len(group) * group[0].serving
+        serving[group[0].domain or NO_DOMAIN_LABEL] += len(group) * group[0].is_serving
     symbols = {server.name: mark for group in groups for mark in [get_server_symbol(group[0])] for server in group}
     margin, fits = _measure_margin(rows), measure_grid_height(snapshot, width) <= height
     per_line = max(1, width - margin)
     lines = []
     for domain, servers in rows.items():
-        summary = Cell(f"{serving[domain]} of {len(servers)} serving", MUTED)
+        summary = Cell(f"{serving[domain]} of {len(servers)} serving", MUTED_STYLE)
         name = Cell(f" {domain}".ljust(margin), BOLD)
         if not fits:
-            lines.append(line(name, summary))
+            lines.append(draw_line(name, summary))
             continue
         for start in range(0, len(servers), per_line):
             marks = [symbols[server.name] for server in servers[start : start + per_line]]
-            lines.append(line(name if start == 0 else Cell(" " * margin), *_merge_cells(marks)))
+            lines.append(draw_line(name if start == 0 else Cell(" " * margin), *_merge_cells(marks)))
     return lines
 
 
@@ -166,8 +176,8 @@ def get_server_symbol(server: AppServer) -> Cell:
     if server.health is not Health.UP:
         return Cell(CELL_BY_HEALTH[server.health].text[0], CELL_BY_HEALTH[server.health].style)
     if any(pool.admin is not Admin.READY for pool in server.entries):
-        return Cell("▼", CHANGING)
-    return Cell("●", MUTED) if server.serving else Cell("▲", WARN)
+        return Cell("▼", CHANGING_STYLE)
+    return Cell("●", MUTED_STYLE) if server.is_serving else Cell("▲", WARNING_STYLE)
 
 
 def _merge_cells(marks: Sequence[Cell]) -> Iterator[Cell]:
@@ -176,11 +186,14 @@ def _merge_cells(marks: Sequence[Cell]) -> Iterator[Cell]:
         yield Cell(mark.text * len(list(repeats)), mark.style)
 
 
-def draw_activity(feed: Feed, driver: RunbookDriver, width: int) -> PanelContent:
+def draw_activity(feed: SnapshotFeed, driver: RunbookDriver, width: int) -> PanelContent:
     """What is running, by whom, and what is out of service by plan."""
     snapshot = feed.snapshot
     lines = draw_current_run(feed, driver, width)
-    lines += [paragraph(Cell(" ▲ ", WARN), notice.text, width, WARN) for notice in feed.interrupted_notices]
+    lines += [
+        draw_paragraph(Cell(" ▲ ", WARNING_STYLE), notice.text, width, WARNING_STYLE)
+        for notice in feed.interrupted_notices
+    ]
     holds = {hold.target: hold for hold in snapshot.holds} if snapshot else {}
     for server in _list_out_of_service(snapshot) if snapshot else ():
         admins = sorted({str(pool.admin) for pool in server.entries if pool.admin is not Admin.READY})
@@ -188,16 +201,18 @@ def draw_activity(feed: Feed, driver: RunbookDriver, width: int) -> PanelContent
         if hold := holds.pop(server.name, None):
             held = hold.describe(feed.newest_snapshot_time)
             message = held if admins == [hold.admin] else f"{message}; {held}"
-        lines.append(paragraph(Cell(f" {server.name}  ", BOLD), message, width))
+        lines.append(draw_paragraph(Cell(f" {server.name}  ", BOLD), message, width))
     for name, hold in holds.items():
         if hold.stop:
-            lines.append(paragraph(Cell(f" {name}  ", BOLD), hold.describe(feed.newest_snapshot_time), width))
+            lines.append(draw_paragraph(Cell(f" {name}  ", BOLD), hold.describe(feed.newest_snapshot_time), width))
     if snapshot and any(not pool.known for group in group_by_state(snapshot.app_servers) for pool in group[0].entries):
-        lines.append(line(Cell(" ? ", UNKNOWN), "some load balancers do not answer: what is in service is unknown"))
+        lines.append(
+            draw_line(Cell(" ? ", UNKNOWN_STYLE), "some load balancers do not answer: what is in service is unknown")
+        )
     if snapshot and not snapshot.has_been_read:
-        lines.append(line(Cell(" reading…", CHANGING)))
+        lines.append(draw_line(Cell(" reading…", CHANGING_STYLE)))
     if not lines:
-        lines = [line(Cell(" ● ", UP), "nothing is running, nothing was taken out of service")]
+        lines = [draw_line(Cell(" ● ", UP_STYLE), "nothing is running, nothing was taken out of service")]
     return "AT THAT TIME" if feed.is_replay else "NOW", [
         row for text in lines for row in text.split("\n")
     ]  # the panel's height is their number
@@ -214,7 +229,7 @@ def draw_failure_domain_impact(snapshot: Snapshot) -> PanelContent:
     """What would happen if a failure domain were lost."""
     title, declared = "IF A FAILURE DOMAIN WERE LOST", [domain for domain in list_domains(snapshot) if domain.name]
     if not declared:
-        return title, [line(Cell(" no failure domains in the cluster file", MUTED))]
+        return title, [draw_line(Cell(" no failure domains in the cluster file", MUTED_STYLE))]
     rows = []
     for domain in declared:
         names = (*domain.balancers, *domain.app_servers, *domain.members)
@@ -222,6 +237,6 @@ def draw_failure_domain_impact(snapshot: Snapshot) -> PanelContent:
         rows.append((domain.name, nodes, format_domain_failure_impact(domain)))
     name_width, nodes_width = (max(len(row[column]) for row in rows) + 2 for column in (0, 1))
     return title, [
-        line(Cell(f" {name:<{name_width}}", BOLD), Cell(f"{nodes:<{nodes_width}}", MUTED), impact)
+        draw_line(Cell(f" {name:<{name_width}}", BOLD), Cell(f"{nodes:<{nodes_width}}", MUTED_STYLE), impact)
         for name, nodes, impact in rows
     ]

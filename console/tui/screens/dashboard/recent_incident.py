@@ -3,13 +3,13 @@
 from textual.content import Content
 
 from console.presentation.incidents import describe_recent_incident
-from console.tui.feed import Feed
-from console.tui.widgets.styled_text import MUTED, WARN, Cell, line
+from console.tui.feed import SnapshotFeed
+from console.tui.widgets.styled_text import MUTED_STYLE, WARNING_STYLE, Cell, draw_line
 
 INCIDENT_SYMBOL = " ○ "
 
 
-def draw_recent_incident(feed: Feed, width: int) -> list[Content]:
+def draw_recent_incident(feed: SnapshotFeed, width: int) -> list[Content]:
     """One line, or none."""
     if feed.tracker is None or feed.snapshot is None:
         return []
@@ -17,4 +17,4 @@ def draw_recent_incident(feed: Feed, width: int) -> list[Content]:
     if not text:
         return []
     text, hint = INCIDENT_SYMBOL + text, f"  e shows {others} more" if others else "  e shows details"
-    return [line(Cell(text, WARN), Cell(hint if len(text + hint) <= width else "", MUTED))]
+    return [draw_line(Cell(text, WARNING_STYLE), Cell(hint if len(text + hint) <= width else "", MUTED_STYLE))]

@@ -8,19 +8,19 @@ from textual.content import Content
 from console.change.model.events import Outcome
 from console.cluster.history.samples import Sample
 from console.cluster.text import pluralize
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.widgets.chart import draw_bar
 from console.tui.widgets.styled_text import (
-    ALERT,
+    ALERT_STYLE,
     BOLD,
-    CHANGING,
+    CHANGING_STYLE,
     KEY_STYLE,
-    MUTED,
+    MUTED_STYLE,
     Cell,
+    draw_line,
+    draw_paragraph,
     format_duration,
-    line,
-    paragraph,
 )
 from console.tui.widgets.symbols import CELL_BY_OUTCOME
 
@@ -32,43 +32,47 @@ RATE_WINDOW_S = 60.0
 """The estimate uses the rate of this period."""
 
 
-def draw_current_run(feed: Feed, driver: RunbookDriver, width: int) -> list[Content]:
+def draw_current_run(feed: SnapshotFeed, driver: RunbookDriver, width: int) -> list[Content]:
     """The runbook, the change of this console or of another one, or the result of the last change."""
     lines = []
     if driver.is_active:
         stage = f": {driver.task.title}" if driver.task else ""
-        lines.append(paragraph(Cell(" ► runbook  ", CHANGING), f"{driver.title}{stage} (r)", width))
+        lines.append(draw_paragraph(Cell(" ► runbook  ", CHANGING_STYLE), f"{driver.title}{stage} (r)", width))
     run = feed.run
     lease = feed.snapshot.lease if feed.snapshot else None
     if run is not None and run.outcome is None:
         lines += _draw_progress(feed, run, width)
     elif lease and (feed.is_replay or not lease.ours):
-        lines.append(paragraph(Cell(f" ► {lease.owner}  ", CHANGING), lease.says, width))
+        lines.append(draw_paragraph(Cell(f" ► {lease.owner}  ", CHANGING_STYLE), lease.says, width))
     elif run is not None and not driver.is_active:
         result = CELL_BY_OUTCOME[run.outcome or Outcome.UNKNOWN]
         cells = [Cell(f" {result.text}  ", result.style), Cell(run.plan.title)]
         if reversal := feed.reversal:
             cells += [Cell("   b ", KEY_STYLE), Cell(f"{reversal.action} {reversal.target}")]
-        lines.append(line(*cells))
+        lines.append(draw_line(*cells))
     return lines
 
 
-def _draw_progress(feed: Feed, run: "Run", width: int) -> list[Content]:
+def _draw_progress(feed: SnapshotFeed, run: "Run", width: int) -> list[Content]:
     """Its title, the current step with a bar, its newest event, and the sessions that are left."""
     total = len(run.plan.steps)
     needs_answer = bool(run.events and run.events[-1].choices)
-    key = Cell(" answer needed: R ", ALERT) if needs_answer else Cell("R opens it", MUTED)
-    lines = [line(Cell(f" ► {run.plan.title}  ", CHANGING + " bold"), key)]
+    key = Cell(" answer needed: R ", ALERT_STYLE) if needs_answer else Cell("R opens it", MUTED_STYLE)
+    lines = [draw_line(Cell(f" ► {run.plan.title}  ", CHANGING_STYLE + " bold"), key)]
     if total:
         done = max(0, run.step - 1) / total
-        lines.append(line(Cell(f"   step {run.step} of {total}  "), Cell(draw_bar(done, PROGRESS_BAR_WIDTH), CHANGING)))
+        lines.append(
+            draw_line(
+                Cell(f"   step {run.step} of {total}  "), Cell(draw_bar(done, PROGRESS_BAR_WIDTH), CHANGING_STYLE)
+            )
+        )
     if run.events:
-        lines.append(paragraph("   ", run.events[-1].message, width, MUTED))
-    server = feed.snapshot.app_server(run.plan.target) if feed.snapshot else None
+        lines.append(draw_paragraph("   ", run.events[-1].message, width, MUTED_STYLE))
+    server = feed.snapshot.find_app_server(run.plan.target) if feed.snapshot else None
     if server is not None and server.sessions and any(pool.admin != "ready" for pool in server.entries):
-        left_s = estimate_drain_time_s(feed.session.history, server.name)
+        left_s = estimate_drain_time_s(feed.session.samples, server.name)
         estimate = f", about {format_duration(left_s)} left" if left_s is not None else ""
-        lines.append(line(Cell(f"   {pluralize(server.sessions, 'session')} left{estimate}", BOLD)))
+        lines.append(draw_line(Cell(f"   {pluralize(server.sessions, 'session')} left{estimate}", BOLD)))
     return lines
 
 

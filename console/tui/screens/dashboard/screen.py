@@ -14,7 +14,7 @@ from textual.worker import WorkType
 
 from console.ports.system.error import OperatorError
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.last_state import LastState, draw_last_state
 from console.tui.nodes_view import NodesView
 from console.tui.runbook_driver import RunbookDriver
@@ -22,7 +22,7 @@ from console.tui.screens.dashboard.layout import TIERS, HeightStabilizer, comput
 from console.tui.terminal.internals import get_time
 from console.tui.widgets.common import KeyBar, Prompt, TextBlock, redraw_text_blocks
 from console.tui.widgets.panel import Panel
-from console.tui.widgets.styled_text import CHANGING, KEY_STYLE, MUTED, Cell, line, paragraph
+from console.tui.widgets.styled_text import CHANGING_STYLE, KEY_STYLE, MUTED_STYLE, Cell, draw_line, draw_paragraph
 from console.tui.widgets.table import Table
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ class Dashboard(NodesView):
     AUTO_FOCUS = "#app"
     key_scope: ClassVar[str] = "dashboard"
 
-    def __init__(self, feed: Feed, driver: RunbookDriver, cluster: str, state: LastState | None = None) -> None:
+    def __init__(self, feed: SnapshotFeed, driver: RunbookDriver, cluster: str, state: LastState | None = None) -> None:
         super().__init__()
         self._feed = feed
         self._driver = driver
@@ -92,10 +92,10 @@ class Dashboard(NodesView):
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Before the first snapshot allow only help and quit; `progress` and `reverse` need a run."""
         if not self._is_built:
-            return action in ("help", "leave")
-        if action == "progress":
+            return action in ("help", "request_quit")
+        if action == "show_progress":
             return self._feed.run is not None
-        if action == "reverse":
+        if action == "reverse_last_change":
             return self._feed.reversal is not None
         return super().check_action(action, parameters)
 
@@ -131,7 +131,7 @@ class Dashboard(NodesView):
         if self._feed.is_replay:
             return []
         state = self._last_state
-        return draw_last_state(state, width) if state else [paragraph(" ", LOADING_MESSAGE, width, MUTED)]
+        return draw_last_state(state, width) if state else [draw_paragraph(" ", LOADING_MESSAGE, width, MUTED_STYLE)]
 
     async def _mount_parts(self) -> None:
         self._wait_timer.stop()
@@ -194,7 +194,7 @@ class Dashboard(NodesView):
 
     def _draw_header(self, width: int) -> list[Content]:
         if self._feed.snapshot is None:
-            return [line(Cell(" Watchkeeper  ", KEY_STYLE), Cell(self._cluster, "bold"))]
+            return [draw_line(Cell(" Watchkeeper  ", KEY_STYLE), Cell(self._cluster, "bold"))]
         from console.tui.screens.dashboard import text as dashboard_text
 
         session = self._feed.session if self._feed.connected else None
@@ -205,7 +205,7 @@ class Dashboard(NodesView):
         if self._feed.snapshot is None:
             waited = f" for {self._waited_s:.0f} s" if self._waited_s >= LOADING_TIMER_DELAY_S else ""
             activity = "reading the recording" if self._feed.is_replay else "connecting"
-            return [line(Cell(f" {activity}…{waited}", CHANGING))]
+            return [draw_line(Cell(f" {activity}…{waited}", CHANGING_STYLE))]
         from console.tui.screens.verdict import draw_verdict
 
         return [draw_verdict(self._feed, width)]

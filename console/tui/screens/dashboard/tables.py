@@ -2,13 +2,13 @@
 
 from collections.abc import Callable, Iterable
 
-from console.cluster.analysis.oplog import get_window_s
+from console.cluster.analysis.oplog import get_full_oplog_window_s
 from console.cluster.analysis.serving import group_by_state
 from console.cluster.analysis.weights import find_unusual_weights, format_weight
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Node, Snapshot, SpareMember
 from console.presentation.states import classify_member
 from console.tui.widgets.chart import draw_bar
-from console.tui.widgets.styled_text import DOWN, MUTED, UNKNOWN, WARN, Cell, format_duration
+from console.tui.widgets.styled_text import DOWN_STYLE, MUTED_STYLE, UNKNOWN_STYLE, WARNING_STYLE, Cell, format_duration
 from console.tui.widgets.symbols import CELL_BY_HEALTH, SPARE_NODE_CELL, format_server_state, format_status
 from console.tui.widgets.table_data import Column, LazyRows, Row, TableData
 
@@ -17,8 +17,8 @@ STALE_AFTER_S, STALE_AFTER_INTERVALS = 6.0, 2.0
 MAX_BALANCER_COLUMNS = 4
 MIN_SERVERS_FOR_GRID = 200
 """From this number of application servers on, only those that differ have rows; all are shown as one character."""
-NO_VALUE_CELL = Cell("-", MUTED)
-FAILOVER_STYLES = {"holder": "bold", "stopped": WARN, "fault": WARN, "unknown": UNKNOWN}
+NO_VALUE_CELL = Cell("-", MUTED_STYLE)
+FAILOVER_STYLES = {"holder": "bold", "stopped": WARNING_STYLE, "fault": WARNING_STYLE, "unknown": UNKNOWN_STYLE}
 LOADING_TEXT = "loading…"
 BAR_WIDTH = 6
 USAGE_METER_WIDTH = BAR_WIDTH + 6
@@ -31,14 +31,14 @@ def make_server_table(snapshot: Snapshot) -> TableData:
     """Each server's own health check, its state on every balancer, sessions and latency."""
     servers, groups = snapshot.app_servers, group_by_state(snapshot.app_servers)
     balancers = list_balancer_names(group[0] for group in groups)[:MAX_BALANCER_COLUMNS]
-    serving = sum(len(group) for group in groups if group[0].serving)
+    serving = sum(len(group) for group in groups if group[0].is_serving)
     with_spares = (*servers, *snapshot.spare_servers)
     stale = [server.name for server in with_spares if _is_stale(server)]
     show_age, reweighted = bool(stale), find_unusual_weights(snapshot)
 
     def make_row(index: int) -> Row:
         server = with_spares[index]
-        weight = [Cell(format_weight(server), WARN if server.name in reweighted else "")] if reweighted else []
+        weight = [Cell(format_weight(server), WARNING_STYLE if server.name in reweighted else "")] if reweighted else []
         return Row(server.name, (*_make_server_cells(server, balancers), *weight, *_format_age(server, show_age)))
 
     # The cells of servers in the same state differ only in numbers.
@@ -85,7 +85,7 @@ def make_balancer_table(snapshot: Snapshot) -> TableData:
 def _make_balancer_cells(balancer: Balancer, show_failover: bool) -> Iterable[Cell]:
     uptime = format_duration(balancer.uptime_s if balancer.health is Health.UP else None)
     role = balancer.failover.role if balancer.failover else "-"
-    failover = [Cell(role, FAILOVER_STYLES.get(role, MUTED))] if show_failover else []
+    failover = [Cell(role, FAILOVER_STYLES.get(role, MUTED_STYLE))] if show_failover else []
     return Cell(balancer.name), format_balancer_state(balancer), *failover, Cell(balancer.version or "-"), Cell(uptime)
 
 
@@ -93,7 +93,9 @@ def format_balancer_state(balancer: Balancer) -> Cell:
     """Its health, or why it takes no clients."""
     blocked = next((frontend for frontend in balancer.facts.frontends if frontend.is_blocking_clients), None)
     return (
-        CELL_BY_HEALTH[balancer.health] if blocked is None else Cell("■ closed" if blocked.closed else "■ full", DOWN)
+        CELL_BY_HEALTH[balancer.health]
+        if blocked is None
+        else Cell("■ closed" if blocked.closed else "■ full", DOWN_STYLE)
     )
 
 
@@ -109,11 +111,11 @@ def make_member_table(snapshot: Snapshot) -> TableData:
     if replica_set.primary is None:
         missing = "NO PRIMARY" if replica_set.has_primary is False else "Primary unknown"
         summary = f"{missing}, {replica_set.voters_up} of {replica_set.votes} votes"
-    if not replica_set.known:
+    if not replica_set.is_known:
         summary = "not read yet"
-    style = MUTED if has_majority and replica_set.primary else DOWN
+    style = MUTED_STYLE if has_majority and replica_set.primary else DOWN_STYLE
     if some_unknown or replica_set.has_primary is None:
-        style = UNKNOWN
+        style = UNKNOWN_STYLE
     columns = (
         Column("name", 3, 10),
         Column("state", 11),
@@ -167,23 +169,27 @@ def format_pool_state(server: AppServer, balancer: str) -> Cell:
     """The state of one server on one balancer, over all backends."""
     pools = [pool for pool in server.entries if pool.balancer == balancer]
     if not pools:
-        return Cell("absent", MUTED)
+        return Cell("absent", MUTED_STYLE)
     if not all(pool.known for pool in pools):
         return CELL_BY_HEALTH[Health.UNKNOWN]
     if impaired := [pool for pool in pools if pool.serving and pool.is_impaired]:
-        return Cell("■ failing", DOWN) if any(pool.fault for pool in impaired) else Cell("▲ full", WARN)
+        return Cell("■ failing", DOWN_STYLE) if any(pool.fault for pool in impaired) else Cell("▲ full", WARNING_STYLE)
     states = {format_server_state(pool.admin, pool.check) for pool in pools}
-    return states.pop() if len(states) == 1 else Cell("differs", WARN)
+    return states.pop() if len(states) == 1 else Cell("differs", WARNING_STYLE)
 
 
 def _make_member_cells(member: Member) -> Iterable[Cell]:
     yield Cell(member.name)
     yield format_status(classify_member(member.state, member.health))
-    yield Cell(f"{member.votes}" if member.voting else "none", "" if member.voting else MUTED)
+    yield Cell(f"{member.votes}" if member.voting else "none", "" if member.voting else MUTED_STYLE)
     yield Cell(f"{member.priority:g}")
-    lag = NO_VALUE_CELL if member.lag_s is None else Cell(f"{member.lag_s:.0f} s", WARN if member.lag_s > 10 else "")
-    yield Cell("locked", WARN) if member.backup_lock else lag
-    window_s = get_window_s(member)
+    lag = (
+        NO_VALUE_CELL
+        if member.lag_s is None
+        else Cell(f"{member.lag_s:.0f} s", WARNING_STYLE if member.lag_s > 10 else "")
+    )
+    yield Cell("locked", WARNING_STYLE) if member.backup_lock else lag
+    window_s = get_full_oplog_window_s(member)
     yield NO_VALUE_CELL if window_s is None else Cell(format_duration(window_s))
     yield Cell(member.version) if member.version else NO_VALUE_CELL
 
@@ -201,7 +207,7 @@ def _make_node_cells(node: Node) -> tuple[Cell, ...]:
     return (
         Cell(node.name),
         CELL_BY_HEALTH[node.health],
-        Cell(node.domain or "-", MUTED),
+        Cell(node.domain or "-", MUTED_STYLE),
         format_usage_meter(node.load1, node.cpus),
         format_usage_meter(node.memory_used_bytes, node.memory_bytes),
         format_usage_meter(node.disk_used_bytes, node.disk_bytes),
@@ -213,13 +219,13 @@ def format_usage_meter(used: float | None, total: int | None) -> Cell:
     if used is None or not total:
         return NO_VALUE_CELL
     percent = 100 * used / total
-    style = DOWN if percent > 95 else WARN if percent > 85 else MUTED
+    style = DOWN_STYLE if percent > 95 else WARNING_STYLE if percent > 85 else MUTED_STYLE
     return Cell(f"{draw_bar(percent / 100, BAR_WIDTH)} {percent:3.0f} %", style)
 
 
 def format_ratio(good: int, total: int, label: str, some_unknown: bool) -> Cell:
     """`2 of 3 up`; empty when there are none."""
-    style = MUTED if good == total else UNKNOWN if some_unknown else WARN if good else DOWN
+    style = MUTED_STYLE if good == total else UNKNOWN_STYLE if some_unknown else WARNING_STYLE if good else DOWN_STYLE
     return Cell(f"{good} of {total} {label}", style) if total else Cell("")
 
 
@@ -241,7 +247,7 @@ def _format_age(node: ObservedNode, show_age: bool) -> tuple[Cell, ...]:
     if not show_age:
         return ()
     age = "never" if node.age_s is None else format_duration(node.age_s)
-    return (Cell(age, UNKNOWN) if _is_stale(node) else Cell(""),)
+    return (Cell(age, UNKNOWN_STYLE) if _is_stale(node) else Cell(""),)
 
 
 def _is_stale(node: ObservedNode) -> bool:

@@ -11,26 +11,26 @@ from console.cluster.base.times import format_time, format_time_of_day
 from console.cluster.events.changes import Change
 from console.cluster.snapshot import Finding, Health, Snapshot
 from console.presentation.states import present_finding
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.title import format_environment, format_replay_indicator
 from console.tui.widgets.panel import PanelContent
 from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import (
-    ALERT,
+    ALERT_STYLE,
     BOLD,
-    CHANGING,
+    CHANGING_STYLE,
     KEY_STYLE,
-    MUTED,
-    UP,
-    WARN,
+    MUTED_STYLE,
+    UP_STYLE,
+    WARNING_STYLE,
     Cell,
-    heading,
-    line,
-    paragraph,
+    draw_heading,
+    draw_line,
+    draw_paragraph,
 )
 
-PRODUCT_NAME = Cell(" Watchkeeper ", KEY_STYLE)
+PRODUCT_NAME_CELL = Cell(" Watchkeeper ", KEY_STYLE)
 MIN_WIDTH_FOR_DATE = 100
 FINDING_CACHE_SIZE = 200
 """Findings whose lines are remembered: most are the same in the next snapshot."""
@@ -38,7 +38,7 @@ MIN_FINDINGS_SHOWN_WITH_HINTS = 2
 """If so many findings fit with their next steps, the steps are not left out for more findings."""
 
 
-def draw_header(feed: Feed, width: int, read_only_reason: str, driver: RunbookDriver) -> Content:
+def draw_header(feed: SnapshotFeed, width: int, read_only_reason: str, driver: RunbookDriver) -> Content:
     """Cluster and environment, what prevents changes, what is running, and the time at the right."""
     snapshot = feed.snapshot
     if snapshot is None:
@@ -47,52 +47,56 @@ def draw_header(feed: Feed, width: int, read_only_reason: str, driver: RunbookDr
     if snapshot.environment:
         cells.append(format_environment(snapshot.environment, snapshot.cluster))
     if feed.is_replay:
-        return line(format_replay_indicator(snapshot), *cells, *_describe_activity(feed, driver))
+        return draw_line(format_replay_indicator(snapshot), *cells, *_describe_activity(feed, driver))
     if feed.paused:
-        cells += [Cell("  "), Cell(f" PAUSED {feed.paused_for_s:.0f} s ", ALERT), Cell(" p resumes", WARN)]
+        cells += [
+            Cell("  "),
+            Cell(f" PAUSED {feed.paused_for_s:.0f} s ", ALERT_STYLE),
+            Cell(" p resumes", WARNING_STYLE),
+        ]
     if read_only_reason:
-        cells.append(Cell("  READ-ONLY", WARN + " bold"))
+        cells.append(Cell("  READ-ONLY", WARNING_STYLE + " bold"))
         if width >= 100:
-            cells.append(Cell(f": {read_only_reason}", WARN))
+            cells.append(Cell(f": {read_only_reason}", WARNING_STYLE))
     cells += _describe_activity(feed, driver)
     clock = f"{format_time(snapshot.at)} " if width >= MIN_WIDTH_FOR_DATE else f"{format_time_of_day(snapshot.at)} "
     used = sum(len(cell.text) for cell in cells)
-    if used + len(PRODUCT_NAME.text) + len(clock) + 2 <= width:
-        cells, used = [PRODUCT_NAME, *cells], used + len(PRODUCT_NAME.text)
+    if used + len(PRODUCT_NAME_CELL.text) + len(clock) + 2 <= width:
+        cells, used = [PRODUCT_NAME_CELL, *cells], used + len(PRODUCT_NAME_CELL.text)
     if used + len(clock) + 2 > width:  # the product's name is omitted first, then the time
-        return line(*cells)
-    return line(*cells, " " * (width - used - len(clock)), clock)
+        return draw_line(*cells)
+    return draw_line(*cells, " " * (width - used - len(clock)), clock)
 
 
-def _describe_activity(feed: Feed, driver: RunbookDriver) -> list[Cell]:
+def _describe_activity(feed: SnapshotFeed, driver: RunbookDriver) -> list[Cell]:
     """The runbook or the change that is running, here or in another console."""
     run, snapshot = feed.run, feed.snapshot
     if driver.is_active:
         return _describe_runbook(driver)
     if run is not None and run.outcome is None:
         answer = "  answer (R)" if run.events and run.events[-1].choices else " (R)"
-        return [Cell(f"  ► {run.plan.title}", CHANGING + " bold"), Cell(answer, CHANGING)]
+        return [Cell(f"  ► {run.plan.title}", CHANGING_STYLE + " bold"), Cell(answer, CHANGING_STYLE)]
     lease = snapshot.lease if snapshot else None
     if lease and (feed.is_replay or not lease.ours):
-        return [Cell(f"  ► {lease.owner}: {lease.says}", CHANGING)]
-    notices, keys = feed.interrupted_notices, sorted({notice.key for notice in feed.interrupted_notices})
-    return [Cell(f"  ▲ {len(notices)} not finished ({', '.join(keys)})", WARN)] if notices else []
+        return [Cell(f"  ► {lease.owner}: {lease.says}", CHANGING_STYLE)]
+    notices, keys = feed.interrupted_notices, sorted({notice.shortcut_key for notice in feed.interrupted_notices})
+    return [Cell(f"  ▲ {len(notices)} not finished ({', '.join(keys)})", WARNING_STYLE)] if notices else []
 
 
 def _describe_runbook(driver: RunbookDriver) -> list[Cell]:
     """The state of the runbook, then its stage, which is cut where there is no room."""
     title = driver.task.title if driver.task is not None else driver.title
     if driver.run is not None and driver.run.paused:
-        return [Cell(f"  ▲ paused (r): {title}", WARN)]
+        return [Cell(f"  ▲ paused (r): {title}", WARNING_STYLE)]
     if driver.question is not None or driver.is_change_awaiting_answer:
-        return [Cell("  "), Cell(" ► answer (r) ", ALERT), Cell(f" {title}", CHANGING)]
-    return [Cell("  ► running (r): ", CHANGING + " bold"), Cell(title, CHANGING)]
+        return [Cell("  "), Cell(" ► answer (r) ", ALERT_STYLE), Cell(f" {title}", CHANGING_STYLE)]
+    return [Cell("  ► running (r): ", CHANGING_STYLE + " bold"), Cell(title, CHANGING_STYLE)]
 
 
 def draw_findings(snapshot: Snapshot, width: int, height: int) -> list[Content]:
     """The title and the worst findings, as many as fit."""
     title, lines = FindingsText(snapshot, width).draw_panel(height - 1)
-    return [heading(title, width), *lines]
+    return [draw_heading(title, width), *lines]
 
 
 class FindingsText:
@@ -111,10 +115,12 @@ class FindingsText:
         snapshot = self._snapshot
         if not _has_nodes(snapshot):
             message = "The cluster file defines no nodes, no balancers and no replica set."
-            return "FINDINGS", paragraph("  ", message, self.width, WARN).split("\n")
+            return "FINDINGS", draw_paragraph("  ", message, self.width, WARNING_STYLE).split("\n")
         if not snapshot.findings:
-            is_read = snapshot.has_been_read and snapshot.replica_set.known
-            return "FINDINGS", [line("  ", Cell("● no findings", UP) if is_read else Cell("reading…", CHANGING))]
+            is_read = snapshot.has_been_read and snapshot.replica_set.is_known
+            return "FINDINGS", [
+                draw_line("  ", Cell("● no findings", UP_STYLE) if is_read else Cell("reading…", CHANGING_STYLE))
+            ]
         total = len(snapshot.findings)
         layouts = [self._fit_findings(height, with_steps) for with_steps in (total, 1)]
         enough = (layout for layout in layouts if layout[0] >= min(total, MIN_FINDINGS_SHOWN_WITH_HINTS))
@@ -144,7 +150,7 @@ class FindingsText:
     def _draw_next_step(self, index: int) -> Content:
         if index not in self._steps:
             step = suggest_next_step(self._snapshot.findings[index], self._snapshot)
-            self._steps[index] = line(Cell(f"{'':14}next: ", MUTED), Cell(step.label))
+            self._steps[index] = draw_line(Cell(f"{'':14}next: ", MUTED_STYLE), Cell(step.label))
         return self._steps[index]
 
 
@@ -160,7 +166,7 @@ def draw_events(
     title, lines = draw_events_panel(
         events, width, None if height is None else height - 1, title=title, is_replay=is_replay
     )
-    return [heading(title, width), *lines]
+    return [draw_heading(title, width), *lines]
 
 
 def draw_events_panel(
@@ -179,14 +185,16 @@ def draw_events_panel(
     for at, change in events:
         if height is not None and len(lines) >= height:
             return title, lines
-        prefix = Cell(f"  {format_time_of_day(at)}  ", MUTED)
+        prefix = Cell(f"  {format_time_of_day(at)}  ", MUTED_STYLE)
         if height is None:
-            lines.append(paragraph((prefix, Cell(f"{change.kind:<9} ", BOLD)), change.message, width))
+            lines.append(draw_paragraph((prefix, Cell(f"{change.kind:<9} ", BOLD)), change.message, width))
             continue
         room = max(1, width - len(prefix.text))
-        lines.append(line(prefix, change.message if len(change.message) <= room else f"{change.message[: room - 1]}…"))
+        lines.append(
+            draw_line(prefix, change.message if len(change.message) <= room else f"{change.message[: room - 1]}…")
+        )
     period = "recorded in the hour before" if is_replay else "since this console was started"
-    return title, lines or [line(Cell(f"  no changes {period}", MUTED))]
+    return title, lines or [draw_line(Cell(f"  no changes {period}", MUTED_STYLE))]
 
 
 def _has_nodes(snapshot: Snapshot) -> bool:

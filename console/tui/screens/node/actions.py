@@ -18,10 +18,10 @@ from console.change.planning.registry import find_action
 from console.ports.system.error import OperatorError
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.screens.node.offers import filter_actions, find_unavailable_reason, get_label, list_available_actions
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
-from console.tui.widgets.styled_text import BOLD, MUTED, WARN, Cell, line, paragraph
+from console.tui.widgets.styled_text import BOLD, MUTED_STYLE, WARNING_STYLE, Cell, draw_line, draw_paragraph
 
 MAX_NAMES_IN_TITLE = 4
 MAX_FILTER_LENGTH = 30
@@ -44,7 +44,7 @@ class ActionMenu(ModalScreen[str | None]):
     BINDINGS = make_bindings("menu", "everywhere")
     key_scope: ClassVar[str] = "menu"
 
-    def __init__(self, feed: Feed, targets: tuple[str, ...]) -> None:
+    def __init__(self, feed: SnapshotFeed, targets: tuple[str, ...]) -> None:
         super().__init__()
         self._feed = feed
         self._targets = targets
@@ -120,26 +120,26 @@ class ActionMenu(ModalScreen[str | None]):
         redraw_text_blocks(self, "asks", "script")
 
     def _draw_title(self, _: int) -> list[Content]:
-        hint = Cell("Type a name, or select with Up and Down", MUTED)
+        hint = Cell("Type a name, or select with Up and Down", MUTED_STYLE)
         if not self._offers:
-            hint = Cell("no actions available", MUTED)
+            hint = Cell("no actions available", MUTED_STYLE)
         elif not self._listed:
-            hint = Cell(f"No action '{self._typed}' here; press Backspace", WARN)
+            hint = Cell(f"No action '{self._typed}' here; press Backspace", WARNING_STYLE)
         elif self._typed:
             hint = Cell(f"name: {self._typed}")
-        return [line(Cell(f"Actions for {format_targets(self._targets)}", "bold")), line(hint)]
+        return [draw_line(Cell(f"Actions for {format_targets(self._targets)}", "bold")), draw_line(hint)]
 
     def _draw_footer(self, width: int) -> list[Content]:
         """The number of actions below the visible ones, and the selected action with its equivalent command."""
         options = self._options
         below = options.option_count - options.scroll_offset.y - self._list_height
-        more = line(Cell(f"▼ {below} more", BOLD) if below > 0 else "")
+        more = draw_line(Cell(f"▼ {below} more", BOLD) if below > 0 else "")
         if options.highlighted is None:
             return [more]
         chosen = self._listed[options.highlighted]
         refusal = self._refusals.get(chosen.name)
         text = f"{chosen.description}." + (f" Unavailable: {refusal}" if refusal else "")
-        rows = paragraph((), text, width - 2).split("\n")
+        rows = draw_paragraph((), text, width - 2).split("\n")
         if len(rows) > EXPLANATION_HEIGHT:  # the plan shows all of it
             rows[EXPLANATION_HEIGHT - 1 :] = [Content.assemble(rows[EXPLANATION_HEIGHT - 1], " …")]
         action, targets, values = resolve_promote_alias(chosen.name, self._targets, {})
@@ -154,7 +154,7 @@ class ActionMenu(ModalScreen[str | None]):
         """The option for the first value that the action changes, with the current one as an example."""
         chosen = find_action(action)
         try:
-            settings = chosen.read_settings(self._feed.session.snapshot, self._targets[0], {})
+            settings = chosen.read_current_values(self._feed.session.snapshot, self._targets[0], {})
         except OperatorError:  # the target is gone
             return []
         by_name = {parameter.name: parameter for parameter in chosen.parameters}
@@ -184,7 +184,7 @@ class ActionMenu(ModalScreen[str | None]):
 
     async def _read_and_check(self) -> None:
         """Services and spares are read rarely, but decide which actions are available."""
-        await self._feed.session.watch.refresh(background=False, nodes=self._targets)
+        await self._feed.session.poller.refresh(background=False, nodes=self._targets)
         self._check_actions()
 
     def _make_options(self) -> list[Option]:
@@ -219,8 +219,8 @@ class ActionMenu(ModalScreen[str | None]):
         """One line, which the list cuts."""
         label = get_label(action).ljust(max(len(get_label(other)) for other in self._offers) + 2)
         if refusal := self._refusals.get(action.name):
-            return line(Cell(f"{label}unavailable: {refusal}", MUTED))
-        return line(Cell(label, BOLD), "checking…" if refusal is None else action.description)
+            return draw_line(Cell(f"{label}unavailable: {refusal}", MUTED_STYLE))
+        return draw_line(Cell(label, BOLD), "checking…" if refusal is None else action.description)
 
 
 def format_targets(targets: tuple[str, ...]) -> str:

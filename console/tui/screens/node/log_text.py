@@ -10,14 +10,14 @@ from console.cluster.text import clean
 from console.ports.inspection.logs import MAX_LINES, LogTail, format_record
 from console.ports.protocols import Level, LogRecord
 from console.tui.widgets.pager import MAX_LINE_LENGTH, Line, parse_log_line
-from console.tui.widgets.styled_text import DOWN, MUTED, WARN, paragraph
+from console.tui.widgets.styled_text import DOWN_STYLE, MUTED_STYLE, WARNING_STYLE, draw_paragraph
 
 LEVEL_LABELS: Mapping[Level, tuple[str, str]] = {
-    "fatal": ("fatal", DOWN),
-    "error": ("error", DOWN),
-    "warning": ("warn", WARN),
+    "fatal": ("fatal", DOWN_STYLE),
+    "error": ("error", DOWN_STYLE),
+    "warning": ("warn", WARNING_STYLE),
     "info": ("info", ""),
-    "debug": ("debug", MUTED),
+    "debug": ("debug", MUTED_STYLE),
 }
 """The word beside a record, and its style."""
 
@@ -32,14 +32,14 @@ def format_log(log: LogTail, *, problems_only: bool = False) -> Iterator[tuple[i
             continue
         if record and (day := f"{format_date(record.at)} UTC") != date:
             date = day
-            yield -1, Line(f"── {day}", MUTED)
+            yield -1, Line(f"── {day}", MUTED_STYLE)
         yield index, line
 
 
 def draw_log_record(text: str, width: int) -> list[Content]:
     """A complete line of a log; JSON is indented."""
     return [
-        paragraph(" " * (1 + len(row) - len(row.lstrip())), clean(row.strip(), MAX_LINE_LENGTH), width - 1)
+        draw_paragraph(" " * (1 + len(row) - len(row.lstrip())), clean(row.strip(), MAX_LINE_LENGTH), width - 1)
         for row in _indent_json(text).splitlines()
     ]
 

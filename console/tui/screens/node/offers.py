@@ -18,7 +18,7 @@ from console.session import Session
 def list_available_actions(session: Session, targets: tuple[str, ...]) -> list[Action]:
     """The actions that all targets support, always in the same order; those that remove or force something last."""
     snapshot, offers = session.snapshot, []
-    member = snapshot.member(targets[0]) if len(targets) == 1 else None
+    member = snapshot.find_member(targets[0]) if len(targets) == 1 else None
     for action in session.actions:
         if set(targets) <= set(action.list_targets(snapshot)):
             offers.append(action)
@@ -60,11 +60,11 @@ def find_unavailable_reason(
         current = [find_action(action).with_current_values(session.snapshot, target, values) for target in targets]
         if len(targets) == 1 or any(current):
             plans = [session.make_plan(action, target, values) for target, values in zip(targets, current, strict=True)]
-            plan = next((plan for plan in plans if plan.refusals), plans[0])
+            plan = next((plan for plan in plans if plan.blocking_checks), plans[0])
             if data_wait and data_wait.is_waiting(plan, session.snapshot):
                 return ""
-            if plan.refusals:
-                return plan.refusals[0].describe()
+            if plan.blocking_checks:
+                return plan.blocking_checks[0].describe()
             # An action with settings asks for a new value on the next screen.
             return "" if any(current) or plan.steps else "no change needed"
         runbook = make_batch_runbook(session.snapshot, action, targets)

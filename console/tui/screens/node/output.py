@@ -17,7 +17,7 @@ from console.ports.inspection.logs import FOLLOW_INTERVAL_S, LogTail
 from console.ports.inspection.raw import RawOutput
 from console.ports.system.error import OperatorError
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.screens.node.log_text import draw_log_record, format_log
 from console.tui.screens.text import TextScreen
 from console.tui.screens.title import compose_header
@@ -26,7 +26,16 @@ from console.tui.view import View
 from console.tui.widgets.common import Prompt, TextBlock, redraw_text_blocks
 from console.tui.widgets.log_pager import LogPager
 from console.tui.widgets.pager import MAX_LINE_LENGTH, Line, Pager
-from console.tui.widgets.styled_text import BOLD, CHANGING, MUTED, UNKNOWN, WARN, Cell, line, paragraph
+from console.tui.widgets.styled_text import (
+    BOLD,
+    CHANGING_STYLE,
+    MUTED_STYLE,
+    UNKNOWN_STYLE,
+    WARNING_STYLE,
+    Cell,
+    draw_line,
+    draw_paragraph,
+)
 
 
 class NodeOutputScreen(View[None]):
@@ -36,7 +45,7 @@ class NodeOutputScreen(View[None]):
     page_title: ClassVar[str]
     timeout_s: ClassVar[float]
 
-    def __init__(self, feed: Feed, tier: str, name: str) -> None:
+    def __init__(self, feed: SnapshotFeed, tier: str, name: str) -> None:
         super().__init__()
         self._feed = feed
         self._tier = tier
@@ -117,12 +126,12 @@ class NodeOutputScreen(View[None]):
     def _draw_status(self, width: int) -> Content:
         if self._read_at is None:
             requested = f" requested {format_time_with_age(self._requested_at, self._now)}, "
-            return line(Cell(requested, CHANGING), Cell(f"timeout {self.timeout_s:g} s", MUTED))
+            return draw_line(Cell(requested, CHANGING_STYLE), Cell(f"timeout {self.timeout_s:g} s", MUTED_STYLE))
         details = self._list_details()
         if self._search_status:
             search = Cell(f"   {clean(self._search_status)}", "$warning bold")
             details = [search, *details] if width >= 80 else [search]
-        return line(Cell(f" read {format_time_with_age(self._read_at, self._now)}", MUTED), *details)
+        return draw_line(Cell(f" read {format_time_with_age(self._read_at, self._now)}", MUTED_STYLE), *details)
 
     @property
     def _now(self) -> datetime:
@@ -132,7 +141,7 @@ class NodeOutputScreen(View[None]):
         return []
 
 
-class RawScreen(NodeOutputScreen):
+class RawOutputScreen(NodeOutputScreen):
     """The raw output of HAProxy, nginx, MongoDB or another source for one row."""
 
     BINDINGS = make_bindings("raw", "view")
@@ -151,7 +160,7 @@ class RawScreen(NodeOutputScreen):
         try:
             output = await self._feed.session.read_raw(self._node_name, self._tier)
         except OperatorError as error:
-            self.query_one(Pager).show([Line(clean(str(error), MAX_LINE_LENGTH), UNKNOWN)])
+            self.query_one(Pager).show([Line(clean(str(error), MAX_LINE_LENGTH), UNKNOWN_STYLE)])
             self._read_at = self._now
         else:
             self._output, self._read_at = output, output.read_at
@@ -161,8 +170,8 @@ class RawScreen(NodeOutputScreen):
     def _list_details(self) -> list[Cell]:
         documents = self._output.documents if self._output else ()
         missing = sum(not doc.text for doc in documents)
-        cells = [Cell(f"   {pluralize(len(documents), 'document')}", MUTED)]
-        return [*cells, Cell(f", {missing} not read", UNKNOWN)] if missing else cells
+        cells = [Cell(f"   {pluralize(len(documents), 'document')}", MUTED_STYLE)]
+        return [*cells, Cell(f", {missing} not read", UNKNOWN_STYLE)] if missing else cells
 
 
 class LogScreen(NodeOutputScreen):
@@ -234,7 +243,7 @@ class LogScreen(NodeOutputScreen):
             draw = partial(draw_log_record, text)
             self.app.push_screen(TextScreen(f"{self._node_name}: log record", draw, self._feed, text))
 
-    def on_log_pager_opened(self) -> None:
+    def on_log_pager_line_opened(self) -> None:
         """Open the record on a second click."""
         self.action_open_record()
 
@@ -258,21 +267,25 @@ class LogScreen(NodeOutputScreen):
 
     def _list_details(self) -> list[Cell]:
         lines = self._output.lines if self._output else ()
-        following = [Cell("   following", CHANGING)] if self._following else []
+        following = [Cell("   following", CHANGING_STYLE)] if self._following else []
         none = "" if self._line_indexes else ": none in these lines"
-        filter_note = [Cell(f"   ! errors and warnings{none}", WARN)] if self._problems_only else []
+        filter_note = [Cell(f"   ! errors and warnings{none}", WARNING_STYLE)] if self._problems_only else []
         hint = ": m reads more" if len(lines) == self._line_count == logs.DEFAULT_LINE_COUNT else ""
-        return [Cell(f"   {pluralize(len(lines), 'line')}{hint}", MUTED), *filter_note, *following]
+        return [Cell(f"   {pluralize(len(lines), 'line')}{hint}", MUTED_STYLE), *filter_note, *following]
 
     def _draw_problem(self, width: int) -> list[Content]:
         if self._output is None:
             return []
         if self._output.problem:
-            return [paragraph(Cell(" ? not read  ", UNKNOWN), self._output.problem, width)]
-        notes = [paragraph(Cell(" ▲ incomplete  ", WARN), self._output.note, width)] if self._output.note else []
+            return [draw_paragraph(Cell(" ? not read  ", UNKNOWN_STYLE), self._output.problem, width)]
+        notes = (
+            [draw_paragraph(Cell(" ▲ incomplete  ", WARNING_STYLE), self._output.note, width)]
+            if self._output.note
+            else []
+        )
         if self._output.hides_connection_lines:
-            return [*notes, line(Cell(" lines about connections are hidden: o shows them", MUTED))]
-        return notes if self._output.lines else [*notes, line(Cell(" the log is empty", MUTED))]
+            return [*notes, draw_line(Cell(" lines about connections are hidden: o shows them", MUTED_STYLE))]
+        return notes if self._output.lines else [*notes, draw_line(Cell(" the log is empty", MUTED_STYLE))]
 
 
 def _format_documents(output: RawOutput) -> list[Line]:
@@ -281,7 +294,7 @@ def _format_documents(output: RawOutput) -> list[Line]:
         lines.append(Line(clean(f"── {doc.title}", MAX_LINE_LENGTH), BOLD))
         if doc.problem:
             problem = f"▲ {doc.problem}" if doc.text else f"? not read: {doc.problem}"
-            lines.append(Line(clean(problem, MAX_LINE_LENGTH), UNKNOWN))
+            lines.append(Line(clean(problem, MAX_LINE_LENGTH), UNKNOWN_STYLE))
         lines += [Line(clean(text.expandtabs(4), MAX_LINE_LENGTH)) for text in doc.text.splitlines()]
         lines.append(Line(""))
     return lines

@@ -19,15 +19,15 @@ from console.presentation.nodes import present_node
 from console.presentation.rows import Row, Section
 from console.presentation.states import present_finding
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.screens.dashboard.text import draw_events
 from console.tui.screens.title import compose_header
 from console.tui.terminal.glyphs import CharacterSet
 from console.tui.view import View
 from console.tui.widgets.chart import AXIS_LABEL_WIDTH, draw_chart
-from console.tui.widgets.common import RowActionRequested, TextBlock, redraw_text_blocks
+from console.tui.widgets.common import RowPageRequested, TextBlock, redraw_text_blocks
 from console.tui.widgets.rows import draw_sections
-from console.tui.widgets.styled_text import MUTED, UNKNOWN, Cell, heading, line, paragraph
+from console.tui.widgets.styled_text import MUTED_STYLE, UNKNOWN_STYLE, Cell, draw_heading, draw_line, draw_paragraph
 from console.tui.widgets.symbols import format_outcome
 
 WIDE_LAYOUT_MIN_WIDTH = 120
@@ -44,7 +44,7 @@ class DetailScreen(View[None]):
     BINDINGS = make_bindings("detail", "view")
     key_scope = "detail"
 
-    def __init__(self, feed: Feed, tier: str, name: str, folder: Path) -> None:
+    def __init__(self, feed: SnapshotFeed, tier: str, name: str, folder: Path) -> None:
         super().__init__()
         self._feed = feed
         self._tier = tier
@@ -82,12 +82,12 @@ class DetailScreen(View[None]):
         if self._feed.connected:
             self.run_worker(self._read_journal(), group="journal", exclusive=True)
 
-    def action_actions(self) -> None:
+    def action_open_menu(self) -> None:
         self.open_menu((self._node_name,))
 
     def action_open_page(self, page: str) -> None:
         """Open the raw output or the log."""
-        self.post_message(RowActionRequested(page, self._tier, self._node_name))
+        self.post_message(RowPageRequested(page, self._tier, self._node_name))
 
     @property
     def clipboard_text(self) -> str:
@@ -136,68 +136,74 @@ class DetailScreen(View[None]):
         if snapshot is None or self._tier not in METRICS_BY_TIER or width < 40:
             return []
         wide = self.has_class("wide")
-        title = heading(f"LAST {self._feed.charts.label.upper()}", width)
+        title = draw_heading(f"LAST {self._feed.charts.label.upper()}", width)
         if not samples:
             message = f"collecting data: first sample after {SAMPLE_INTERVAL_S:g} s"
-            return [title, paragraph("  ", message, width, MUTED), Content("")]
+            return [title, draw_paragraph("  ", message, width, MUTED_STYLE), Content("")]
         curves = make_node_series(samples, self._tier, self._node_name, self._feed.charts.span_s)
         if not any(curve.known_values for curve in curves):
-            return [title, line(Cell("  no data in this period", MUTED)), Content("")]
+            return [title, draw_line(Cell("  no data in this period", MUTED_STYLE)), Content("")]
         now_s = samples[-1].at_s
         braille = "⣿" not in getattr(self.app, "charset", CharacterSet()).unsupported
         chart_width = width if wide else (width - 2) // 2
         charts = [draw_chart(curve, now_s, chart_width, CHART_HEIGHTS[wide], braille) for curve in curves]
         rows = charts if wide else _pair_charts(charts, chart_width)
-        lines = [title, *(line(*row) for block in rows for row in block)]
+        lines = [title, *(draw_line(*row) for block in rows for row in block)]
         return [*lines, *_draw_axis(self._feed, now_s - samples[0].at_s, chart_width, width), Content("")]
 
     def _draw_events(self, width: int) -> list[Content]:
         events = self._feed.events.list_for_node(self._node_name)
         lines = draw_events(events[:MAX_RECENT_ITEMS], width, title="RECENT EVENTS", is_replay=self._feed.is_replay)
         if len(events) > MAX_RECENT_ITEMS:
-            lines.append(line(Cell(f"  and {len(events) - MAX_RECENT_ITEMS} more: press e on the dashboard", MUTED)))
+            lines.append(
+                draw_line(Cell(f"  and {len(events) - MAX_RECENT_ITEMS} more: press e on the dashboard", MUTED_STYLE))
+            )
         return [*lines, Content("")]
 
     def _draw_changes(self, width: int) -> list[Content]:
-        lines = [heading("RECENT CHANGES", width)]
+        lines = [draw_heading("RECENT CHANGES", width)]
         if self._feed.is_replay:
             return [*lines, *self._draw_recorded_changes(width)]
         if self._problem:
-            return [*lines, paragraph(Cell("  ? unknown  ", UNKNOWN), self._problem, width)]
+            return [*lines, draw_paragraph(Cell("  ? unknown  ", UNKNOWN_STYLE), self._problem, width)]
         if self._changes is None:
-            return [*lines, line(Cell("  reading the journal…", MUTED))]
+            return [*lines, draw_line(Cell("  reading the journal…", MUTED_STYLE))]
         for change in self._changes[:MAX_RECENT_ITEMS]:
             lines += self._draw_change(change, width)
         if (more := len(self._changes) - MAX_RECENT_ITEMS) > 0:
-            lines.append(line(Cell(f"  and {more} more: press j on the dashboard", MUTED)))
+            lines.append(draw_line(Cell(f"  and {more} more: press j on the dashboard", MUTED_STYLE)))
         if not self._changes:
-            lines.append(line(Cell("  none in the newest journal records", MUTED)))
+            lines.append(draw_line(Cell("  none in the newest journal records", MUTED_STYLE)))
         return lines
 
     def _draw_recorded_changes(self, width: int) -> list[Content]:
         now, key = self._feed.newest_snapshot_time, ("action", self._node_name)
         own = (entry for entry in self._feed.recorded_actions if (entry.kind, entry.subject) == key and entry.at <= now)
         return [
-            paragraph(Cell(f"  {format_time_with_age(entry.at, now)}  ", MUTED), entry.message, width, indent=4)
+            draw_paragraph(
+                Cell(f"  {format_time_with_age(entry.at, now)}  ", MUTED_STYLE), entry.message, width, indent=4
+            )
             for entry in reversed(list(own)[-MAX_RECENT_ITEMS:])
-        ] or [line(Cell("  none is known before this time", MUTED))]
+        ] or [draw_line(Cell("  none is known before this time", MUTED_STYLE))]
 
     def _draw_change(self, change: PastChange, width: int) -> list[Content]:
         now = self._feed.snapshot.at if self._feed.snapshot else change.at
         when = f"  {format_time_with_age(change.at, now)}  "
-        head = line(Cell(when, MUTED), format_outcome(change.outcome), Cell(f"  {change.action} by {change.operator}"))
-        return [head, paragraph("    ", change.explanation, width, MUTED)] if change.explanation else [head]
+        head = draw_line(
+            Cell(when, MUTED_STYLE), format_outcome(change.outcome), Cell(f"  {change.action} by {change.operator}")
+        )
+        return [head, draw_paragraph("    ", change.explanation, width, MUTED_STYLE)] if change.explanation else [head]
 
 
-def _draw_axis(feed: Feed, period_s: float, chart_width: int, width: int) -> list[Content]:
+def _draw_axis(feed: SnapshotFeed, period_s: float, chart_width: int, width: int) -> list[Content]:
     start_label = f"{'':{AXIS_LABEL_WIDTH + 1}}-{feed.charts.label}"
     end_label = format_time_of_day(feed.newest_snapshot_time) if feed.is_replay else "now"
-    axis = line(Cell(f"{start_label}{end_label:>{max(3, chart_width - len(start_label))}}", MUTED))
+    axis = draw_line(Cell(f"{start_label}{end_label:>{max(3, chart_width - len(start_label))}}", MUTED_STYLE))
     if period_s >= 0.95 * feed.charts.span_s:
         return [axis]
     since = feed.newest_snapshot_time - timedelta(seconds=period_s)
     message = f"data since {format_time_with_age(since, feed.newest_snapshot_time)}"
-    return [axis, paragraph("  ", message, width, MUTED)]
+    return [axis, draw_paragraph("  ", message, width, MUTED_STYLE)]
 
 
 def _pair_charts(charts: list[list[list[Cell]]], width: int) -> list[list[list[Cell]]]:

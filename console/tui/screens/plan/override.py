@@ -3,7 +3,7 @@
 from console.change.model.plan import Plan
 from console.change.planning.registry import find_action
 from console.cluster.analysis.write_concern import describe_blocking_locks
-from console.cluster.base.duration import format_time_span
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.base.immutable import Immutable
 from console.session import Session
 
@@ -32,17 +32,16 @@ def find_lease_problem(session: Session) -> str:
 
 def find_required_override(session: Session, plan: Plan) -> SafetyOverride:
     """What a run of this plan would be refused for now, if the operator did not overrule it."""
-    change, block_s = session.snapshot.last_set_change, session.file.table.safety.block_s
+    change, block_s = session.snapshot.last_replica_set_change, session.file.table.safety.block_s
     if (reason := find_lease_problem(session)) and not find_action(plan.action).needs_lease:
         warning = f"The lease is not available: {reason}. Make sure that no other change is running."
         return SafetyOverride(warning=warning, confirm_text=plan.cluster, without_lease=True)
     if change and plan.causes_election and not (change.finished and change.ago_s >= block_s):
         state = "" if change.finished else ", and its run has not ended"
-        warning = (
-            f"The replica set was changed {format_time_span(change.ago_s)} ago ({change.what} by {change.by}){state}."
-        )
-        return SafetyOverride(warning=warning, confirm_text=plan.confirm_text or plan.cluster, ignore_cooldown=True)
+        age = format_rounded_duration(change.ago_s)
+        warning = f"The replica set was changed {age} ago ({change.what} by {change.by}){state}."
+        return SafetyOverride(warning=warning, confirm_text=plan.text_to_type or plan.cluster, ignore_cooldown=True)
     if lease := session.snapshot.expired_lease:
         warning = f"This takes over the lease of {lease.owner}, whose change did not finish ({lease.says})."
-        return SafetyOverride(warning=warning, confirm_text=plan.confirm_text or plan.cluster)
-    return SafetyOverride(confirm_text=plan.confirm_text)
+        return SafetyOverride(warning=warning, confirm_text=plan.text_to_type or plan.cluster)
+    return SafetyOverride(confirm_text=plan.text_to_type)

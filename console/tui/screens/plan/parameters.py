@@ -12,7 +12,7 @@ from console.change.model.plan import Plan, PlanError
 from console.session import Session
 from console.tui.screens.plan.setting_field import SettingField, compose_column_titles
 from console.tui.widgets.common import TextBlock
-from console.tui.widgets.styled_text import MUTED, Cell, line
+from console.tui.widgets.styled_text import MUTED_STYLE, Cell, draw_line
 from console.tui.widgets.text_field import TextField
 
 
@@ -25,7 +25,7 @@ class ParameterFields(Vertical):
         self._action: Action = next(a for a in session.actions if a.name == action)
         self._target = target
         self._values: dict[str, ParameterValue] = dict(values)
-        self._settings = self._action.read_settings(session.snapshot, target, {})
+        self._settings = self._action.read_current_values(session.snapshot, target, {})
 
     def compose(self) -> ComposeResult:
         """One line for each parameter."""
@@ -77,10 +77,10 @@ class ParameterFields(Vertical):
         """The fields for the values that the action changes."""
         return [field.query_one(Input) for field in self.query(SettingField)]
 
-    def show(self, plan: Plan) -> None:
+    def update_from_plan(self, plan: Plan) -> None:
         """Show the current values, and those that follow others in this plan."""
         with suppress(PlanError):  # the target is gone, which the plan screen reports
-            self._settings = self._action.read_settings(self._session.snapshot, self._target, plan.parameters)
+            self._settings = self._action.read_current_values(self._session.snapshot, self._target, plan.parameters)
         for widget in self.query(SettingField):
             if (setting := self._settings.get(widget.parameter.name)) is not None:
                 widget.show(setting)
@@ -89,11 +89,13 @@ class ParameterFields(Vertical):
 def compose_field(name: str, widget: Input, hints: Sequence[str], *, below_settings: bool = False) -> ComposeResult:
     """One line of a form: the name, the field, and a note; in the columns of the settings if it is below them."""
     with Horizontal(id=f"field-{name}", classes="field setting" if below_settings else "field"):
-        yield TextBlock(lambda _: [line(f" {name}")], fixed=True)
+        yield TextBlock(lambda _: [draw_line(f" {name}")], fixed=True)
         if below_settings:
             yield TextBlock(fixed=True)
         yield widget
-        yield TextBlock(lambda width: [line(Cell(_join_choices(hints, width), MUTED))], id=f"says-{name}", fixed=True)
+        yield TextBlock(
+            lambda width: [draw_line(Cell(_join_choices(hints, width), MUTED_STYLE))], id=f"says-{name}", fixed=True
+        )
 
 
 def _join_choices(choices: Sequence[str], width: int) -> str:

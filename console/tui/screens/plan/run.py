@@ -13,15 +13,25 @@ from console.change.model.events import Event, Outcome
 from console.change.model.plan import Plan
 from console.cluster.base.times import format_time_of_day
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.keymap import get_keymap
 from console.tui.screens.text import QuestionDialog
 from console.tui.screens.title import compose_header
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
-from console.tui.widgets.styled_text import ALERT, BOLD, CHANGING, KEY_STYLE, MUTED, Cell, heading, line, paragraph
+from console.tui.widgets.styled_text import (
+    ALERT_STYLE,
+    BOLD,
+    CHANGING_STYLE,
+    KEY_STYLE,
+    MUTED_STYLE,
+    Cell,
+    draw_heading,
+    draw_line,
+    draw_paragraph,
+)
 from console.tui.widgets.symbols import CELL_BY_EVENT_KIND, CELL_BY_OUTCOME
 
-WAITING_CELL = Cell("· waiting", MUTED)
+WAITING_CELL = Cell("· waiting", MUTED_STYLE)
 RECOVERY_HINT = " ► to roll it back or resume it: Esc, then u"
 OUTCOME_NOTES = {
     Outcome.REFUSED: ": nothing was changed",
@@ -41,7 +51,7 @@ class RunScreen(Screen[None]):
     BINDINGS = make_bindings("progress")
     key_scope: ClassVar[str] = "progress"
 
-    def __init__(self, feed: Feed, run: Run) -> None:
+    def __init__(self, feed: SnapshotFeed, run: Run) -> None:
         super().__init__()
         self._feed = feed
         self._run = run
@@ -99,26 +109,28 @@ class RunScreen(Screen[None]):
     def _draw_page(self, width: int) -> list[Content]:
         steps = draw_steps(self._run.plan, self._run.events, width)
         events = [draw_event(event, width) for event in reversed(self._run.events)]
-        return [*steps, Content(""), heading("EVENTS, newest first", width), *events]
+        return [*steps, Content(""), draw_heading("EVENTS, newest first", width), *events]
 
     def _draw_status(self, width: int) -> list[Content]:
         if self._run.outcome is not None:
             status = CELL_BY_OUTCOME[self._run.outcome]
             message = self._run.events[-1].message if self._run.events else ""
             return [
-                heading("RESULT", width),
-                line(Cell(f" {status.text}{OUTCOME_NOTES.get(self._run.outcome, '')}", status.style)),
-                paragraph("   ", message, width),
-                *([line(Cell(RECOVERY_HINT, CHANGING))] if self._run.outcome is Outcome.PARTIAL else []),
+                draw_heading("RESULT", width),
+                draw_line(Cell(f" {status.text}{OUTCOME_NOTES.get(self._run.outcome, '')}", status.style)),
+                draw_paragraph("   ", message, width),
+                *([draw_line(Cell(RECOVERY_HINT, CHANGING_STYLE))] if self._run.outcome is Outcome.PARTIAL else []),
             ]
         if not self._choices:
             message = "running: Esc closes this screen, R on the dashboard reopens it"
-            return [paragraph(Cell(" ► ", CHANGING), message, width, CHANGING)]
+            return [draw_paragraph(Cell(" ► ", CHANGING_STYLE), message, width, CHANGING_STYLE)]
         question = self._run.events[-1].question
         return [
-            paragraph((Cell(" INPUT NEEDED ", ALERT), Cell(" ")), question, width, BOLD),
+            draw_paragraph((Cell(" INPUT NEEDED ", ALERT_STYLE), Cell(" ")), question, width, BOLD),
             *(
-                paragraph((Cell(f"   {keys}  ", KEY_STYLE), Cell(f"{command.title:<14}", BOLD)), command.help, width)
+                draw_paragraph(
+                    (Cell(f"   {keys}  ", KEY_STYLE), Cell(f"{command.title:<14}", BOLD)), command.help, width
+                )
                 for keys, command in get_keymap(self.app).list_commands("progress")
                 if any(command.action.endswith(f"decide({choice!r})") for choice in self._choices)
             ),
@@ -127,13 +139,15 @@ class RunScreen(Screen[None]):
 
 def draw_steps(plan: Plan, events: Sequence[Event], width: int) -> list[Content]:
     """Each step of a plan with its state and its latest event."""
-    lines = [heading("STEPS", width)]
+    lines = [draw_heading("STEPS", width)]
     for number, step in enumerate(plan.steps, 1):
         step_events = [event for event in events if event.step == number]
         status = CELL_BY_EVENT_KIND[step_events[-1].kind] if step_events else WAITING_CELL
-        lines.append(paragraph(Cell(f"  {number}  {status.text:<10} ", status.style), step.description, width, BOLD))
+        lines.append(
+            draw_paragraph(Cell(f"  {number}  {status.text:<10} ", status.style), step.description, width, BOLD)
+        )
         if step_events and not step_events[-1].message.endswith(step.description):
-            lines.append(paragraph(Cell(f"{'':16}"), step_events[-1].message, width))
+            lines.append(draw_paragraph(Cell(f"{'':16}"), step_events[-1].message, width))
     return lines
 
 
@@ -141,5 +155,7 @@ def draw_event(event: Event, width: int) -> Content:
     """One event with its time and step."""
     status = CELL_BY_EVENT_KIND[event.kind]
     step = f"step {event.step}  " if event.step else ""
-    clock = Cell(f"  {format_time_of_day(event.at)}  ", MUTED)
-    return paragraph((clock, Cell(f"{status.text:<10} ", status.style), Cell(step, MUTED)), event.message, width)
+    clock = Cell(f"  {format_time_of_day(event.at)}  ", MUTED_STYLE)
+    return draw_paragraph(
+        (clock, Cell(f"{status.text:<10} ", status.style), Cell(step, MUTED_STYLE)), event.message, width
+    )

@@ -21,8 +21,8 @@ from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.snapshot import Snapshot
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
-from console.tui.form import CONFIRM_FIELD, Form, draw_confirm_prompt, draw_reason_hint
+from console.tui.feed import SnapshotFeed
+from console.tui.form import CONFIRM_FIELD_NAME, Form, draw_confirm_prompt, draw_reason_hint
 from console.tui.screens.plan.override import find_lease_problem, find_required_override
 from console.tui.screens.plan.parameters import ParameterFields, compose_field
 from console.tui.screens.plan.text import draw_confirm_hint, draw_plan_page
@@ -30,7 +30,15 @@ from console.tui.screens.text import is_large_enough
 from console.tui.screens.title import draw_title
 from console.tui.screens.verdict import VerdictLine
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
-from console.tui.widgets.styled_text import ALERT, BOLD, CHANGING, DOWN, WARN, Cell, paragraph
+from console.tui.widgets.styled_text import (
+    ALERT_STYLE,
+    BOLD,
+    CHANGING_STYLE,
+    DOWN_STYLE,
+    WARNING_STYLE,
+    Cell,
+    draw_paragraph,
+)
 from console.tui.widgets.text_field import TextField
 
 PLAN_EXPIRY_S = 120.0
@@ -45,9 +53,9 @@ def find_stale_reason(reviewed: Plan, latest: Plan, *, expired: bool) -> str:
     """Why a plan must be read again before it can be confirmed; empty when it is still current."""
     if latest.hash != reviewed.hash:
         return f"The cluster has changed: {reviewed.describe_difference(latest)}."
-    if latest.refusals:
-        return f"This plan would now be refused: {latest.refusals[0].describe()}."
-    if latest.confirm_text not in (None, reviewed.confirm_text):
+    if latest.blocking_checks:
+        return f"This plan would now be refused: {latest.blocking_checks[0].describe()}."
+    if latest.text_to_type not in (None, reviewed.text_to_type):
         return f"The impact has changed to {latest.impact.grade}: {latest.impact.summary}."
     return f"This plan is more than {PLAN_EXPIRY_S:g} s old." if expired else ""
 
@@ -121,7 +129,7 @@ class PlanScreen(Form[Run | None]):
     AUTO_FOCUS = "#cancel"  # of a plan that cannot be started; else the first field to fill in
     key_scope: ClassVar[str] = "plan"
 
-    def __init__(self, feed: Feed, action: str, target: str, values: Mapping[str, ParameterValue]) -> None:
+    def __init__(self, feed: SnapshotFeed, action: str, target: str, values: Mapping[str, ParameterValue]) -> None:
         super().__init__()
         self._feed = feed
         self._parameters = ParameterFields(feed.session, action, target, values)
@@ -148,7 +156,7 @@ class PlanScreen(Form[Run | None]):
             yield TextBlock(self._draw_status, id="state")
             yield self._parameters
             yield from compose_field("reason", TextField(name="reason", compact=True), ("saved in the journal",))
-            yield from compose_field("confirm", ConfirmInput(name=CONFIRM_FIELD, compact=True), ())
+            yield from compose_field("confirm", ConfirmInput(name=CONFIRM_FIELD_NAME, compact=True), ())
             yield TextBlock(self.draw_shell_command, id="same", fixed=True)
             with Horizontal(id="buttons"):
                 yield Button("Cancel", id="cancel", compact=True)
@@ -224,7 +232,7 @@ class PlanScreen(Form[Run | None]):
             return f"No changes possible: {session.journal_problem or 'this session is read-only'}"
         if self._is_waiting:
             return WAITING_TEXT
-        failed = len(self._latest.refusals)
+        failed = len(self._latest.blocking_checks)
         if not failed and (reason := find_lease_problem(session)) and find_action(self._latest.action).needs_lease:
             return f"Not possible without the lease: {reason}"
         return f"Refused: {failed} of {len(self._latest.checks)} checks failed" if failed else ""
@@ -234,7 +242,7 @@ class PlanScreen(Form[Run | None]):
         return find_stale_reason(self._reviewed, self._latest, expired=self._expired)
 
     async def _read_and_recheck(self) -> None:
-        self._recheck_plan(await self._feed.session.watch.refresh(background=False, nodes=(self._latest.target,)))
+        self._recheck_plan(await self._feed.session.poller.refresh(background=False, nodes=(self._latest.target,)))
 
     def _recheck_plan(self, _: Snapshot) -> None:
         if not self._error:
@@ -246,7 +254,9 @@ class PlanScreen(Form[Run | None]):
                     self._reviewed, self._is_waiting = plan, False
                 self._latest = plan
                 safer = self._latest.hash == self._reviewed.hash and self._latest.impact.grade is SafetyGrade.SAFE
-                if self._reviewed.refusals or safer:  # what was read was refused, or a warning that is no longer true
+                if (
+                    self._reviewed.blocking_checks or safer
+                ):  # what was read was refused, or a warning that is no longer true
                     self._reviewed = self._latest
             except PlanError as error:
                 self._error = str(error)
@@ -278,7 +288,7 @@ class PlanScreen(Form[Run | None]):
         self._started = True  # a second Enter may already be queued
         confirmation = Confirmation(
             reason=self._reason.strip(),
-            typed_name=override.confirm_text,
+            typed_text=override.confirm_text,
             plan_hash=self._reviewed.hash,
             without_lease=override.without_lease,
             skip_cooldown=override.ignore_cooldown,
@@ -296,7 +306,7 @@ class PlanScreen(Form[Run | None]):
         self.query_one("#field-confirm").display = self._was_startable and confirm_text is not None
         self.query_one("#go", Button).display = can_start
         self.query_one("#go", Button).label = Content(self._reviewed.title)
-        self._parameters.show(self._latest)
+        self._parameters.update_from_plan(self._latest)
         self.query_one("#same").display = not self._blocker
         self.query_one("#says-confirm", TextBlock).show(lambda _: draw_confirm_prompt(confirm_text))
         redraw_text_blocks(self, "title", "text", "state", "same")
@@ -306,7 +316,7 @@ class PlanScreen(Form[Run | None]):
 
     def _draw_page(self, width: int) -> list[Content]:
         if self._is_waiting:
-            return [paragraph(Cell("  ◎ READING  ", CHANGING), "the nodes that this plan depends on", width)]
+            return [draw_paragraph(Cell("  ◎ READING  ", CHANGING_STYLE), "the nodes that this plan depends on", width)]
         incomplete = bool(self._parameters.missing_value_hint)
         return draw_plan_page(self._latest, width, self.clipboard_text, incomplete=incomplete)
 
@@ -317,10 +327,10 @@ class PlanScreen(Form[Run | None]):
 
     def _draw_status(self, width: int) -> list[Content]:
         if self._blocker and self._blocker in (WAITING_TEXT, self._parameters.missing_value_hint):
-            return [paragraph(Cell(" ► ", BOLD), self._blocker, width, BOLD)]
+            return [draw_paragraph(Cell(" ► ", BOLD), self._blocker, width, BOLD)]
         if self._blocker:
-            return [paragraph(Cell(" ■ ", DOWN), self._blocker, width, DOWN)]
+            return [draw_paragraph(Cell(" ■ ", DOWN_STYLE), self._blocker, width, DOWN_STYLE)]
         if self._stale_reason:
             message = f"{self._stale_reason} Press Ctrl+R to update the plan."
-            return [paragraph((Cell(" ! ", ALERT), Cell(" ")), message, width, WARN)]
+            return [draw_paragraph((Cell(" ! ", ALERT_STYLE), Cell(" ")), message, width, WARNING_STYLE)]
         return [draw_confirm_hint(self._reviewed, self._override, width)]

@@ -5,9 +5,9 @@ from textual.containers import Horizontal
 from textual.content import Content
 from textual.widgets import Input
 
-from console.change.model.action import CurrentSetting, Parameter
+from console.change.model.action import CurrentValue, Parameter
 from console.tui.widgets.common import TextBlock, redraw_text_blocks
-from console.tui.widgets.styled_text import MUTED, Cell, line
+from console.tui.widgets.styled_text import MUTED_STYLE, Cell, draw_line
 from console.tui.widgets.text_field import TextField
 
 INPUT_WIDTH = 15
@@ -17,14 +17,14 @@ INPUT_WIDTH = 15
 def compose_column_titles() -> ComposeResult:
     with Horizontal(classes="field setting"):
         yield TextBlock(fixed=True)
-        yield TextBlock(lambda _: [line(Cell("now", MUTED))], fixed=True)
-        yield TextBlock(lambda _: [line(Cell(f"{'new':{INPUT_WIDTH}}possible", MUTED))], fixed=True)
+        yield TextBlock(lambda _: [draw_line(Cell("now", MUTED_STYLE))], fixed=True)
+        yield TextBlock(lambda _: [draw_line(Cell(f"{'new':{INPUT_WIDTH}}possible", MUTED_STYLE))], fixed=True)
 
 
 class SettingField(Horizontal):
     """One value: its name, the current value, a field for the new one, and what is possible."""
 
-    def __init__(self, parameter: Parameter, setting: CurrentSetting, typed: str = "") -> None:
+    def __init__(self, parameter: Parameter, setting: CurrentValue, typed: str = "") -> None:
         super().__init__(id=f"field-{parameter.name}", classes="field setting")
         self.parameter = parameter
         self._setting = setting
@@ -33,12 +33,12 @@ class SettingField(Horizontal):
         self._input = TextField(typed or self._prefilled, name=parameter.name, compact=True)
 
     def compose(self) -> ComposeResult:
-        yield TextBlock(lambda _: [line(f" {self.parameter.name}")], fixed=True)
+        yield TextBlock(lambda _: [draw_line(f" {self.parameter.name}")], fixed=True)
         yield TextBlock(self._draw_current, id=f"now-{self.parameter.name}", fixed=True)
         yield self._input
         yield TextBlock(self._draw_allowed, id=f"says-{self.parameter.name}", fixed=True)
 
-    def show(self, setting: CurrentSetting) -> None:
+    def show(self, setting: CurrentValue) -> None:
         """Show the current state; without a typed value, the field shows what the value will be."""
         if setting != self._setting:
             self._setting = setting
@@ -59,7 +59,7 @@ class SettingField(Horizontal):
         return self.parameter.format_value(value)
 
     def _draw_current(self, _: int) -> list[Content]:
-        return [line(self._setting.display_text or self.parameter.format_value(self._setting.value))]
+        return [draw_line(self._setting.display_text or self.parameter.format_value(self._setting.value))]
 
     def _draw_allowed(self, _: int) -> list[Content]:
-        return [line(Cell(self._setting.range_hint, MUTED))]
+        return [draw_line(Cell(self._setting.range_hint, MUTED_STYLE))]

@@ -12,7 +12,17 @@ from console.presentation.rows import Row
 from console.tui import shell_command as shell
 from console.tui.screens.plan.override import SafetyOverride
 from console.tui.widgets.rows import draw_rows, draw_sections
-from console.tui.widgets.styled_text import DOWN, MUTED, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
+from console.tui.widgets.styled_text import (
+    DOWN_STYLE,
+    MUTED_STYLE,
+    UNKNOWN_STYLE,
+    UP_STYLE,
+    WARNING_STYLE,
+    Cell,
+    draw_heading,
+    draw_line,
+    draw_paragraph,
+)
 from console.tui.widgets.symbols import format_status
 
 MAX_COLUMN_WIDTH = 16
@@ -23,9 +33,9 @@ IMPACT_LABELS = ("", "app servers serving", "capacity", "votes up", "writes poss
 
 def draw_plan_page(plan: Plan, width: int, command: str, *, incomplete: bool = False) -> list[Content]:
     """The page to read before confirming the plan; `incomplete`: without steps, it needs a new value."""
-    if incomplete and not plan.steps and not plan.refusals:
+    if incomplete and not plan.steps and not plan.blocking_checks:
         return draw_sections(present_plan(plan)[:1], width)  # only the checks: the form below says what to enter
-    full_command = [heading("EQUIVALENT COMMAND", width), shell.draw_wrapped_command(command, width)]
+    full_command = [draw_heading("EQUIVALENT COMMAND", width), shell.draw_wrapped_command(command, width)]
     return [*draw_plan(plan, width), *(full_command if shell.is_too_long(command, width) else ())]
 
 
@@ -33,17 +43,17 @@ def draw_confirm_hint(plan: Plan, override: SafetyOverride, width: int) -> Conte
     """The risk of this plan, and how to confirm it."""
     if override.confirm_text is None:
         hint = f"Not started. To run it: enter a reason, then select [{plan.title}]."
-        return paragraph(" ", hint, width, MUTED)
+        return draw_paragraph(" ", hint, width, MUTED_STYLE)
     instruction = f"To run it, enter a reason and type {override.confirm_text}."
     hint = " ".join(filter(None, (describe_impact(plan), override.warning, instruction)))
-    return paragraph(Cell(" ▲ ", WARN), hint, width, WARN)
+    return draw_paragraph(Cell(" ▲ ", WARNING_STYLE), hint, width, WARNING_STYLE)
 
 
 def describe_impact(plan: Plan) -> str:
     """The state of the cluster during or after the change, or whose stop it ends; empty if it is safe."""
     grade = plan.impact.grade
     if grade is SafetyGrade.SAFE:
-        return f"This {plan.confirmation_reason}." if plan.hold_owner else ""
+        return f"This {plan.risk_description}." if plan.hold_owner else ""
     if plan.impact.is_irreversible:
         return "This change cannot be reversed."
     if plan.effect.is_temporary or plan.impact.is_temporary:
@@ -65,19 +75,19 @@ def draw_impact(impact: Impact, result: Row, width: int, phase: str) -> list[Con
     titles = ("now", phase, "after one more loss" if width >= MIN_WIDTH_FOR_FULL_TITLES else "one more loss")
     column = max(11, min(MAX_COLUMN_WIDTH, (width - LABEL_WIDTH - len(titles[-1])) // 2))
     margin = LABEL_WIDTH if column == MAX_COLUMN_WIDTH else LABEL_WIDTH - 2
-    columns = [(Cell(title, MUTED), *_list_figures(state)) for title, state in zip(titles, states, strict=True)]
+    columns = [(Cell(title, MUTED_STYLE), *_list_figures(state)) for title, state in zip(titles, states, strict=True)]
     rows = [
-        line(f"  {label}".ljust(margin), *(Cell(cell.text.ljust(column), cell.style) for cell in cells))
+        draw_line(f"  {label}".ljust(margin), *(Cell(cell.text.ljust(column), cell.style) for cell in cells))
         for label, cells in zip(IMPACT_LABELS, zip(*columns, strict=True), strict=True)
     ]
-    return [paragraph(Cell(f"  {status.text.upper()}  ", status.style), result.value, width, "bold"), *rows]
+    return [draw_paragraph(Cell(f"  {status.text.upper()}  ", status.style), result.value, width, "bold"), *rows]
 
 
 def _list_figures(state: Redundancy) -> Iterator[Cell]:
     for text, enough, known in (
-        (f"{state.servers_up} of {state.app_servers}", state.servers_up > 0, state.are_servers_known),
-        (f"{state.capacity:.0%}", state.capacity > 0, state.are_servers_known),
+        (f"{state.servers_up} of {state.regular_server_count}", state.servers_up > 0, state.are_servers_known),
+        (f"{state.capacity_ratio:.0%}", state.capacity_ratio > 0, state.are_servers_known),
         (f"{state.votes_up}, needs {state.majority}", state.votes_up >= state.majority, state.are_votes_known),
         ("yes" if state.can_write else "NO", state.can_write, state.can_write or state.are_votes_known),
     ):
-        yield Cell(text, UP if enough else DOWN) if known else Cell("unknown", UNKNOWN)
+        yield Cell(text, UP_STYLE if enough else DOWN_STYLE) if known else Cell("unknown", UNKNOWN_STYLE)

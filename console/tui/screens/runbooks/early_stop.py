@@ -7,7 +7,7 @@ from textual.content import Content
 from console.change.runbook.dry_run import DryRunStage
 from console.cluster.base.immutable import Immutable
 from console.presentation.runbooks import format_stage_number
-from console.tui.widgets.styled_text import WARN, Cell, paragraph
+from console.tui.widgets.styled_text import WARNING_STYLE, Cell, draw_paragraph
 
 MAX_LISTED_CHANGES = 4
 
@@ -41,7 +41,7 @@ class EarlyStop(Immutable):
         """Where it stops and why, what it changes before that, and what stays changed."""
         stage = self.refused_stage
         if self.cannot_start:
-            return [paragraph(Cell(" ▲ ", WARN), f"Cannot start: {stage.message}", width, WARN)]
+            return [draw_paragraph(Cell(" ▲ ", WARNING_STYLE), f"Cannot start: {stage.message}", width, WARNING_STYLE)]
         reason = f"Would stop at stage {format_stage_number(stage.key)}, {stage.title}: {stage.message}"
         done = [prior.plan.title for prior in self.earlier_stages if prior.status == "ok" and prior.plan is not None]
         changes = "Nothing is changed before that."
@@ -51,7 +51,10 @@ class EarlyStop(Immutable):
             titles = _join_titles(stage.remaining_changes)
             remaining = f"Stays changed: {titles}." if titles else "Nothing stays changed."
             changes = f"Done before that: {_join_titles(done)}. {remaining}"
-        return [paragraph(Cell(" ▲ ", WARN), reason, width, WARN), paragraph("   ", changes, width, WARN)]
+        return [
+            draw_paragraph(Cell(" ▲ ", WARNING_STYLE), reason, width, WARNING_STYLE),
+            draw_paragraph("   ", changes, width, WARNING_STYLE),
+        ]
 
 
 def _join_titles(titles: Sequence[str]) -> str:

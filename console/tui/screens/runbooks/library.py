@@ -15,21 +15,21 @@ from console.change.runbook import Runbook
 from console.change.runbook.approval import answer_approval
 from console.change.runbook.estimate import estimate_duration
 from console.change.runbook.library import find_runbooks
-from console.change.runbook.progress import Progress, list_runbook_runs
+from console.change.runbook.progress import RunbookProgress, list_runbook_runs
 from console.cluster.snapshot import Approval
 from console.cluster.text import clean, pluralize
 from console.ports.protocols import Refused, Unclear
 from console.ports.system.error import OperatorError
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.screens.runbooks import lists
 from console.tui.screens.text import QuestionDialog
 from console.tui.screens.title import compose_header
 from console.tui.view import View
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.rows import draw_sections
-from console.tui.widgets.styled_text import DOWN, MUTED, WARN, Cell, paragraph
+from console.tui.widgets.styled_text import DOWN_STYLE, MUTED_STYLE, WARNING_STYLE, Cell, draw_paragraph
 from console.tui.widgets.table import HEADER_HEIGHT, Table
 from console.tui.widgets.table_data import Row, TableData
 
@@ -48,13 +48,13 @@ class RunbooksScreen(View[None]):
         """A runbook was selected, to start it or to resume one of its runs."""
 
         runbook: Runbook
-        resumed_run: Progress | None = None
+        resumed_run: RunbookProgress | None = None
 
-    def __init__(self, feed: Feed, config_dir: Path) -> None:
+    def __init__(self, feed: SnapshotFeed, config_dir: Path) -> None:
         super().__init__()
         self._feed = feed
         self._runbooks = {name: lists.read_runbook(path) for name, path in find_runbooks(config_dir).items()}
-        self._unfinished: dict[str, Progress] = {}
+        self._unfinished: dict[str, RunbookProgress] = {}
         self._durations: dict[str, str] = {}
         """By name: the duration, estimated from the journal."""
         self._problem = ""
@@ -113,17 +113,17 @@ class RunbooksScreen(View[None]):
         redraw_text_blocks(self, "whole")
         self.query_one(KeyBar).redraw()
 
-    def on_table_moved(self) -> None:
+    def on_table_cursor_moved(self) -> None:
         """Describe the selected row."""
         redraw_text_blocks(self, "whole")
 
-    def on_table_opened(self) -> None:
+    def on_table_row_opened(self) -> None:
         """Open the row on a second click."""
         self.action_open()
 
     def action_open(self) -> None:
         chosen = self._selected
-        if isinstance(chosen, Progress):
+        if isinstance(chosen, RunbookProgress):
             self.post_message(self.RunbookSelected(chosen.runbook, chosen))
         elif isinstance(chosen, Runbook):
             self.post_message(self.RunbookSelected(chosen))
@@ -131,10 +131,10 @@ class RunbooksScreen(View[None]):
     @property
     def key_titles(self) -> Mapping[str, str]:
         """Titles in the key bar that depend on the selected row, by command."""
-        return {"runbooks.open": "resume"} if isinstance(self._selected, Progress) else {}
+        return {"runbooks.open": "resume"} if isinstance(self._selected, RunbookProgress) else {}
 
     @property
-    def _selected(self) -> Runbook | lists.InvalidRunbook | Progress | Approval | None:
+    def _selected(self) -> Runbook | lists.InvalidRunbook | RunbookProgress | Approval | None:
         table = self.focused if isinstance(self.focused, Table) else self.query_one("#shelf", Table)
         key = table.selected_key or ""
         if table.id == "approvals":
@@ -157,7 +157,7 @@ class RunbooksScreen(View[None]):
         if self._unfinished and self.is_current and is_untouched:
             self.query_one("#left", Table).focus()
 
-    def _load_runs(self) -> tuple[dict[str, Progress], dict[str, str]]:
+    def _load_runs(self) -> tuple[dict[str, RunbookProgress], dict[str, str]]:
         """The unfinished runs, newest first, and the duration of each runbook. Raises JournalError."""
         session = self._feed.session
         records = list(session.journal.read_records()) if session.journal is not None else []
@@ -171,7 +171,7 @@ class RunbooksScreen(View[None]):
 
     def _show(self) -> None:
         invalid = sum(isinstance(book, lists.InvalidRunbook) for book in self._runbooks.values())
-        summary = Cell(f"{invalid} invalid", DOWN) if invalid else Cell(str(len(self._runbooks)), MUTED)
+        summary = Cell(f"{invalid} invalid", DOWN_STYLE) if invalid else Cell(str(len(self._runbooks)), MUTED_STYLE)
         rows = tuple(
             Row(name, lists.make_runbook_cells(name, book, self._durations.get(name, "-")))
             for name, book in self._runbooks.items()
@@ -179,10 +179,10 @@ class RunbooksScreen(View[None]):
         table = self.query_one("#shelf", Table)
         table.show(TableData("RUNBOOKS", summary, lists.RUNBOOK_COLUMNS, rows, "no runbooks"))
         runs = tuple(Row(id, lists.make_run_cells(run)) for id, run in self._unfinished.items())
-        summary = Cell(pluralize(len(runs), "run"), WARN)
+        summary = Cell(pluralize(len(runs), "run"), WARNING_STYLE)
         self._show_if_any("left", TableData("NOT FINISHED", summary, lists.RUN_COLUMNS, runs))
         approvals = tuple(Row(request.id, lists.make_approval_cells(request)) for request in self._approvals)
-        summary = Cell("by another operator", WARN)
+        summary = Cell("by another operator", WARNING_STYLE)
         self._show_if_any("approvals", TableData("WAITING FOR APPROVAL", summary, lists.APPROVAL_COLUMNS, approvals))
         room = self.size.height - 3 - sum(len(rows) + HEADER_HEIGHT + 1 for rows in (runs, approvals) if rows)
         table.styles.height = max(HEADER_HEIGHT + 2, min(table.full_height, room - MIN_DESCRIPTION_HEIGHT))
@@ -196,6 +196,6 @@ class RunbooksScreen(View[None]):
         table.styles.height = table.full_height + 1
 
     def _draw_description(self, width: int) -> list[Content]:
-        lines = [paragraph(Cell(" ■ ", DOWN), self._problem, width, DOWN)] if self._problem else []
+        lines = [draw_paragraph(Cell(" ■ ", DOWN_STYLE), self._problem, width, DOWN_STYLE)] if self._problem else []
         chosen = self._selected if self.is_mounted else None
         return [*lines, *draw_sections(lists.present_selection(chosen) if chosen else (), width)]

@@ -4,13 +4,13 @@ from pathlib import Path
 
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.estimate import Estimate
-from console.change.runbook.progress import Progress
+from console.change.runbook.progress import RunbookProgress
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import Approval
 from console.presentation.rows import Row, Section
 from console.presentation.runbooks import present_purpose, present_stages
-from console.tui.widgets.styled_text import DOWN, MUTED, WARN, Cell, format_duration
+from console.tui.widgets.styled_text import DOWN_STYLE, MUTED_STYLE, WARNING_STYLE, Cell, format_duration
 from console.tui.widgets.table_data import Column
 
 RUNBOOK_COLUMNS = (
@@ -59,7 +59,7 @@ def format_estimate(estimate: Estimate) -> str:
 
 def make_runbook_cells(name: str, runbook: Runbook | InvalidRunbook, duration: str) -> tuple[Cell, ...]:
     if isinstance(runbook, InvalidRunbook):
-        return Cell(name), Cell("-", MUTED), Cell("-", MUTED), Cell("■ invalid", DOWN)
+        return Cell(name), Cell("-", MUTED_STYLE), Cell("-", MUTED_STYLE), Cell("■ invalid", DOWN_STYLE)
     return Cell(name, "bold"), Cell(str(len(runbook.table.stages))), Cell(duration), Cell(runbook.table.title)
 
 
@@ -68,16 +68,16 @@ def make_approval_cells(request: Approval) -> tuple[Cell, ...]:
     return Cell(request.run), Cell(request.owner, "bold"), Cell(since), Cell(request.says)
 
 
-def make_run_cells(run: Progress) -> tuple[Cell, ...]:
+def make_run_cells(run: RunbookProgress) -> tuple[Cell, ...]:
     """The row of an unfinished run."""
     state = f"{run.outcome or 'interrupted'} at stage {run.current_stage or '1'}"
     if run.is_running_elsewhere:
         state = f"running in another console, stage {run.current_stage or '1'}"
     started = format_time(run.started_at, "minutes", zone=False)
-    return Cell(run.id), Cell(run.runbook.name, "bold"), Cell(run.operator), Cell(started), Cell(state, WARN)
+    return Cell(run.id), Cell(run.runbook.name, "bold"), Cell(run.operator), Cell(started), Cell(state, WARNING_STYLE)
 
 
-def present_selection(choice: Runbook | InvalidRunbook | Progress | Approval) -> list[Section]:
+def present_selection(choice: Runbook | InvalidRunbook | RunbookProgress | Approval) -> list[Section]:
     """The description of the selected row."""
     if isinstance(choice, InvalidRunbook):
         return [Section("Invalid runbook", [Row("", choice.error)])]

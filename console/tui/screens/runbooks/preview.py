@@ -14,11 +14,11 @@ from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.dry_run import DryRunStage, dry_run
 from console.change.runbook.parameters import ParameterError, ParameterTable
-from console.change.runbook.progress import Progress
+from console.change.runbook.progress import RunbookProgress
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
-from console.tui.form import CONFIRM_FIELD, Form, draw_confirm_prompt, draw_reason_hint
+from console.tui.feed import SnapshotFeed
+from console.tui.form import CONFIRM_FIELD_NAME, Form, draw_confirm_prompt, draw_reason_hint
 from console.tui.screens.plan.parameters import compose_field
 from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput
 from console.tui.screens.runbooks.early_stop import EarlyStop
@@ -31,7 +31,15 @@ from console.tui.screens.runbooks.preview_text import (
 from console.tui.screens.text import is_large_enough
 from console.tui.screens.title import compose_header
 from console.tui.widgets.common import DrawFunction, KeyBar, TextBlock, redraw_text_blocks
-from console.tui.widgets.styled_text import DOWN, MUTED, WARN, Cell, heading, line, paragraph
+from console.tui.widgets.styled_text import (
+    DOWN_STYLE,
+    MUTED_STYLE,
+    WARNING_STYLE,
+    Cell,
+    draw_heading,
+    draw_line,
+    draw_paragraph,
+)
 from console.tui.widgets.text_field import TextField
 
 DRY_RUN_RETRY_INTERVAL_S = 3.0
@@ -52,15 +60,17 @@ class RunbookPreviewScreen(Form[None]):
         runbook: Runbook
         values: dict[str, ParameterValue]
         reason: str
-        resumed_run: Progress | None
+        resumed_run: RunbookProgress | None
 
-    def __init__(self, feed: Feed, runbook: Runbook, resumed_run: Progress | None = None) -> None:
+    def __init__(self, feed: SnapshotFeed, runbook: Runbook, resumed_run: RunbookProgress | None = None) -> None:
         super().__init__()
         self._feed = feed
         self._runbook = runbook
         self._resumed = resumed_run
         """The run to resume; None for a new run."""
-        self._values: dict[str, ParameterValue] = dict(resumed_run.values) if resumed_run else _get_defaults(runbook)
+        self._values: dict[str, ParameterValue] = (
+            dict(resumed_run.parameter_values) if resumed_run else _get_defaults(runbook)
+        )
         self._errors: dict[str, str] = {}
         self._dry_stages: tuple[DryRunStage, ...] | None = None
         self._dry_run_error = ""
@@ -84,8 +94,8 @@ class RunbookPreviewScreen(Form[None]):
                     yield from compose_field(parameter.name, TextField(value, name=parameter.name, compact=True), ())
                 yield from compose_field("reason", TextField(name="reason", compact=True), ("saved in the journal",))
             with Horizontal(id="stops-early", classes="field"):  # a runbook may have a parameter `confirm`
-                yield TextBlock(lambda _: [line(" confirm")], fixed=True)
-                yield ConfirmInput(name=CONFIRM_FIELD, compact=True)
+                yield TextBlock(lambda _: [draw_line(" confirm")], fixed=True)
+                yield ConfirmInput(name=CONFIRM_FIELD_NAME, compact=True)
                 yield TextBlock(lambda _: draw_confirm_prompt(self._confirm_text), fixed=True)
             yield TextBlock(self.draw_shell_command, id="same", fixed=True)
             with Horizontal(id="buttons"):
@@ -125,8 +135,8 @@ class RunbookPreviewScreen(Form[None]):
     def clipboard_text(self) -> str:
         """The equivalent command."""
         if self._resumed is not None:
-            return shell.format_runbook_resume(self._resumed.id)
-        return shell.format_runbook_run(self._runbook, self._values, self._reason)
+            return shell.format_runbook_resume_command(self._resumed.id)
+        return shell.format_runbook_run_command(self._runbook, self._values, self._reason)
 
     @property
     def dry_run_pending(self) -> bool:
@@ -183,7 +193,7 @@ class RunbookPreviewScreen(Form[None]):
     def _find_error(self, parameter: ParameterTable) -> str:
         """What is wrong with the value of a field; empty when it is valid."""
         try:
-            parameter.check_name(parameter.resolve_value(self._values), self._feed.session.snapshot)
+            parameter.check_node_name(parameter.resolve_value(self._values), self._feed.session.snapshot)
         except ParameterError as error:
             return error.problem
         return ""
@@ -241,24 +251,35 @@ class RunbookPreviewScreen(Form[None]):
         if not self._is_rollback:
             stages = None if self.dry_run_pending else self._dry_stages or ()
             lines += draw_dry_run(self._runbook, self._values, stages, width)
-        return [*lines, heading("EQUIVALENT COMMAND", width), shell.draw_wrapped_command(self.clipboard_text, width)]
+        return [
+            *lines,
+            draw_heading("EQUIVALENT COMMAND", width),
+            shell.draw_wrapped_command(self.clipboard_text, width),
+        ]
 
     def _draw_status(self, width: int) -> list[Content]:
         session = self._feed.session
         if session.read_only:
             message = f"No changes possible: {session.journal_problem or 'this session is read-only'}"
-            return [paragraph(Cell(" ■ ", DOWN), message, width, DOWN)]
+            return [draw_paragraph(Cell(" ■ ", DOWN_STYLE), message, width, DOWN_STYLE)]
         if self._dry_run_error:
-            return [paragraph(Cell(" ■ ", DOWN), self._dry_run_error, width, DOWN)]
+            return [draw_paragraph(Cell(" ■ ", DOWN_STYLE), self._dry_run_error, width, DOWN_STYLE)]
         if self._errors:
             errors = [f"{name}: {error}" for name, error in self._errors.items() if name in self._values]
             # Beside its field, a long message is cut.
-            return [paragraph(Cell(" ▲ ", WARN), (errors or ["Correct the marked fields first."])[0], width, WARN)]
+            return [
+                draw_paragraph(
+                    Cell(" ▲ ", WARNING_STYLE),
+                    (errors or ["Correct the marked fields first."])[0],
+                    width,
+                    WARNING_STYLE,
+                )
+            ]
         if self._early_stop:
             return self._early_stop.draw_warning(width)
         start = "To resume, press Enter on [Resume]." if self._resumed else "To start: enter a reason, select [Start]."
         message = f"Each {'rollback' if self._is_rollback else 'stage'} asks for confirmation. {start}"
-        return [paragraph(" ", message, width, MUTED)]
+        return [draw_paragraph(" ", message, width, MUTED_STYLE)]
 
     def _make_hint(self, parameter: ParameterTable) -> DrawFunction:
         names = parameter.list_nodes(self._feed.session.snapshot)

@@ -10,7 +10,7 @@ from console.change.runbook import Runbook
 from console.change.runbook.dry_run import DryRunStage, combine_impacts
 from console.change.runbook.estimate import estimate_duration
 from console.change.runbook.parameters import ParameterTable
-from console.change.runbook.progress import Progress
+from console.change.runbook.progress import RunbookProgress
 from console.presentation.plans import present_impact
 from console.presentation.rows import Section, make_labelled_rows
 from console.presentation.runbooks import group_dry_run_results, present_purpose, present_stages
@@ -18,16 +18,16 @@ from console.session import Session
 from console.tui.screens.plan.text import draw_impact
 from console.tui.screens.runbooks.stages import draw_progress
 from console.tui.widgets.rows import draw_rows, draw_sections
-from console.tui.widgets.styled_text import CHANGING, DOWN, MUTED, Cell, heading, line
+from console.tui.widgets.styled_text import CHANGING_STYLE, DOWN_STYLE, MUTED_STYLE, Cell, draw_heading, draw_line
 
 
-def draw_overview(runbook: Runbook, duration: str, progress: Progress | None, width: int) -> list[Content]:
+def draw_overview(runbook: Runbook, duration: str, progress: RunbookProgress | None, width: int) -> list[Content]:
     """The purpose, the expected duration, and the progress of a run to resume."""
     lines = draw_sections(
         [Section("Purpose", [*present_purpose(runbook), *make_labelled_rows({"duration": duration})])], width
     )
     if progress is not None:
-        lines += [heading("PROGRESS", width), *draw_progress(progress, None, width)[0]]
+        lines += [draw_heading("PROGRESS", width), *draw_progress(progress, None, width)[0]]
     return lines
 
 
@@ -46,12 +46,12 @@ def draw_dry_run(
     """The largest impact, and each stage with its result; `stages` is None while the dry run is in progress."""
     lines: list[Content] = []
     if impact := combine_impacts(stages or ()):
-        lines.append(heading("LARGEST IMPACT DURING THE RUN", width))
+        lines.append(draw_heading("LARGEST IMPACT DURING THE RUN", width))
         warned = any(stage.has_warnings for stage in stages or ())
         lines += draw_impact(impact, present_impact(impact, has_warnings=warned), width, "at worst")
-    lines.append(heading("STAGES, WITH A DRY RUN", width))
+    lines.append(draw_heading("STAGES, WITH A DRY RUN", width))
     if stages is None:
-        lines.append(line(Cell("  dry run in progress…", CHANGING)))
+        lines.append(draw_line(Cell("  dry run in progress…", CHANGING_STYLE)))
     return lines + draw_rows(present_stages(runbook.table.stages, values, group_dry_run_results(stages or ())), width)
 
 
@@ -61,7 +61,7 @@ def draw_parameter_hint(
     """The description of a parameter with its possible values, or what is wrong with its value."""
     names = f" ({', '.join(choices)})" if choices and (not error or parameter.name not in values) else ""
     if error:
-        return line(Cell(f"■ {error}{names}", DOWN))
+        return draw_line(Cell(f"■ {error}{names}", DOWN_STYLE))
     listed = all(choice in parameter.says for choice in parameter.choices)
     hint = parameter.says if listed else ": ".join(filter(None, (parameter.says, ", ".join(parameter.choices))))
-    return line(Cell(f"{hint}{names}", MUTED))
+    return draw_line(Cell(f"{hint}{names}", MUTED_STYLE))

@@ -12,7 +12,7 @@ from console.change.engine.run import Confirmation
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, OperatorChoice, StageQuestion
 from console.cluster.text import clean
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.form import draw_confirm_prompt
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.confirm import ConfirmDialog
@@ -29,7 +29,7 @@ from console.tui.screens.text import QuestionDialog, is_large_enough
 from console.tui.screens.title import draw_title
 from console.tui.screens.verdict import VerdictLine
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
-from console.tui.widgets.styled_text import heading
+from console.tui.widgets.styled_text import draw_heading
 from console.tui.widgets.table import Table
 
 MAX_PANEL_LINES = 8
@@ -53,7 +53,7 @@ class RunbookRunScreen(Screen[None]):
     AUTO_FOCUS = ""  # focus would scroll the page; it gets the focus with each question
     key_scope: ClassVar[str] = "guided"
 
-    def __init__(self, feed: Feed, driver: RunbookDriver) -> None:
+    def __init__(self, feed: SnapshotFeed, driver: RunbookDriver) -> None:
         super().__init__()
         self._feed = feed
         self._driver = driver
@@ -111,7 +111,9 @@ class RunbookRunScreen(Screen[None]):
             return active and not self._driver.requested_end and can_end
         if action in ("pause", "unpause"):
             return active and run is not None and run.paused is (action == "unpause")
-        return action != "progress" or (self._feed.session.run is not None and self._feed.session.run.outcome is None)
+        return action != "show_progress" or (
+            self._feed.session.run is not None and self._feed.session.run.outcome is None
+        )
 
     def action_answer(self, choice: OperatorChoice) -> None:
         """Answer a problem; stopping and rolling back need a confirmation."""
@@ -127,11 +129,13 @@ class RunbookRunScreen(Screen[None]):
             self.app.push_screen(
                 ConfirmDialog(f"Skip {title}.", "Skip this stage"),
                 lambda answer: (
-                    self._driver.reply(question, Answer(choice="skip", reason=answer.reason)) if answer else None
+                    self._driver.submit_answer(question, Answer(choice="skip", reason=answer.reason))
+                    if answer
+                    else None
                 ),
             )
         else:
-            self._driver.reply(question, Answer(choice=choice))
+            self._driver.submit_answer(question, Answer(choice=choice))
 
     def action_pause(self) -> None:
         """Pause before the next stage."""
@@ -166,17 +170,17 @@ class RunbookRunScreen(Screen[None]):
         if question is None or run is None or self._stale_reason or not is_large_enough(self.app.size):
             return
         if question.plan is None:
-            self._driver.reply(question, Answer(choice=CONTINUE_CHOICE))
+            self._driver.submit_answer(question, Answer(choice=CONTINUE_CHOICE))
             return
-        field, expected = self.query_one(ConfirmInput), question.plan.confirm_text
+        field, expected = self.query_one(ConfirmInput), question.plan.text_to_type
         if expected is not None and field.value != expected:
             field.focus()
             return
         # No cooldown: the previous stage may have changed the replica set a moment ago.
         confirmation = Confirmation(
-            run.progress.reason, typed_name=expected, plan_hash=question.plan.hash, skip_cooldown=True, interactive=True
+            run.progress.reason, typed_text=expected, plan_hash=question.plan.hash, skip_cooldown=True, interactive=True
         )
-        self._driver.reply(question, Answer(choice=CONTINUE_CHOICE, confirmation=confirmation))
+        self._driver.submit_answer(question, Answer(choice=CONTINUE_CHOICE, confirmation=confirmation))
 
     def _show(self) -> None:
         if not self.is_attached:
@@ -187,7 +191,7 @@ class RunbookRunScreen(Screen[None]):
         self._stale_reason = self._pending.stale_reason if self._pending is not None else ""
         if self._pending is not None:
             self.query_one("#buttons").display = not self._stale_reason
-            needs_typing = self._pending.plan.confirm_text is not None
+            needs_typing = self._pending.plan.text_to_type is not None
             self.query_one("#field-confirm").display = needs_typing and not self._stale_reason
         redraw_text_blocks(self, "title", "stages", "text", "found", "state")
         if self._feed.snapshot is not None:
@@ -202,7 +206,7 @@ class RunbookRunScreen(Screen[None]):
         """Reset the form for a new question."""
         question = self._question
         self._pending = PendingPlan.from_question(self._feed.session, question)
-        expected = question.plan.confirm_text if question is not None and question.plan is not None else None
+        expected = question.plan.text_to_type if question is not None and question.plan is not None else None
         self.query_one(ConfirmInput).value = ""
         self.query_one("#field-confirm").display = expected is not None
         self.query_one("#says-confirm", TextBlock).show(lambda _: draw_confirm_prompt(expected))
@@ -226,17 +230,17 @@ class RunbookRunScreen(Screen[None]):
             return []
         lines, current = draw_progress(self._driver.run.progress, get_active_stage(self._driver), width)
         if len(lines) <= MAX_STAGE_LINES:
-            return [heading("STAGES", width), *lines]
+            return [draw_heading("STAGES", width), *lines]
         first = max(0, min(current - MAX_STAGE_LINES // 2, len(lines) - MAX_STAGE_LINES))
         title = f"STAGES, lines {first + 1} to {first + MAX_STAGE_LINES} of {len(lines)}"
-        return [heading(title, width), *lines[first : first + MAX_STAGE_LINES]]
+        return [draw_heading(title, width), *lines[first : first + MAX_STAGE_LINES]]
 
     def _draw_page(self, full_width: int) -> list[Content]:
         width = full_width - 1  # text next to the scrollbar is hard to read
         lines = draw_stage(self._driver, self._feed.snapshot, width)
         if self._driver.run is not None and not self.has_class("wide"):
             stages, _ = draw_progress(self._driver.run.progress, get_active_stage(self._driver), width)
-            lines += [heading("STAGES", width), *stages]
+            lines += [draw_heading("STAGES", width), *stages]
         return [*lines, *draw_runbook_events(self._driver, width)]
 
     def _draw_findings(self, width: int) -> list[Content]:

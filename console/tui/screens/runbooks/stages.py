@@ -5,17 +5,26 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from textual.content import Content
 
 from console.change.runbook.format import StageTable
-from console.change.runbook.progress import Progress
+from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.stage_keys import list_stages
 from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
-from console.tui.widgets.styled_text import BOLD, CHANGING, DOWN, INACTIVE, MUTED, UP, Cell, line
+from console.tui.widgets.styled_text import (
+    BOLD,
+    CHANGING_STYLE,
+    DOWN_STYLE,
+    INACTIVE_STYLE,
+    MUTED_STYLE,
+    UP_STYLE,
+    Cell,
+    draw_line,
+)
 
-WAITING_CELL = Cell("· waiting", MUTED)
+WAITING_CELL = Cell("· waiting", MUTED_STYLE)
 STAGE_OUTCOME_CELLS = {
-    "done": Cell("● done", UP),
-    "skipped": Cell("○ skipped", INACTIVE),
-    "left out": Cell("○ omitted", INACTIVE),
+    "done": Cell("● done", UP_STYLE),
+    "skipped": Cell("○ skipped", INACTIVE_STYLE),
+    "left out": Cell("○ omitted", INACTIVE_STYLE),
 }
 """By the outcome of a stage; any other outcome is a failure."""
 ROLLBACK_KEY_PREFIX = "back/"
@@ -35,7 +44,7 @@ class ActiveStage(Immutable):
     """Whether the run waits for the operator: the duration is not shown then."""
 
 
-def draw_progress(progress: Progress, active: ActiveStage | None, width: int) -> tuple[list[Content], int]:
+def draw_progress(progress: RunbookProgress, active: ActiveStage | None, width: int) -> tuple[list[Content], int]:
     """The lines of all stages, and the index of the current line; each target except the current one has one line."""
     lines: list[Content] = []
     current_line = 0
@@ -43,12 +52,12 @@ def draw_progress(progress: Progress, active: ActiveStage | None, width: int) ->
         current_line = len(lines) if is_active else current_line
         prefix = (Cell(" "), status, Cell(" " * max(1, STATUS_WIDTH + 1 - len(status.text))))
         room = max(10, width - STATUS_WIDTH - 2)
-        lines.append(line(*prefix, Cell(clean(text, room), BOLD if is_active else "")))
+        lines.append(draw_line(*prefix, Cell(clean(text, room), BOLD if is_active else "")))
     return lines, current_line
 
 
-def _list_rows(progress: Progress, active: ActiveStage | None) -> Iterator[tuple[str, Cell, bool]]:
-    for number, stage in list_stages(progress.runbook, progress.values):
+def _list_rows(progress: RunbookProgress, active: ActiveStage | None) -> Iterator[tuple[str, Cell, bool]]:
+    for number, stage in list_stages(progress.runbook, progress.parameter_values):
         key = str(number)
         if not stage.each:
             yield f"{key:<{NUMBER_WIDTH}}{stage.name}", _get_status(key, progress, active), _is_active(key, active)
@@ -59,7 +68,7 @@ def _list_rows(progress: Progress, active: ActiveStage | None) -> Iterator[tuple
             yield from _list_target_rows(stage, f"{key}/{target}", target, progress, active)
 
 
-def _list_rollback_rows(progress: Progress, active: ActiveStage | None) -> Iterator[tuple[str, Cell, bool]]:
+def _list_rollback_rows(progress: RunbookProgress, active: ActiveStage | None) -> Iterator[tuple[str, Cell, bool]]:
     """The stages of the rollback in the order in which they ran."""
     keys = [key for key in progress.stage_outcomes if key.startswith(ROLLBACK_KEY_PREFIX)]
     if active is not None and active.key.startswith(ROLLBACK_KEY_PREFIX) and active.key not in keys:
@@ -70,7 +79,7 @@ def _list_rollback_rows(progress: Progress, active: ActiveStage | None) -> Itera
 
 
 def _list_target_rows(
-    stage: StageTable, key: str, target: str, progress: Progress, active: ActiveStage | None
+    stage: StageTable, key: str, target: str, progress: RunbookProgress, active: ActiveStage | None
 ) -> Iterator[tuple[str, Cell, bool]]:
     inner = {f"{key}/{number}": child for number, child in enumerate(stage.stages, 1)}
     if active is None or active.key not in inner:
@@ -80,24 +89,24 @@ def _list_target_rows(
         yield f"{INDENT}{target}: {child.name}", _get_status(subkey, progress, active), _is_active(subkey, active)
 
 
-def _get_status(key: str, progress: Progress, active: ActiveStage | None) -> Cell:
+def _get_status(key: str, progress: RunbookProgress, active: ActiveStage | None) -> Cell:
     if active is not None and active.key == key:
         return active.status if active.is_waiting else _with_duration(active.status, active.duration_formatter(key))
     outcome = progress.stage_outcomes.get(key, "")
     if not outcome:
         return WAITING_CELL
-    status = STAGE_OUTCOME_CELLS.get(outcome, Cell(f"■ {outcome}", DOWN))
+    status = STAGE_OUTCOME_CELLS.get(outcome, Cell(f"■ {outcome}", DOWN_STYLE))
     return _with_duration(status, active.duration_formatter(key) if active else "")
 
 
-def _summarize_target(keys: Iterable[str], progress: Progress, active: ActiveStage | None) -> Cell:
+def _summarize_target(keys: Iterable[str], progress: RunbookProgress, active: ActiveStage | None) -> Cell:
     """The state of all stages of one target: the first that is not done."""
     open_keys = (key for key in keys if progress.stage_outcomes.get(key) != "done")
     return next((_get_status(key, progress, active) for key in open_keys), STAGE_OUTCOME_CELLS["done"])
 
 
 def _summarize_loop(
-    stage: StageTable, key: str, targets: Sequence[str] | None, progress: Progress, active: ActiveStage | None
+    stage: StageTable, key: str, targets: Sequence[str] | None, progress: RunbookProgress, active: ActiveStage | None
 ) -> Cell:
     if targets is None:
         return WAITING_CELL
@@ -107,7 +116,7 @@ def _summarize_loop(
         all(progress.is_completed(f"{key}/{target}/{number}") for number in range(1, len(stage.stages) + 1))
         for target in targets
     )
-    mark, style = ("●", UP) if done == len(targets) else ("►", CHANGING) if active else ("·", MUTED)
+    mark, style = ("●", UP_STYLE) if done == len(targets) else ("►", CHANGING_STYLE) if active else ("·", MUTED_STYLE)
     return Cell(f"{mark} {done} of {len(targets)}", style)
 
 

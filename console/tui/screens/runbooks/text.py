@@ -22,42 +22,42 @@ from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.plan.run import draw_event, draw_steps
 from console.tui.screens.plan.text import describe_impact, draw_plan
 from console.tui.screens.runbooks.stages import ROLLBACK_KEY_PREFIX, STAGE_OUTCOME_CELLS, ActiveStage
-from console.tui.widgets.common import is_enabled
+from console.tui.widgets.common import is_command_enabled
 from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import (
-    ALERT,
+    ALERT_STYLE,
     BOLD,
-    CHANGING,
-    DOWN,
-    INACTIVE,
+    CHANGING_STYLE,
+    DOWN_STYLE,
+    INACTIVE_STYLE,
     KEY_STYLE,
-    MUTED,
-    UP,
-    WARN,
+    MUTED_STYLE,
+    UP_STYLE,
+    WARNING_STYLE,
     Cell,
+    draw_heading,
+    draw_line,
+    draw_paragraph,
     format_duration,
-    heading,
-    line,
-    paragraph,
 )
 from console.tui.widgets.symbols import format_status
 
-RUNNING_CELL = Cell("► now", CHANGING)
-NEEDS_INPUT_CELL = Cell("► needs input", ALERT)
-PAUSED_CELL = Cell("▲ paused", WARN)
-FAILED_CELL = Cell("■ problem", DOWN)
+RUNNING_CELL = Cell("► now", CHANGING_STYLE)
+NEEDS_INPUT_CELL = Cell("► needs input", ALERT_STYLE)
+PAUSED_CELL = Cell("▲ paused", WARNING_STYLE)
+FAILED_CELL = Cell("■ problem", DOWN_STYLE)
 RUNBOOK_EVENT_CELLS = {
-    "stage": Cell("► started", CHANGING),
-    "check": Cell("▲ again", WARN),  # without a check: an earlier stage is no longer in effect, and runs again
+    "stage": Cell("► started", CHANGING_STYLE),
+    "check": Cell("▲ again", WARNING_STYLE),  # without a check: an earlier stage is no longer in effect, and runs again
     **STAGE_OUTCOME_CELLS,
-    "problem": Cell("■ problem", DOWN),
-    "changed": Cell("▲ changed", WARN),
-    "paused": Cell("▲ paused", WARN),
-    "continued": Cell("► resumed", CHANGING),
-    "approval": Cell("► approval", CHANGING),
-    "unwinding": Cell("◄ rollback", CHANGING),
-    "stopped": Cell("▲ stopped", WARN),
-    "finished": Cell("● finished", UP),
+    "problem": Cell("■ problem", DOWN_STYLE),
+    "changed": Cell("▲ changed", WARNING_STYLE),
+    "paused": Cell("▲ paused", WARNING_STYLE),
+    "continued": Cell("► resumed", CHANGING_STYLE),
+    "approval": Cell("► approval", CHANGING_STYLE),
+    "unwinding": Cell("◄ rollback", CHANGING_STYLE),
+    "stopped": Cell("▲ stopped", WARNING_STYLE),
+    "finished": Cell("● finished", UP_STYLE),
 }
 MAX_EVENTS = 60
 
@@ -71,7 +71,7 @@ def get_active_stage(driver: RunbookDriver) -> ActiveStage | None:
     if driver.question is not None:
         status = FAILED_CELL if driver.question.kind == "problem" else PAUSED_CELL if run.paused else NEEDS_INPUT_CELL
     elif not driver.is_active:
-        status = Cell("▲ stopped", WARN)
+        status = Cell("▲ stopped", WARNING_STYLE)
     elif run.paused and _has_paused(driver):
         status = PAUSED_CELL
     key = driver.task.key if driver.task is not None else ""
@@ -87,33 +87,34 @@ def draw_stage(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> 
     title = f"STAGE {task.key}"
     if task.key.startswith(ROLLBACK_KEY_PREFIX):
         title = f"ROLL BACK STAGE {task.key.removeprefix(ROLLBACK_KEY_PREFIX).rpartition('/')[0]}"
-    lines = [heading(title, width), paragraph("  ", task.title, width, BOLD)]
+    lines = [draw_heading(title, width), draw_paragraph("  ", task.title, width, BOLD)]
     if text := task.fill_placeholders(task.stage.says):
-        lines.append(paragraph("  ", text, width))
+        lines.append(draw_paragraph("  ", text, width))
     if driver.question is not None:
         run = driver.run.progress.id if driver.run is not None else ""
         command = [
-            heading("COMMAND TO RESUME", width),
-            shell.draw_wrapped_command(shell.format_runbook_resume(run), width),
+            draw_heading("COMMAND TO RESUME", width),
+            shell.draw_wrapped_command(shell.format_runbook_resume_command(run), width),
         ]
         notes: Iterable[str] = driver.question.target_details
         if snapshot and driver.run:
             notes = describe_target(snapshot, task, driver.run.progress)
         changes = takewhile(lambda event: event.kind == "changed", (event for _, event in driver.events))
         lines += [
-            paragraph(Cell("  ▲ ", WARN), f"Changed meanwhile: {event.message}", width, WARN) for event in changes
+            draw_paragraph(Cell("  ▲ ", WARNING_STYLE), f"Changed meanwhile: {event.message}", width, WARNING_STYLE)
+            for event in changes
         ]
         return [*lines, *_draw_question(driver.question, notes, width), *command]
     if not text:
-        lines.append(paragraph("  ", task.fill_placeholders(describe_stage(task.stage)), width))
+        lines.append(draw_paragraph("  ", task.fill_placeholders(describe_stage(task.stage)), width))
     return lines + _draw_activity(driver, snapshot, width)
 
 
 def draw_runbook_events(driver: RunbookDriver, width: int) -> list[Content]:
     """The events of the run, newest first."""
-    lines = [heading("EVENTS, NEWEST FIRST", width)]
+    lines = [draw_heading("EVENTS, NEWEST FIRST", width)]
     for at, entry in islice(_drop_superseded(driver.events), MAX_EVENTS):
-        prefix = Cell(f"  {format_time_of_day(at)}  ", MUTED)
+        prefix = Cell(f"  {format_time_of_day(at)}  ", MUTED_STYLE)
         if content := _draw_event(entry, driver, prefix, width):
             lines.append(content)
     return lines
@@ -123,18 +124,18 @@ def _draw_question(question: StageQuestion, notes: Iterable[str], width: int) ->
     if question.plan is not None:
         return [Content(""), *draw_plan(question.plan, width)]
     if question.kind == "problem":
-        lines = [Content(""), paragraph(Cell("  ■ ", DOWN), question.problem, width, BOLD)]
-        return [*lines, *(paragraph(Cell("    · ", WARN), text, width) for text in question.regressions)]
-    prefix = Cell("  QUESTION" if question.kind == "question" else "  MANUAL STEP", WARN)
-    facts = (paragraph(Cell("  · ", MUTED), text, width) for text in notes)
-    steps = (paragraph("  ", text, width, BOLD) for text in question.message.splitlines())
-    return [Content(""), line(prefix), *steps, Content(""), *facts]
+        lines = [Content(""), draw_paragraph(Cell("  ■ ", DOWN_STYLE), question.problem, width, BOLD)]
+        return [*lines, *(draw_paragraph(Cell("    · ", WARNING_STYLE), text, width) for text in question.regressions)]
+    prefix = Cell("  QUESTION" if question.kind == "question" else "  MANUAL STEP", WARNING_STYLE)
+    facts = (draw_paragraph(Cell("  · ", MUTED_STYLE), text, width) for text in notes)
+    steps = (draw_paragraph("  ", text, width, BOLD) for text in question.message.splitlines())
+    return [Content(""), draw_line(prefix), *steps, Content(""), *facts]
 
 
 def _draw_activity(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> list[Content]:
     if driver.plan is not None:
         events = [entry.run_event for _, entry in _drop_superseded(driver.events) if entry.run_event is not None]
-        run_events = [event for event in reversed(events) if event.run == events[0].run]
+        run_events = [event for event in reversed(events) if event.run_id == events[0].run_id]
         return [Content(""), *draw_steps(driver.plan, run_events, width)]
     task = driver.task
     if driver.run is None or task is None or snapshot is None or not (task.stage.check or task.stage.wait):
@@ -148,9 +149,9 @@ def _drop_superseded(entries: Iterable[tuple[datetime, RunbookEvent]]) -> Iterat
     ended: set[tuple[str, int | None]] = set()
     for at, entry in entries:
         event = entry.run_event
-        if event is not None and event.kind is not EventKind.DOING:
-            ended.add((event.run, event.step))
-        elif event is not None and (event.run, event.step) in ended:
+        if event is not None and event.kind is not EventKind.STEP_STARTED:
+            ended.add((event.run_id, event.step))
+        elif event is not None and (event.run_id, event.step) in ended:
             continue
         yield at, entry
 
@@ -167,8 +168,11 @@ def _draw_event(entry: RunbookEvent, driver: RunbookDriver, prefix: Cell, width:
     if entry.kind in ("stage", "done") and entry.task is not None:
         text = entry.task.title
     elif entry.check is not None:
-        status, text = format_status(present_check(entry.check).status), f"{entry.check.name}: {entry.check.value}"
-    return paragraph((prefix, Cell(f"{status.text:<10} ", status.style)), text, width)
+        status, text = (
+            format_status(present_check(entry.check).status),
+            f"{entry.check.name}: {entry.check.actual_value}",
+        )
+    return draw_paragraph((prefix, Cell(f"{status.text:<10} ", status.style)), text, width)
 
 
 def draw_status(screen: Screen[Any], driver: RunbookDriver, stale_reason: str, width: int) -> list[Content]:
@@ -178,7 +182,7 @@ def draw_status(screen: Screen[Any], driver: RunbookDriver, stale_reason: str, w
     """
     question, run = driver.question, driver.run
     if driver.problem:
-        return [paragraph(Cell(" ■ cannot continue  ", DOWN), driver.problem, width)]
+        return [draw_paragraph(Cell(" ■ cannot continue  ", DOWN_STYLE), driver.problem, width)]
     if run is None:
         return []
     if not driver.is_active:
@@ -189,15 +193,17 @@ def draw_status(screen: Screen[Any], driver: RunbookDriver, stale_reason: str, w
     if question.plan is not None:
         return [*paused, _draw_confirm_hint(question, stale_reason, width)]
     if question.kind != "problem":
-        hint = line(Cell(" ► waiting for your answer  ", CHANGING), Cell("Tab to a button, then Enter", MUTED))
+        hint = draw_line(
+            Cell(" ► waiting for your answer  ", CHANGING_STYLE), Cell("Tab to a button, then Enter", MUTED_STYLE)
+        )
         return paused or [hint]
     return [
         *paused,
-        paragraph((Cell(" INPUT NEEDED ", ALERT), Cell(" ")), question.task.title, width, BOLD),
+        draw_paragraph((Cell(" INPUT NEEDED ", ALERT_STYLE), Cell(" ")), question.task.title, width, BOLD),
         *(
-            paragraph((Cell(f"   {keys}  ", KEY_STYLE), Cell(f"{command.title:<14}", BOLD)), command.help, width)
+            draw_paragraph((Cell(f"   {keys}  ", KEY_STYLE), Cell(f"{command.title:<14}", BOLD)), command.help, width)
             for keys, command in get_keymap(screen.app).list_commands("guided")
-            if command.action.startswith("screen.answer") and is_enabled(screen, command)
+            if command.action.startswith("screen.answer") and is_command_enabled(screen, command)
         ),
     ]
 
@@ -205,44 +211,50 @@ def draw_status(screen: Screen[Any], driver: RunbookDriver, stale_reason: str, w
 def _draw_confirm_hint(question: StageQuestion, stale_reason: str, width: int) -> Content:
     plan = question.plan
     if stale_reason:
-        return paragraph((Cell(" ! ", ALERT), Cell(" ")), f"{stale_reason} Press r to update the plan.", width, WARN)
-    if plan is None or plan.confirm_text is None:
+        return draw_paragraph(
+            (Cell(" ! ", ALERT_STYLE), Cell(" ")), f"{stale_reason} Press r to update the plan.", width, WARNING_STYLE
+        )
+    if plan is None or plan.text_to_type is None:
         text = f"Not started. To run it: Tab to [{plan.title if plan else ''}], then Enter."
-        return paragraph(" ", text, width, MUTED)
-    text = f"{describe_impact(plan)} To run it, type {plan.confirm_text}."
-    return paragraph(Cell(" ▲ ", WARN), text, width, WARN)
+        return draw_paragraph(" ", text, width, MUTED_STYLE)
+    text = f"{describe_impact(plan)} To run it, type {plan.text_to_type}."
+    return draw_paragraph(Cell(" ▲ ", WARNING_STYLE), text, width, WARNING_STYLE)
 
 
 def _draw_running(driver: RunbookDriver, width: int) -> Content:
     entry = driver.events[0][1] if driver.events else None
     if driver.is_change_awaiting_answer and entry is not None and entry.run_event is not None:
         question = entry.run_event.question
-        return paragraph((Cell(" INPUT NEEDED ", ALERT), Cell(" ")), f"{question}: press R to choose", width, BOLD)
+        return draw_paragraph(
+            (Cell(" INPUT NEEDED ", ALERT_STYLE), Cell(" ")), f"{question}: press R to choose", width, BOLD
+        )
     if entry is not None and entry.kind == "approval":
-        return paragraph(Cell(" ► ", CHANGING), entry.message, width)
+        return draw_paragraph(Cell(" ► ", CHANGING_STYLE), entry.message, width)
     if driver.requested_end and not (driver.run and driver.run.progress.is_rolling_back):
         status = "stopping" if driver.requested_end == "stop" else "stopping, then rolling back"
-        return paragraph(Cell(f" ▲ {status}: ", WARN), "the current step is completed first", width)
+        return draw_paragraph(Cell(f" ▲ {status}: ", WARNING_STYLE), "the current step is completed first", width)
     if driver.run is not None and driver.run.paused:
         return _draw_paused("" if _has_paused(driver) else "The current stage is completed first.", width)
     text = "running: Esc closes this screen, r on the dashboard reopens it"
-    return paragraph(Cell(" ► ", CHANGING), text, width, CHANGING)
+    return draw_paragraph(Cell(" ► ", CHANGING_STYLE), text, width, CHANGING_STYLE)
 
 
 def _draw_paused(note: str, width: int) -> Content:
-    return paragraph((Cell(" PAUSED ", ALERT), Cell(" ")), f"Press c to continue. {note}".strip(), width, BOLD)
+    return draw_paragraph(
+        (Cell(" PAUSED ", ALERT_STYLE), Cell(" ")), f"Press c to continue. {note}".strip(), width, BOLD
+    )
 
 
 def _draw_result(driver: RunbookDriver, width: int) -> list[Content]:
     outcome = driver.run.progress.outcome if driver.run else ""
     status = {
-        "done": Cell("● DONE", UP),
-        "unwound": Cell("○ ROLLED BACK: its changes were reversed", INACTIVE),
-    }.get(outcome, Cell("▲ STOPPED: to resume, press r on the dashboard and select this run", WARN))
-    lines = [heading("RESULT", width), paragraph(" ", status.text, width, status.style, indent=3)]
+        "done": Cell("● DONE", UP_STYLE),
+        "unwound": Cell("○ ROLLED BACK: its changes were reversed", INACTIVE_STYLE),
+    }.get(outcome, Cell("▲ STOPPED: to resume, press r on the dashboard and select this run", WARNING_STYLE))
+    lines = [draw_heading("RESULT", width), draw_paragraph(" ", status.text, width, status.style, indent=3)]
     last = driver.events[0][1].message if driver.events else ""
     report = f"watchkeeper runbook report {driver.run.progress.id} --html" if driver.run else ""
-    return [*lines, paragraph("   ", last, width), line(Cell(f"   report: {report}", MUTED))]
+    return [*lines, draw_paragraph("   ", last, width), draw_line(Cell(f"   report: {report}", MUTED_STYLE))]
 
 
 def _has_paused(driver: RunbookDriver) -> bool:

@@ -9,7 +9,7 @@ from console.cluster.snapshot import Snapshot
 from console.presentation.states import present_finding
 from console.presentation.topology import present_failure_domain, present_health_reports
 from console.tui.commands import make_bindings
-from console.tui.feed import Feed
+from console.tui.feed import SnapshotFeed
 from console.tui.nodes_view import NodesView
 from console.tui.screens.dashboard.layout import TIERS, PanelSize, allocate_heights
 from console.tui.screens.text import TextScreen
@@ -17,7 +17,7 @@ from console.tui.screens.title import compose_header
 from console.tui.screens.topology.tables import BLANK_ROW_KEY_MARKER, NO_DOMAIN_CELL, TABLE_BUILDERS, align_by_domain
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.rows import draw_rows
-from console.tui.widgets.styled_text import MUTED, heading, paragraph
+from console.tui.widgets.styled_text import MUTED_STYLE, draw_heading, draw_paragraph
 from console.tui.widgets.table import Table
 
 WIDE_LAYOUT_MIN_WIDTH = 100
@@ -34,7 +34,7 @@ class TopologyScreen(NodesView):
     AUTO_FOCUS = "#app"
     key_scope = "topology"
 
-    def __init__(self, feed: Feed) -> None:
+    def __init__(self, feed: SnapshotFeed) -> None:
         super().__init__()
         self._feed = feed
 
@@ -60,7 +60,7 @@ class TopologyScreen(NodesView):
     def on_key_bar_height_changed(self) -> None:
         self._arrange()
 
-    def on_table_moved(self) -> None:
+    def on_table_cursor_moved(self) -> None:
         """Show the selected node."""
         self._update_details()
 
@@ -78,7 +78,7 @@ class TopologyScreen(NodesView):
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Failure domains have no actions."""
-        if action in ("actions", "mark", "open_page") and self.is_mounted:
+        if action in ("open_menu", "mark", "open_page") and self.is_mounted:
             return bool(self.selected_node and self.selected_node[0] != "domain")
         return super().check_action(action, parameters)
 
@@ -135,15 +135,19 @@ class TopologyScreen(NodesView):
     def _draw_details(self, width: int) -> list[Content]:
         snapshot = self._feed.snapshot
         if snapshot is None:
-            return [paragraph(" ", "Reading the state of every node for the first time…", width, MUTED)]
+            return [draw_paragraph(" ", "Reading the state of every node for the first time…", width, MUTED_STYLE)]
         if not self.is_mounted or self.selected_node is None:
             return []
         tier, name = self.selected_node
-        finders = {"app": snapshot.app_server, "balancer": snapshot.balancer, "replica_set": snapshot.member}
+        finders = {
+            "app": snapshot.find_app_server,
+            "balancer": snapshot.find_balancer,
+            "replica_set": snapshot.find_member,
+        }
         if tier == "domain":
             domain = next((d for d in list_domains(snapshot) if (d.name or NO_DOMAIN_CELL.text) == name), None)
             section = present_failure_domain(domain) if domain else None
         else:
             section = present_health_reports(snapshot, node) if (node := finders[tier](name)) else None
         findings = [present_finding(finding) for finding in snapshot.findings if finding.subject == name]
-        return [heading(section.title, width), *draw_rows([*section.rows, *findings], width)] if section else []
+        return [draw_heading(section.title, width), *draw_rows([*section.rows, *findings], width)] if section else []

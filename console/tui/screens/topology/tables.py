@@ -6,7 +6,7 @@ from msgspec.structs import replace
 
 from console.cluster.assessment.topology import (
     FailureDomain,
-    count_balancer_servers,
+    count_serving_and_total_servers,
     describe_member_conflicts,
     describe_server_conflicts,
     find_disagreeing_peers,
@@ -18,15 +18,15 @@ from console.cluster.snapshot import AppServer, Balancer, Health, Member, Snapsh
 from console.presentation.states import classify_member
 from console.tui.screens.dashboard import tables as dashboard
 from console.tui.screens.dashboard.tables import NO_VALUE_CELL, format_balancer_state, format_pool_state, format_ratio
-from console.tui.widgets.styled_text import BOLD, DOWN, MUTED, UNKNOWN, UP, WARN, Cell
+from console.tui.widgets.styled_text import BOLD, DOWN_STYLE, MUTED_STYLE, UNKNOWN_STYLE, UP_STYLE, WARNING_STYLE, Cell
 from console.tui.widgets.symbols import CELL_BY_HEALTH, format_domain_failure_impact, format_status
 from console.tui.widgets.table_data import Column, Row, TableData
 
-REPORTS_AGREE_CELL = Cell("● agree", UP)
-REPORTS_DIFFER_CELL = Cell("▲ differ", WARN + " bold")
-NO_REPORT_CELL = Cell("? unknown", UNKNOWN)
-NO_DOMAIN_CELL = Cell("(none)", MUTED)
-ACCEPTS_WRITES_CELL = Cell("writes", UP)
+REPORTS_AGREE_CELL = Cell("● agree", UP_STYLE)
+REPORTS_DIFFER_CELL = Cell("▲ differ", WARNING_STYLE + " bold")
+NO_REPORT_CELL = Cell("? unknown", UNKNOWN_STYLE)
+NO_DOMAIN_CELL = Cell("(none)", MUTED_STYLE)
+ACCEPTS_WRITES_CELL = Cell("writes", UP_STYLE)
 DOMAIN_COLUMN = Column("domain", 4, 10, priority=7)
 MAX_ALIGNED_ROWS = 16
 """The maximum number of rows of a tier that are aligned by failure domain."""
@@ -58,7 +58,7 @@ def make_server_table(snapshot: Snapshot) -> TableData:
     )
     rows = [Row(node.name, tuple(_make_server_cells(snapshot, node, names))) for node in sort_by_domain(servers)]
     some_unknown = any(server.health is Health.UNKNOWN for server in servers)
-    summary = format_ratio(sum(server.serving for server in servers), len(servers), "serving", some_unknown)
+    summary = format_ratio(sum(server.is_serving for server in servers), len(servers), "serving", some_unknown)
     return TableData("APP SERVERS ─►", summary, columns, rows, "no application servers configured")
 
 
@@ -76,7 +76,7 @@ def make_member_table(snapshot: Snapshot) -> TableData:
     )
     data = dashboard.make_member_table(snapshot)
     votes = f"{replica_set.voters_up} of {replica_set.votes} votes"  # there is less room than on the dashboard
-    summary = data.summary._replace(text=votes) if members and replica_set.known else data.summary
+    summary = data.summary._replace(text=votes) if members and replica_set.is_known else data.summary
     rows = tuple(Row(node.name, tuple(_make_member_cells(snapshot, node))) for node in sort_by_domain(members))
     return replace(data, summary=summary, columns=columns, rows=rows)
 
@@ -133,9 +133,13 @@ def _make_balancer_cells(snapshot: Snapshot, balancer: Balancer) -> Iterator[Cel
     yield _format_domain(balancer.domain)
     yield Cell(balancer.name)
     yield format_balancer_state(balancer)
-    good, total = count_balancer_servers(snapshot, balancer)
+    good, total = count_serving_and_total_servers(snapshot, balancer)
     known = balancer.health is Health.UP
-    yield Cell(f"{good} of {total}", "" if good == total else WARN if good else DOWN) if known else NO_VALUE_CELL
+    yield (
+        Cell(f"{good} of {total}", "" if good == total else WARNING_STYLE if good else DOWN_STYLE)
+        if known
+        else NO_VALUE_CELL
+    )
 
 
 def _make_server_cells(snapshot: Snapshot, server: AppServer, names: list[str]) -> Iterator[Cell]:
@@ -153,7 +157,7 @@ def _make_member_cells(snapshot: Snapshot, member: Member) -> Iterator[Cell]:
     yield _format_domain(member.domain)
     yield Cell(member.name)
     yield format_status(classify_member(member.state, member.health))
-    yield Cell(f"{member.votes}" if member.voting else "none", "" if member.voting else MUTED)
+    yield Cell(f"{member.votes}" if member.voting else "none", "" if member.voting else MUTED_STYLE)
     source = get_sync_source_name(snapshot, member)
     yield ACCEPTS_WRITES_CELL if member.writable and member.up else Cell(source) if source else NO_VALUE_CELL
     reported = member.health is not Health.UNKNOWN or any(find_disagreeing_peers(snapshot, member))

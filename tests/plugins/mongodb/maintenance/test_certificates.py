@@ -24,7 +24,7 @@ async def test_each_defect_is_named(host: MemberHost, tmp_path: Path) -> None:
     own, other, names = Authority(tmp_path), Authority(tmp_path / "other"), ("db1.example.org", "192.0.2.1")
     valid, mixed = own.server("valid", "*.example.org", names[1]), tmp_path / "mixed.pem"
     served = x509.load_pem_x509_certificate(valid.read_bytes())
-    host.require_process = AsyncMock()
+    host.require_process_on_host = AsyncMock()
 
     async def find_defects(file: Path, console: Authority = own) -> str:
         options = {"net": {"tls": {"certificateKeyFile": str(file), "CAFile": str(own.ca_file)}}}

@@ -55,7 +55,7 @@ async def test_an_interrupted_move_is_completed_or_reversed(host: MemberHost, fo
     before, directory = read_files(folder), await identify(host, folder)
     (folder / f"{OLD_DATA_DIR_NAME}.moving").mkdir()
     (folder / "WiredTiger.wt").rename(folder / f"{OLD_DATA_DIR_NAME}.moving/WiredTiger.wt")
-    assert (await read_directory(host, directory.path)).old_data is OldDataState.PARTLY_MOVED
+    assert (await read_directory(host, directory.path)).old_data_state is OldDataState.PARTLY_MOVED
     for task in tasks:
         await run_directory_operation(host, directory, task)
         assert read_files(folder / OLD_DATA_DIR_NAME).keys() == (
