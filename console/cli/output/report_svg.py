@@ -1,12 +1,12 @@
 """Draws the state of the cluster at one moment of a runbook's run as SVG, from the journal."""
 
 import io
-import tomllib
 from collections.abc import Iterator, Mapping
 from functools import cache
 from html import escape
 from pathlib import Path
 
+import tomli
 from rich.color import Color
 from rich.console import Console, Group
 from rich.table import Table
@@ -152,7 +152,7 @@ def _get_color(name: str) -> str:
 
 @cache
 def _load_colors() -> Mapping[str, str]:
-    table = tomllib.loads((find_bundled_dir("themes") / f"{THEME_NAME}.toml").read_text("utf-8"))
+    table = tomli.loads((find_bundled_dir("themes") / f"{THEME_NAME}.toml").read_text("utf-8"))
     return {name: value for name, value in (table | table["variables"]).items() if isinstance(value, str)}
 
 

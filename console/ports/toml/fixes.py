@@ -1,9 +1,10 @@
 """Finds the fix for a line that is not valid TOML, without repeating its values, which may be secret."""
 
 import re
-import tomllib
 from collections.abc import Iterator, Sequence
 from itertools import combinations
+
+import tomli
 
 MAX_LINE_LENGTH = 300
 """Longer lines are not examined."""
@@ -72,7 +73,7 @@ def _suggest_edits(line: str) -> str:
 
 def _is_valid(line: str) -> bool:
     try:
-        tomllib.loads(line)
+        tomli.loads(line)
     except (ValueError, RecursionError):
         return False
     return True

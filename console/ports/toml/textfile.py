@@ -2,8 +2,9 @@
 
 import codecs
 import re
-import tomllib
 from typing import Any
+
+import tomli
 
 from console.ports.toml.fixes import suggest_fix
 
@@ -15,8 +16,9 @@ MAX_BRACKETS_AND_DOTS = 100_000
 """Opening brackets and dots in a file: each may begin a table, for which the parser needs about 1 KiB."""
 DEEPLY_NESTED_KEY_PATTERN = re.compile(rf"\.(?:[\w \t-]+\.){{{MAX_NESTING_DEPTH - 1}}}")
 """The parser's time and memory for a dotted key grow with the square of its parts."""
-LONG_TOKEN_PATTERN = re.compile(r"\b\w{10001}")
+MAX_TOKEN_LENGTH = 10_000
 """The parser needs far more memory for a number than its digits do."""
+LONG_TOKEN_PATTERN = re.compile(rf"\b\w{{{MAX_TOKEN_LENGTH + 1}}}")
 ESCAPE_PATTERN = re.compile(r'\\[\\"]')
 STRING_OR_COMMENT_PATTERN = re.compile(
     r"""(?s)"{3}.*?(?:"{3,5}|\Z)|'{3}.*?(?:'{3,5}|\Z)|"[^"\n]*"?|'[^'\n]*'?|#[^\n]*"""
@@ -76,7 +78,7 @@ def parse_toml(text: str) -> dict[str, Any]:
     text = text.translate(dict.fromkeys(map(ord, NO_BREAK_SPACES), " "))
     _check_structure(text)
     try:
-        tables = tomllib.loads(text)
+        tables = tomli.loads(text)
         level: list[Any] = [tables]
         for _ in range(MAX_NESTING_DEPTH):
             inner = (item.values() if isinstance(item, dict) else item for item in level)
@@ -92,6 +94,10 @@ def parse_toml(text: str) -> dict[str, Any]:
 
 def _check_structure(text: str) -> None:
     """Raises TextError for a text that would need too much time or memory to parse."""
+    lines = text.split("\n")
+    has_simple_lines = all(len(line) <= MAX_TOKEN_LENGTH and line.count(".") < MAX_NESTING_DEPTH for line in lines)
+    if has_simple_lines and sum(map(text.count, "[{.")) <= MAX_BRACKETS_AND_DOTS:
+        return  # within the limits even with its strings and comments, which take long to remove
     structure = STRING_OR_COMMENT_PATTERN.sub(
         lambda match: "_" + "\n" * match[0].count("\n"), ESCAPE_PATTERN.sub("_", text)
     )
@@ -99,7 +105,7 @@ def _check_structure(text: str) -> None:
         line = structure.count("\n", 0, key.start()) + 1
         raise TextError(f"line {line}: {NESTING_TOO_DEEP_MESSAGE}")
     if LONG_TOKEN_PATTERN.search(structure):
-        raise TextError("a number or key has more than 10,000 characters: shorten it")
+        raise TextError(f"a number or key has more than {MAX_TOKEN_LENGTH:,} characters: shorten it")
     if sum(map(structure.count, "[{.")) > MAX_BRACKETS_AND_DOTS:
         raise TextError(
             f"more than {MAX_BRACKETS_AND_DOTS:,} opening brackets and dots outside of quotes: "
