@@ -33,8 +33,8 @@ def plan_to_json(plan: Plan) -> dict[str, Any]:
                 "result": check.result,
                 "ok": check.ok or check.is_warning_only,
                 "warning": check.is_warning_only and not check.ok,
-                "value": check.actual_value,
-                "limit": check.requirement,
+                "value": check.actual,
+                "limit": check.expected_with_fix,
             }
             for check in plan.checks
         ],

@@ -135,7 +135,7 @@ async def test_a_plugin_without_a_declared_capability_refuses_the_plan(
                 balancers={name: hide_methods(port, protocol) for name, port in session.plugins.balancers.items()},
             )
             [refusal] = make_plan(plugins, session.snapshot, action, example.target, example.parameters).blocking_checks
-            assert refusal.actual_value.startswith(f"Cannot {CAPABILITIES[protocol].action_description} on ")
+            assert refusal.actual.startswith(f"Cannot {CAPABILITIES[protocol].action_description} on ")
 
 
 @parametrize_examples("app")
@@ -150,7 +150,7 @@ async def test_a_backend_without_a_declared_capability_refuses_the_plan(
         plan = session.plan_on_snapshot(
             replace(session.snapshot, balancers=(first, second)), action, example.target, example.parameters
         )
-    assert [check.actual_value for check in plan.blocking_checks] == list(unsupported.values())
+    assert [check.actual for check in plan.blocking_checks] == list(unsupported.values())
 
 
 async def test_the_lease_names_action_target_and_effect(tmp_path: Path) -> None:

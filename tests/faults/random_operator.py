@@ -108,7 +108,7 @@ class Operator:
             self.tally[
                 "refused in the plan" if plan.blocking_checks else "unsafe" if plan.steps else "nothing to do"
             ] += 1
-            self.tally.update(_alike(f"refused: {check.name}: {check.actual_value}") for check in plan.blocking_checks)
+            self.tally.update(_alike(f"refused: {check.name}: {check.actual}") for check in plan.blocking_checks)
             return False
         if self._chance.random() < self.killed:
             return await self._killed(plan, given)

@@ -54,7 +54,7 @@ async def until(session: Session, met: Callable[[Snapshot], bool], patience_s: f
 
 
 def refusal(plan: Plan) -> str:
-    return "; ".join(f"{c.name}: {c.actual_value}" for c in plan.blocking_checks)
+    return "; ".join(f"{c.name}: {c.actual}" for c in plan.blocking_checks)
 
 
 async def test_a_member_joins_leaves_and_joins_again_without_a_failed_request(lab: RunningLab, tmp_path: Path) -> None:

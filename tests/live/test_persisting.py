@@ -195,9 +195,7 @@ async def test_an_invalid_existing_configuration_refuses_the_plan(stack: AsyncEx
 
     async def refusals() -> list[str]:
         await balancer.session.refresh("app4")
-        return [
-            c.actual_value for c in balancer.session.make_plan("add-server", "app4", {"persist": "yes"}).blocking_checks
-        ]
+        return [c.actual for c in balancer.session.make_plan("add-server", "app4", {"persist": "yes"}).blocking_checks]
 
     found = await poll_until(refusals, lambda found: found, "the plan is refused", timeout_s=40.0)
     assert "haproxy" in found[0]

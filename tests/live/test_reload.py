@@ -39,7 +39,7 @@ async def test_no_request_reaches_a_drained_server_during_a_reload(tmp_path: Pat
         )
         await run_action(session, "drain", "app2")
         balancer.config.write_text(f"{text}    sever app5\n")
-        assert "unknown keyword 'sever'" in (await make_plan(session, "reload", "lb1")).blocking_checks[0].actual_value
+        assert "unknown keyword 'sever'" in (await make_plan(session, "reload", "lb1")).blocking_checks[0].actual
         balancer.config.write_text(text)
         reload = asyncio.create_task(run_action(session, "reload", "lb1"))
         async with httpx.AsyncClient(transport=httpx.AsyncHTTPTransport(uds=f"{balancer.folder}/front")) as client:

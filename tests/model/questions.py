@@ -85,7 +85,7 @@ class Question:
             if self.rule:
                 raise
             return
-        assert all(check.name and check.actual_value and check.expected_value for check in plan.blocking_checks)
+        assert all(check.name and check.actual and check.expected for check in plan.blocking_checks)
         if self.rule and bool(objection := self.rule(state, number)) != bool(plan.blocking_checks):
             tally.add_problem(
                 UNSAFE if objection else NEEDLESS,

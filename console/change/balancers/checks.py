@@ -40,13 +40,7 @@ def check_handover(snapshot: Snapshot, own: FailoverStatus) -> tuple[Check, ...]
     if unlisted := {address for router in own.routers for address in router.addresses} - set(own.addresses):
         value = f"{join_names(unlisted)}; no other host was checked for them"
         checks.append(
-            Check(
-                name=f"other addresses of {own.title}",
-                ok=False,
-                actual_value=value,
-                expected_value="none",
-                is_warning_only=True,
-            )
+            Check(name=f"other addresses of {own.title}", ok=False, actual=value, expected="none", is_warning_only=True)
         )
     return tuple(dict.fromkeys(checks))
 
@@ -55,12 +49,7 @@ def check_failover_control(own: FailoverStatus) -> Iterator[Check]:
     """Its state is known, and may be changed."""
     yield _check_known(own)
     if own.forbidden:
-        yield Check(
-            name=f"permission to start and stop {own.title}",
-            ok=False,
-            actual_value=own.forbidden,
-            expected_value="yes",
-        )
+        yield Check(name=f"permission to start and stop {own.title}", ok=False, actual=own.forbidden, expected="yes")
 
 
 def check_successor_balancer(snapshot: Snapshot, name: str, source: str, *, with_holds: bool = True) -> Check:
@@ -73,51 +62,37 @@ def check_successor_balancer(snapshot: Snapshot, name: str, source: str, *, with
         server, admin = reopened
         problem, fix = f"{server} is not {STATE_LABELS[admin]} there", f"run `{admin} {server}` or `ready {server}`"
     value = f"no, {problem}" if problem else "yes"
-    return Check(
-        name=f"{name} can serve the clients", ok=not problem, actual_value=value, expected_value="yes", fix=fix
-    )
+    return Check(name=f"{name} can serve the clients", ok=not problem, actual=value, expected="yes", fix=fix)
 
 
 def check_balancer_writable(snapshot: Snapshot, name: str) -> Iterator[Check]:
     """Its pools can be restored; that is unknown while it does not answer."""
     balancer = find_balancer(snapshot, name)
     if balancer.health is Health.UP and balancer.writable is False:
-        yield Check(
-            name=f"{name} accepts changes",
-            ok=False,
-            actual_value=balancer.read_only_reason or "no",
-            expected_value="yes",
-        )
+        yield Check(name=f"{name} accepts changes", ok=False, actual=balancer.read_only_reason or "no", expected="yes")
 
 
 def _check_known(host: FailoverStatus) -> Check:
     is_recent = host.age_s is not None and host.age_s <= MAX_FAILOVER_STATE_AGE_S
     value = host.describe() if is_recent or host.reason else describe_age(host.age_s)
-    return Check(
-        name=host.title, ok=host.is_known and is_recent and not host.reason, actual_value=value, expected_value="known"
-    )
+    return Check(name=host.title, ok=host.is_known and is_recent and not host.reason, actual=value, expected="known")
 
 
 def _check_address(shared: VirtualAddress, own: FailoverStatus) -> Iterator[Check]:
     address, holders, successors = shared.address, shared.holders, _list_successors(shared, own.node)
     others = [host for host in shared.hosts if host.node != own.node]
     yield from map(_check_known, others if own.node in holders or not holders else successors)
-    yield Check(
-        name=f"holder of {address}",
-        ok=len(holders) == 1,
-        actual_value=join_names(holders),
-        expected_value="exactly one",
-    )
+    yield Check(name=f"holder of {address}", ok=len(holders) == 1, actual=join_names(holders), expected="exactly one")
     if own.node in holders and not own.reason and not own.find_router(address):
         fix = "correct `addresses` in the cluster file" if own.is_running else f"run `start {own.node}` first"
-        yield Check(name=f"{own.title} controls {address}", ok=False, actual_value="no", expected_value="yes", fix=fix)
+        yield Check(name=f"{own.title} controls {address}", ok=False, actual="no", expected="yes", fix=fix)
     states = "".join(f"; {host.title}: {host.role}" for host in others if not successors)
     stopped = next((host.node for host in others if host.is_known and not host.is_running), "")
     yield Check(
         name=f"other hosts for {address}",
         ok=bool(successors),
-        actual_value=join_names(host.node for host in successors) + states,
-        expected_value="at least 1",
+        actual=join_names(host.node for host in successors) + states,
+        expected="at least 1",
         fix=stopped and f"run `start {stopped}` first",
     )
 

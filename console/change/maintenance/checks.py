@@ -33,7 +33,7 @@ def find_data_member(snapshot: Snapshot, name: str) -> Member:
 def check_inspection(inspection: Inspection, found: str) -> Check:
     """Its facts were read, and may be changed."""
     name, problem = f"{inspection.request.topic} of {inspection.request.member}", inspection.problem
-    return Check(name=name, ok=not problem, actual_value=problem or found, expected_value="accessible")
+    return Check(name=name, ok=not problem, actual=problem or found, expected="accessible")
 
 
 def list_other_data_copies(snapshot: Snapshot, name: str) -> list[Member]:
@@ -52,8 +52,8 @@ def check_other_data_copies(snapshot: Snapshot, name: str) -> Check:
     return Check(
         name="other voting members with current data",
         ok=0 < majority <= len(copies),
-        actual_value=join_names(copies) if copies else f"none: {name} may have the only current copy",
-        expected_value=f"at least {majority}, a majority",
+        actual=join_names(copies) if copies else f"none: {name} may have the only current copy",
+        expected=f"at least {majority}, a majority",
         fix="start, repair or add other members first",
     )
 

@@ -38,15 +38,11 @@ def check_data_is_redundant(snapshot: Snapshot, name: str) -> Iterator[Check]:
         after = simulate_member_down(snapshot, name)
         if after.replica_set.term != snapshot.replica_set.term or not check_other_data_copies(after, name).ok:
             value, limit = f"the Primary needs {name} to reach a majority", "no broken links"
-            yield Check(name="network between the members", ok=False, actual_value=value, expected_value=limit)
+            yield Check(name="network between the members", ok=False, actual=value, expected=limit)
     yield members.check_primary(snapshot.replica_set)
     if is_primary:
         yield Check(
-            name=f"role of {name}",
-            ok=False,
-            actual_value="Primary",
-            expected_value="not Primary",
-            fix="run `step-down` first",
+            name=f"role of {name}", ok=False, actual="Primary", expected="not Primary", fix="run `step-down` first"
         )
     yield from check_data_safety(snapshot, name)
     if sources := list_other_data_copies(snapshot, name):

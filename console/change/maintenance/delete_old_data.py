@@ -49,8 +49,8 @@ def _check_deletion(snapshot: Snapshot, member: Member, data: DataDirectoryInfo)
     yield Check(
         name=f"old data of {member.name}",
         ok=data.old_data_state is not OldDataState.PARTLY_MOVED,
-        actual_value=f"{data.old_data_state} at {format_time(datetime.fromtimestamp(data.moved_at_s, UTC), 'minutes')}",
-        expected_value="completely moved aside",
+        actual=f"{data.old_data_state} at {format_time(datetime.fromtimestamp(data.moved_at_s, UTC), 'minutes')}",
+        expected="completely moved aside",
         fix="resume or roll back the interrupted resync",
     )
     yield checks.check_other_data_copies(snapshot, member.name)

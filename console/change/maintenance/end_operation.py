@@ -88,7 +88,7 @@ def _check_operation(operation: RunningOperation | None) -> Check:
         else "not found: it has ended, or the member was restarted"
     )
     is_allowed = operation is not None and not operation.protection_reason
-    return Check(name="operation", ok=is_allowed, actual_value=found, expected_value="a running operation of a client")
+    return Check(name="operation", ok=is_allowed, actual=found, expected="a running operation of a client")
 
 
 def _add_id(request: InspectionRequest, parameters: Mapping[str, ParameterValue]) -> InspectionRequest | None:

@@ -91,13 +91,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         plan,
         checks=(
             *plan.checks,
-            Check(
-                name="compatibility version",
-                ok=is_lower,
-                actual_value=current or "unknown",
-                expected_value=f"below {series}",
-            ),
-            Check(name="permission to change it", ok=not problem, actual_value=problem or "yes", expected_value="yes"),
+            Check(name="compatibility version", ok=is_lower, actual=current or "unknown", expected=f"below {series}"),
+            Check(name="permission to change it", ok=not problem, actual=problem or "yes", expected="yes"),
         ),
         steps=(step,),
         impact=assess_online_change(snapshot, f"versions before {series} will no longer start on this data"),

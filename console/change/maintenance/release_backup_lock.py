@@ -46,9 +46,9 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     member, title = checks.find_data_member(snapshot, target), f"Release the backup lock of {target}"
     inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.BACKUP_LOCK, target))
     lock = inspection.backup_lock_id
-    check = replace(checks.check_inspection(inspection, "held" if lock else "none"), expected_value="can be released")
+    check = replace(checks.check_inspection(inspection, "held" if lock else "none"), expected="can be released")
     if check.ok and member.backup_lock and not lock:
-        check = replace(check, ok=False, actual_value="it has just changed", fix="try again")
+        check = replace(check, ok=False, actual="it has just changed", fix="try again")
     if not lock:
         return Plan(title=title, checks=(check,), impact=checks.assess_online_change(snapshot))
     step = Step(

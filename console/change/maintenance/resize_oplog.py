@@ -147,8 +147,8 @@ def _check_config(name: str, oplog: OplogInfo, required: bool) -> Check:
     return Check(
         name=f"configuration file of {name}",
         ok=not oplog.config_problem,
-        actual_value=oplog.config_problem or oplog.config_path,
-        expected_value="writable, as a restart would forget the hours",
+        actual=oplog.config_problem or oplog.config_path,
+        expected="writable, as a restart would forget the hours",
         is_warning_only=not required,
     )
 
@@ -159,9 +159,7 @@ def _check_disk(member: Member, oplog: OplogInfo, size_bytes: int, hours: float)
         return
     name, rate = f"free disk space of {member.name}", _estimate_bytes_per_s(member, oplog)
     if member.disk_bytes is None or member.disk_used_bytes is None or rate is None:
-        yield Check(
-            name=name, ok=False, actual_value="the disk or the rate of writes is not measured", expected_value="known"
-        )
+        yield Check(name=name, ok=False, actual="the disk or the rate of writes is not measured", expected="known")
         return
     growth_bytes = max(0, max(size_bytes, int(rate * hours * 3600)) - oplog.used_bytes)
     free_bytes, reserve_bytes = (
@@ -171,9 +169,8 @@ def _check_disk(member: Member, oplog: OplogInfo, size_bytes: int, hours: float)
     yield Check(
         name=name,
         ok=free_bytes >= growth_bytes + reserve_bytes,
-        actual_value=format_bytes(free_bytes),
-        expected_value=f"{format_bytes(growth_bytes)} more for the oplog, "
-        f"and a reserve of {format_bytes(reserve_bytes)}",
+        actual=format_bytes(free_bytes),
+        expected=f"{format_bytes(growth_bytes)} more for the oplog, and a reserve of {format_bytes(reserve_bytes)}",
         fix="choose less, or enlarge the disk first",
     )
 
@@ -184,9 +181,7 @@ def _check_shrinking(
     """No member may lose the entries that it has yet to copy."""
     copies = [other for other in snapshot.replica_set.members if other.configured and other.data_bearing]
     absent = [m.name for m in copies if m.lag_s is None or not members.check_member_state(m, checks.SERVING_STATES).ok]
-    yield Check(
-        name="members that do not replicate", ok=not absent, actual_value=join_names(absent), expected_value="none"
-    )
+    yield Check(name="members that do not replicate", ok=not absent, actual=join_names(absent), expected="none")
     rate = _estimate_bytes_per_s(member, oplog)
     window_s = max(hours * 3600, size_bytes / rate if rate else 0.0)
     needed_s = max(MIN_WINDOW_S, *(WINDOW_SAFETY_FACTOR * max(other.lag_s or 0.0, other.delay_s) for other in copies))
@@ -194,7 +189,7 @@ def _check_shrinking(
         format_rounded_duration(window_s) if window_s else "unknown",
         f"at least {format_rounded_duration(needed_s)}",
     )
-    yield Check(name="oplog window afterwards", ok=window_s >= needed_s, actual_value=value, expected_value=limit)
+    yield Check(name="oplog window afterwards", ok=window_s >= needed_s, actual=value, expected=limit)
 
 
 def _make_steps(name: str, oplog: OplogInfo, size_bytes: int, hours: float, stores: bool) -> Iterator[Step]:

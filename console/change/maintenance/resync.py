@@ -77,11 +77,7 @@ def _check_node(member: Member, node: Node) -> Iterator[Check]:
     if set(node.roles) != {"member"}:
         fix = "its service may not be mongod: give the member a node of its own in the cluster file"
         yield Check(
-            name=f"roles of {node.name}",
-            ok=False,
-            actual_value=", ".join(node.roles),
-            expected_value="only member",
-            fix=fix,
+            name=f"roles of {node.name}", ok=False, actual=", ".join(node.roles), expected="only member", fix=fix
         )
 
 
@@ -89,11 +85,7 @@ def _check_directory(name: str, data: DataDirectoryInfo) -> Iterator[Check]:
     if data.old_data_state is not OldDataState.NONE:
         fix = f"run `delete-old-data {name}` first"
         yield Check(
-            name="data of an earlier resync",
-            ok=False,
-            actual_value=data.old_data_state.value,
-            expected_value="none",
-            fix=fix,
+            name="data of an earlier resync", ok=False, actual=data.old_data_state.value, expected="none", fix=fix
         )
     yield _check_free_space(name, data)
 
@@ -101,17 +93,11 @@ def _check_directory(name: str, data: DataDirectoryInfo) -> Iterator[Check]:
 def _check_free_space(name: str, data: DataDirectoryInfo) -> Check:
     label, free = f"free disk space of {name}", format_bytes(data.free_bytes)
     if data.primary_data_bytes is None:
-        return Check(
-            name=label, ok=False, actual_value=free, expected_value="the size of the Primary's data, which is unknown"
-        )
+        return Check(name=label, ok=False, actual=free, expected="the size of the Primary's data, which is unknown")
     needed_bytes = int(data.primary_data_bytes * DISK_SAFETY_FACTOR) + PREALLOCATED_JOURNAL_BYTES
     limit = f"at least {format_bytes(needed_bytes)}, as the old data stays"
     return Check(
-        name=label,
-        ok=data.free_bytes >= needed_bytes,
-        actual_value=free,
-        expected_value=limit,
-        fix="enlarge the disk first",
+        name=label, ok=data.free_bytes >= needed_bytes, actual=free, expected=limit, fix="enlarge the disk first"
     )
 
 
@@ -165,9 +151,7 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     proof = next(step.proof for step in plan.steps if isinstance(step.proof, HasOldDataState))
     result, data = proof.evaluate(snapshot, inf), snapshot.get_inspection(proof.inspection_request).data_directory
     name = f"data directory of {plan.target}"
-    directory = Check(
-        name=name, ok=not result.is_data_missing, actual_value=result.message, expected_value="that of the plan"
-    )
+    directory = Check(name=name, ok=not result.is_data_missing, actual=result.message, expected="that of the plan")
     node = find_node(snapshot, plan.target)
     has_started = result.is_satisfied and node.service_state is ServiceState.RUNNING
     # Without a Primary the size is unknown, and the member must be able to start: its vote may be needed.

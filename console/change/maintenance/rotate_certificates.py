@@ -95,8 +95,8 @@ def _check_file(facts: CertificateInfo) -> Iterator[Check]:
     yield Check(
         name=f"new certificate in {facts.path}",
         ok=not facts.defects,
-        actual_value="; ".join(facts.defects) or _describe(stored),
-        expected_value="valid, trusted, for this host, with its key",
+        actual="; ".join(facts.defects) or _describe(stored),
+        expected="valid, trusted, for this host, with its key",
         fix="replace the file now: a restart would load it too",
     )
     if stored.issuer != served.issuer:
@@ -104,19 +104,15 @@ def _check_file(facts: CertificateInfo) -> Iterator[Check]:
         yield Check(
             name="its issuer",
             ok=False,
-            actual_value=stored.issuer,
-            expected_value=served.issuer,
+            actual=stored.issuer,
+            expected=served.issuer,
             fix=fix,
             is_warning_only=True,
         )
     if stored.expires_at < served.expires_at:
         value = format_time(stored.expires_at, "minutes")
         yield Check(
-            name="its expiry",
-            ok=False,
-            actual_value=value,
-            expected_value="later than the current one",
-            is_warning_only=True,
+            name="its expiry", ok=False, actual=value, expected="later than the current one", is_warning_only=True
         )
 
 

@@ -44,16 +44,16 @@ def check_member_version(snapshot: Snapshot, name: str, version: str) -> Check:
     return Check(
         name=f"version of {name}",
         ok=_runs_version(member, version) and not fault,
-        actual_value=", ".join(filter(None, (member.version or "unknown", fault))),
-        expected_value=f"{version or 'known'}, up and caught up",
+        actual=", ".join(filter(None, (member.version or "unknown", fault))),
+        expected=f"{version or 'known'}, up and caught up",
     )
 
 
 def check_all_versions(snapshot: Snapshot, version: str) -> Check:
     """The first member that does not run this version, if there is one."""
     results = [check_member_version(snapshot, member.name, version) for member in list_configured_members(snapshot)]
-    found = join_names(result.actual_value for result in results)
-    summary = Check(name="version of every member", ok=bool(results), actual_value=found, expected_value=version)
+    found = join_names(result.actual for result in results)
+    summary = Check(name="version of every member", ok=bool(results), actual=found, expected=version)
     return next((result for result in results if not result.ok), summary)
 
 
@@ -62,10 +62,7 @@ def check_upgrade_path(snapshot: Snapshot, version: str) -> Check:
     problem = next(_list_obstacles(snapshot, version), "")
     running = join_names(member.version for member in list_configured_members(snapshot))
     return Check(
-        name=f"upgrade to {version}",
-        ok=not problem,
-        actual_value=problem or f"from {running}",
-        expected_value="supported",
+        name=f"upgrade to {version}", ok=not problem, actual=problem or f"from {running}", expected="supported"
     )
 
 
@@ -105,5 +102,5 @@ def _runs_version(member: Member, version: str) -> bool:
 def _describe_fault(member: Member) -> str:
     state = members.check_member_state(member, members.HEALTHY_STATES)
     if not state.ok:
-        return state.actual_value
+        return state.actual
     return "" if member.arbiter or is_caught_up(member) else "behind the Primary"

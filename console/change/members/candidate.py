@@ -50,8 +50,8 @@ def _check_active_votes(members: list[Member]) -> Check:
     return Check(
         name="votes of the current members",
         ok=not joining,
-        actual_value=f"not active yet: {join_names(joining)}" if joining else "all active",
-        expected_value="all active, as MongoDB adds one voting member at a time",
+        actual=f"not active yet: {join_names(joining)}" if joining else "all active",
+        expected="all active, as MongoDB adds one voting member at a time",
     )
 
 
@@ -60,8 +60,8 @@ def _check_health(spare: SpareMember) -> Check:
     return Check(
         name=f"health of {spare.name}",
         ok=spare.health is Health.UP and spare.age_s is not None and spare.age_s <= MAX_CANDIDATE_STATE_AGE_S,
-        actual_value=describe_last_observation(spare.health, spare.age_s, spare.reason),
-        expected_value=f"up, seen within {MAX_CANDIDATE_STATE_AGE_S:g} s",
+        actual=describe_last_observation(spare.health, spare.age_s, spare.reason),
+        expected=f"up, seen within {MAX_CANDIDATE_STATE_AGE_S:g} s",
     )
 
 
@@ -70,8 +70,8 @@ def _check_set_name(spare: SpareMember) -> Check:
     return Check(
         name=f"current replica set of {spare.name}",
         ok=spare.awaits_config is True and not spare.set_name,
-        actual_value=spare.set_name or labels[spare.awaits_config],
-        expected_value="none, and started with --replSet",
+        actual=spare.set_name or labels[spare.awaits_config],
+        expected="none, and started with --replSet",
     )
 
 
@@ -85,8 +85,8 @@ def _check_data(spare: SpareMember) -> Check:
     return Check(
         name=f"previous replica set of {spare.name}",
         ok=spare.empty is True or spare.former is True,
-        actual_value=value,
-        expected_value="none or this one",
+        actual=value,
+        expected="none or this one",
         fix="otherwise empty its data directory and restart it",
     )
 
@@ -103,8 +103,8 @@ def _check_identity(members: list[Member], spare: SpareMember) -> Check:
     return Check(
         name=f"identity of {spare.address}",
         ok=not same and not unknown and bool(spare.process_id),
-        actual_value=value,
-        expected_value="not a member yet, under any hostname",
+        actual=value,
+        expected="not a member yet, under any hostname",
     )
 
 
@@ -116,8 +116,8 @@ def _check_connections(members: list[Member], spare: SpareMember) -> Check:
     return Check(
         name=f"connections from the members' hosts to {spare.address}",
         ok=bool(results) and not failures,
-        actual_value="; ".join(failures) or f"{join_names(results)} can connect",
-        expected_value="all can connect, tested through their [shell]",
+        actual="; ".join(failures) or f"{join_names(results)} can connect",
+        expected="all can connect, tested through their [shell]",
     )
 
 
@@ -128,8 +128,8 @@ def _check_loopback(members: list[Member], spare: SpareMember) -> Check:
     return Check(
         name="members with a loopback address",
         ok=matching == len(members),
-        actual_value=f"{len(local)} of {len(members)}; {spare.address} is {'one' if is_local else 'not one'}",
-        expected_value="all or none, as MongoDB refuses a mixture",
+        actual=f"{len(local)} of {len(members)}; {spare.address} is {'one' if is_local else 'not one'}",
+        expected="all or none, as MongoDB refuses a mixture",
     )
 
 
@@ -138,8 +138,8 @@ def _check_version(primary: Member | None, spare: SpareMember) -> Check:
     return Check(
         name=f"version of {spare.name}",
         ok=bool(required) and _to_release_series(spare.version) == required,
-        actual_value=spare.version or "unknown",
-        expected_value=f"{required}, like the Primary" if required else "unknown, there is no Primary",
+        actual=spare.version or "unknown",
+        expected=f"{required}, like the Primary" if required else "unknown, there is no Primary",
     )
 
 
@@ -148,8 +148,8 @@ def _check_compatibility(primary: Member | None, spare: SpareMember) -> Check:
     return Check(
         name=f"feature compatibility version of {spare.name}",
         ok=bool(required and spare.compatibility) and _parse_version(required) <= _parse_version(spare.compatibility),
-        actual_value=spare.compatibility or "unknown",
-        expected_value=f"{required} or later" if required else "unknown for the Primary",
+        actual=spare.compatibility or "unknown",
+        expected=f"{required} or later" if required else "unknown for the Primary",
     )
 
 
@@ -158,8 +158,8 @@ def _check_clock(spare: SpareMember) -> Check:
     return Check(
         name=f"clock of {spare.name}, compared with the Primary",
         ok=skew_s is not None and abs(skew_s) <= MAX_CLOCK_SKEW_S,
-        actual_value="unknown" if skew_s is None else f"{abs(skew_s):.1f} s {'ahead' if skew_s > 0 else 'behind'}",
-        expected_value=f"at most {MAX_CLOCK_SKEW_S:g} s",
+        actual="unknown" if skew_s is None else f"{abs(skew_s):.1f} s {'ahead' if skew_s > 0 else 'behind'}",
+        expected=f"at most {MAX_CLOCK_SKEW_S:g} s",
     )
 
 
@@ -168,15 +168,13 @@ def check_oplog_covers_sync(replica_set: ReplicaSet, sources: list[Member]) -> C
     label, estimate_s = "oplog window for the initial sync", estimate_sync_duration_s(replica_set)
     window_s = oplog.find_min_window_s(sources)
     if estimate_s is None:
-        return Check(name=label, ok=False, actual_value="the size of the data is unknown", expected_value="known")
+        return Check(name=label, ok=False, actual="the size of the data is unknown", expected="known")
     size = format_data_size(max(m.data_bytes or 0 for m in replica_set.members))
     return Check(
         name=label,
         ok=oplog.is_window_long_enough(window_s, estimate_s),
-        actual_value="unknown for a member"
-        if window_s is None
-        else f"{format_rounded_duration(window_s)} with a full oplog",
-        expected_value=f"at least {format_rounded_duration(oplog.WINDOW_SAFETY_FACTOR * estimate_s)}, "
+        actual="unknown for a member" if window_s is None else f"{format_rounded_duration(window_s)} with a full oplog",
+        expected=f"at least {format_rounded_duration(oplog.WINDOW_SAFETY_FACTOR * estimate_s)}, "
         f"twice the time for {size} at {SYNC_BYTES_PER_S // 2**20} MiB/s",
     )
 
@@ -186,8 +184,8 @@ def _check_set_size(members: list[Member], replica_set: ReplicaSet, votes: int) 
     return Check(
         name="size of the replica set afterwards",
         ok=len(members) < MAX_MEMBERS and voters <= MAX_VOTERS,
-        actual_value=f"{len(members) + 1} members, {voters} with a vote",
-        expected_value=f"at most {MAX_MEMBERS} members, {MAX_VOTERS} with a vote",
+        actual=f"{len(members) + 1} members, {voters} with a vote",
+        expected=f"at most {MAX_MEMBERS} members, {MAX_VOTERS} with a vote",
         fix="use --votes 0 for more",
     )
 

@@ -122,9 +122,7 @@ def check_write_concern(replica_set: ReplicaSet, *after: MemberConfigs, forced: 
     fix = f"set it first: {SET_WRITE_CONCERN_COMMAND}"
     if forced:  # setting a default needs a Primary, which this replica set does not have
         fix = "restart a lost member, or start an empty mongod at its address"
-    return (
-        Check(name="implicit default write concern", ok=False, actual_value=value, expected_value="unchanged", fix=fix),
-    )
+    return (Check(name="implicit default write concern", ok=False, actual=value, expected="unchanged", fix=fix),)
 
 
 def check_writes_without_member(member: Member, after: ReplicaSet) -> tuple[Check, ...]:
@@ -140,9 +138,7 @@ def check_writes_without_member(member: Member, after: ReplicaSet) -> tuple[Chec
     is_idle = not is_applying_writes(member) and (
         member.health is Health.UP or not member.may_vote or is_unreachable_by_all(member)
     )
-    return (
-        Check(name=name, ok=False, actual_value=value, expected_value="acknowledged", fix=fix, is_warning_only=is_idle),
-    )
+    return (Check(name=name, ok=False, actual=value, expected="acknowledged", fix=fix, is_warning_only=is_idle),)
 
 
 def check_election_possible(after: ReplicaSet) -> tuple[Check, ...]:
@@ -151,11 +147,7 @@ def check_election_possible(after: ReplicaSet) -> tuple[Check, ...]:
     if not split:
         return ()
     limit, fix = "an electable member reaches a majority", "repair the network first"
-    return (
-        Check(
-            name="network between the remaining members", ok=False, actual_value=split, expected_value=limit, fix=fix
-        ),
-    )
+    return (Check(name="network between the remaining members", ok=False, actual=split, expected=limit, fix=fix),)
 
 
 def check_backup_lock(member: Member | None) -> tuple[Check, ...]:
@@ -163,9 +155,7 @@ def check_backup_lock(member: Member | None) -> tuple[Check, ...]:
     if member is None or not member.backup_lock:
         return ()
     fix = f"wait for the end of the backup, or run `release-backup-lock {member.name}`"
-    return (
-        Check(name=f"backup lock on {member.name}", ok=False, actual_value="locked", expected_value="none", fix=fix),
-    )
+    return (Check(name=f"backup lock on {member.name}", ok=False, actual="locked", expected="none", fix=fix),)
 
 
 def check_operator_privileges(replica_set: ReplicaSet) -> Check:
@@ -175,8 +165,8 @@ def check_operator_privileges(replica_set: ReplicaSet) -> Check:
     return Check(
         name="permission to change the replica set",
         ok=replica_set.has_operator_privileges is True,
-        actual_value=labels[replica_set.has_operator_privileges] + (", access control is off" if no_auth else ""),
-        expected_value="yes" if no_auth else "yes, through a [replica_set.operator] user as `config roles` prints it",
+        actual=labels[replica_set.has_operator_privileges] + (", access control is off" if no_auth else ""),
+        expected="yes" if no_auth else "yes, through a [replica_set.operator] user as `config roles` prints it",
     )
 
 
@@ -185,11 +175,7 @@ def check_reconfig_permission(replica_set: ReplicaSet) -> tuple[Check, ...]:
     if replica_set.can_reconfigure or not replica_set.has_operator_privileges:
         return ()
     fix = "`watchkeeper config roles --use administrator` prints the missing permissions"
-    return (
-        Check(
-            name="permission to change the configuration", ok=False, actual_value="no", expected_value="yes", fix=fix
-        ),
-    )
+    return (Check(name="permission to change the configuration", ok=False, actual="no", expected="yes", fix=fix),)
 
 
 def check_member_state(member: Member, states: Sequence[MemberState]) -> Check:
@@ -199,8 +185,8 @@ def check_member_state(member: Member, states: Sequence[MemberState]) -> Check:
     return Check(
         name=f"state of {member.name}",
         ok=member.health is Health.UP and is_fresh(member.age_s) and member.state in states,
-        actual_value=describe_last_observation(state, member.age_s, member.reason),
-        expected_value=f"{wanted}, seen within {MAX_OBSERVATION_AGE_S:g} s",
+        actual=describe_last_observation(state, member.age_s, member.reason),
+        expected=f"{wanted}, seen within {MAX_OBSERVATION_AGE_S:g} s",
     )
 
 
@@ -209,8 +195,8 @@ def check_voter_count_is_odd(before: int, after: int) -> Check:
     return Check(
         name="number of voters afterwards",
         ok=after % 2 == 1,
-        actual_value=f"{after}, {describe_quorum(after)}; now {before}, {describe_quorum(before)}",
-        expected_value="odd, as an even number tolerates no more failures than one less",
+        actual=f"{after}, {describe_quorum(after)}; now {before}, {describe_quorum(before)}",
+        expected="odd, as an even number tolerates no more failures than one less",
         is_warning_only=True,
     )
 
@@ -244,8 +230,8 @@ def check_primary(replica_set: ReplicaSet, target: str = "") -> Check:
     return Check(
         name="Primary",
         ok=matches and primary is not None and len(writable) == 1 and is_fresh(primary.age_s),
-        actual_value=value,
-        expected_value=f"{target or 'one member'}, seen within {MAX_OBSERVATION_AGE_S:g} s",
+        actual=value,
+        expected=f"{target or 'one member'}, seen within {MAX_OBSERVATION_AGE_S:g} s",
     )
 
 
@@ -255,8 +241,8 @@ def check_quorum(replica_set: ReplicaSet) -> Check:
     return Check(
         name="votes up",
         ok=replica_set.majority > 0 and votes >= replica_set.majority,
-        actual_value=f"{votes} of {replica_set.votes}, seen within {MAX_OBSERVATION_AGE_S:g} s",
-        expected_value=f"at least {replica_set.majority}",
+        actual=f"{votes} of {replica_set.votes}, seen within {MAX_OBSERVATION_AGE_S:g} s",
+        expected=f"at least {replica_set.majority}",
     )
 
 
@@ -266,7 +252,7 @@ def check_config_versions(replica_set: ReplicaSet) -> Check:
     return Check(
         name="configuration version of the members",
         ok=bool(versions) and not outdated,
-        actual_value=", ".join(f"{version} on {name}" for name, version in outdated.items())
+        actual=", ".join(f"{version} on {name}" for name, version in outdated.items())
         or f"{replica_set.config_version} on {pluralize(len(versions), 'member')}",
-        expected_value=f"{replica_set.config_version} on every member that answers",
+        expected=f"{replica_set.config_version} on every member that answers",
     )

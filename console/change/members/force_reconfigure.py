@@ -86,30 +86,29 @@ def _check_lost_members(snapshot: Snapshot, lost: list[Member]) -> tuple[Check, 
         Check(
             name="votes that answer",
             ok=votes < replica_set.majority and bool(lost),
-            actual_value=f"{votes} of {replica_set.votes}",
-            expected_value=f"fewer than {replica_set.majority}",
+            actual=f"{votes} of {replica_set.votes}",
+            expected=f"fewer than {replica_set.majority}",
             fix="with a majority no force is needed",
         ),
-        Check(name="Primary", ok=not writable, actual_value=join_names(writable), expected_value="none"),
+        Check(name="Primary", ok=not writable, actual=join_names(writable), expected="none"),
         Check(
             name="lost members",
             ok=not outdated,
-            actual_value="; ".join(f"{m.name}: {m.reason or m.health}, {describe_age(m.age_s)}" for m in lost)
-            or "none",
-            expected_value=f"no answer, checked within {MAX_OBSERVATION_AGE_S:g} s",
+            actual="; ".join(f"{m.name}: {m.reason or m.health}, {describe_age(m.age_s)}" for m in lost) or "none",
+            expected=f"no answer, checked within {MAX_OBSERVATION_AGE_S:g} s",
         ),
         Check(
             name="lost members that other members can reach",
             ok=not reached_by,
-            actual_value="; ".join(f"{name}, reached by {peers}" for name, peers in reached_by.items()) or "none",
-            expected_value="none",
+            actual="; ".join(f"{name}, reached by {peers}" for name, peers in reached_by.items()) or "none",
+            expected="none",
             fix="otherwise only this console has lost the connection",
         ),
         Check(
             name="lost members that may still be running",
             ok=all(m.health is Health.DOWN for m in lost),
-            actual_value=join_names(m.name for m in lost if m.health is not Health.DOWN),
-            expected_value="none",
+            actual=join_names(m.name for m in lost if m.health is not Health.DOWN),
+            expected="none",
             fix="make sure on each host that mongod is stopped",
             is_warning_only=True,
         ),
@@ -121,8 +120,8 @@ def _check_electable(after: MemberConfigs) -> Check:
     return Check(
         name="remaining members that can become Primary",
         ok=bool(electable),
-        actual_value=join_names(electable),
-        expected_value="at least 1, with a vote and a priority above 0",
+        actual=join_names(electable),
+        expected="at least 1, with a vote and a priority above 0",
     )
 
 

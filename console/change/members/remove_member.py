@@ -46,8 +46,8 @@ def _check_not_primary(snapshot: Snapshot, member: Member) -> Check:
     return Check(
         name=f"state of {member.name}",
         ok=not is_primary,
-        actual_value="PRIMARY" if is_primary else str(member.state),
-        expected_value="not PRIMARY",
+        actual="PRIMARY" if is_primary else str(member.state),
+        expected="not PRIMARY",
         fix=f"run `step-down {member.name}` first" if is_primary else "",
     )
 
@@ -59,22 +59,22 @@ def _check_remaining(after: Snapshot, member: Member, primary: Member | None) ->
         Check(
             name=f"votes up without {member.name}",
             ok=remaining.votes_up >= remaining.majority,
-            actual_value=f"{remaining.votes_up} of {after.replica_set.votes}",
-            expected_value=f"at least {remaining.majority}",
+            actual=f"{remaining.votes_up} of {after.replica_set.votes}",
+            expected=f"at least {remaining.majority}",
         ),
         Check(
             name=f"voting members with data up without {member.name}",
             ok=remaining.data_voters_up >= remaining.write_majority,
-            actual_value=str(remaining.data_voters_up),
-            expected_value=f"at least {remaining.write_majority}",
+            actual=str(remaining.data_voters_up),
+            expected=f"at least {remaining.write_majority}",
         ),
         *members.check_writes_without_member(member, after.replica_set),
         *members.check_election_possible(after.replica_set),
         Check(
             name="other members that can become Primary",
             ok=bool(others) or not can_become_primary(member),
-            actual_value=", ".join(others) or "none",
-            expected_value=f"at least 1, unless {member.name} cannot become Primary either",
+            actual=", ".join(others) or "none",
+            expected=f"at least 1, unless {member.name} cannot become Primary either",
         ),
     )
 

@@ -60,15 +60,15 @@ def _check_priority(snapshot: Snapshot, member: Member, priority: float) -> tupl
         Check(
             name=f"type of {member.name}",
             ok=priority == 0 or not special,
-            actual_value=", ".join(special) or "full member with a vote",
-            expected_value="full member with a vote",
+            actual=", ".join(special) or "full member with a vote",
+            expected="full member with a vote",
             fix="any other must have priority 0",
         ),
         Check(
             name="priority of the Primary afterwards",
             ok=not (is_primary and priority == 0),
-            actual_value=f"{priority:g}" if is_primary else "unchanged",
-            expected_value="above 0",
+            actual=f"{priority:g}" if is_primary else "unchanged",
+            expected="above 0",
             fix=f"for 0 run `step-down {member.name}` first" if is_primary else "",
         ),
     )

@@ -129,8 +129,8 @@ def _check_majority(replica_set: ReplicaSet, later: ReplicaSet) -> Check:
     return Check(
         name="members with the newest writes",
         ok=len(current) >= needed,
-        actual_value=join_names(m.name for m in current),
-        expected_value=f"at least {needed}, at most {MAX_CAUGHT_UP_LAG_S:g} s behind",
+        actual=join_names(m.name for m in current),
+        expected=f"at least {needed}, at most {MAX_CAUGHT_UP_LAG_S:g} s behind",
         is_warning_only=len(current) < needed <= len(list_up_to_date_members(later)),
     )
 
@@ -143,11 +143,7 @@ def _check_cut_off(replica_set: ReplicaSet, successor: str) -> tuple[Check, ...]
     if not names:
         return ()
     value, fix = join_names(names), f"repair the network, or run `step-down --to {successor}`"
-    return (
-        Check(
-            name="possible successors that are cut off", ok=False, actual_value=value, expected_value="none", fix=fix
-        ),
-    )
+    return (Check(name="possible successors that are cut off", ok=False, actual=value, expected="none", fix=fix),)
 
 
 def _check_eligible(candidates: list[Candidate], ready_soon: list[str]) -> Check:
@@ -156,8 +152,8 @@ def _check_eligible(candidates: list[Candidate], ready_soon: list[str]) -> Check
     return Check(
         name="secondaries that can take over",
         ok=bool(eligible),
-        actual_value=join_names(eligible) if eligible else f"none ({reasons or 'there is no other member'})",
-        expected_value="at least 1",
+        actual=join_names(eligible) if eligible else f"none ({reasons or 'there is no other member'})",
+        expected="at least 1",
         is_warning_only=not eligible and bool(ready_soon),
     )
 
@@ -166,8 +162,8 @@ def _check_candidate(candidate: Candidate) -> Check:
     return Check(
         name=f"candidate {candidate.member}",
         ok=candidate.is_eligible,
-        actual_value=", ".join(f"{p.name} {p.value}" for p in candidate.criteria),
-        expected_value=", ".join(f"{p.name} {p.limit}" for p in candidate.criteria if p.limit),
+        actual=", ".join(f"{p.name} {p.value}" for p in candidate.criteria),
+        expected=", ".join(f"{p.name} {p.limit}" for p in candidate.criteria if p.limit),
         is_warning_only=True,
     )
 

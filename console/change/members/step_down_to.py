@@ -89,8 +89,8 @@ def _check_eligible(candidates: list[Candidate], chosen: str, soon: list[str]) -
     return Check(
         name=f"chosen successor {chosen}",
         ok=match is not None and match.is_eligible,
-        actual_value=(match.rejection_reason or "can take over") if match else "not a candidate",
-        expected_value="can take over",
+        actual=(match.rejection_reason or "can take over") if match else "not a candidate",
+        expected="can take over",
         is_warning_only=match is not None and not match.is_eligible and chosen in soon,
     )
 
@@ -100,8 +100,8 @@ def _check_stays_primary(successor: Member, rivals: list[Member]) -> Check:
     return Check(
         name=f"members with a higher priority than {successor.name}",
         ok=not higher,
-        actual_value=", ".join(f"{m.name} with {m.priority:g}" for m in higher) or "none",
-        expected_value=f"none above {successor.priority:g}",
+        actual=", ".join(f"{m.name} with {m.priority:g}" for m in higher) or "none",
+        expected=f"none above {successor.priority:g}",
         fix=f"otherwise run `set-priority {successor.name}` first",
     )
 
@@ -110,8 +110,8 @@ def _check_priority_limit(highest: float) -> Check:
     return Check(
         name="highest priority of the other members",
         ok=highest + 1 <= MAX_PRIORITY,
-        actual_value=f"{highest:g}",
-        expected_value=f"at most {MAX_PRIORITY - 1:g}",
+        actual=f"{highest:g}",
+        expected=f"at most {MAX_PRIORITY - 1:g}",
     )
 
 
@@ -120,8 +120,8 @@ def _check_election_timeout(timeout_s: float) -> Check:
     return Check(
         name="election timeout",
         ok=timeout_s >= HANDOVER_DURATION_S,
-        actual_value=f"{timeout_s:g} s",
-        expected_value=f"at least {HANDOVER_DURATION_S:g} s, the time for the handover",
+        actual=f"{timeout_s:g} s",
+        expected=f"at least {HANDOVER_DURATION_S:g} s, the time for the handover",
     )
 
 

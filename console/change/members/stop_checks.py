@@ -23,21 +23,21 @@ def check_member_can_stop(snapshot: Snapshot, member: Member, absence_s: float) 
         Check(
             name=f"state of {member.name}",
             ok=state.ok or is_unreachable_by_all(member),
-            actual_value=state.actual_value,
-            expected_value="PRIMARY, SECONDARY or ARBITER, or no answer to any other member",
+            actual=state.actual,
+            expected="PRIMARY, SECONDARY or ARBITER, or no answer to any other member",
         ),
         Check(
             name="other voting members",
             ok=not behind and bool(voters),
-            actual_value=f"down or behind: {', '.join(behind)}" if behind else f"{len(voters)} up and caught up",
-            expected_value="all up and caught up",
+            actual=f"down or behind: {', '.join(behind)}" if behind else f"{len(voters)} up and caught up",
+            expected="all up and caught up",
             is_warning_only=bool(behind) and not list_unready_voters(later, member.name),
         ),
         Check(
             name=f"majority writes without {member.name}",
             ok=after.is_majority_met,
-            actual_value="; ".join((quorum, *_list_obstacles(snapshot))),
-            expected_value=f"at least {_format_quorum(after.majority, after.write_majority, 1)}",
+            actual="; ".join((quorum, *_list_obstacles(snapshot))),
+            expected=f"at least {_format_quorum(after.majority, after.write_majority, 1)}",
             is_warning_only=not after.is_majority_met
             and measure_redundancy(simulate_member_down(later, member.name)).is_majority_met,
         ),
@@ -76,7 +76,7 @@ def _check_index_builds(snapshot: Snapshot, member: Member) -> tuple[Check, ...]
     if not collections:
         return ()
     value = f"running on {join_names(collections)}; a build may not finish until {member.name} is back"
-    return (Check(name="index builds", ok=False, actual_value=value, expected_value="none", is_warning_only=True),)
+    return (Check(name="index builds", ok=False, actual=value, expected="none", is_warning_only=True),)
 
 
 def _list_obstacles(snapshot: Snapshot) -> list[str]:
@@ -95,7 +95,7 @@ def _check_oplog(snapshot: Snapshot, member: Member, absence_s: float) -> Check:
     return Check(
         name="oplog window of the other members",
         ok=coverage.ok,
-        actual_value=coverage.value,
-        expected_value=coverage.limit if suffices and not coverage.ok else f"{coverage.limit}, twice the absence",
+        actual=coverage.value,
+        expected=coverage.limit if suffices and not coverage.ok else f"{coverage.limit}, twice the absence",
         is_warning_only=suffices and not coverage.ok,
     )

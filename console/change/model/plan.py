@@ -39,26 +39,25 @@ class PlanError(OperatorError):
 
 
 class Check(Immutable, kw_only=True):
-    """One condition for the first operation: what was tested (`name`), found (`value`) and expected (`limit`)."""
+    """One condition for the first operation: what was tested, what was found, and what was expected."""
 
     name: str = field(name="says")
     ok: bool
-    actual_value: str = field(name="value")
-    expected_value: str = field(name="limit")
+    actual: str = field(name="value")
+    expected: str = field(name="limit")
     fix: str = ""
     is_warning_only: bool = field(name="warns", default=False)
     skipped_balancer: str = ""
     """A load balancer that the plan does not change, because this check has found it down."""
 
     @property
-    def requirement(self) -> str:
-        """The limit with its fix."""
-        return f"{self.expected_value}; {self.fix}" if self.fix else self.expected_value
+    def expected_with_fix(self) -> str:
+        return f"{self.expected}; {self.fix}" if self.fix else self.expected
 
     @property
-    def expected(self) -> str:
-        """The limit; with its fix if the check has failed."""
-        return self.expected_value if self.ok else self.requirement
+    def expected_text(self) -> str:
+        """With the fix only if the check has failed."""
+        return self.expected if self.ok else self.expected_with_fix
 
     @property
     def result(self) -> str:
@@ -67,7 +66,7 @@ class Check(Immutable, kw_only=True):
 
     def describe(self) -> str:
         """`NAME: FOUND (expected: EXPECTED)`."""
-        return f"{self.name}: {self.actual_value}" + (f" (expected: {self.expected})" if self.expected else "")
+        return f"{self.name}: {self.actual}" + (f" (expected: {self.expected_text})" if self.expected_text else "")
 
 
 class Step(Immutable, kw_only=True):

@@ -51,7 +51,7 @@ def _check_roles(snapshot: Snapshot, roles: NodeComponents) -> tuple[Check, ...]
     checks = []
     if "member" in declared and roles.member is None and not snapshot.replica_set.is_known:
         value = "unknown, its configuration has not been read"
-        checks.append(Check(name=f"{name} in the replica set", ok=False, actual_value=value, expected_value="known"))
+        checks.append(Check(name=f"{name} in the replica set", ok=False, actual=value, expected="known"))
     if "app" in declared and roles.server is None:
         checks += _check_unread_balancers(snapshot, name)
     return tuple(checks)
@@ -62,14 +62,12 @@ def _check_unread_balancers(snapshot: Snapshot, name: str) -> Iterator[Check]:
     skipped = find_skipped_balancers(snapshot)
     if never_read := [balancer.name for balancer in snapshot.balancers if balancer.age_s is None]:
         value = f"unknown, never read from {join_names(never_read)}"
-        yield Check(name=f"{name} in the backends", ok=False, actual_value=value, expected_value="known")
+        yield Check(name=f"{name} in the backends", ok=False, actual=value, expected="known")
     for balancer in snapshot.balancers:
         if balancer.name in (*skipped, *never_read) or (balancer.health is Health.UP and is_fresh(balancer.age_s)):
             continue
         value = f"unknown: {balancer.reason or describe_age(balancer.age_s)}"
-        yield Check(
-            name=f"{name} in the backends of {balancer.name}", ok=False, actual_value=value, expected_value="known"
-        )
+        yield Check(name=f"{name} in the backends of {balancer.name}", ok=False, actual=value, expected="known")
 
 
 def _check_server(snapshot: Snapshot, roles: NodeComponents) -> tuple[Check, ...]:
@@ -94,8 +92,8 @@ def check_service(node: Node, states: tuple[ServiceState, ...] = (ServiceState.R
     return Check(
         name=f"service of {node.name}",
         ok=node.has_service and node.service_state in (*states, ServiceState.PARTIAL),
-        actual_value=node.service_state_text,
-        expected_value=" or ".join(states) if node.has_service else "configured with `service` in its [[nodes]] table",
+        actual=node.service_state_text,
+        expected=" or ".join(states) if node.has_service else "configured with `service` in its [[nodes]] table",
     )
 
 
@@ -104,4 +102,4 @@ def check_service_permission(node: Node) -> tuple[Check, ...]:
     if not node.service_denial_reason:
         return ()
     name = f"permission to start and stop the service of {node.name}"
-    return (Check(name=name, ok=False, actual_value=node.service_denial_reason, expected_value="yes"),)
+    return (Check(name=name, ok=False, actual=node.service_denial_reason, expected="yes"),)

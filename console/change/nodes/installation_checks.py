@@ -72,9 +72,7 @@ def _check_items(snapshot: Snapshot, own: Installation) -> Iterator[Check]:
         equal = [other.node for other in snapshot.installations if other.node != own.node and item in other.items]
         if difference and item.kind is ComparedItemKind.KEY_FILE and not difference.is_expected_value_unknown:
             fix = "save the wrong key, then replace it with the one that the data was written with"
-            yield Check(
-                name=name, ok=False, actual_value=difference.description, expected_value=EXPECTED_VALUE_TEXT, fix=fix
-            )
+            yield Check(name=name, ok=False, actual=difference.description, expected=EXPECTED_VALUE_TEXT, fix=fix)
         elif difference:
             yield _make_warning(name, difference.description)
         elif item.problem or not equal:
@@ -83,13 +81,13 @@ def _check_items(snapshot: Snapshot, own: Installation) -> Iterator[Check]:
             yield Check(
                 name=name,
                 ok=True,
-                actual_value=f"the same as on {join_server_names(equal)}",
-                expected_value=EXPECTED_VALUE_TEXT,
+                actual=f"the same as on {join_server_names(equal)}",
+                expected=EXPECTED_VALUE_TEXT,
             )
 
 
 def _make_warning(name: str, value: str) -> Check:
-    return Check(name=name, ok=False, actual_value=value, expected_value=EXPECTED_VALUE_TEXT, is_warning_only=True)
+    return Check(name=name, ok=False, actual=value, expected=EXPECTED_VALUE_TEXT, is_warning_only=True)
 
 
 def _check_other_task_servers(snapshot: Snapshot, target: str) -> Check:
@@ -98,9 +96,7 @@ def _check_other_task_servers(snapshot: Snapshot, target: str) -> Check:
     return Check(
         name="other servers that run the background tasks",
         ok=bool(others),
-        actual_value=join_server_names(others)
-        if others
-        else f"none known; the tasks may not run until {target} is back",
-        expected_value="at least 1",
+        actual=join_server_names(others) if others else f"none known; the tasks may not run until {target} is back",
+        expected="at least 1",
         is_warning_only=True,
     )

@@ -126,12 +126,7 @@ def _check_reload(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
         snapshot.get_inspection(InspectionRequest(InspectionTopic.RELOAD, name)).problem,
     )
     return (
-        Check(
-            name=f"configuration of {name}",
-            ok=not problem,
-            actual_value=problem or "valid",
-            expected_value="can be loaded",
-        ),
+        Check(name=f"configuration of {name}", ok=not problem, actual=problem or "valid", expected="can be loaded"),
         check_service(find_node(snapshot, name), (ServiceState.RUNNING,)),
         # Its state can be unknown just because it has not loaded its files.
         replace(check_health(balancer), is_warning_only=balancer.health is Health.UNKNOWN),
@@ -150,8 +145,8 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     unchanged = Check(
         name=f"servers out of service on {plan.target}",
         ok=step.op == ReloadBalancer(plan.target, closed),
-        actual_value=join_names(map(str, closed)),
-        expected_value="as when it was planned",
+        actual=join_names(map(str, closed)),
+        expected="as when it was planned",
         fix="roll this run back, and reload again",
     )
     return *_check_reload(snapshot, plan.target), unchanged
@@ -167,13 +162,7 @@ def _check_resets(view: BalancerView) -> Iterator[Check]:
     }
     if emptied := {entry.backend for entry in serving} - kept - {pool.name for pool in view.pools if pool.missing}:
         value, fix = f"none in {join_names(emptied)}", "add the servers that are in service to the configuration"
-        yield Check(
-            name="servers in service after the reload",
-            ok=False,
-            actual_value=value,
-            expected_value="at least 1",
-            fix=fix,
-        )
+        yield Check(name="servers in service after the reload", ok=False, actual=value, expected="at least 1", fix=fix)
     changes = [
         *(f"disables {entry.server}" for entry in serving if (entry.backend, entry.server) in disabled),
         *(f"removes {entry.server}" for entry in view.servers if entry.dynamic),
@@ -185,8 +174,8 @@ def _check_resets(view: BalancerView) -> Iterator[Check]:
         yield Check(
             name=f"changes of the pools of {view.balancer}",
             ok=False,
-            actual_value=value,
-            expected_value="none",
+            actual=value,
+            expected="none",
             is_warning_only=True,
         )
 

@@ -56,7 +56,7 @@ def check_start(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
         up = node.health is Health.UP
         value = f"{node.health}" + (f": {node.reason}" if node.reason else "")
         # A stopped container or virtual machine does not answer, but its platform can start it.
-        yield Check(name=f"host of {node.name}", ok=up, actual_value=value, expected_value="up", is_warning_only=True)
+        yield Check(name=f"host of {node.name}", ok=up, actual=value, expected="up", is_warning_only=True)
     yield check_service(node)
     yield from check_service_permission(node)
     if node.service_state not in (ServiceState.RUNNING, ServiceState.PARTIAL):
@@ -68,12 +68,10 @@ def check_start(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
     if "member" in node.roles and not roles.member and not node.is_spare and snapshot.replica_set.is_known:
         # Removed members still have the old configuration, and could elect a Primary of their own.
         name, fix = f"{node.name} in the replica set", "to add it again, set `spare = true` in its [[nodes]] table"
-        yield Check(name=name, ok=False, actual_value="not configured", expected_value="configured", fix=fix)
+        yield Check(name=name, ok=False, actual="not configured", expected="configured", fix=fix)
     if roles.hold:
         name = f"reason why {node.name} is out of service"
-        yield Check(
-            name=name, ok=False, actual_value=roles.hold.describe(), expected_value="none", is_warning_only=True
-        )
+        yield Check(name=name, ok=False, actual=roles.hold.describe(), expected="none", is_warning_only=True)
 
 
 def _check_other_process(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
@@ -89,7 +87,7 @@ def _check_other_process(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Che
             yield Check(
                 name=f"another process answers at {role.address}",
                 ok=health is Health.DOWN,
-                actual_value=f"{answers} ({reason})" if reason else answers,
-                expected_value="no",
+                actual=f"{answers} ({reason})" if reason else answers,
+                expected="no",
                 is_warning_only=health is Health.UNKNOWN,
             )

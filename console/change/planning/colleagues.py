@@ -18,9 +18,7 @@ def add_hold_warning(snapshot: Snapshot, plan: Plan) -> Plan:
     if not colleague:
         return plan
     name, fix = f"work of other operators on {hold.target}", f"ask {colleague} first"
-    check = Check(
-        name=name, ok=False, actual_value=hold.describe(), expected_value="none", fix=fix, is_warning_only=True
-    )
+    check = Check(name=name, ok=False, actual=hold.describe(), expected="none", fix=fix, is_warning_only=True)
     return replace(plan, hold_owner=colleague, checks=(*plan.checks, check))
 
 

@@ -39,9 +39,7 @@ def make_plan(
     try:
         steps = tuple(replace(step, command=step.op.format_command(plugins)) for step in plan.steps)
     except Refused as refusal:
-        unsupported = Check(
-            name="commands for all steps", ok=False, actual_value=str(refusal), expected_value="supported"
-        )
+        unsupported = Check(name="commands for all steps", ok=False, actual=str(refusal), expected="supported")
         return replace(plan, checks=(*plan.checks, unsupported))
     return replace(plan, steps=steps)
 
@@ -77,9 +75,7 @@ def _warn_of_neighbours(snapshot: Snapshot, plan: Plan) -> Plan:
         return replace(plan, notes=(*plan.notes, f"{fact} at the address of {server.name}."))
     fix = "take them out too, or give the machine one node without `port` in the cluster file"
     label = f"other nodes with the address of {server.name}"
-    check = Check(
-        name=label, ok=False, actual_value=fact, expected_value="none in service", fix=fix, is_warning_only=True
-    )
+    check = Check(name=label, ok=False, actual=fact, expected="none in service", fix=fix, is_warning_only=True)
     return replace(plan, checks=(*plan.checks, check))
 
 
@@ -87,11 +83,7 @@ def check_lease_takeover(holder: Lease | Holder) -> Check:
     """The warning that a plan takes over the expired lease of an unfinished change."""
     value = f"{clean(holder.says)} by {holder.owner} (run {holder.run}); its expired lease will be taken over"
     return Check(
-        name="unfinished changes of other consoles",
-        ok=False,
-        actual_value=value,
-        expected_value="none",
-        is_warning_only=True,
+        name="unfinished changes of other consoles", ok=False, actual=value, expected="none", is_warning_only=True
     )
 
 
@@ -101,27 +93,17 @@ def _check_common(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     if (lease := snapshot.lease) and not lease.ours:
         value = f"{lease.says} by {lease.owner} (run {lease.run}, {snapshot.lease_expiry_text})"
         checks.append(
-            Check(
-                name="other running changes", ok=False, actual_value=value, expected_value="none", is_warning_only=True
-            )
+            Check(name="other running changes", ok=False, actual=value, expected="none", is_warning_only=True)
         )
     if (node := snapshot.find_node(plan.target)) and node.identity_problem:
         label = f"member or pool server of {node.name}"
-        checks.append(Check(name=label, ok=False, actual_value=node.identity_problem, expected_value="exactly one"))
+        checks.append(Check(name=label, ok=False, actual=node.identity_problem, expected="exactly one"))
     if snapshot.lease_error:
         checks.append(
-            Check(
-                name="lease",
-                ok=False,
-                actual_value=snapshot.lease_error,
-                expected_value="available",
-                is_warning_only=True,
-            )
+            Check(name="lease", ok=False, actual=snapshot.lease_error, expected="available", is_warning_only=True)
         )
     if plan.causes_election:
         elections = snapshot.replica_set.elections_last_minute
         is_stable, limit = elections <= MAX_RECENT_ELECTIONS, f"at most {MAX_RECENT_ELECTIONS}"
-        checks.append(
-            Check(name="elections in the last minute", ok=is_stable, actual_value=str(elections), expected_value=limit)
-        )
+        checks.append(Check(name="elections in the last minute", ok=is_stable, actual=str(elections), expected=limit))
     return tuple(checks)

@@ -33,7 +33,7 @@ def check_capabilities(snapshot: Snapshot, plan: Plan, protocols: Iterable[type]
     for protocol, (balancer, backend) in product(protocols, backends):
         if reason := find_unsupported_reason(snapshot.find_backend(balancer, backend), protocol):
             name = f"{balancer} can {CAPABILITIES[protocol].action_description} in {backend} without a reload"
-            yield Check(name=name, ok=False, actual_value=reason, expected_value="yes")
+            yield Check(name=name, ok=False, actual=reason, expected="yes")
 
 
 def check_drain_support(snapshot: Snapshot, server: AppServer) -> tuple[Check, ...]:
@@ -42,9 +42,9 @@ def check_drain_support(snapshot: Snapshot, server: AppServer) -> tuple[Check, .
         Check(
             name=f"drain in backend {pool.backend} on {pool.balancer}",
             ok=False,
-            actual_value=f"not supported: {backend.refuses_drain}. Use `maint {server.name}`: "
+            actual=f"not supported: {backend.refuses_drain}. Use `maint {server.name}`: "
             "it stops new requests and lets requests in flight finish",
-            expected_value="supported",
+            expected="supported",
         )
         for pool in server.entries
         if (backend := snapshot.find_backend(pool.balancer, pool.backend)) and backend.refuses_drain

@@ -185,9 +185,7 @@ def _resolve_address(snapshot: Snapshot, server: AppServer, balancer: str, backe
 def _check_missing(server: AppServer, entries: tuple[ServerSpec, ...]) -> Check:
     present = join_names(f"{entry.backend} on {entry.balancer}" for entry in server.entries)
     value = str(len(entries)) if entries else f"none, it is already in {present}"
-    return Check(
-        name=f"backends without {server.name}", ok=bool(entries), actual_value=value, expected_value="at least 1"
-    )
+    return Check(name=f"backends without {server.name}", ok=bool(entries), actual=value, expected="at least 1")
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:

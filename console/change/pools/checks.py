@@ -23,10 +23,7 @@ def check_backends(snapshot: Snapshot, server: AppServer) -> tuple[Check, ...]:
     """The server is in a backend, and every load balancer is up and accepts changes."""
     count = len({pool.backend for pool in server.entries})
     present = Check(
-        name=f"backends with {server.name}",
-        ok=bool(server.entries),
-        actual_value=str(count),
-        expected_value="at least 1",
+        name=f"backends with {server.name}", ok=bool(server.entries), actual=str(count), expected="at least 1"
     )
     return (present, *check_balancers(snapshot))
 
@@ -41,8 +38,8 @@ def check_balancers(snapshot: Snapshot) -> Iterator[Check]:
             health = Check(
                 name=health.name,
                 ok=False,
-                actual_value=value,
-                expected_value="up",
+                actual=value,
+                expected="up",
                 is_warning_only=True,
                 skipped_balancer=name,
             )
@@ -50,9 +47,7 @@ def check_balancers(snapshot: Snapshot) -> Iterator[Check]:
         if health.ok:
             reason = balancer.read_only_reason or "the socket is read-only"
             access = {True: "yes", False: f"no: {reason}", None: "unknown"}[balancer.writable]
-            yield Check(
-                name=f"{name} accepts changes", ok=balancer.writable is True, actual_value=access, expected_value="yes"
-            )
+            yield Check(name=f"{name} accepts changes", ok=balancer.writable is True, actual=access, expected="yes")
 
 
 def check_health(server: AppServer | Balancer) -> Check:
@@ -60,8 +55,8 @@ def check_health(server: AppServer | Balancer) -> Check:
     return Check(
         name=f"health of {server.name}",
         ok=_is_healthy(server),
-        actual_value=describe_last_observation(server.health, server.age_s, server.reason),
-        expected_value=f"up, seen within {MAX_OBSERVATION_AGE_S:g} s",
+        actual=describe_last_observation(server.health, server.age_s, server.reason),
+        expected=f"up, seen within {MAX_OBSERVATION_AGE_S:g} s",
     )
 
 
@@ -87,10 +82,10 @@ def check_capacity(snapshot: Snapshot, server: AppServer, admin: Admin = Admin.D
         name=f"other servers in service in every backend of {server.name}",
         ok=not unread and (fewest is None or fewest >= 1),
         is_warning_only=fewest == 0 and all_fail,
-        actual_value="unknown"
+        actual="unknown"
         if unread
         else backups or value + (f" (not counted: {join_names(ignored)})" if ignored else ""),
-        expected_value="at least 1",
+        expected="at least 1",
         fix=_suggest_ready_commands(server, [pools[key] for key, serving in others.items() if not serving]),
     )
 

@@ -49,8 +49,8 @@ def check_config_writable(
         Check(
             name=f"{entry.balancer} can write the configuration of backend {entry.backend}",
             ok=not backend.refuses_lines,
-            actual_value=backend.refuses_lines or "yes",
-            expected_value="yes",
+            actual=backend.refuses_lines or "yes",
+            expected="yes",
         )
         for entry, backend in _list_volatile_backends(snapshot, entries)
     )

@@ -58,9 +58,7 @@ def _check_deletable(server: AppServer) -> Iterator[Check]:
     for entry in server.entries:
         if entry.refuses_deletion:
             name = f"{entry.balancer} can delete {entry.backend}/{entry.server} without a reload"
-            yield Check(
-                name=name, ok=False, actual_value=f"no: {entry.refuses_deletion}. {advice}", expected_value="yes"
-            )
+            yield Check(name=name, ok=False, actual=f"no: {entry.refuses_deletion}. {advice}", expected="yes")
 
 
 def _make_delete_step(server: AppServer) -> Step:

@@ -24,8 +24,8 @@ def _check_servers(snapshot: Snapshot) -> Check:
     return Check(
         name="application servers in service",
         ok=bool(servers) and len(healthy) == len(servers),
-        actual_value=f"{len(healthy)} of {len(servers)}" + (f"; missing: {unhealthy}" if unhealthy else ""),
-        expected_value=f"all, seen within {MAX_OBSERVATION_AGE_S:g} s",
+        actual=f"{len(healthy)} of {len(servers)}" + (f"; missing: {unhealthy}" if unhealthy else ""),
+        expected=f"all, seen within {MAX_OBSERVATION_AGE_S:g} s",
     )
 
 
@@ -44,55 +44,43 @@ def _check_members(snapshot: Snapshot) -> Check:
     return Check(
         name="members that are PRIMARY or up to date",
         ok=bool(members) and len(healthy) == len(members),
-        actual_value=f"{len(healthy)} of {len(members)}" + (f"; missing: {unhealthy}" if unhealthy else ""),
-        expected_value=f"all, lag at most {MAX_CAUGHT_UP_LAG_S:g} s",
+        actual=f"{len(healthy)} of {len(members)}" + (f"; missing: {unhealthy}" if unhealthy else ""),
+        expected=f"all, lag at most {MAX_CAUGHT_UP_LAG_S:g} s",
     )
 
 
 def _check_one_primary(snapshot: Snapshot) -> Check:
     primaries = [member.name for member in snapshot.replica_set.members if member.writable]
-    return Check(
-        name="Primary",
-        ok=len(primaries) == 1,
-        actual_value=", ".join(primaries) or "none",
-        expected_value="exactly one",
-    )
+    return Check(name="Primary", ok=len(primaries) == 1, actual=", ".join(primaries) or "none", expected="exactly one")
 
 
 def _check_no_primary(snapshot: Snapshot) -> Check:
     writable = any(member.writable for member in snapshot.replica_set.members)
-    return Check(
-        name="Primary", ok=not writable, actual_value=_check_one_primary(snapshot).actual_value, expected_value="none"
-    )
+    return Check(name="Primary", ok=not writable, actual=_check_one_primary(snapshot).actual, expected="none")
 
 
 def _check_member_redundancy(snapshot: Snapshot) -> Check:
     spare = measure_quorum(snapshot.replica_set).tolerated_losses
     name = "members that can fail while writes continue"
-    return Check(name=name, ok=spare >= 1, actual_value=str(spare), expected_value="at least 1")
+    return Check(name=name, ok=spare >= 1, actual=str(spare), expected="at least 1")
 
 
 def _check_server_redundancy(snapshot: Snapshot) -> Check:
     spare = max(0, count_serving_servers(snapshot) - 1)
     name = "application servers that can fail while service continues"
-    return Check(name=name, ok=spare >= 1, actual_value=str(spare), expected_value="at least 1")
+    return Check(name=name, ok=spare >= 1, actual=str(spare), expected="at least 1")
 
 
 def _check_findings(snapshot: Snapshot) -> Check:
     critical = [finding.message for finding in snapshot.findings if finding.severity is Severity.CRITICAL]
     critical = critical or [answer.evidence for answer in snapshot.service.by_name.values() if answer.is_failing]
     value = "; ".join(critical) or "none"
-    return Check(name="critical findings", ok=not critical, actual_value=value, expected_value="none")
+    return Check(name="critical findings", ok=not critical, actual=value, expected="none")
 
 
 def _check_answer(name: str, snapshot: Snapshot) -> Check:
     answer = snapshot.service.by_name[name]
-    return Check(
-        name=f"{name} succeed",
-        ok=answer.result is SuccessState.YES,
-        actual_value=answer.describe(),
-        expected_value="yes",
-    )
+    return Check(name=f"{name} succeed", ok=answer.result is SuccessState.YES, actual=answer.describe(), expected="yes")
 
 
 def _check_balancers(snapshot: Snapshot) -> Check:
@@ -100,8 +88,8 @@ def _check_balancers(snapshot: Snapshot) -> Check:
     return Check(
         name="load balancers that answer",
         ok=bool(snapshot.balancers) and not unhealthy,
-        actual_value=f"missing: {', '.join(unhealthy)}" if unhealthy else f"all {len(snapshot.balancers)}",
-        expected_value=f"all, seen within {MAX_OBSERVATION_AGE_S:g} s",
+        actual=f"missing: {', '.join(unhealthy)}" if unhealthy else f"all {len(snapshot.balancers)}",
+        expected=f"all, seen within {MAX_OBSERVATION_AGE_S:g} s",
     )
 
 
@@ -112,9 +100,9 @@ def _check_host(snapshot: Snapshot, target: str, boot_id: str) -> Check:
     elif node.health is not Health.UP:
         ok, value = False, f"{node.health}: {node.reason or 'no reason given'}"
     else:
-        rebooted = _check_rebooted(snapshot, target, boot_id).actual_value
+        rebooted = _check_rebooted(snapshot, target, boot_id).actual
         ok, value = True, f"answers; rebooted: {rebooted}" if boot_id else "answers"
-    return Check(name=f"host of {target}", ok=ok, actual_value=value, expected_value="answers")
+    return Check(name=f"host of {target}", ok=ok, actual=value, expected="answers")
 
 
 def _check_rebooted(snapshot: Snapshot, target: str, boot_id: str) -> Check:
@@ -126,8 +114,8 @@ def _check_rebooted(snapshot: Snapshot, target: str, boot_id: str) -> Check:
     return Check(
         name=f"host of {target} rebooted",
         ok=bool(current and boot_id) and current != boot_id,
-        actual_value=value,
-        expected_value="yes",
+        actual=value,
+        expected="yes",
     )
 
 

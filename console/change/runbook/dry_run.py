@@ -203,7 +203,7 @@ def _predict_task(
     elif condition := stage.check or stage.wait:
         check = check_condition(condition, snapshot, task, progress)
         status: DryRunStatus = "ok" if check.ok else "refused"
-        message = f"{check.name}: {check.actual_value}" if check.ok else describe_blocking_checks([check])
+        message = f"{check.name}: {check.actual}" if check.ok else describe_blocking_checks([check])
         if condition == HOST_REBOOTED_CONDITION and not check.ok:
             status, message = "asked", f"reboot the host of {task.target}"
         elif stage.wait in (MEMBER_UPGRADED_CONDITION, ALL_UPGRADED_CONDITION) and not check.ok:

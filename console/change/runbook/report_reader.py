@@ -196,7 +196,7 @@ def _read_checks(plan: Mapping[str, Any]) -> Iterator[Check]:
         if isinstance(check, Mapping):
             ok, warns = check.get("ok") is True, check.get("warns") is True
             label, value, limit, fix = (_clean(check.get(name, "")) for name in ("says", "value", "limit", "fix"))
-            yield Check(name=label, actual_value=value, expected_value=limit, fix=fix, ok=ok, is_warning_only=warns)
+            yield Check(name=label, actual=value, expected=limit, fix=fix, ok=ok, is_warning_only=warns)
 
 
 def _list_figures(runbook: Runbook | None, own: Sequence[Record]) -> Iterator[ReportFigure]:

@@ -67,8 +67,8 @@ class StageRunner:
         )
         yield RunbookEvent(kind="stage", task=task, message=task.fill_placeholders(stage.says))
         if stage.unless and (check := check_condition(stage.unless, snapshot, task, progress)).ok:
-            await self._context.record_stage_end(task, "left out", f"{check.name}: {check.actual_value}")
-            yield RunbookEvent(kind="left out", task=task, message=f"left out: {check.name}: {check.actual_value}")
+            await self._context.record_stage_end(task, "left out", f"{check.name}: {check.actual}")
+            yield RunbookEvent(kind="left out", task=task, message=f"left out: {check.name}: {check.actual}")
             return
         message, changed = "", set[str]()
         if stage.action:
@@ -78,7 +78,7 @@ class StageRunner:
                     return
         elif stage.check or stage.wait:
             check = await self._check(task)
-            message = f"{check.name}: {check.actual_value}"
+            message = f"{check.name}: {check.actual}"
             yield RunbookEvent(kind="check", task=task, check=check)
         else:
             named = (str(task.values.get(name, "")) for name in PLACEHOLDER_PATTERN.findall(stage.manual))

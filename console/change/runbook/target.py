@@ -51,4 +51,4 @@ def _list_facts(snapshot: Snapshot, task: Task, progress: RunbookProgress) -> It
             yield f"the oplog covers {window}: if {target} is down for longer, it must copy all data again"
     rebooted = check_condition(HOST_REBOOTED_CONDITION, snapshot, task, progress)
     if rebooted.ok or task.stage.unless == HOST_REBOOTED_CONDITION:
-        yield f"{rebooted.name}: {rebooted.actual_value}"
+        yield f"{rebooted.name}: {rebooted.actual}"

@@ -67,7 +67,7 @@ def plan_cache_resize(snapshot: Snapshot, node: Node, wanted: Size) -> CacheChan
         old_bytes=old_bytes,
         new_bytes=new_bytes,
         freed_bytes=max(0, min(facts.size_bytes, int(facts.used_bytes * CACHE_OVERHEAD_FACTOR)) - new_bytes),
-        checks=(Check(name=f"cache of {node.name}", ok=True, actual_value=found, expected_value="changeable"),),
+        checks=(Check(name=f"cache of {node.name}", ok=True, actual=found, expected="changeable"),),
         steps=tuple(_make_steps(node.name, facts, new_bytes)),
     )
 
@@ -86,13 +86,7 @@ def _plan_without_access(
     ):
         new_bytes = compute_default_cache_bytes(memory)
         value = f"left to mongod, which chooses it at its start, because it cannot be changed: {problem}"
-        check = Check(
-            name=f"cache of {node.name}",
-            ok=False,
-            actual_value=value,
-            expected_value="changeable",
-            is_warning_only=True,
-        )
+        check = Check(name=f"cache of {node.name}", ok=False, actual=value, expected="changeable", is_warning_only=True)
         freed_bytes = max(0, old_bytes - new_bytes)
         return CacheChange(old_bytes=old_bytes, new_bytes=new_bytes, freed_bytes=freed_bytes, checks=(check,))
     largest_bytes = max(old_bytes or 0, (facts and facts.configured_bytes) or 0)
@@ -100,8 +94,8 @@ def _plan_without_access(
     check = Check(
         name=f"cache of {node.name}",
         ok=False,
-        actual_value=f"cannot be changed{f' from {format_exact_bytes(old_bytes)}' if old_bytes else ''}: {problem}",
-        expected_value="changeable",
+        actual=f"cannot be changed{f' from {format_exact_bytes(old_bytes)}' if old_bytes else ''}: {problem}",
+        expected="changeable",
         is_warning_only=fits and wanted.cache_bytes in (None, old_bytes),
     )
     return CacheChange(old_bytes=old_bytes, checks=(check,))

@@ -25,17 +25,17 @@ def check_size(node: Node, wanted: Size, cache: CacheChange | None = None) -> tu
     known = Check(
         name=f"size of {node.name}",
         ok=node.has_size_config and node.size is not None and is_fresh,
-        actual_value=(format_size(node.size) if node.size else f"unknown{reason}")
+        actual=(format_size(node.size) if node.size else f"unknown{reason}")
         if node.has_size_config
         else "not configured",
-        expected_value=f"read within {MAX_SIZE_AGE_S:g} s"
+        expected=f"read within {MAX_SIZE_AGE_S:g} s"
         if node.has_size_config
         else "configured with `size` in its [[nodes]] table",
     )
     if node.size is None:
         return (known,)
     permission = Check(
-        name=f"permission to resize {node.name}", ok=False, actual_value=node.resize_denial_reason, expected_value="yes"
+        name=f"permission to resize {node.name}", ok=False, actual=node.resize_denial_reason, expected="yes"
     )
     denials = (permission,) if node.resize_denial_reason else ()
     return (known, *denials, *_check_limits(node, node.size, wanted), *_check_memory(node, node.size, wanted, cache))
@@ -51,8 +51,8 @@ def check_memory_in_use(node: Node, memory_bytes: int, freed_bytes: int = 0) -> 
     return Check(
         name=f"memory in use on {node.name}",
         ok=used is not None and memory_bytes >= used,
-        actual_value=value,
-        expected_value=f"at most {format_bytes(memory_bytes)}, the new size",
+        actual=value,
+        expected=f"at most {format_bytes(memory_bytes)}, the new size",
         fix="choose more, or restart it first" if used and "member" in node.roles else "",
     )
 
@@ -63,15 +63,13 @@ def _check_limits(node: Node, current: Size, wanted: Size) -> Iterator[Check]:
         value, maximum = getattr(wanted, name), getattr(node.max_size, name)
         option = f"--{name.removesuffix('_bytes')}"
         if value is not None and getattr(current, name) is None:
-            yield Check(
-                name=f"{option} for {node.name}", ok=False, actual_value="not supported", expected_value="supported"
-            )
+            yield Check(name=f"{option} for {node.name}", ok=False, actual="not supported", expected="supported")
         elif value is not None and maximum is not None:
             yield Check(
                 name=f"{option} for {node.name}",
                 ok=value <= maximum,
-                actual_value=format_size(Size(**{name: value})),
-                expected_value=f"at most {format_size(Size(**{name: maximum}))}",
+                actual=format_size(Size(**{name: value})),
+                expected=f"at most {format_size(Size(**{name: maximum}))}",
             )
 
 
@@ -96,8 +94,8 @@ def _check_memory(node: Node, current: Size, wanted: Size, own_cache: CacheChang
         yield Check(
             name="memory for mongod",
             ok=memory >= needed,
-            actual_value=format_bytes(memory),
-            expected_value=f"at least {format_bytes(needed)}: "
+            actual=format_bytes(memory),
+            expected=f"at least {format_bytes(needed)}: "
             f"{format_bytes(cache)} of cache and {format_bytes(MONGOD_OVERHEAD_BYTES)} for the rest",
             is_warning_only=memory < needed and (is_improvement or is_smallest),
         )
@@ -105,6 +103,6 @@ def _check_memory(node: Node, current: Size, wanted: Size, own_cache: CacheChang
         yield Check(
             name="WiredTiger cache",
             ok=wanted.cache_bytes >= MIN_CACHE_BYTES,
-            actual_value=format_bytes(wanted.cache_bytes),
-            expected_value=f"at least {format_bytes(MIN_CACHE_BYTES)}",
+            actual=format_bytes(wanted.cache_bytes),
+            expected=f"at least {format_bytes(MIN_CACHE_BYTES)}",
         )

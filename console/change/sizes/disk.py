@@ -41,9 +41,7 @@ def plan_disk_resize(snapshot: Snapshot, node: Node, size_bytes: int) -> DiskCha
         return DiskChange()
     if not node.has_disk_config:
         limit = "configured with `disk` in its [[nodes]] table"
-        return DiskChange(
-            (Check(name=f"disk of {node.name}", ok=False, actual_value="not configured", expected_value=limit),)
-        )
+        return DiskChange((Check(name=f"disk of {node.name}", ok=False, actual="not configured", expected=limit),))
     inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.DISK, node.name))
     if (facts := inspection.disk) is None:
         return DiskChange((check_inspection(inspection, ""),))
@@ -90,14 +88,10 @@ def _check_size(sized: LayerSize, size_bytes: int) -> Iterator[Check]:
     name, value, current = f"new size of {sized.layer}", format_exact_bytes(size_bytes), sized.size_bytes
     is_smaller = _round_up(size_bytes, max(MIB, sized.extent_bytes)) < current
     limit = f"at least {format_exact_bytes(current)}, its current size"
-    yield Check(
-        name=name, ok=not is_smaller, actual_value=value, expected_value=limit, fix="a disk is never made smaller"
-    )
+    yield Check(name=name, ok=not is_smaller, actual=value, expected=limit, fix="a disk is never made smaller")
     if size_bytes > MAX_USUAL_GROWTH_FACTOR * current:
         limit = f"at most {MAX_USUAL_GROWTH_FACTOR} times its current size"
-        yield Check(
-            name=name, ok=False, actual_value=value, expected_value=limit, fix="check the unit", is_warning_only=True
-        )
+        yield Check(name=name, ok=False, actual=value, expected=limit, fix="check the unit", is_warning_only=True)
 
 
 def _check_identity(snapshot: Snapshot, name: str, facts: DiskFacts, growing: TargetLayerSizes) -> Iterator[Check]:
@@ -107,16 +101,16 @@ def _check_identity(snapshot: Snapshot, name: str, facts: DiskFacts, growing: Ta
         yield Check(
             name=f"file system of {facts.path}",
             ok=isclose(member.disk_bytes, facts.usable_bytes, rel_tol=0.01),
-            actual_value=format_bytes(facts.usable_bytes),
-            expected_value=f"{format_bytes(member.disk_bytes)}, as mongod reports",
+            actual=format_bytes(facts.usable_bytes),
+            expected=f"{format_bytes(member.disk_bytes)}, as mongod reports",
             fix="set `data_path` of the node to mongod's data directory; after a resize, wait a minute",
         )
     if facts.hypervisor_disk_bytes is not None and lowest.layer.kind is LayerKind.DISK:
         yield Check(
             name="size of the drive on the hypervisor",
             ok=facts.hypervisor_disk_bytes in (lowest.size_bytes, needed),
-            actual_value=format_exact_bytes(facts.hypervisor_disk_bytes),
-            expected_value=f"{format_exact_bytes(lowest.size_bytes)}, as {lowest.layer.name} inside {name}",
+            actual=format_exact_bytes(facts.hypervisor_disk_bytes),
+            expected=f"{format_exact_bytes(lowest.size_bytes)}, as {lowest.layer.name} inside {name}",
             fix="check that its `disk` table names the right machine and drive",
         )
 
@@ -126,11 +120,7 @@ def _check_limits(growing: TargetLayerSizes) -> Iterator[Check]:
         if found.max_bytes is not None and needed > found.max_bytes:
             name, limit = f"room for {found.layer}", f"at least {format_bytes(needed)}"
             yield Check(
-                name=name,
-                ok=False,
-                actual_value=format_bytes(found.max_bytes),
-                expected_value=limit,
-                fix=found.limit_reason,
+                name=name, ok=False, actual=format_bytes(found.max_bytes), expected=limit, fix=found.limit_reason
             )
 
 

@@ -35,8 +35,8 @@ def check_cluster_files_match(board: TeamBoard, layout: Layout) -> Iterator[Chec
             yield Check(
                 name=CLUSTER_FILES_CHECK_NAME,
                 ok=False,
-                actual_value=value,
-                expected_value="the same names",
+                actual=value,
+                expected="the same names",
                 fix=fix,
                 is_warning_only=True,
             )
@@ -62,8 +62,8 @@ def _check_unfinished_work(board: TeamBoard, target: str) -> Iterator[Check]:
             yield Check(
                 name=f"unfinished runs on {target}",
                 ok=False,
-                actual_value=value,
-                expected_value="none",
+                actual=value,
+                expected="none",
                 fix=fix,
                 is_warning_only=True,
             )

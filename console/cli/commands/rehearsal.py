@@ -97,6 +97,6 @@ async def _wait_for_fault(runbook: Runbook, session: Session) -> None:
         if time.monotonic() > deadline_s:
             raise UsageError(
                 f"The lab did not reach the state that {runbook.name} needs within {FAULT_TIMEOUT_S:.0f} s: "
-                f"{check.name}: {check.actual_value}"
+                f"{check.name}: {check.actual}"
             )
         await asyncio.sleep(0.5)

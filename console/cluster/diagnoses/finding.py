@@ -64,7 +64,7 @@ NextStepChooser = Callable[[Finding, Snapshot], NextStep | None]
 
 
 class FindingType(Immutable, kw_only=True):
-    """Everything about one kind of finding; see `diagnosis`."""
+    """Everything about one kind of finding; see `register_diagnosis`."""
 
     code: str
     rank_by_severity: Mapping[Severity, int]

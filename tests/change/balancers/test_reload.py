@@ -53,9 +53,7 @@ async def test_the_file_decides_on_weights_except_for_zero(tmp_path: Path) -> No
         await run_action(session, "set-weight", "app1", weight=50)
         await run_action(session, "set-weight", "app2", weight=0)
         plan = await make_plan(session, "reload", "lb1")
-        assert [check.actual_value for check in plan.checks if not check.ok] == [
-            "the configuration gives app1 weight 100"
-        ]
+        assert [check.actual for check in plan.checks if not check.ok] == ["the configuration gives app1 weight 100"]
         await complete(session, plan)
         assert (world.get_weights("app1"), world.get_weights("app2")) == ({50, 100}, {0})
 
@@ -65,6 +63,6 @@ async def test_a_file_without_a_server_in_service_is_refused(tmp_path: Path) -> 
         await run_action(session, "drain", "app2")
         del world.balancers["lb1"].config_lines["web", "app1"]
         world.balancers["lb1"].config_lines["web", "app3"] += " disabled"
-        assert [check.actual_value for check in (await make_plan(session, "reload", "lb1")).blocking_checks] == [
+        assert [check.actual for check in (await make_plan(session, "reload", "lb1")).blocking_checks] == [
             "none in web"
         ]

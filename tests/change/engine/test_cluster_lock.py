@@ -87,7 +87,7 @@ async def test_other_consoles_see_who_has_the_lease_and_follow_the_run(tmp_path:
         lease = await seen(two, "Drain app2: 12 sessions left")
         assert (lease.run, lease.reason, lease.ours, lease.fence) == (run.id, "kernel", False, 1)
         [check] = [c for c in two.make_plan("drain", "app1").checks if c.name == "other running changes"]
-        assert run.id in check.actual_value
+        assert run.id in check.actual
         run.stop("the test")
         await finished(run)
 
@@ -204,7 +204,7 @@ async def test_a_set_that_elects_again_and_again_is_not_changed(tmp_path: Path) 
             await world.hand_over_primary(successor)
             await session.refresh()
         plan = session.make_plan("step-down", "")
-        assert [(c.name, c.actual_value) for c in plan.blocking_checks] == [("elections in the last minute", "3")]
+        assert [(c.name, c.actual) for c in plan.blocking_checks] == [("elections in the last minute", "3")]
         assert not session.make_plan("drain", "app2").blocking_checks
 
 
@@ -273,7 +273,7 @@ async def test_a_run_that_died_on_this_machine_is_not_shown_as_running(tmp_path:
         assert not [c for c in here.make_plan("drain", "app1").checks if c.name == "other running changes"]
         assert (await elsewhere.refresh()).lease
         [check] = [c for c in elsewhere.make_plan("drain", "app1").checks if c.name == "other running changes"]
-        assert re.search(r"lease until \d\d:\d\d:\d\d UTC unless renewed", check.actual_value)
+        assert re.search(r"lease until \d\d:\d\d:\d\d UTC unless renewed", check.actual)
 
 
 RACING = """
@@ -366,7 +366,7 @@ async def test_a_person_takes_over_only_after_seeing_the_unfinished_change(tmp_p
             await session.refresh()
             plan = session.make_plan("drain", "app2")
             [warning] = [check for check in plan.checks if not check.ok]
-            assert warning.actual_value.startswith("Drain app1 by bob@two")
+            assert warning.actual.startswith("Drain app1 by bob@two")
         else:
             run = session.start(plan, confirmation)
             assert await finished(run) is Outcome.REFUSED

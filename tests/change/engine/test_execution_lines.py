@@ -132,7 +132,7 @@ async def test_where_a_configuration_cannot_be_written_the_plan_is_refused_with_
         assert {check.name for check in plan.blocking_checks} == {
             f"lb2 can write the configuration of backend {backend}" for backend in ("app", "web")
         }
-        assert {check.actual_value for check in plan.blocking_checks} == {"this user may not write there"}
+        assert {check.actual for check in plan.blocking_checks} == {"this user may not write there"}
 
 
 async def test_what_writes_itself_needs_no_line(tmp_path: Path) -> None:

@@ -24,7 +24,7 @@ def with_https_node(snapshot: Snapshot, address: str = "APP2:443") -> Snapshot:
 async def test_a_node_in_another_backend_is_a_warning(tmp_path: Path, action: str, address: str) -> None:
     async with memory_session(tmp_path) as (session, _):
         plan = session.plan_on_snapshot(with_https_node(session.snapshot, address), action, "app2", {})
-    assert "app2-2 (https) keeps serving" in [check.actual_value for check in plan.checks if not check.ok]
+    assert "app2-2 (https) keeps serving" in [check.actual for check in plan.checks if not check.ok]
     assert not plan.blocking_checks
 
 

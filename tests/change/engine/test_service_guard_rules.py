@@ -98,11 +98,7 @@ async def test_the_wait_after_a_step(command: str, step: int, after: Snapshot, h
     [("www", False), ("fw", False), ("fww", True), ("fpww", True), ("fwpw", False), ("pww", False), ("fwfw", False)],
 )
 async def test_an_announced_interruption_ends_with_a_stable_recovery(history: str, harmed: bool) -> None:
-    snapshots = {
-        "w": WORKING,
-        "f": NO_WRITES,
-        "p": make_snapshot(pending=True),
-    }  # working, failing, pending
+    snapshots = {"w": WORKING, "f": NO_WRITES, "p": make_snapshot(pending=True)}  # working, failing, pending
     guard = make_guard("step-down db1", 1, WORKING, WORKING)
     guard.expect_interruption()
     for letter in history:

@@ -37,4 +37,4 @@ async def test_a_damaged_file_with_the_current_certificate_is_reported(tmp_path:
         world.files["db1"].certificate = replace(facts, on_disk=facts.in_use, defects=("its private key is missing",))
         plan = await make_plan(session, "rotate-certificates", "db1")
     assert not plan.steps
-    assert [check.actual_value for check in plan.checks if not check.ok] == ["its private key is missing"]
+    assert [check.actual for check in plan.checks if not check.ok] == ["its private key is missing"]

@@ -36,7 +36,7 @@ async def test_the_upgrade_path(tmp_path: Path, compatibility: str, version: str
         set_versions(world, compatibility, "7.0.34")
         check = check_upgrade_path(await session.refresh(), version)
     assert check.ok == (not problem)
-    assert problem in check.actual_value
+    assert problem in check.actual
 
 
 async def test_a_forgotten_package_stops_it_and_a_new_run_does_the_rest(tmp_path: Path) -> None:

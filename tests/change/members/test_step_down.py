@@ -26,7 +26,7 @@ def plan(snapshot: Snapshot, target: str = "") -> Plan:
 
 def refusal(made: Plan) -> str:
     assert made.blocking_checks, "it was not refused"
-    return "; ".join(f"{c.name}: {c.actual_value} / {c.requirement}" for c in made.blocking_checks)
+    return "; ".join(f"{c.name}: {c.actual} / {c.expected_with_fix}" for c in made.blocking_checks)
 
 
 def both(snapshot: Snapshot, **changes: Any) -> Snapshot:
@@ -179,7 +179,7 @@ def test_without_access_control_no_user_is_expected() -> None:
     was = calm()
     free = plan(replace(was, replica_set=replace(was.replica_set, has_access_control=False)))
     [check] = [check for check in free.checks if check.name == "permission to change the replica set"]
-    assert (check.ok, check.actual_value, check.expected_value) == (True, "yes, access control is off", "yes")
+    assert (check.ok, check.actual, check.expected) == (True, "yes, access control is off", "yes")
 
 
 def test_a_note_warns_that_a_preferred_primary_returns() -> None:

@@ -34,7 +34,7 @@ def plan(snapshot: Snapshot, action: str, target: str, **given: Any) -> Plan:
 
 def refusal(made: Plan) -> str:
     assert made.blocking_checks, "it was not refused"
-    return "; ".join(f"{c.name}: {c.actual_value} / {c.requirement}" for c in made.blocking_checks)
+    return "; ".join(f"{c.name}: {c.actual} / {c.expected_with_fix}" for c in made.blocking_checks)
 
 
 def kinds(made: Plan) -> list[type]:

@@ -94,7 +94,7 @@ def test_the_other_members_know_that_nothing_answers() -> None:
     [(name, view), other] = calm().replica_set.members[1].seen_by
     dead = replace(view, health=Health.DOWN, state=MemberState.DOWN)
     unread = with_member(stopped("db2"), "db2", health=Health.UNKNOWN, seen_by=((name, dead), (other[0], dead)))
-    assert "no (no answer to db1 and db3)" in [check.actual_value for check in plan(unread, "db2").checks if check.ok]
+    assert "no (no answer to db1 and db3)" in [check.actual for check in plan(unread, "db2").checks if check.ok]
     split = with_member(unread, "db2", seen_by=((name, dead), other))
     assert warned(plan(split, "db2")).startswith("another process answers at 10.0.2.12:27017: unknown")
 

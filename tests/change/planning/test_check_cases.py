@@ -144,9 +144,7 @@ def test_the_results_of_the_checks_with_one_name(command: str, snapshot: Snapsho
     ],
 )
 def test_the_value_that_a_check_reports(command: str, snapshot: Snapshot, name: str, value: str) -> None:
-    assert [check.actual_value for check in make_plan(snapshot, command).checks if check.name.startswith(name)] == [
-        value
-    ]
+    assert [check.actual for check in make_plan(snapshot, command).checks if check.name.startswith(name)] == [value]
 
 
 @pytest.mark.parametrize(
@@ -163,7 +161,7 @@ def test_the_last_server_is_not_its_own_replacement(servers: int, change: dict[s
     for server in snapshot.app_servers:
         snapshot = with_pools(snapshot, server.name, **change)
     check = check_capacity(snapshot, snapshot.app_servers[0], Admin.MAINT)
-    assert (check.result, check.actual_value[0], check.fix) == (result, "0", "")
+    assert (check.result, check.actual[0], check.fix) == (result, "0", "")
 
 
 @pytest.mark.parametrize(

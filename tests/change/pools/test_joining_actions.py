@@ -40,7 +40,7 @@ def added(snapshot: Snapshot | None = None, target: str = "app4", **given: Any) 
 
 def refusal(made: Plan) -> str:
     assert made.blocking_checks, "it was not refused"
-    return "; ".join(f"{c.name}: {c.actual_value} / {c.requirement}" for c in made.blocking_checks)
+    return "; ".join(f"{c.name}: {c.actual} / {c.expected_with_fix}" for c in made.blocking_checks)
 
 
 def without(snapshot: Snapshot, name: str, **where: str) -> Snapshot:

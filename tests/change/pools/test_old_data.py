@@ -17,4 +17,4 @@ def test_a_server_leaves_only_if_another_one_was_seen_recently(name: str, option
     assert not action.make_plan(one_old, "app2", action.parse_parameters(options)).blocking_checks
     [refusal] = action.make_plan(both_old, "app2", action.parse_parameters(options)).blocking_checks
     assert refusal.name == "other servers in service in every backend of app2"
-    assert refusal.actual_value.startswith("0 (not counted: app1")
+    assert refusal.actual.startswith("0 (not counted: app1")

@@ -22,7 +22,7 @@ def plan(snapshot: Snapshot, action: str = "drain", target: str = "app2", **give
 
 def refusal(made: Plan) -> str:
     assert made.blocking_checks, "it was not refused"
-    return "; ".join(f"{c.name}: {c.actual_value} / {c.requirement}" for c in made.blocking_checks)
+    return "; ".join(f"{c.name}: {c.actual} / {c.expected_with_fix}" for c in made.blocking_checks)
 
 
 def test_a_drain_covers_every_backend_in_one_step_and_then_waits() -> None:
@@ -280,9 +280,9 @@ def test_ready_ends_the_hold() -> None:
 
 
 def test_a_passed_check_shows_no_fix() -> None:
-    check = Check(name="Primary", ok=True, actual_value="none", expected_value="none", fix="run `step-down db1` first")
-    assert check.expected == "none"
-    assert replace(check, ok=False).expected == check.requirement == "none; run `step-down db1` first"
+    check = Check(name="Primary", ok=True, actual="none", expected="none", fix="run `step-down db1` first")
+    assert check.expected_text == "none"
+    assert replace(check, ok=False).expected_text == check.expected_with_fix == "none; run `step-down db1` first"
 
 
 @pytest.mark.parametrize(

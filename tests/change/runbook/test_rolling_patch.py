@@ -79,7 +79,7 @@ async def test_a_reboot_is_noticed_and_a_missing_one_is_said(tmp_path: Path) -> 
 
         operator = Patches(patch)
         _, moments = await followed(await begun(session, operator))
-        checks = {moment.task.key: moment.check.actual_value for moment in moments if moment.check and moment.task}
+        checks = {moment.task.key: moment.check.actual for moment in moments if moment.check and moment.task}
         assert told(moments, "left out") == ["4/app1/3", "5/db2/3"]
         assert checks["5/db2/4"] == "answers; rebooted: yes"
         assert checks["4/app2/4"] == "answers; rebooted: no, its boot ID is unchanged"
@@ -153,9 +153,9 @@ async def test_the_dry_run_of_a_resumed_run_notices_a_reboot(tmp_path: Path) -> 
 def test_what_is_unknown_about_a_host_is_not_taken_for_a_reboot() -> None:
     snapshot, reads = calm(), TARGET_CONDITIONS["the host was rebooted"]
     answers = TARGET_CONDITIONS["the host answers"]
-    assert reads(snapshot, "db2", "first").actual_value == "unknown, its boot ID cannot be read"
+    assert reads(snapshot, "db2", "first").actual == "unknown, its boot ID cannot be read"
     known = replace(snapshot, nodes=tuple(replace(node, boot_id="first") for node in snapshot.nodes))
-    assert reads(known, "db2", "").actual_value == "unknown, its boot ID was not read before"
+    assert reads(known, "db2", "").actual == "unknown, its boot ID was not read before"
     assert not reads(known, "db2", "first").ok
     assert reads(known, "db2", "zero").ok
     down = replace(known, nodes=tuple(replace(n, health=Health.UNKNOWN, reason="no route") for n in known.nodes))

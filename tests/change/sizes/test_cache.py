@@ -81,7 +81,7 @@ async def test_without_permissions_only_a_cache_that_fits_may_stay(
     session, world = cluster
     world.files["db2"].cache = replace(LARGE_CACHE, problem="no privilege")
     plan = await make_plan(session, "resize", "db2", **parameters)
-    check = next(check for check in plan.checks if "no privilege" in check.actual_value)
+    check = next(check for check in plan.checks if "no privilege" in check.actual)
     assert (check.result, bool(plan.blocking_checks)) == ("failed" if is_refused else "warning", is_refused)
 
 

@@ -83,7 +83,7 @@ async def test_a_single_run_is_rolled_back(tmp_path: Path) -> None:
     state = await kill_run(tmp_path, "restart", "app2")
     assert state.get_admin_states("app2") == {Admin.DRAIN}
     async with open_console(tmp_path, "bob") as bob:
-        assert any("restart app2 by ann@" in check.actual_value for check in bob.make_plan("ready", "app2").checks)
+        assert any("restart app2 by ann@" in check.actual for check in bob.make_plan("ready", "app2").checks)
         id = await take_over(bob)
         assert await bob.undo(id, confirm(bob, id)).wait() is Outcome.DONE
         assert [work.main_change.outcome for work in bob.team.list_runs()] == ["rolled back"]

@@ -98,7 +98,7 @@ async def test_plans_name_the_differences_between_cluster_files(tmp_path: Path) 
         ) as session:
             plan = session.make_plan("drain", "app2")
         assert not plan.blocking_checks
-        return " ".join(check.actual_value for check in plan.checks if not check.ok)
+        return " ".join(check.actual for check in plan.checks if not check.ok)
 
     assert await list_warnings("ann", True) == ""
     warning = await list_warnings("bob", False)

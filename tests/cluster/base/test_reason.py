@@ -46,6 +46,6 @@ async def test_it_is_printed_and_stored_as_plain_text(tmp_path: Path, capsys: py
     async with memory_session(tmp_path) as (session, _):
         plan = replace(
             session.make_plan("drain", "app2"),
-            checks=(Check(name="lease", ok=False, actual_value=reason, expected_value=""),),
+            checks=(Check(name="lease", ok=False, actual=reason, expected=""),),
         )
     assert encode_plan(plan)["checks"][0]["value"] == "read-only; allow changes"

@@ -78,7 +78,7 @@ async def test_the_lease_of_a_killed_console_is_taken_over_after_its_step_was_sh
             assert "another change is running" in run.events[-1].message
             await read_until(session, lambda now: now.expired_lease)
             plan = session.make_plan("drain", "app1")
-            assert any(lease.says in check.actual_value and "taken over" in check.actual_value for check in plan.checks)
+            assert any(lease.says in check.actual and "taken over" in check.actual for check in plan.checks)
             assert await session.start(plan, YES).wait() is Outcome.DONE
             refused, takeover, *_ = session.journal.read_records()
     assert (refused.kind, takeover.kind) == ("refused", "lease.taken_over")

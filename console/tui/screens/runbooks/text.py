@@ -168,10 +168,7 @@ def _draw_event(entry: RunbookEvent, driver: RunbookDriver, prefix: Cell, width:
     if entry.kind in ("stage", "done") and entry.task is not None:
         text = entry.task.title
     elif entry.check is not None:
-        status, text = (
-            format_status(present_check(entry.check).status),
-            f"{entry.check.name}: {entry.check.actual_value}",
-        )
+        status, text = (format_status(present_check(entry.check).status), f"{entry.check.name}: {entry.check.actual}")
     return draw_paragraph((prefix, Cell(f"{status.text:<10} ", status.style)), text, width)
 
 
