@@ -9,6 +9,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Finding, Severity, Snapshot
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.secrets import describe_error
+from console.ports.system.tasks import cancel_and_wait
 from console.session import Session
 
 POLL_INTERVAL_S = 10.0
@@ -70,9 +71,7 @@ class Fleet:
                 statuses[status.name] = status
                 yield sort_worst_first(statuses.values())
         finally:
-            for task in tasks:
-                task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
+            await cancel_and_wait(tasks)
 
     async def _poll(self, name: str, slots: asyncio.Semaphore, results: "asyncio.Queue[ClusterStatus]") -> None:
         while True:

@@ -22,6 +22,7 @@ from console.ports.connections.tunnel import propose_tunnel
 from console.ports.instances import PluginInstances
 from console.ports.plugins import PluginLoader
 from console.ports.system.resolver import Resolver
+from console.ports.system.tasks import cancel_and_wait
 
 __all__ = ["ConnectionTestResult", "ConnectionTestStatus", "run_connection_test"]
 
@@ -51,8 +52,7 @@ async def run_connection_test(
             yield row
         await task
     finally:
-        task.cancel()
-        await asyncio.gather(task, return_exceptions=True)
+        await cancel_and_wait([task])
 
 
 async def _run_tests(

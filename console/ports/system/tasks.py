@@ -1,7 +1,7 @@
 """Ends background tasks reliably."""
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 CANCEL_INTERVAL_S = 2.0
 
@@ -17,3 +17,17 @@ async def cancel_and_wait(tasks: Iterable[asyncio.Task[object]]) -> None:
             task.cancel()
         _, pending = await asyncio.wait(pending, timeout=CANCEL_INTERVAL_S)
     await asyncio.gather(*all_tasks, return_exceptions=True)
+
+
+def cancel_in_background(tasks: Collection[asyncio.Task[object]]) -> asyncio.Task[None]:
+    """Cancel the tasks at once; the returned task repeats that until they have ended, also if it is cancelled."""
+
+    async def repeat() -> None:
+        try:
+            await asyncio.sleep(CANCEL_INTERVAL_S)
+        finally:
+            await cancel_and_wait(tasks)
+
+    for task in tasks:
+        task.cancel()
+    return asyncio.create_task(repeat())

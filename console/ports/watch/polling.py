@@ -18,7 +18,7 @@ from console.ports.balancer_reload import BalancerReloader
 from console.ports.config.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
 from console.ports.protocols import ReplicaSetPort
-from console.ports.system.tasks import cancel_and_wait
+from console.ports.system.tasks import cancel_and_wait, cancel_in_background
 from console.ports.watch.attention import ActivityTracker, BalancerCheckTracker
 from console.ports.watch.dns import list_hosts_to_resolve, resolve_hosts
 from console.ports.watch.failover import FailoverSources
@@ -90,14 +90,14 @@ class Poller:
 
     def switch_plugins(self, plugins: PluginInstances, first_read: ObservationStore, intervals: WatchTable) -> None:
         """Continue with the plugins of another version of the cluster file, and with what they have read."""
-        for task in self._tasks:
-            task.cancel()
+        cancellation = cancel_in_background(self._tasks)
         for source in self._sources:
             source.last_read_s = float("inf")  # nobody waits for it any longer
         self._store.switch_layout(first_read)
         self._set_sources(plugins, intervals)
         self._revision += 1
         self._start_tasks()
+        self._tasks.append(cancellation)
 
     def _set_sources(self, plugins: PluginInstances, intervals: WatchTable) -> None:
         self._replica_set = plugins.replica_set

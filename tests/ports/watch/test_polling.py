@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Sequence
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 from dataclasses import replace
 from functools import partial
 from types import SimpleNamespace
@@ -263,3 +263,26 @@ async def test_a_critical_finding_needs_attention() -> None:
             while watch._activity.is_idle:  # noqa: ASYNC110 - it sets no event
                 await asyncio.sleep(0.01)
         following.cancel()
+
+
+async def test_a_replaced_plugin_is_no_longer_read_although_it_loses_a_cancellation() -> None:
+    class SlowCheck(Check):
+        async def look(self, server: str, address: str, port: int | None) -> HealthView:
+            if not self.asked.is_set():
+                self.asked.set()
+                with suppress(asyncio.CancelledError):
+                    await asyncio.sleep(10)
+            return await super().look(server, address, port)
+
+    former, intervals = SlowCheck(), WatchTable()
+    async with Poller(
+        PluginInstances(balancers={}, shell_name_by_node={}, health=former), ObservationStore(LAYOUT), intervals
+    ) as poller:
+        await former.asked.wait()
+        poller.switch_plugins(
+            PluginInstances(balancers={}, shell_name_by_node={}, health=Check()), ObservationStore(LAYOUT), intervals
+        )
+        await asyncio.sleep(5)
+        former.servers.clear()
+        await asyncio.sleep(30)
+        assert former.servers == []
