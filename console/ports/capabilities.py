@@ -4,6 +4,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from console.cluster.base.identity_cache import cache_by_identity
 from console.cluster.snapshot import Backend
 from console.cluster.views import BalancerView
 from console.ports.interface import list_missing_attributes
@@ -15,8 +16,13 @@ def mark_unsupported_backends(port: BalancerPort, view: BalancerView) -> Balance
     """The view, in which every backend refuses what its plugin does not support."""
     reported = {backend.name: backend for backend in view.pools}
     names = dict.fromkeys((*view.backends, *reported, *(server.backend for server in view.servers)))
-    missing = [kind for kind in _list_protocols("balancer") if not isinstance(port, kind)]
+    missing = _list_missing_protocols(port)
     return replace(view, pools=tuple(_add_refusals(missing, reported.get(name, Backend(name=name))) for name in names))
+
+
+@cache_by_identity  # before Python 3.12, each check of a protocol takes longer than the rest of a read
+def _list_missing_protocols(port: BalancerPort) -> list[type]:
+    return [kind for kind in _list_protocols("balancer") if not isinstance(port, kind)]
 
 
 def _add_refusals(missing: list[type], backend: Backend) -> Backend:
