@@ -5,6 +5,7 @@ import gc
 from contextlib import aclosing
 from pathlib import Path
 from types import SimpleNamespace
+from typing import Any
 
 import pytest
 from msgspec.structs import replace
@@ -16,6 +17,7 @@ from console.change.nodes.operations import ControlService
 from console.change.planning.planner import find_reversal, make_plan
 from console.change.planning.prediction import predict_snapshot
 from console.change.planning.registry import ACTIONS, find_action
+from console.change.runbook.cluster_state import capture_state
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Activity, Effect
 from console.ports.instances import PluginInstances
@@ -42,6 +44,28 @@ def is_in_service(snapshot: Snapshot, name: str) -> bool:
         return balancer.accepts_clients
     server, member = snapshot.find_app_server(name), snapshot.find_member(name)
     return bool((server and server.is_serving) or (member and member.configured and member.up))
+
+
+def summarize_for_next_stage(snapshot: Snapshot) -> dict[str, Any]:
+    """All that a later stage may look at."""
+    state = capture_state(snapshot)
+    replica_set = snapshot.replica_set
+    return {
+        **{kind: state[kind] for kind in ("servers", "members", "primary")},
+        "pools": {
+            server.name: sorted((p.balancer, p.backend, p.admin, p.weight) for p in server.entries)
+            for server in snapshot.app_servers
+        },
+        "spares": (
+            sorted(server.name for server in snapshot.spare_servers),
+            sorted(member.name for member in snapshot.spare_members),
+        ),
+        "lines": sorted((m.name, m.votes, m.priority, m.hidden) for m in replica_set.members),
+        "majority": (replica_set.votes, replica_set.majority),
+        "sizes": {node.name: node.size for node in snapshot.nodes if node.size},
+        "tolerates": snapshot.fault_tolerance,
+        "findings": sorted((finding.code, finding.subject) for finding in snapshot.findings),
+    }
 
 
 def hide_methods(plugin: object, protocol: type) -> SimpleNamespace:
@@ -99,9 +123,11 @@ async def test_every_changed_field_is_predicted_and_rolled_back(tmp_path: Path, 
     async with memory_session(tmp_path, failover=example.failover) as (session, _):
         plan = await example.prepare(session, action)
         before = session.snapshot
-        changes = list_differences(before, after := await complete(session, plan))
+        predicted, after = predict_snapshot(before, plan), await complete(session, plan)
+        assert summarize_for_next_stage(predicted) == summarize_for_next_stage(after)
+        changes = list_differences(before, after)
         if plan.effect not in (Effect.STOP, Effect.START):  # most fields of a stopped node are unknown
-            assert not changes.keys() & list_differences(predict_snapshot(before, plan), after).keys()
+            assert not changes.keys() & list_differences(predicted, after).keys()
         rollback = [step.undo for step in reversed(plan.steps) if not isinstance(step.op, Wait)]
         if all(rollback):
             for operation in rollback:
