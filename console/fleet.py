@@ -39,7 +39,7 @@ class ClusterStatus(Immutable, kw_only=True):
             return (0, 0, self.name) if self.problem else (4, 0, self.name)
         tolerance = self.snapshot.fault_tolerance
         severity = list(Severity).index(self.worst_finding.severity) if self.worst_finding else 3
-        rank = 0 if self.snapshot.service.is_failing else severity
+        rank = 0 if self.snapshot.availability.is_failing else severity
         return rank, min(tolerance.app_servers, tolerance.members), self.name
 
 

@@ -73,7 +73,7 @@ class FileReloader:
             await asyncio.gather(*(plugins.close() for _, plugins in self._former_plugins))
 
     @contextmanager
-    def pause(self) -> Iterator[None]:
+    def pause_reloading(self) -> Iterator[None]:
         """Keep the version in use, also between changes."""
         self._pauses += 1
         try:
@@ -157,7 +157,7 @@ class FileReloader:
         nodes = {name: node for name, node in self.new_nodes.items() if name not in listed}
         file = stored
         for node in nodes.values():
-            file = ClusterFile.decode(append_node(file.text, node.spare_toml_text), file.path, file.plugins)
+            file = ClusterFile.decode(append_node(file.text, node.toml_text_as_spare), file.path, file.plugins)
         if file.table != self._session.file.table and (self._is_busy or not await self._switch(file)):
             return False
         for name in listed & self.new_nodes.keys():

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from console.cluster.diagnoses.console_state import report_not_recording
+from console.cluster.diagnoses.console_state import report_recording_failure
 from console.cluster.diagnoses.finding import sort_findings
 from console.cluster.history.samples import Sample
 from console.cluster.merging.observation_store import ObservationStore
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from console.change.engine.live_cluster import LiveCluster
     from console.change.engine.reconcile import StepObservation
     from console.change.engine.run import Confirmation, Run, RunExecutor
-    from console.change.journal import CopyState, Journal, JournalCopier, Record, RecordedRun
+    from console.change.journal import Journal, JournalCopier, JournalCopyStatus, Record, RecordedRun
     from console.change.model.action import Action, ParameterValue
     from console.change.model.plan import Plan
     from console.change.reports.aftercare import Baseline, PostChangeReport
@@ -160,10 +160,10 @@ class Session:
         return self.poller.samples
 
     @property
-    def journal_copies(self) -> "tuple[CopyState, ...]":
+    def journal_copies(self) -> "tuple[JournalCopyStatus, ...]":
         return tuple(self._copier.states.values()) if self._copier else ()
 
-    async def sync_journal_copies(self) -> "tuple[CopyState, ...]":
+    async def sync_journal_copies(self) -> "tuple[JournalCopyStatus, ...]":
         """Send missing records to every copy, within a deadline; never raises."""
         return await self._copier.sync_all() if self._copier else ()
 
@@ -186,7 +186,7 @@ class Session:
         if self._copier:
             self._copier.start()
 
-    async def prepare_target(
+    async def resolve_and_refresh_target(
         self, action: "Action", target: str, domain: str = "", parameters: "Mapping[str, ParameterValue] | None" = None
     ) -> str:
         """Read what a plan needs, and return the name of its target, which may be a new host. Raises OperatorError."""
@@ -279,13 +279,13 @@ class Session:
 
     def list_stopped_runbooks(self) -> "list[RunbookProgress]":
         """Runbook runs on this cluster that can be resumed. Raises JournalError."""
-        return self._find_stopped_runbooks(self.journal.read_open_records() if self.journal else ())
+        return self._find_stopped_runbooks(self.journal.read_unfinished_run_records() if self.journal else ())
 
     def list_interrupted_runs_and_runbooks(self) -> "tuple[list[RecordedRun], list[RunbookProgress]]":
         """Unfinished runs and stopped runbooks, from one read of the journal. Raises JournalError."""
         from console.change.journal.unfinished import list_unfinished_runs
 
-        records = self.journal.read_open_records() if self.journal else []
+        records = self.journal.read_unfinished_run_records() if self.journal else []
         return self._filter_unfinished(list_unfinished_runs(records)), self._find_stopped_runbooks(records)
 
     def load_interrupted_plan(self, run: str) -> "Plan":
@@ -342,7 +342,7 @@ class Session:
         findings = [finding for state in self.journal_copies for finding in state.findings]
         findings += self.reloader.findings
         if self.recorder and self.recorder.problem:
-            findings += report_not_recording(self.cluster, self.recorder.problem)
+            findings += report_recording_failure(self.cluster, self.recorder.problem)
         return replace(snapshot, findings=sort_findings((*snapshot.findings, *findings))) if findings else snapshot
 
     def _is_run_dead(self, run: str) -> bool:
@@ -428,7 +428,7 @@ class Session:
         self, snapshot: Snapshot, name: str, target: str, parameters: "Mapping[str, ParameterValue]"
     ) -> "Plan":
         """What an action would do in an observed or predicted snapshot. Raises PlanError."""
-        from console.change.drills.comparison import add_interruption_note
+        from console.change.drills.comparison import add_past_write_outage_note
         from console.change.planning.planner import make_plan
         from console.change.planning.registry import find_action
         from console.change.team.checks import add_team_checks
@@ -439,11 +439,13 @@ class Session:
         if plan.effect is Effect.ADD:
             plan = replace(plan, new_node=self.reloader.applied_nodes.get(plan.target))
         if plan.parameters.get("disk") and self._state_dir:
-            from console.recording.growth import list_growth_notes
+            from console.recording.growth import list_disk_growth_notes
 
-            plan = replace(plan, notes=(*plan.notes, *list_growth_notes(self.file, self._state_dir, snapshot, target)))
+            plan = replace(
+                plan, notes=(*plan.notes, *list_disk_growth_notes(self.file, self._state_dir, snapshot, target))
+            )
         plan = add_team_checks(plan, self.team, self.reloader.get_saved_file().layout)
-        return add_interruption_note(plan, history) if (history := self._drill_history) else plan
+        return add_past_write_outage_note(plan, history) if (history := self._drill_history) else plan
 
     @property
     def _drill_history(self) -> "DrillHistory | None":

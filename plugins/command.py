@@ -57,19 +57,19 @@ class CommandService:
         return api.ServiceView(node=self._node, state=state, reason=reason, forbidden=forbidden)
 
     async def turn(self, verb: api.Verb) -> None:
-        await self._commands.run_change(self._get_argv(verb))
+        await self._commands.run_modifying_command(self._get_argv(verb))
 
     def command(self, verb: api.Verb) -> str:
-        return self._commands.format(self._get_argv(verb))
+        return self._commands.format_command(self._get_argv(verb))
 
-    async def check_reload(self) -> None:
+    async def require_reload_permission(self) -> None:
         await self._commands.require_sudo(self._get_argv("reload"))
 
     async def reload(self) -> None:
-        await self._commands.run_change(self._get_argv("reload"))
+        await self._commands.run_modifying_command(self._get_argv("reload"))
 
     def reload_command(self) -> str:
-        return self._commands.format(self._get_argv("reload"))
+        return self._commands.format_command(self._get_argv("reload"))
 
     async def log(self, lines: int) -> str:
         if not self._settings.logs:
@@ -140,10 +140,10 @@ class CommandResizer:
         )
 
     async def resize(self, size: api.Size) -> None:
-        await self._commands.run_change(self._make_argv(size))
+        await self._commands.run_modifying_command(self._make_argv(size))
 
     def resize_command(self, size: api.Size) -> str:
-        return self._commands.format(self._make_argv(size))
+        return self._commands.format_command(self._make_argv(size))
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         if use is not api.Use.ADMINISTRATOR or not self._settings.set:
@@ -172,10 +172,10 @@ class _CommandVolume:
         await require_sudo(self._commands, [self._make_argv(PLACEHOLDER_SIZE_BYTES)])
 
     async def grow(self, size_bytes: int) -> None:
-        await self._commands.run_change(self._make_argv(size_bytes))
+        await self._commands.run_modifying_command(self._make_argv(size_bytes))
 
     def format_command(self, size_bytes: int) -> str:
-        return f"{self._commands.host_label}: {self._commands.format(self._make_argv(size_bytes))}"
+        return f"{self._commands.host_label}: {self._commands.format_command(self._make_argv(size_bytes))}"
 
     async def list_permissions(self) -> tuple[api.Permission, ...]:
         return await self._commands.list_permissions(

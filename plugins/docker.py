@@ -7,13 +7,13 @@ from plugins._shared.containers.sizes import ContainerResizer, get_cpu_period_us
 class DockerService(ContainerService):
     """Starts and stops a Docker container."""
 
-    program = "docker"
+    engine_command = "docker"
 
 
 class DockerResizer(ContainerResizer):
     """Reads and changes the size of a Docker container."""
 
-    program = "docker"
+    engine_command = "docker"
 
     def _make_cpu_options(self, cpus: float) -> list[str]:
         """The options for CPUs; Docker refuses `--cpus` for a container that was created with a quota or period."""

@@ -14,15 +14,15 @@ from plugins._shared.http.settings import (
     ClientSettings,
     RequestError,
     Response,
-    guard_tunnelled_request,
+    fail_request_on_tunnel_loss,
     make_tls_context,
     to_request_error,
 )
 from plugins._shared.http.stream import Request, send_request
-from plugins._shared.text import fetch_document, format_response
+from plugins._shared.text import fetch_raw_document, format_response
 
-STATUS_CODE_LIMIT = 1000
-MIN_SECRET_LENGTH = 4
+STATUS_CODE_UPPER_BOUND = 1000
+MIN_MASKED_SECRET_LENGTH = 4
 """Masking shorter secrets would also mask status codes."""
 URL_SAFE_CHARACTERS = "/?&=%:;,@!$'()*+~[]"
 """Characters that stay as they are in the path of a request; `%` begins one that is encoded already."""
@@ -82,7 +82,7 @@ class HealthCheckClient:
             **({"Content-Length": str(len(body))} if body or method == "POST" else {}),
         }
         request = Request(method=method, target=quote(path, safe=URL_SAFE_CHARACTERS), headers=headers, body=body)
-        async with guard_tunnelled_request(self._tunnel, address, port):
+        async with fail_request_on_tunnel_loss(self._tunnel, address, port):
             return await self._send(request, address, port, read)
 
     async def _send(self, request: Request, address: str, port: int, read: bool) -> Response:
@@ -125,7 +125,7 @@ class HTTP:
         self._client = HealthCheckClient(settings, context.tunnel)
         secrets = {name: secret.reveal() for name, secret in settings.secret_query.items()}
         self._query = "&".join(f"{name}={value}" for name, value in secrets.items())
-        query_secrets = api.find_query_secrets(f"{settings.path}&{self._query}", MIN_SECRET_LENGTH)
+        query_secrets = api.find_query_secrets(f"{settings.path}&{self._query}", MIN_MASKED_SECRET_LENGTH)
         self._secrets = (*query_secrets, *secrets.values())
 
     async def raw(self, node: str) -> tuple[api.RawDocument, ...]:
@@ -154,7 +154,7 @@ def parse_statuses(statuses: Iterable[int | str]) -> frozenset[int]:
     for status in statuses:
         first, _, last = str(status).partition("-")
         begin, end = api.parse_digits(first.strip()), api.parse_digits((last or first).strip())
-        if begin is None or end is None or not begin <= end < STATUS_CODE_LIMIT:
+        if begin is None or end is None or not begin <= end < STATUS_CODE_UPPER_BOUND:
             expected = "a status code such as 200, or a range such as '200-399'"
             raise ValueError(f"expect_status {status!r}: expected {expected}")
         codes.update(range(begin, end + 1))
@@ -181,7 +181,7 @@ async def fetch_raw_response(
             text = text.replace(secret, "***")
         return text
 
-    return await fetch_document(f"{request} on {node} ({entry.address})", fetch_text, (RequestError,))
+    return await fetch_raw_document(f"{request} on {node} ({entry.address})", fetch_text, (RequestError,))
 
 
 def make_failed_health_view(server: str, problem: RequestError, *, hide: Collection[str] = ()) -> api.HealthView:

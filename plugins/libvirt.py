@@ -10,7 +10,7 @@ from console import api
 from plugins._shared.disk.port import PLACEHOLDER_SIZE_BYTES, NodeDisk, make_sudo_rule_for_any_size, require_sudo
 from plugins._shared.host.cgroups import CpuMeter
 from plugins._shared.host.node_commands import CommandRunner, ReadError
-from plugins._shared.host.sizes import make_example_size, reject_config_fields
+from plugins._shared.host.sizes import make_example_size, reject_config_only_fields
 from plugins._shared.host.sudo import SudoCommand
 
 SERVICE_STATES = {
@@ -89,7 +89,7 @@ class LibvirtService:
         try:
             if SERVICE_STATES.get(await self._virsh.read("domstate")) is target:
                 return
-            await self._virsh.commands.run_change(self._make_argv(verb))
+            await self._virsh.commands.run_modifying_command(self._make_argv(verb))
             # `shutdown` only sends a request to the guest.
             while SERVICE_STATES.get(output := await self._virsh.read("domstate")) is not target:
                 if time.monotonic() > deadline_s:
@@ -99,7 +99,7 @@ class LibvirtService:
             raise api.Unclear(f"{self._virsh.name}: {problem}") from None
 
     def command(self, verb: api.Verb) -> str:
-        return self._virsh.commands.format(self._make_argv(verb))
+        return self._virsh.commands.format_command(self._make_argv(verb))
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         reads = [self._virsh.make_argv("domstate", "--reason"), self._virsh.make_argv("domstate")]
@@ -155,10 +155,10 @@ class LibvirtResizer:
 
     async def resize(self, size: api.Size) -> None:
         for argv in self._make_argvs(size):
-            await self._virsh.commands.run_change(argv)
+            await self._virsh.commands.run_modifying_command(argv)
 
     def resize_command(self, size: api.Size) -> str:
-        return "\n".join(self._virsh.commands.format(argv) for argv in self._make_argvs(size))
+        return "\n".join(self._virsh.commands.format_command(argv) for argv in self._make_argvs(size))
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         commands = [SudoCommand(self._virsh.make_argv(verb)) for verb in ("dominfo", "vcpucount", "dommemstat")]
@@ -168,7 +168,7 @@ class LibvirtResizer:
         return await self._virsh.commands.list_permissions(commands)
 
     def _make_argvs(self, size: api.Size) -> list[list[str]]:
-        reject_config_fields(size, self._node, "a virtual machine")
+        reject_config_only_fields(size, self._node, "a virtual machine")
         if size.cpus is not None and size.cpus != int(size.cpus):
             raise api.Refused(f"{self._node}: a virtual machine needs a whole number of CPUs, not {size.cpus:g}")
         commands = []
@@ -208,10 +208,10 @@ class _Drive:
         return int(_parse_pairs(await self._virsh.read("domblkinfo", self._name))["Capacity"])
 
     async def grow(self, size_bytes: int) -> None:
-        await self._virsh.commands.run_change(self._make_argv(size_bytes))
+        await self._virsh.commands.run_modifying_command(self._make_argv(size_bytes))
 
     def format_command(self, size_bytes: int) -> str:
-        return f"{self._virsh.commands.host_label}: {self._virsh.commands.format(self._make_argv(size_bytes))}"
+        return f"{self._virsh.commands.host_label}: {self._virsh.commands.format_command(self._make_argv(size_bytes))}"
 
     async def list_permissions(self) -> tuple[api.Permission, ...]:
         return await self._virsh.commands.list_permissions(

@@ -20,7 +20,7 @@ from console.api import (
 )
 from plugins._shared.host.installation import LinuxInstallation
 from plugins._shared.inventory import InventoryReader
-from plugins._shared.text import fetch_document
+from plugins._shared.text import fetch_raw_document
 
 BOOT_ID_FILE = "/proc/sys/kernel/random/boot_id"
 HOST_METRICS_COMMAND = (
@@ -46,7 +46,7 @@ class CpuTime(Immutable):
     used_s: float
     uptime_s: float
 
-    def includes_time_of(self, other: "CpuTime") -> bool:
+    def includes_cpu_time_of(self, other: "CpuTime") -> bool:
         """Whether the CPU time of another node is a part of this one."""
         return self.boot_id == other.boot_id and self.cgroup in ("", other.cgroup)
 
@@ -110,7 +110,7 @@ class Linux:
         before = self._usages.get(node)
         self._usages[node] = usage = before.with_new_reading(time) if before else CpuUsage(time)
         others = (other.last_reading for name, other in self._usages.items() if name != node)
-        return None if any(time.includes_time_of(other) for other in others) else usage.used_cpus
+        return None if any(time.includes_cpu_time_of(other) for other in others) else usage.used_cpus
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
         title = f"{shlex.join(HOST_METRICS_COMMAND)}  on {node}"
@@ -125,7 +125,7 @@ class Linux:
             return "\n".join(part.strip("\n") for part in parts if part)
 
         try:
-            return (await fetch_document(title, fetch, (ShellError,)),)
+            return (await fetch_raw_document(title, fetch, (ShellError,)),)
         except TimeoutError:
             return (RawDocument(title=title, problem=describe_timeout(self._deadline_s)),)
 

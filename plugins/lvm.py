@@ -9,7 +9,7 @@ from plugins._shared.disk.port import NodeDisk
 class LvmDisk(NodeDisk):
     """Enlarges the logical volume and the file system of the data directory."""
 
-    grows_only_lvm = True
+    skips_layers_below_lvm = True
 
     class Settings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         """The `disk` table of a node."""

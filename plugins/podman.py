@@ -9,7 +9,7 @@ from plugins._shared.host.node_commands import ReadError
 
 MIN_VERSION_WITH_RESIZE = (5, 1)
 """The first version that keeps a new size after a restart of the container."""
-MIN_PARTIAL_UPDATE_VERSION = (5, 4)
+MIN_VERSION_KEEPING_OTHER_LIMITS = (5, 4)
 """The first version in which `podman update` keeps limits that are not in its options."""
 LIMIT_OPTIONS = {
     "MemoryReservation": "--memory-reservation",
@@ -25,13 +25,13 @@ LIMIT_OPTIONS = {
 class PodmanService(ContainerService):
     """Starts and stops a Podman container."""
 
-    program = "podman"
+    engine_command = "podman"
 
 
 class PodmanResizer(ContainerResizer):
     """Reads and changes the size of a Podman container."""
 
-    program = "podman"
+    engine_command = "podman"
     update_options = (*ContainerResizer.update_options, *LIMIT_OPTIONS.values())
     _version: tuple[int, int] = (0, 0)
 
@@ -50,7 +50,7 @@ class PodmanResizer(ContainerResizer):
         )
 
     def _repeat_limits(self, size: Size) -> list[str]:
-        if self._version >= MIN_PARTIAL_UPDATE_VERSION:
+        if self._version >= MIN_VERSION_KEEPING_OTHER_LIMITS:
             return []
         limits = self._limits
         args = [

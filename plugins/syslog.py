@@ -18,7 +18,7 @@ from plugins._shared.text import format_rfc3339
 DEFAULT_PORT = 514
 MAX_MESSAGE_BYTES = {"unix": 60_000, "udp": 1400, "tcp": 8000}
 """The longest message by transport: one packet for UDP, and less than the 8 KiB that rsyslog accepts for TCP."""
-MIN_MESSAGE_BYTES = 480
+MIN_MESSAGE_LIMIT_BYTES = 480
 """What every receiver accepts (RFC 5424, 6.1)."""
 ESSENTIAL_FIELDS = (
     "event.kind",
@@ -57,8 +57,8 @@ class Syslog:
         deadline_s: float = 3.0
 
         def __post_init__(self) -> None:
-            if self.most_bytes and self.most_bytes < MIN_MESSAGE_BYTES:
-                raise ValueError(f"most_bytes: expected at least {MIN_MESSAGE_BYTES}")
+            if self.most_bytes and self.most_bytes < MIN_MESSAGE_LIMIT_BYTES:
+                raise ValueError(f"most_bytes: expected at least {MIN_MESSAGE_LIMIT_BYTES}")
             if _parse_transport(self.address) not in MAX_MESSAGE_BYTES:
                 raise ValueError(f"address {self.address!r}: expected unix:///path, udp://host:port or tcp://host:port")
             if self.facility not in SysLogHandler.facility_names:

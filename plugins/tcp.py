@@ -8,7 +8,7 @@ import msgspec
 
 from console.api import Context, Health, HealthView, describe_timeout, open_connection
 from plugins._shared.http.settings import RequestError, to_request_error
-from plugins._shared.tunnel import guard_tunnel
+from plugins._shared.tunnel import fail_on_tunnel_loss
 from plugins.http import make_failed_health_view
 
 
@@ -34,7 +34,7 @@ class TCP:
     async def look(self, server: str, address: str, port: int | None) -> HealthView:
         port = port or self._settings.port
         try:
-            async with guard_tunnel(self._tunnel, address, port), asyncio.timeout(self._settings.deadline_s):
+            async with fail_on_tunnel_loss(self._tunnel, address, port), asyncio.timeout(self._settings.deadline_s):
                 started_s = time.monotonic()
                 _, writer = await open_connection(address, port, tunnel=self._tunnel)
                 writer.close()

@@ -92,7 +92,7 @@ def _prepare_process(request: pytest.FixtureRequest) -> Iterator[None]:
         if not (request.node.get_closest_marker("live") or request.node.get_closest_marker("hosts")):
             # A simulated node is silent because its test says so, never because this machine is busy.
             patch.setattr(starvation, "MAX_CPU_WAIT_S", float("inf"))
-            patch.setattr(starvation, "STARVED_WAIT_SHARE", float("inf"))
+            patch.setattr(starvation, "STARVATION_CPU_WAIT_FRACTION", float("inf"))
             # `make test` must not need or download these programs, so a test that lacks its marker fails everywhere.
             for variable in ("WATCHKEEPER_MONGOD", "WATCHKEEPER_HAPROXY"):
                 patch.setenv(variable, "/this-test-needs-the-marker-live")

@@ -46,7 +46,7 @@ async def test_it_is_reported_and_not_applied_to_a_running_change(tmp_path: Path
 async def test_it_is_applied_after_a_runbook_without_a_gap(tmp_path: Path) -> None:
     async with open_without_spares(tmp_path) as session:
         findings = session.snapshot.findings
-        with session.reloader.pause():
+        with session.reloader.pause_reloading():
             session.file.path.write_text(TEXT.replace("rack-a", "rack-z"))
             await until_reported(session, reported=True)
             assert session.snapshot.nodes[0].domain == "rack-a"

@@ -82,7 +82,7 @@ def root(
     if context.invoked_subcommand is not None:
         return
     full_screen = not plain and can_show_tui()
-    candidates = full_screen and get_settings().ambiguous_clusters
+    candidates = full_screen and get_settings().cluster_files_to_choose_from
     file = _read_first_valid(candidates) if candidates else get_settings().read_cluster_file()
     if plain:
         from console.cli.commands.plain import run_plain_mode

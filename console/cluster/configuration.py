@@ -47,7 +47,7 @@ def list_changed_addresses(before: Sequence[MemberConfig], after: Sequence[Membe
     return tuple(a for a in dict.fromkeys((*old, *new)) if not _is_equal(old.get(a), new.get(a)))
 
 
-def rebase_config(
+def reapply_config_change(
     before: Sequence[MemberConfig], after: Sequence[MemberConfig], found: Sequence[MemberConfig]
 ) -> MemberConfigs:
     """Apply the change from `before` to `after` to `found`, except to members that another operator has changed."""

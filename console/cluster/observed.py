@@ -75,7 +75,7 @@ class LatestObservations:
         kind, name = key
         self._by_kind[kind][name] = observed
 
-    def replace_sources(self, other: "LatestObservations", unchanged_nodes: Collection[str]) -> None:
+    def merge_after_layout_change(self, other: "LatestObservations", unchanged_nodes: Collection[str]) -> None:
         """Take the observations of `other`. Own ones stay for the same source, and for unchanged nodes."""
         for kind in self._by_kind.keys() | other._by_kind.keys():
             own, new = self._by_kind[kind], other._by_kind[kind]
@@ -131,4 +131,4 @@ def assess_health(
 
 def node_at(layout: Layout, address: str, role: str) -> NodeLine | None:
     """The one node of a role at an address; None where there is none, or it could be several."""
-    return NodeIndex(layout.role(role)).find(address)
+    return NodeIndex(layout.role(role)).find_by_address(address)

@@ -46,7 +46,7 @@ async def stickiness_is_reported_for_every_backend(subject: BalancerFixture) -> 
 @BALANCER_SUITE.register_behaviour(needs=(TellsRaw,))
 async def reading_raw_output_changes_nothing(subject: BalancerFixture) -> None:
     before = await subject.read_servers()
-    await expect_raw_output(subject.port, subject.name)
+    await expect_raw_output(subject.tested_plugin, subject.name)
     await _expect_unchanged(subject, before)
 
 

@@ -33,7 +33,7 @@ class _FullBalancer(BalancerPort, SetsAdmin, EndsSessions, AddsServers, SetsWeig
 class BalancerFixture(Immutable, kw_only=True):
     """A load balancer, a server that may be changed, and one that may be added."""
 
-    port: BalancerPort
+    tested_plugin: BalancerPort
     name: str
     backend: str
     server: str
@@ -62,11 +62,11 @@ class BalancerFixture(Immutable, kw_only=True):
     @property
     def plugin(self) -> _FullBalancer:
         """The plugin, typed with all capabilities."""
-        return cast(_FullBalancer, self.port)
+        return cast(_FullBalancer, self.tested_plugin)
 
     async def read_view(self) -> BalancerView:
         """Read the load balancer, which must be up."""
-        view = await self.port.look()
+        view = await self.tested_plugin.look()
         expect(view.health is Health.UP, f"expected {self.name} to be up, got {view.health}: {view.reason}")
         return view
 
@@ -81,8 +81,8 @@ class BalancerFixture(Immutable, kw_only=True):
 
     async def read_backend(self) -> Backend:
         """The details of the first backend."""
-        if isinstance(self.port, LooksAtConfiguration):
-            await self.port.look_at_configuration()
+        if isinstance(self.tested_plugin, LooksAtConfiguration):
+            await self.tested_plugin.look_at_configuration()
         pools = {pool.name: pool for pool in (await self.read_view()).pools}
         expect(self.backend in pools, f"expected details of backend {self.backend}, got {sorted(pools)}")
         return pools[self.backend]
@@ -94,17 +94,21 @@ class BalancerFixture(Immutable, kw_only=True):
     async def restore(self) -> None:
         servers = await self.read_servers()
         for (backend, server), old in self.initial_servers.items():
-            if isinstance(self.port, AddsServers) and (backend, server) not in servers:
-                await self.port.add_server(backend, server, address=old.address, weight=old.weight, options=old.options)
+            if isinstance(self.tested_plugin, AddsServers) and (backend, server) not in servers:
+                await self.tested_plugin.add_server(
+                    backend, server, address=old.address, weight=old.weight, options=old.options
+                )
                 if old.checked:
-                    await self.port.enable_check(backend, server)
+                    await self.tested_plugin.enable_check(backend, server)
             current = servers.get((backend, server)) or await self.read_server(backend, server)
-            if isinstance(self.port, SetsAdmin) and current.admin is not old.admin:
-                await self.port.set_admin(backend, server, old.admin)
-            if isinstance(self.port, SetsWeight) and current.weight != old.weight:
-                await self.port.set_weight(backend, server, old.weight)
-        if isinstance(self.port, Persists) and (line := (await self.read_backend()).line_written(self.new_server)):
-            await self.port.write_lines([LineChange(self.backend, self.new_server, line.line, None)])
+            if isinstance(self.tested_plugin, SetsAdmin) and current.admin is not old.admin:
+                await self.tested_plugin.set_admin(backend, server, old.admin)
+            if isinstance(self.tested_plugin, SetsWeight) and current.weight != old.weight:
+                await self.tested_plugin.set_weight(backend, server, old.weight)
+        if isinstance(self.tested_plugin, Persists) and (
+            line := (await self.read_backend()).line_written(self.new_server)
+        ):
+            await self.tested_plugin.write_lines([LineChange(self.backend, self.new_server, line.line, None)])
         if (self.backend, self.new_server) in await self.read_servers():
             await self.plugin.set_admin(self.backend, self.new_server, Admin.MAINT)
             await self.plugin.delete_server(self.backend, self.new_server)

@@ -37,7 +37,7 @@ class PluginFixture(Protocol):
     """A plugin under test, and what the test may change."""
 
     @property
-    def port(self) -> Any:
+    def tested_plugin(self) -> Any:
         """The plugin instance."""
 
     async def restore(self) -> None:
@@ -94,7 +94,7 @@ class Suite(Immutable, Generic[FixtureT]):
 
 async def run_behaviour(behaviour: Behaviour[FixtureT], subject: FixtureT, *, may_change: bool) -> BehaviourOutcome:
     """Test one behaviour, then restore what it changed; raises nothing except when cancelled."""
-    if not all(isinstance(subject.port, capability) for capability in behaviour.capabilities):
+    if not all(isinstance(subject.tested_plugin, capability) for capability in behaviour.capabilities):
         return BehaviourOutcome(behaviour.name, BehaviourResult.UNSUPPORTED)
     if behaviour.makes_changes and not may_change:
         return BehaviourOutcome(behaviour.name, BehaviourResult.SKIPPED, "the test makes changes")

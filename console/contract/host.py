@@ -12,12 +12,12 @@ from console.ports.protocols import Completed, HostFacts, Shell, ShellError, She
 class ShellFixture(Immutable, kw_only=True):
     """The shells of a cluster, and one host that answers."""
 
-    port: Shells
+    tested_plugin: Shells
     host: str
 
     @property
     def shell(self) -> Shell:
-        return self.port.on(self.host)
+        return self.tested_plugin.on(self.host)
 
     async def restore(self) -> None:
         """Nothing to restore."""
@@ -76,7 +76,7 @@ async def a_missing_socket_is_reported(subject: ShellFixture) -> None:
 class HostFactsFixture(Immutable, kw_only=True):
     """A plugin for host facts, and a host that answers."""
 
-    port: HostFacts
+    tested_plugin: HostFacts
     node: str
     shell: Shell
 
@@ -89,7 +89,7 @@ HOST_FACTS_SUITE: Suite[HostFactsFixture] = Suite("facts")
 
 @HOST_FACTS_SUITE.register_behaviour()
 async def a_host_reports_its_size_and_load(subject: HostFactsFixture) -> None:
-    view = await subject.port.look(subject.node, subject.shell)
+    view = await subject.tested_plugin.look(subject.node, subject.shell)
     expect(view.health is Health.UP, f"expected up, got {view.health}: {view.reason}")
     expect((view.cpus or 0) >= 1, f"expected cpus, got {view.cpus}")
     for name in ("memory_bytes", "disk_bytes"):
@@ -110,11 +110,11 @@ class _UnreachableShell:
 
 @HOST_FACTS_SUITE.register_behaviour()
 async def an_unreachable_host_is_unknown_with_the_reason(subject: HostFactsFixture) -> None:
-    view = await subject.port.look(subject.node, _UnreachableShell())
+    view = await subject.tested_plugin.look(subject.node, _UnreachableShell())
     expect(view.health is Health.UNKNOWN, f"expected unknown, got {view.health}")
     expect("unreachable" in view.reason, f"expected the reason, got {view.reason!r}")
 
 
 @HOST_FACTS_SUITE.register_behaviour(needs=(TellsRaw,))
 async def a_host_returns_its_raw_output(subject: HostFactsFixture) -> None:
-    await expect_raw_output(subject.port, subject.node)
+    await expect_raw_output(subject.tested_plugin, subject.node)

@@ -39,7 +39,7 @@ def make_record(
 class JournalFixture(Immutable, kw_only=True):
     """A copy, and a function that reads back the IDs and hashes of one journal in order, if possible."""
 
-    port: JournalCopy
+    tested_plugin: JournalCopy
     read_back: Callable[[str], Awaitable[Sequence[tuple[str, str]]]] | None = None
     detects_forks: bool = True
     """It detects a different record with the same number; a write-only log does not."""
@@ -65,7 +65,7 @@ JOURNAL_SUITE: Suite[JournalFixture] = Suite("journal")
 @JOURNAL_SUITE.register_behaviour(changes=True)
 async def records_are_stored_in_order(subject: JournalFixture) -> None:
     records = [make_record(subject.journal_id, seq) for seq in (1, 2, 3)]
-    await subject.port.keep(records)
+    await subject.tested_plugin.keep(records)
     await subject.expect_stored(records)
 
 
@@ -73,8 +73,8 @@ async def records_are_stored_in_order(subject: JournalFixture) -> None:
 async def an_existing_record_can_be_sent_again(subject: JournalFixture) -> None:
     fresh = replace(subject, journal_id=f"{subject.journal_id}-again")
     records = [make_record(fresh.journal_id, seq) for seq in (1, 2)]
-    await fresh.port.keep(records[:1])
-    await fresh.port.keep(records)
+    await fresh.tested_plugin.keep(records[:1])
+    await fresh.tested_plugin.keep(records)
     await fresh.expect_stored(records)
 
 
@@ -83,17 +83,17 @@ async def a_long_record_with_non_ascii_text_and_the_next_one_are_stored(subject:
     fresh = replace(subject, journal_id=f"{subject.journal_id}-long")
     long = make_record(fresh.journal_id, 1, cluster="Prüfstand [A] 50 %", detail="äöü\n" * LONG_RECORD_LINE_COUNT)
     records = [long, make_record(fresh.journal_id, 2)]
-    await fresh.port.keep(records)
+    await fresh.tested_plugin.keep(records)
     await fresh.expect_stored(records)
 
 
 @JOURNAL_SUITE.register_behaviour(needs=(ReadsBack,), changes=True)
 async def the_newest_record_can_be_read_back(subject: JournalFixture) -> None:
     fresh = replace(subject, journal_id=f"{subject.journal_id}-head")
-    reader = cast(ReadsBack, fresh.port)
+    reader = cast(ReadsBack, fresh.tested_plugin)
     expect(await reader.head(fresh.journal_id) is None, "expected no record of an unknown journal")
     records = [make_record(fresh.journal_id, seq) for seq in range(1, 12)]
-    await fresh.port.keep(records)
+    await fresh.tested_plugin.keep(records)
     head, expected = await reader.head(fresh.journal_id), (records[-1].seq, records[-1].hash)
     expect(head == expected, f"expected {expected}, got {head}")
 
@@ -105,9 +105,9 @@ async def _detects_forks(subject: JournalFixture) -> bool:
 @JOURNAL_SUITE.register_behaviour(changes=True, when=_detects_forks)
 async def a_different_record_with_the_same_number_is_a_fork(subject: JournalFixture) -> None:
     fresh = replace(subject, journal_id=f"{subject.journal_id}-fork")
-    await fresh.port.keep([make_record(fresh.journal_id, 1)])
+    await fresh.tested_plugin.keep([make_record(fresh.journal_id, 1)])
     try:
-        await fresh.port.keep([make_record(fresh.journal_id, 1, kind="journal.forged")])
+        await fresh.tested_plugin.keep([make_record(fresh.journal_id, 1, kind="journal.forged")])
     except Forked as fork:
         expect(str(fork).strip(), "expected a reason for the fork")
     else:

@@ -35,19 +35,19 @@ def make_claim(rid: str, run: str = "aaaa", ttl_s: float = 30.0, says: str = "Dr
 class LeaseFixture(Immutable, kw_only=True):
     """The same free lease, as seen by two consoles."""
 
-    port: LeaseStore
+    tested_plugin: LeaseStore
     other_store: LeaseStore
 
     async def restore(self) -> None:
         """Release the lease, delete the hold and the freeze, and finish the change of the replica set."""
         for number in range(CONCURRENT_CLAIM_COUNT):
-            await self.port.release(f"r{number}")
+            await self.tested_plugin.release(f"r{number}")
         # An open change of the replica set would block the next run.
-        await self.port.acquire(make_claim("r9"))
-        await self.port.renew("r9", ttl_s=30, says="on", changes_set="nothing")
-        await self.port.release("r9")
-        await self.port.let_go(TEST_MAINTENANCE_HOLD.target)
-        await self.port.bar(TEST_MEMBER_ADDRESS, None)
+        await self.tested_plugin.acquire(make_claim("r9"))
+        await self.tested_plugin.renew("r9", ttl_s=30, says="on", changes_set="nothing")
+        await self.tested_plugin.release("r9")
+        await self.tested_plugin.let_go(TEST_MAINTENANCE_HOLD.target)
+        await self.tested_plugin.bar(TEST_MEMBER_ADDRESS, None)
 
     async def read_holds(self, store: LeaseStore) -> Sequence[Hold]:
         """The holds of the test server."""
@@ -64,14 +64,14 @@ def _expect_holder(state: LeaseState, rid: str) -> LeaseState:
 
 @LEASE_SUITE.register_behaviour(changes=True)
 async def other_consoles_see_the_holder_of_the_lease_and_the_reason(subject: LeaseFixture) -> None:
-    granted = _expect_holder(await subject.port.acquire(make_claim("r1")), "r1")
+    granted = _expect_holder(await subject.tested_plugin.acquire(make_claim("r1")), "r1")
     denied = _expect_holder(await subject.other_store.acquire(make_claim("r2", "bbbb", says="Drain app1")), "r1")
     holder = denied.holder
     details = holder and (holder.owner, holder.run, holder.says, holder.reason)
     expect(details == ("ann@one", "aaaa", "Drain app2", "kernel"), f"expected the holder and the reason, got {details}")
     expect(denied.fence == granted.fence, "expected the same fence after a refused request")
     expect(20 < denied.left_s <= 30, f"expected the remaining part of 30 s, got {denied.left_s:g} s")
-    for store, ours in ((subject.port, True), (subject.other_store, False)):
+    for store, ours in ((subject.tested_plugin, True), (subject.other_store, False)):
         lease = (await store.look()).lease
         actual = lease and (lease.owner, lease.run, lease.ours, lease.fence)
         expected = ("ann@one", "aaaa", ours, granted.fence)
@@ -80,7 +80,7 @@ async def other_consoles_see_the_holder_of_the_lease_and_the_reason(subject: Lea
 
 @LEASE_SUITE.register_behaviour(changes=True)
 async def the_fence_increases_only_when_the_lease_is_granted(subject: LeaseFixture) -> None:
-    ann, bob = subject.port, subject.other_store
+    ann, bob = subject.tested_plugin, subject.other_store
     first = (await ann.acquire(make_claim("r1"))).fence
     await bob.acquire(make_claim("r2", "bbbb"))
     await ann.renew("r1", ttl_s=30, says="Drain app2: on")
@@ -94,8 +94,8 @@ async def the_fence_increases_only_when_the_lease_is_granted(subject: LeaseFixtu
 
 @LEASE_SUITE.register_behaviour(changes=True)
 async def a_released_lease_is_free(subject: LeaseFixture) -> None:
-    await subject.port.acquire(make_claim("r1"))
-    await subject.port.release("r1")
+    await subject.tested_plugin.acquire(make_claim("r1"))
+    await subject.tested_plugin.release("r1")
     view = await subject.other_store.look()
     expect(view.health is Health.UP, f"expected a readable lease: {view.reason}")
     expect(view.lease is None, f"expected a free lease, got {view.lease}")
@@ -103,7 +103,7 @@ async def a_released_lease_is_free(subject: LeaseFixture) -> None:
 
 @LEASE_SUITE.register_behaviour(changes=True)
 async def the_lease_expires_by_the_clock_of_the_replica_set(subject: LeaseFixture) -> None:
-    ann, bob = subject.port, subject.other_store
+    ann, bob = subject.tested_plugin, subject.other_store
     fence = (await ann.acquire(make_claim("r1", ttl_s=0.4))).fence
     await asyncio.sleep(0.6)
     expect((await bob.look()).lease is None, "expected an expired lease")
@@ -117,23 +117,23 @@ async def the_lease_expires_by_the_clock_of_the_replica_set(subject: LeaseFixtur
 
 @LEASE_SUITE.register_behaviour(changes=True)
 async def an_expired_lease_can_be_renewed_if_it_is_still_free(subject: LeaseFixture) -> None:
-    fence = (await subject.port.acquire(make_claim("r1", ttl_s=0.2))).fence
+    fence = (await subject.tested_plugin.acquire(make_claim("r1", ttl_s=0.2))).fence
     await asyncio.sleep(0.4)
-    renewed = _expect_holder(await subject.port.renew("r1", ttl_s=30, says="on"), "r1")
+    renewed = _expect_holder(await subject.tested_plugin.renew("r1", ttl_s=30, says="on"), "r1")
     expect(renewed.fence == fence, f"expected fence {fence}, got {renewed.fence}")
     expect(renewed.left_s > 20, f"expected a new duration of 30 s, got {renewed.left_s:g} s")
 
 
 @LEASE_SUITE.register_behaviour(changes=True)
 async def the_lease_of_a_dead_run_can_be_taken_over(subject: LeaseFixture) -> None:
-    await subject.port.acquire(make_claim("r1"))
+    await subject.tested_plugin.acquire(make_claim("r1"))
     _expect_holder(await subject.other_store.acquire(make_claim("r2", "bbbb", takes_over=("dead",))), "r1")
     _expect_holder(await subject.other_store.acquire(make_claim("r2", "bbbb", takes_over=("dead", "aaaa"))), "r2")
 
 
 @LEASE_SUITE.register_behaviour(changes=True)
 async def only_the_holder_can_release_the_lease(subject: LeaseFixture) -> None:
-    await subject.port.acquire(make_claim("r1"))
+    await subject.tested_plugin.acquire(make_claim("r1"))
     await subject.other_store.release("r2")
     expect((await subject.other_store.look()).lease is not None, "expected the lease to be still held")
 
@@ -141,17 +141,17 @@ async def only_the_holder_can_release_the_lease(subject: LeaseFixture) -> None:
 @LEASE_SUITE.register_behaviour(changes=True)
 async def texts_are_stored_literally(subject: LeaseFixture) -> None:
     for text in QUERY_INJECTION_TEXTS:
-        await subject.port.acquire(make_claim("r1", says=text, reason=text))
-        await subject.port.renew("r1", ttl_s=30, says=text, changes_set=text)
+        await subject.tested_plugin.acquire(make_claim("r1", says=text, reason=text))
+        await subject.tested_plugin.renew("r1", ttl_s=30, says=text, changes_set=text)
         view = await subject.other_store.look()
         actual = view.lease and view.set_change and (view.lease.says, view.lease.reason, view.set_change.what)
         expect(actual == (text, text, text), f"expected {text!r} unchanged, got {actual}")
-        await subject.port.release("r1")
+        await subject.tested_plugin.release("r1")
 
 
 @LEASE_SUITE.register_behaviour(changes=True)
-async def a_change_is_open_until_its_run_releases_the_lease(subject: LeaseFixture) -> None:
-    ann, bob = subject.port, subject.other_store
+async def a_change_is_unfinished_until_its_run_releases_the_lease(subject: LeaseFixture) -> None:
+    ann, bob = subject.tested_plugin, subject.other_store
     await ann.acquire(make_claim("r1"))
     await ann.renew("r1", ttl_s=30, says="on", changes_set="step-down db1")
     change = (await bob.look()).set_change
@@ -167,8 +167,8 @@ async def a_change_is_open_until_its_run_releases_the_lease(subject: LeaseFixtur
 
 @LEASE_SUITE.register_behaviour(changes=True)
 async def a_run_does_not_finish_the_open_change_of_another_run(subject: LeaseFixture) -> None:
-    await subject.port.acquire(make_claim("r1", ttl_s=0.2))
-    await subject.port.renew("r1", ttl_s=0.2, says="on", changes_set="step-down db1")
+    await subject.tested_plugin.acquire(make_claim("r1", ttl_s=0.2))
+    await subject.tested_plugin.renew("r1", ttl_s=0.2, says="on", changes_set="step-down db1")
     await asyncio.sleep(0.4)
     await subject.other_store.acquire(make_claim("r2", "bbbb"))
     await subject.other_store.release("r2")
@@ -178,7 +178,7 @@ async def a_run_does_not_finish_the_open_change_of_another_run(subject: LeaseFix
 
 @LEASE_SUITE.register_behaviour(changes=True)
 async def holds_are_stored_completely_until_they_are_deleted(subject: LeaseFixture) -> None:
-    ann, bob = subject.port, subject.other_store
+    ann, bob = subject.tested_plugin, subject.other_store
     newer = replace(TEST_MAINTENANCE_HOLD, admin=Admin.MAINT, owner="bob@two", reason="$x", until=None, stopped=True)
     for store, reader, hold in ((ann, bob, TEST_MAINTENANCE_HOLD), (bob, ann, newer)):
         await store.hold(hold)
@@ -191,7 +191,7 @@ async def holds_are_stored_completely_until_they_are_deleted(subject: LeaseFixtu
 
 @LEASE_SUITE.register_behaviour(changes=True)
 async def a_freeze_is_visible_to_every_console_until_it_is_deleted(subject: LeaseFixture) -> None:
-    ann, bob = subject.port, subject.other_store
+    ann, bob = subject.tested_plugin, subject.other_store
     until = datetime.now(UTC).replace(microsecond=0) + timedelta(minutes=1)
     await ann.bar(TEST_MEMBER_ADDRESS, until + timedelta(minutes=1))
     await ann.bar(TEST_MEMBER_ADDRESS, until)
@@ -206,7 +206,7 @@ async def a_freeze_is_visible_to_every_console_until_it_is_deleted(subject: Leas
 
 @LEASE_SUITE.register_behaviour(changes=True)
 async def a_request_for_approval_can_be_answered_and_deleted(subject: LeaseFixture) -> None:
-    ann, bob = subject.port, subject.other_store
+    ann, bob = subject.tested_plugin, subject.other_store
     since = datetime.now(UTC).replace(microsecond=0)
     request = Approval(id="ffff0000/2", owner="ann@one", says="Restart $db1", reason="a test", since=since)
     await ann.ask(request)
@@ -222,7 +222,7 @@ async def a_request_for_approval_can_be_answered_and_deleted(subject: LeaseFixtu
 
 @LEASE_SUITE.register_behaviour(changes=True)
 async def exactly_one_of_several_simultaneous_requests_gets_the_lease(subject: LeaseFixture) -> None:
-    stores = (subject.port, subject.other_store)
+    stores = (subject.tested_plugin, subject.other_store)
     claims = [make_claim(f"r{number}", f"run{number}") for number in range(CONCURRENT_CLAIM_COUNT)]
     states = await asyncio.gather(*(stores[number % 2].acquire(claim) for number, claim in enumerate(claims)))
     answers = {(state.rid, state.fence) for state in states}
@@ -231,7 +231,7 @@ async def exactly_one_of_several_simultaneous_requests_gets_the_lease(subject: L
 
 @LEASE_SUITE.register_behaviour(needs=(SharedDocumentStore,), changes=True)
 async def exactly_one_of_several_simultaneous_writes_of_a_document_is_stored(subject: LeaseFixture) -> None:
-    stores = cast(SharedDocumentStore, subject.port), cast(SharedDocumentStore, subject.other_store)
+    stores = cast(SharedDocumentStore, subject.tested_plugin), cast(SharedDocumentStore, subject.other_store)
     old = await stores[0].read_document("trial")
     for revision, content in enumerate((b"\0content", None), old.revision + 1 if old else 1):
         documents = [

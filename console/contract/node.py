@@ -10,15 +10,15 @@ from console.ports.protocols import ServicePort, SizePort, Verb
 class ServiceFixture(Immutable, kw_only=True):
     """The running service of a node that may be stopped."""
 
-    port: ServicePort
+    tested_plugin: ServicePort
     node: str
 
     async def restore(self) -> None:
         """Start the service again."""
-        await self.port.turn("start")
+        await self.tested_plugin.turn("start")
 
     async def wait_for_state(self, state: ServiceState) -> ServiceView:
-        return await poll_until(self.port.look, lambda view: view.state is state, f"expected {state}")
+        return await poll_until(self.tested_plugin.look, lambda view: view.state is state, f"expected {state}")
 
 
 SERVICE_SUITE: Suite[ServiceFixture] = Suite("service")
@@ -26,7 +26,7 @@ SERVICE_SUITE: Suite[ServiceFixture] = Suite("service")
 
 @SERVICE_SUITE.register_behaviour()
 async def a_running_service_is_reported_as_running(subject: ServiceFixture) -> None:
-    view = await subject.port.look()
+    view = await subject.tested_plugin.look()
     expect(view.node == subject.node, f"expected the name {subject.node!r}, got {view.node!r}")
     expect(view.state is ServiceState.RUNNING, f"expected running, got {view.state}: {view.reason}")
     expect(not view.forbidden, f"expected the right to start and stop it: {view.forbidden}")
@@ -36,14 +36,14 @@ async def a_running_service_is_reported_as_running(subject: ServiceFixture) -> N
 async def the_commands_are_shown_before_they_are_run(subject: ServiceFixture) -> None:
     verbs: tuple[Verb, ...] = ("start", "stop")
     for verb in verbs:
-        expect(subject.port.command(verb).strip(), f"expected the command of {verb}")
+        expect(subject.tested_plugin.command(verb).strip(), f"expected the command of {verb}")
 
 
 @SERVICE_SUITE.register_behaviour(changes=True)
 async def a_stopped_service_is_reported_as_stopped_and_can_be_started_again(subject: ServiceFixture) -> None:
-    await subject.port.turn("stop")
+    await subject.tested_plugin.turn("stop")
     await subject.wait_for_state(ServiceState.STOPPED)
-    await subject.port.turn("start")
+    await subject.tested_plugin.turn("start")
     await subject.wait_for_state(ServiceState.RUNNING)
 
 
@@ -51,15 +51,15 @@ async def a_stopped_service_is_reported_as_stopped_and_can_be_started_again(subj
 async def stopping_or_starting_a_service_twice_succeeds(subject: ServiceFixture) -> None:
     steps: tuple[tuple[Verb, ServiceState], ...] = (("stop", ServiceState.STOPPED), ("start", ServiceState.RUNNING))
     for verb, state in steps:
-        await subject.port.turn(verb)
-        await subject.port.turn(verb)
+        await subject.tested_plugin.turn(verb)
+        await subject.tested_plugin.turn(verb)
         await subject.wait_for_state(state)
 
 
 class ResizeFixture(Immutable, kw_only=True):
     """The size of a node, another valid size, and its service if `live` is false."""
 
-    port: SizePort
+    tested_plugin: SizePort
     node: str
     initial_size: Size
     test_size: Size
@@ -72,10 +72,10 @@ class ResizeFixture(Immutable, kw_only=True):
 
     async def resize(self, size: Size) -> None:
         """Resize the node; if `live` is false, between a stop and a start."""
-        live = (await self.port.look()).live
+        live = (await self.tested_plugin.look()).live
         if not live and self.service:
             await self.service.turn("stop")
-        await self.port.resize(size)
+        await self.tested_plugin.resize(size)
         if not live and self.service:
             await self.service.turn("start")
 
@@ -83,7 +83,7 @@ class ResizeFixture(Immutable, kw_only=True):
         def has_size(view: SizeView) -> bool:
             return view.size is not None and view.size.only(size) == size
 
-        return await poll_until(self.port.look, has_size, f"expected {size}")
+        return await poll_until(self.tested_plugin.look, has_size, f"expected {size}")
 
 
 RESIZE_SUITE: Suite[ResizeFixture] = Suite("size")
@@ -91,7 +91,7 @@ RESIZE_SUITE: Suite[ResizeFixture] = Suite("size")
 
 @RESIZE_SUITE.register_behaviour()
 async def the_size_and_the_usage_are_reported(subject: ResizeFixture) -> None:
-    view = await subject.port.look()
+    view = await subject.tested_plugin.look()
     expect(view.node == subject.node, f"expected the name {subject.node!r}, got {view.node!r}")
     expect(view.size is not None, f"expected a size: {view.reason}")
     expect(view.size != Size(), "expected at least one value")
@@ -102,8 +102,8 @@ async def the_size_and_the_usage_are_reported(subject: ResizeFixture) -> None:
 
 
 @RESIZE_SUITE.register_behaviour()
-async def no_value_exceeds_its_maximum(subject: ResizeFixture) -> None:
-    view = await subject.port.look()
+async def no_resource_size_exceeds_its_maximum(subject: ResizeFixture) -> None:
+    view = await subject.tested_plugin.look()
     for name in Size.__struct_fields__:
         value, limit = getattr(view.size, name), getattr(view.most, name)
         expect(value is None or limit is None or value <= limit, f"expected {name} of at most {limit}, got {value}")
@@ -111,8 +111,8 @@ async def no_value_exceeds_its_maximum(subject: ResizeFixture) -> None:
 
 @RESIZE_SUITE.register_behaviour()
 async def the_command_is_shown_before_it_is_run(subject: ResizeFixture) -> None:
-    await subject.port.look()
-    expect(subject.port.resize_command(subject.test_size).strip(), "expected the command")
+    await subject.tested_plugin.look()
+    expect(subject.tested_plugin.resize_command(subject.test_size).strip(), "expected the command")
 
 
 @RESIZE_SUITE.register_behaviour(changes=True)
@@ -125,7 +125,7 @@ async def the_size_can_be_changed_and_changed_back(subject: ResizeFixture) -> No
 
 
 @RESIZE_SUITE.register_behaviour(changes=True)
-async def other_values_are_not_changed(subject: ResizeFixture) -> None:
+async def resizing_one_resource_leaves_the_others_unchanged(subject: ResizeFixture) -> None:
     for name, value in subject.test_size.known.items():
         await subject.resize(Size(**{name: value}))
         view = await subject.wait_for_size(Size(**{name: value}))

@@ -17,7 +17,7 @@ from console.ports.protocols import (
     ExplainsLog,
     Freezes,
     InspectsMembers,
-    MovesData,
+    MovesDataDirectory,
     Reconfigures,
     ReleasesBackupLocks,
     ReplicaSetPort,
@@ -39,12 +39,12 @@ class _FullReplicaSet(ReplicaSetPort, StepsDown, Reconfigures, Freezes, Protocol
 class ReplicaSetFixture(Immutable, kw_only=True):
     """A replica set with a Primary and two healthy secondaries; the Primary may change."""
 
-    port: ReplicaSetPort
+    tested_plugin: ReplicaSetPort
 
     @property
     def plugin(self) -> _FullReplicaSet:
         """The plugin, typed with all capabilities."""
-        return cast(_FullReplicaSet, self.port)
+        return cast(_FullReplicaSet, self.tested_plugin)
 
     async def restore(self) -> None:
         """Nothing to restore: each test restores its changes, except for the choice of the Primary."""
@@ -52,13 +52,15 @@ class ReplicaSetFixture(Immutable, kw_only=True):
     async def find_primary(self) -> MemberView:
         """A slow first read can lack the configuration, and a change based on that would remove all members."""
         message = "expected the configuration of the Primary"
-        views = await poll_until(self.port.look, lambda read: all(v.config for v in read if v.itself.writable), message)
+        views = await poll_until(
+            self.tested_plugin.look, lambda read: all(v.config for v in read if v.itself.writable), message
+        )
         primaries = [view for view in views if view.itself.writable]
         expect(len(primaries) == 1, f"expected one Primary, got {[view.address for view in primaries]}")
         return primaries[0]
 
     async def find_secondary(self) -> MemberView:
-        views = await self.port.look()
+        views = await self.tested_plugin.look()
         secondary = next((view for view in views if view.itself.state is MemberState.SECONDARY), None)
         expect(secondary, f"expected a secondary, got {[view.itself.state for view in views]}")
         return cast(MemberView, secondary)
@@ -83,7 +85,7 @@ REPLICA_SET_SUITE: Suite[ReplicaSetFixture] = Suite("replica_set")
 
 @REPLICA_SET_SUITE.register_behaviour()
 async def every_member_reports_its_own_state_and_all_agree(subject: ReplicaSetFixture) -> None:
-    views = await subject.port.look()
+    views = await subject.tested_plugin.look()
     primary = await subject.find_primary()
     for view in views:
         member = view.itself
@@ -99,10 +101,10 @@ async def every_member_reports_its_own_state_and_all_agree(subject: ReplicaSetFi
 
 @REPLICA_SET_SUITE.register_behaviour()
 async def following_the_replica_set_returns_every_member_immediately(subject: ReplicaSetFixture) -> None:
-    expected, seen = {view.address for view in await subject.port.look()}, set()
+    expected, seen = {view.address for view in await subject.tested_plugin.look()}, set()
     try:
         async with asyncio.timeout(MEMBER_UPDATE_TIMEOUT_S):
-            async for view in subject.port.follow():
+            async for view in subject.tested_plugin.follow():
                 seen.add(view.address)
                 if seen >= expected:
                     return
@@ -138,7 +140,7 @@ async def a_secondary_cannot_be_stepped_down(subject: ReplicaSetFixture) -> None
 
 
 @REPLICA_SET_SUITE.register_behaviour(needs=(StepsDown,), changes=True)
-async def a_step_down_elects_the_first_secondary_as_new_sync_source(subject: ReplicaSetFixture) -> None:
+async def a_step_down_elects_the_first_secondary_and_others_sync_from_it(subject: ReplicaSetFixture) -> None:
     before = await subject.find_primary()
     successor, *others = [member.address for member in before.config if member.address != before.address]
     follow = [(successor, before.address), *((other, successor) for other in others)]
@@ -151,7 +153,7 @@ async def a_step_down_elects_the_first_secondary_as_new_sync_source(subject: Rep
         return primaries == [successor] and all(by_address[other].sync_source == successor for other in others)
 
     message = f"expected {successor} as Primary and as the sync source of the others"
-    views = await poll_until(subject.port.look, is_handed_over, message)
+    views = await poll_until(subject.tested_plugin.look, is_handed_over, message)
     new_term = next(view.itself.term for view in views if view.address == successor)
     expect((new_term or 0) > term, f"expected a term above {term}, got {new_term}")
 
@@ -162,7 +164,7 @@ async def a_reconfiguration_reaches_every_member_and_can_be_reversed(subject: Re
     await subject.plugin.reconfigure(before, after)
     message = "expected every member to hold the new configuration"
     await poll_until(
-        subject.port.look, lambda views: not any(difference(after, view.config) for view in views), message
+        subject.tested_plugin.look, lambda views: not any(difference(after, view.config) for view in views), message
     )
     await subject.plugin.reconfigure(after, before)
     await subject.expect_unchanged(before)
@@ -225,7 +227,7 @@ async def a_forced_reconfiguration_is_refused_while_there_is_a_primary(subject: 
 
 
 @REPLICA_SET_SUITE.register_behaviour(needs=(Reconfigures,))
-async def only_the_forced_command_contains_force(subject: ReplicaSetFixture) -> None:
+async def a_normal_reconfiguration_does_not_use_the_force_option(subject: ReplicaSetFixture) -> None:
     before = (MemberConfig(address="a:1"), MemberConfig(address="b:1"))
     plain = subject.plugin.reconfigure_command(before, before[:1])
     forced = subject.plugin.force_reconfigure_command("a:1", before, before[:1])
@@ -248,58 +250,65 @@ async def a_secondary_can_be_frozen_and_unfrozen_and_the_primary_cannot(subject:
 # Maintenance cannot be reversed, and a faulty plugin may not refuse it: these behaviours never request a change.
 
 
-@REPLICA_SET_SUITE.register_behaviour(needs=(MovesData,))
-async def commands_for_data_name_the_member_and_its_directory(subject: ReplicaSetFixture) -> None:
-    assert isinstance(subject.port, MovesData)
+@REPLICA_SET_SUITE.register_behaviour(needs=(MovesDataDirectory,))
+async def data_move_and_delete_commands_contain_member_and_directory(subject: ReplicaSetFixture) -> None:
+    assert isinstance(subject.tested_plugin, MovesDataDirectory)
     directory = DataDirectory("/nonexistent/data", "no host")
-    commands = {subject.port.move_data_command(UNKNOWN_MEMBER_NAME, directory, back=back) for back in (False, True)}
-    commands.add(subject.port.delete_old_data_command(UNKNOWN_MEMBER_NAME, directory))
+    commands = {
+        subject.tested_plugin.move_data_command(UNKNOWN_MEMBER_NAME, directory, back=back) for back in (False, True)
+    }
+    commands.add(subject.tested_plugin.delete_old_data_command(UNKNOWN_MEMBER_NAME, directory))
     expect(len(commands) == 3, f"expected different commands to move, move back and delete, got {sorted(commands)}")
     for command in commands:
         _expect_parts(command, UNKNOWN_MEMBER_NAME, directory.path)
 
 
 @REPLICA_SET_SUITE.register_behaviour(needs=(ResizesOplog,))
-async def commands_for_the_oplog_name_the_member_and_its_file(subject: ReplicaSetFixture) -> None:
-    assert isinstance(subject.port, ResizesOplog)
+async def oplog_commands_contain_member_and_configuration_file(subject: ReplicaSetFixture) -> None:
+    assert isinstance(subject.tested_plugin, ResizesOplog)
     path = "/nonexistent/member.conf"
-    _expect_parts(subject.port.resize_oplog_command(UNKNOWN_MEMBER_NAME, 2**31, 37), UNKNOWN_MEMBER_NAME)
+    _expect_parts(subject.tested_plugin.resize_oplog_command(UNKNOWN_MEMBER_NAME, 2**31, 37), UNKNOWN_MEMBER_NAME)
     _expect_parts(
-        subject.port.save_oplog_retention_command(UNKNOWN_MEMBER_NAME, path, 37), UNKNOWN_MEMBER_NAME, path, "37"
+        subject.tested_plugin.save_oplog_retention_command(UNKNOWN_MEMBER_NAME, path, 37),
+        UNKNOWN_MEMBER_NAME,
+        path,
+        "37",
     )
 
 
 @REPLICA_SET_SUITE.register_behaviour(needs=(SetsCompatibilityVersion,))
-async def the_command_for_the_compatibility_version_names_it(subject: ReplicaSetFixture) -> None:
-    assert isinstance(subject.port, SetsCompatibilityVersion)
-    _expect_parts(subject.port.set_compatibility_version_command("99.0"), "99.0")
+async def the_compatibility_command_contains_the_version(subject: ReplicaSetFixture) -> None:
+    assert isinstance(subject.tested_plugin, SetsCompatibilityVersion)
+    _expect_parts(subject.tested_plugin.set_compatibility_version_command("99.0"), "99.0")
 
 
 @REPLICA_SET_SUITE.register_behaviour(needs=(RotatesCertificates,))
 async def the_command_for_certificates_names_the_member(subject: ReplicaSetFixture) -> None:
-    assert isinstance(subject.port, RotatesCertificates)
-    _expect_parts(subject.port.rotate_certificates_command(UNKNOWN_MEMBER_NAME), UNKNOWN_MEMBER_NAME)
+    assert isinstance(subject.tested_plugin, RotatesCertificates)
+    _expect_parts(subject.tested_plugin.rotate_certificates_command(UNKNOWN_MEMBER_NAME), UNKNOWN_MEMBER_NAME)
 
 
 @REPLICA_SET_SUITE.register_behaviour(needs=(InspectsMembers,))
 async def inspecting_an_unknown_member_is_refused(subject: ReplicaSetFixture) -> None:
-    await subject.port.look()
-    assert isinstance(subject.port, InspectsMembers)
+    await subject.tested_plugin.look()
+    assert isinstance(subject.tested_plugin, InspectsMembers)
     for topic in (InspectionTopic.DATA, InspectionTopic.OPLOG, InspectionTopic.CERTIFICATE):
-        request = subject.port.inspect(InspectionRequest(topic, UNKNOWN_MEMBER_NAME))
+        request = subject.tested_plugin.inspect(InspectionRequest(topic, UNKNOWN_MEMBER_NAME))
         await expect_refusal(request, f"reading the {topic} of an unknown member")
 
 
 @REPLICA_SET_SUITE.register_behaviour(needs=(EndsOperations,))
 async def the_command_to_end_an_operation_names_it_and_its_member(subject: ReplicaSetFixture) -> None:
-    assert isinstance(subject.port, EndsOperations)
-    _expect_parts(subject.port.end_operation_command(UNKNOWN_MEMBER_NAME, "4711-1a2b3c4d"), UNKNOWN_MEMBER_NAME, "4711")
+    assert isinstance(subject.tested_plugin, EndsOperations)
+    _expect_parts(
+        subject.tested_plugin.end_operation_command(UNKNOWN_MEMBER_NAME, "4711-1a2b3c4d"), UNKNOWN_MEMBER_NAME, "4711"
+    )
 
 
 @REPLICA_SET_SUITE.register_behaviour(needs=(ReleasesBackupLocks,))
 async def the_command_for_a_backup_lock_names_the_member(subject: ReplicaSetFixture) -> None:
-    assert isinstance(subject.port, ReleasesBackupLocks)
-    _expect_parts(subject.port.release_backup_lock_command(UNKNOWN_MEMBER_NAME), UNKNOWN_MEMBER_NAME)
+    assert isinstance(subject.tested_plugin, ReleasesBackupLocks)
+    _expect_parts(subject.tested_plugin.release_backup_lock_command(UNKNOWN_MEMBER_NAME), UNKNOWN_MEMBER_NAME)
 
 
 def _expect_parts(command: str, *parts: str) -> None:
@@ -308,15 +317,15 @@ def _expect_parts(command: str, *parts: str) -> None:
 
 
 @REPLICA_SET_SUITE.register_behaviour(needs=(ExplainsLog,))
-async def only_lines_of_its_own_log_are_explained(subject: ReplicaSetFixture) -> None:
-    assert isinstance(subject.port, ExplainsLog)
+async def log_lines_of_other_programs_are_not_parsed(subject: ReplicaSetFixture) -> None:
+    assert isinstance(subject.tested_plugin, ExplainsLog)
     for line in ("", "a plain line", "{", '{"level":"error","msg":"of another program"}', "[" * 10_000):
-        record = subject.port.explained(line)
+        record = subject.tested_plugin.explained(line)
         expect(record is None, f"expected no record for {line[:60]!r}, got {record}")
 
 
 @REPLICA_SET_SUITE.register_behaviour(needs=(TellsRaw,))
 async def reading_raw_output_changes_nothing(subject: ReplicaSetFixture) -> None:
     before = await subject.read_config()
-    await expect_raw_output(subject.port, (await subject.find_primary()).address)
+    await expect_raw_output(subject.tested_plugin, (await subject.find_primary()).address)
     await subject.expect_unchanged(before)

@@ -51,7 +51,7 @@ async def list_suite_runs(
     ]
     for index, name in enumerate(plugins.journal_copies):
         if file.table.journal[index].get("plugin") == plugin:
-            subject = JournalFixture(port=plugins.journal_copies[name], detects_forks=False)
+            subject = JournalFixture(tested_plugin=plugins.journal_copies[name], detects_forks=False)
             runs.append(SuiteRun(JOURNAL_SUITE, name, subject, name == target))
     return [await _with_sizes(run) for run in runs]
 
@@ -62,9 +62,11 @@ def _list_set_runs(
     replica_set, table = plugins.replica_set, file.table.replica_set or {}
     if replica_set is None or table.get("plugin") != plugin:
         return
-    yield SuiteRun(REPLICA_SET_SUITE, "replica_set", ReplicaSetFixture(port=replica_set), target == "replica_set")
+    yield SuiteRun(
+        REPLICA_SET_SUITE, "replica_set", ReplicaSetFixture(tested_plugin=replica_set), target == "replica_set"
+    )
     if isinstance(replica_set, KeepsLease) and isinstance(other.replica_set, KeepsLease):
-        subject = LeaseFixture(port=replica_set.lease, other_store=other.replica_set.lease)
+        subject = LeaseFixture(tested_plugin=replica_set.lease, other_store=other.replica_set.lease)
         yield SuiteRun(LEASE_SUITE, "lease", subject, target == "lease")
 
 
@@ -80,7 +82,7 @@ async def _list_balancer_runs(file: ClusterFile, plugins: PluginInstances, plugi
             by_server.setdefault(entry.server, []).append(entry)
         entries = max(by_server.values(), key=len, default=[])
         subject = BalancerFixture(
-            port=port,
+            tested_plugin=port,
             name=name,
             backend=entries[0].backend if entries else "",
             other_backend=entries[1].backend if len(entries) > 1 else "",
@@ -112,7 +114,7 @@ def _list_host_runs(file: ClusterFile, plugins: PluginInstances, plugin: str) ->
     if plugins.health and table.health and table.health.get("plugin") == plugin and apps:
         server = apps[0]
         health = HealthCheckFixture(
-            port=plugins.health,
+            tested_plugin=plugins.health,
             server=server.name,
             address=server.address,
             server_port=server.port,
@@ -123,9 +125,9 @@ def _list_host_runs(file: ClusterFile, plugins: PluginInstances, plugin: str) ->
         return
     node, host = next(iter(plugins.shell_name_by_node.items()))
     if table.shell and table.shell.get("plugin") == plugin:
-        yield SuiteRun(SHELL_SUITE, "shell", ShellFixture(port=plugins.shells, host=host), False)
+        yield SuiteRun(SHELL_SUITE, "shell", ShellFixture(tested_plugin=plugins.shells, host=host), False)
     if plugins.host_facts and (table.facts or {"plugin": "linux"}).get("plugin") == plugin:
-        subject = HostFactsFixture(port=plugins.host_facts, node=node, shell=plugins.shells.on(host))
+        subject = HostFactsFixture(tested_plugin=plugins.host_facts, node=node, shell=plugins.shells.on(host))
         yield SuiteRun(HOST_FACTS_SUITE, "facts", subject, False)
 
 
@@ -133,18 +135,20 @@ def _list_node_runs(file: ClusterFile, plugins: PluginInstances, plugin: str, ta
     for node in file.table.nodes:
         service = plugins.services.get(node.name)
         if service and (node.service or {}).get("plugin") == plugin:
-            subject = ServiceFixture(port=service, node=node.name)
+            subject = ServiceFixture(tested_plugin=service, node=node.name)
             yield SuiteRun(SERVICE_SUITE, node.name, subject, node.name == target)
         if (node.failover or {}).get("plugin") == plugin:
             yield SuiteRun(
                 FAILOVER_SUITE,
                 node.name,
-                FailoverFixture(port=plugins.failover_plugins[node.name]),
+                FailoverFixture(tested_plugin=plugins.failover_plugins[node.name]),
                 node.name == target,
             )
         size = plugins.size_plugins.get(node.name)
         if size and (node.size or {}).get("plugin") == plugin:
-            sized = ResizeFixture(port=size, node=node.name, initial_size=Size(), test_size=Size(), service=service)
+            sized = ResizeFixture(
+                tested_plugin=size, node=node.name, initial_size=Size(), test_size=Size(), service=service
+            )
             yield SuiteRun(RESIZE_SUITE, node.name, sized, node.name == target)
 
 
@@ -152,7 +156,7 @@ async def _with_sizes(run: SuiteRun) -> SuiteRun:
     """Test a size with slightly lower values than now."""
     if not isinstance(run.fixture, ResizeFixture):
         return run
-    before = (await run.fixture.port.look()).size or Size()
+    before = (await run.fixture.tested_plugin.look()).size or Size()
     smaller = Size(
         cpus=before.cpus - 1 if before.cpus and before.cpus >= 2 else None,
         memory_bytes=int(before.memory_bytes * MEMORY_SHRINK_FACTOR) // MIB * MIB if before.memory_bytes else None,

@@ -12,7 +12,7 @@ FRONTEND_NAMES = ("app-front", "web-front")
 HAPROXY_TIMEOUT_S = 5.0
 
 
-def send_network_command(layout: Layout, command: str, node: str = "", pid: int = 0) -> list[str]:
+def send_partition_command(layout: Layout, command: str, node: str = "", pid: int = 0) -> list[str]:
     """Ask the hosts process to `list`, `partition` or `heal`; return the names of the partitioned nodes.
 
     Raises LabError if the hosts process does not answer, so no node of the lab can be reached.

@@ -35,7 +35,7 @@ def resume(name: str, state_dir: Path, node: str) -> None:
 def partition(name: str, state_dir: Path, node: str) -> None:
     """Block all traffic to and from the node; see `console.lab.relay` for exceptions."""
     with nodes.lock_lab_for_node(get_lab_dir(name, state_dir), node) as (record, target):
-        control.send_network_command(record.layout, "partition", target.name, record.processes[target.name].pid)
+        control.send_partition_command(record.layout, "partition", target.name, record.processes[target.name].pid)
 
 
 def fail(name: str, state_dir: Path, node: str) -> None:
@@ -70,7 +70,7 @@ def heal(name: str, state_dir: Path, node: str) -> None:
         if processes.read_state(record.processes[target.name]) == "dead":
             nodes.start_service(record, target)
         processes.send_signal(record.processes[target.name], signal.SIGCONT)
-        control.send_network_command(record.layout, "heal", target.name)
+        control.send_partition_command(record.layout, "heal", target.name)
         _end_fault(record, target)
         nodes.wait_until_listening(record, target)
 

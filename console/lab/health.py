@@ -18,7 +18,7 @@ def wait_until_healthy(name: str, state_dir: Path, timeout_s: float = 60.0) -> N
     Raises LabError if there is no such lab, or it is not healthy in time; the message contains the reason.
     """
     layout = load_record(name, state_dir).layout
-    for _ in processes.tick_until_timeout(timeout_s, 0.1):
+    for _ in processes.yield_until_timeout(timeout_s, 0.1):
         if not (problem := _find_problem(name, state_dir, layout)):
             return
     raise LabError(f"Lab {name!r} is not healthy after {timeout_s:.0f} s: {problem}")
@@ -28,7 +28,7 @@ def _find_problem(name: str, state_dir: Path, layout: Layout) -> str:
     broken = [f"{node.name} is {node.state}" for node in status(name, state_dir).nodes if node.state != "running"]
     if broken:
         return f"{', '.join(broken)}; repair each node with `watchkeeper lab heal NODE`"
-    states = replica_set.read_states(layout)
+    states = replica_set.read_member_states(layout)
     if not replica_set.is_healthy(states):
         return f"states of the members: {', '.join(states)}" if states else "the replica set has no Primary"
     return "" if are_pools_up(layout) else "not all application servers are UP on every load balancer"

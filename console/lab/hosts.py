@@ -14,9 +14,9 @@ from console.lab.record import load_layout
 
 
 async def _serve(layout: Layout) -> None:
-    from console.lab.relay import Network
+    from console.lab.relay import RelayNetwork
 
-    network = Network()
+    network = RelayNetwork()
     for node in NODES:
         public, real = layout.get_address(node), layout.get_listen_address(node)
         for port in layout.ports.list_for_role(node.role):

@@ -56,7 +56,7 @@ def start_service(record: LabRecord, node: Node, *options: str) -> None:
 def wait_until_listening(record: LabRecord, node: Node) -> None:
     """Wait until the node's own process accepts connections. Raises LabError if it ended, or did not listen in time."""
     log = record.layout.get_path(f"{node.name}.log")
-    for _ in processes.tick_until_timeout(LISTEN_TIMEOUT_S):
+    for _ in processes.yield_until_timeout(LISTEN_TIMEOUT_S):
         if is_listening(record, node):
             return
         if processes.read_state(record.processes[node.name]) == "dead":

@@ -129,7 +129,7 @@ def stop_all(started: Iterable[LabProcess], home: Path) -> None:
     wait_for_state(targets.values(), "dead", KILL_TIMEOUT_S)
 
 
-def tick_until_timeout(timeout_s: float, interval_s: float = 0.02) -> Iterator[None]:
+def yield_until_timeout(timeout_s: float, interval_s: float = 0.02) -> Iterator[None]:
     """Yield at once, and then after each interval until the timeout has passed."""
     deadline_s = time.monotonic() + timeout_s
     yield
@@ -140,7 +140,7 @@ def tick_until_timeout(timeout_s: float, interval_s: float = 0.02) -> Iterator[N
 
 def wait_for_state(targets: Collection[LabProcess], state: ProcessState, timeout_s: float) -> bool:
     """Return whether all these processes have reached the state in time."""
-    return any(all(read_state(process) == state for process in targets) for _ in tick_until_timeout(timeout_s, 0.005))
+    return any(all(read_state(process) == state for process in targets) for _ in yield_until_timeout(timeout_s, 0.005))
 
 
 def _find_marked(home: Path) -> Iterator[LabProcess]:

@@ -11,7 +11,7 @@ import msgspec
 from console.cluster.snapshot import Size
 from console.lab.error import LabError
 from console.lab.layout import Layout, get_lab_dir
-from console.lab.processes import LabProcess, tick_until_timeout
+from console.lab.processes import LabProcess, yield_until_timeout
 
 RECORD_FILE = "lab.json"
 LOCK_TIMEOUT_S = 15.0
@@ -74,7 +74,7 @@ def lock_lab(home: Path, timeout_s: float = LOCK_TIMEOUT_S) -> Iterator[None]:
     except FileNotFoundError:
         raise LabError(removed) from None
     try:
-        for _ in tick_until_timeout(timeout_s):
+        for _ in yield_until_timeout(timeout_s):
             with suppress(BlockingIOError):
                 fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 break

@@ -80,7 +80,7 @@ class _LinkEnd(asyncio.Protocol):
 class _Link:
     """One relayed connection: from the client to the relay, and from the relay to the service."""
 
-    def __init__(self, network: "Network", node: str, target: Endpoint) -> None:
+    def __init__(self, network: "RelayNetwork", node: str, target: Endpoint) -> None:
         self.network = network
         self.node = node
         self.target = target
@@ -142,7 +142,7 @@ class _Link:
         self.network.remove_link(self)
 
 
-class Network:
+class RelayNetwork:
     """All relays and partitions of a lab."""
 
     def __init__(self) -> None:

@@ -59,7 +59,7 @@ def finish_setup(layout: Layout, wait_until: WaitFunction) -> str:
     return next((node.name for node in MEMBERS if layout.get_address(node) == host), "")
 
 
-def read_states(layout: Layout) -> list[str]:
+def read_member_states(layout: Layout) -> list[str]:
     """Return the state of every member as the Primary sees it; none if there is no Primary to ask."""
     with _connect(layout, "monitor", timeout_ms=1000) as client:
         return _read_states(client)

@@ -10,7 +10,7 @@ from pathlib import Path
 from console.lab import nodes, processes, service_status
 from console.lab.error import LabError
 from console.lab.record import load_record
-from console.lab.size import apply_changes
+from console.lab.size import apply_size_arguments
 
 STOP_TIMEOUT_S = 30.0
 COMMANDS = ("state", "start", "stop", "restart", "reload", "size", "resize")
@@ -57,7 +57,7 @@ def resize(home: Path, name: str, args: list[str]) -> None:
     with nodes.lock_lab_for_node(home, name) as (record, node):
         if node.name not in record.sizes:
             raise LabError(f"{name} has no size: expected one of {', '.join(record.sizes)}")
-        record.sizes[name] = apply_changes(record.sizes[name], args)
+        record.sizes[name] = apply_size_arguments(record.sizes[name], args)
         record.save()
 
 

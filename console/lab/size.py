@@ -30,7 +30,7 @@ def get_initial_size(node: Node) -> Size | None:
             return None
 
 
-def apply_changes(size: Size, args: Iterable[str]) -> Size:
+def apply_size_arguments(size: Size, args: Iterable[str]) -> Size:
     """Apply `key=value` arguments to a size; empty values are ignored. Raises LabError for an invalid argument."""
     values = msgspec.to_builtins(size)
     for arg in args:

@@ -83,7 +83,7 @@ class _Startup:
 
     def wait_until(self, goal: str, is_met: Callable[[], object]) -> None:
         """Wait for a condition. Raises LabError after STEP_TIMEOUT_S."""
-        for _ in processes.tick_until_timeout(STEP_TIMEOUT_S, 0.03):
+        for _ in processes.yield_until_timeout(STEP_TIMEOUT_S, 0.03):
             if is_met():
                 return
             self._check_alive()
@@ -93,7 +93,7 @@ class _Startup:
 
 def _is_network_up(layout: Layout) -> bool:
     try:
-        control.send_network_command(layout, "list")
+        control.send_partition_command(layout, "list")
     except LabError:
         return False
     return True

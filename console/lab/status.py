@@ -61,7 +61,7 @@ def status(name: str, state_dir: Path) -> LabStatus:
 def read_status(record: LabRecord) -> LabStatus:
     """Return the state of the lab in this record. Raises LabError if its hosts process does not answer."""
     layout = record.layout
-    partitioned = control.send_network_command(layout, "list")
+    partitioned = control.send_partition_command(layout, "list")
     nodes = []
     for node in NODES:
         process = record.processes[node.name]

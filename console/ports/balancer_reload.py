@@ -26,5 +26,5 @@ class BalancerReloader:
 
     async def inspect(self, request: InspectionRequest) -> Inspection:
         await self.check_configuration(request.member)
-        await self.get_service(request.member).check_reload()
+        await self.get_service(request.member).require_reload_permission()
         return Inspection(request=request)

@@ -34,7 +34,9 @@ def _add_refusals(missing: list[type], backend: Backend) -> Backend:
         for kind in _list_protocols("balancer")
     }
     fields: dict[str, Any] = {
-        capability.refusal_field_name: reason for capability, reason in reasons.items() if capability.refusal_field_name
+        capability.unsupported_reason_field: reason
+        for capability, reason in reasons.items()
+        if capability.unsupported_reason_field
     }
     fields["refuses_drain"] = backend.refuses_drain or reasons[CAPABILITIES[SetsAdmin]]
     unsupported = {capability.name: reason for capability, reason in reasons.items() if reason}
@@ -45,8 +47,8 @@ def find_unsupported_reason(backend: Backend | None, protocol: type) -> str:
     """Why a backend does not support a capability; empty if it does."""
     capability = CAPABILITIES[protocol]
     if backend is None:
-        return "unknown" if capability.refusal_field_name else ""
-    return backend.unsupported.get(capability.name) or str(getattr(backend, capability.refusal_field_name, ""))
+        return "unknown" if capability.unsupported_reason_field else ""
+    return backend.unsupported.get(capability.name) or str(getattr(backend, capability.unsupported_reason_field, ""))
 
 
 def _list_protocols(port: str) -> list[type]:

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from console.cluster.configuration import MemberConfigs, difference, rebase_config
+from console.cluster.configuration import MemberConfigs, difference, reapply_config_change
 from console.cluster.views import MemberConfig
 from console.ports.protocols import Refused
 
@@ -15,7 +15,7 @@ def to_do(
     thorough: bool = False,
 ) -> MemberConfigs:
     """The members to configure; empty if no change is needed. Raises Refused if `found` is not as planned."""
-    wanted = rebase_config(before, after, found) if thorough else tuple(after)
+    wanted = reapply_config_change(before, after, found) if thorough else tuple(after)
     if not difference(wanted, found):
         return ()
     if not thorough and (mismatch := difference(before, found)):

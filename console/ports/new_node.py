@@ -11,7 +11,7 @@ from console.cluster.identity.address import join_address
 from console.cluster.text import clean
 from console.ports.config.addresses import MAX_PORT
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
-from console.ports.config.editing import NewNode, find_write_problem, format_node_table
+from console.ports.config.editing import NewNode, find_unwritable_reason, format_node_table
 from console.ports.config.tables import NodeSettings, NodeTable
 from console.ports.protocols import ShellError, Shells, TrustsHosts
 from console.ports.watch.dns import resolve_hosts
@@ -34,7 +34,7 @@ def parse_host(text: str) -> tuple[str, str, int | None]:
 def find_configured_node(file: ClusterFile, role: str, text: str) -> str:
     """The name of the node of this role at that host and port; empty if there is none. Raises ClusterFileError."""
     name, host, port = parse_host(text)
-    node = NodeIndex(file.layout.role(role)).find(join_address(host, port))
+    node = NodeIndex(file.layout.role(role)).find_by_address(join_address(host, port))
     return node.name if node and name in ("", node.name) else ""
 
 
@@ -74,7 +74,7 @@ def draft_node_table(file: ClusterFile, role: str, text: str, domain: str) -> Ne
     name = name or join_address(host.replace(":", "_"), port if neighbours else None).replace(":", "-")
     if any(node.name == name for node in nodes):
         raise ClusterFileError(f"{name} is already the name of a node: give another one, as in NAME={host}")
-    if same := NodeIndex(file.layout.role(role)).find(join_address(host, port)):
+    if same := NodeIndex(file.layout.role(role)).find_by_address(join_address(host, port)):
         raise ClusterFileError(f"{join_address(host, port)} is already in the cluster file, as {same.name}")
     if clean(domain) != domain:
         raise ClusterFileError("failure domain: expected a short name, such as rack-a")
@@ -95,7 +95,7 @@ def draft_node_table(file: ClusterFile, role: str, text: str, domain: str) -> Ne
         domain=domain,
         toml_text=format_node_table(table),
         cluster_file_path=str(file.path),
-        write_problem=find_write_problem(file.path),
+        unwritable_file_reason=find_unwritable_reason(file.path),
     )
 
 

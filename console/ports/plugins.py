@@ -23,7 +23,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.layout import NodeLine
 from console.cluster.text import format_name_suggestion, inflect
 from console.ports.secrets import describe_error
-from console.ports.system.files import describe_world_writable
+from console.ports.system.files import describe_world_writable_risk
 
 if TYPE_CHECKING:  # not imported before the first frame, to start faster
     from importlib.metadata import EntryPoint, EntryPoints
@@ -142,7 +142,7 @@ class PluginLoader(Immutable):
             if entry := next(iter(_list_entry_points().select(name=name)), None):
                 return _import_installed(entry)
             raise
-        if not path.is_relative_to(find_bundled_dir("plugins")) and (insecure := describe_world_writable(path)):
+        if not path.is_relative_to(find_bundled_dir("plugins")) and (insecure := describe_world_writable_risk(path)):
             raise PluginError(f"plugin '{name}' at {path} runs with your rights, but {insecure}")
         self._join_namespace()
         spec = importlib.util.spec_from_file_location(qualified, path)

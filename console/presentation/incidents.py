@@ -61,9 +61,11 @@ def present_events(incident: Incident) -> list[Row]:
     return [Row(f"t+{incident.get_seconds_since_start(entry.at):.1f} s", entry.message) for entry in incident.entries]
 
 
-def describe_history_problem(snapshot: Snapshot | None) -> str:
+def describe_election_history_error(snapshot: Snapshot | None) -> str:
     history = snapshot.replica_set.history if snapshot else None
-    return f"Past elections may be missing: {history.problem}" if history and history.problem else ""
+    return (
+        f"Past elections may be missing: {history.incomplete_reason}" if history and history.incomplete_reason else ""
+    )
 
 
 def describe_recent_incident(incidents: Iterable[Incident], now: datetime, width: int) -> tuple[str, int]:
@@ -109,7 +111,7 @@ def incident_to_json(incident: Incident) -> dict[str, object]:
                 "begin": part.started_at.isoformat(),
                 "end": part.ended_at and part.ended_at.isoformat(),
                 "lasted_s": part.duration_s,
-                "measured": part.is_measured,
+                "measured": part.is_duration_measured,
                 "partial": part.is_partial,
                 "at_least": part.is_duration_lower_bound,
             }

@@ -54,7 +54,7 @@ def _present_installation(installation: Installation, snapshot: Snapshot) -> Sec
     )
     for item in installation.items:
         state = item.value if item.kind is ComparedItemKind.VERSION else "no difference found"
-        state = f"not checked: {item.problem}" if item.problem else differences.get(item.title, state)
+        state = f"not checked: {item.read_error}" if item.read_error else differences.get(item.title, state)
         rows.append(Row(str(item.kind), f"{item.path}: {state}"))
     return Section("Installation", rows)
 
@@ -131,7 +131,7 @@ def _present_balancer(balancer: Balancer, snapshot: Snapshot) -> Section:
         "reloads seen": balancer.reloads,
         "allows changes": refusal if balancer.writable is False else format_value(balancer.writable),
         "frontends": "; ".join(map(_describe_frontend, balancer.facts.frontends)),
-        "backends": balancer.backends,
+        "backends": balancer.backend_names,
         "servers": [server.name for server in servers],
     }
     return _collect_facts(balancer, "health", facts)

@@ -40,7 +40,7 @@ def plan_to_json(plan: Plan) -> dict[str, Any]:
         ],
         "notes": list(plan.notes),
         "new_node": node
-        and {"file": node.cluster_file_path, "lines": node.toml_text, "writable": not node.write_problem},
+        and {"file": node.cluster_file_path, "lines": node.toml_text, "writable": not node.unwritable_file_reason},
         "steps": [
             {
                 "does": step.description,
@@ -94,7 +94,7 @@ def report_to_json(report: PostChangeReport, run: str, at: datetime) -> dict[str
 def _redundancy_to_json(redundancy: Redundancy) -> dict[str, Any]:
     return {
         "app_servers_serving": redundancy.servers_up,
-        "capacity": round(redundancy.capacity_ratio, 3),
+        "capacity": round(redundancy.serving_weight_fraction, 3),
         "busiest_server": redundancy.peak_load.server or None,
         "busiest_share": round(redundancy.peak_load.traffic_share, 3),
         "busiest_requests_s": round_number(redundancy.peak_load.requests_per_s),

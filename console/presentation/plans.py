@@ -27,7 +27,7 @@ def present_result(plan: Plan) -> Row:
     if not plan.steps:
         reason = f"{plan.target or 'the cluster'} is already in the requested state"
         return Row("result", reason, Status("no change needed", StatusLevel.OK))
-    return present_impact(plan.impact, has_warnings=plan.has_warnings)
+    return present_impact(plan.impact, has_warnings=plan.is_safe_with_warnings)
 
 
 def present_notes(plan: Plan) -> list[Row]:
@@ -54,8 +54,8 @@ def present_new_node(plan: Plan) -> list[Section]:
     if (node := plan.new_node) is None:
         return []
     text = f"Will be added to {node.cluster_file_path} before step 1, as a spare until the run is done:"
-    if node.write_problem:
-        text = f"{node.cluster_file_path} is not changed, because {node.write_problem}. Have its owner add:"
+    if node.unwritable_file_reason:
+        text = f"{node.cluster_file_path} is not changed, because {node.unwritable_file_reason}. Have its owner add:"
     return [Section("Cluster file", [Row("", text, details=[Row("", line) for line in node.toml_text.splitlines()])])]
 
 

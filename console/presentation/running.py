@@ -19,7 +19,7 @@ def present_operation(operation: RunningOperation) -> Row:
         "client": ", ".join(filter(None, client)),
         "plan": operation.plan,
         "query": operation.query,
-        "cannot be ended": operation.protection_reason,
+        "cannot be ended": operation.kill_refusal_reason,
     }
     summary = f"{operation.command} on {operation.collection} for {format_running_time(operation)}"
     return Row(
@@ -29,7 +29,7 @@ def present_operation(operation: RunningOperation) -> Row:
     )
 
 
-def present_listing_problems(running: MemberOperations) -> Iterator[Row]:
+def present_operation_list_warnings(running: MemberOperations) -> Iterator[Row]:
     """What the list of a member lacks."""
     if running.problem:
         yield Row("", running.problem, Status("unknown", StatusLevel.UNKNOWN))
@@ -63,7 +63,7 @@ def operations_to_json(running: MemberOperations) -> dict[str, object]:
                 "query": operation.query,
                 "waits_for_lock": operation.waits_for_lock,
                 "may_write": operation.may_write,
-                "protection": operation.protection_reason,
+                "protection": operation.kill_refusal_reason,
             }
             for operation in running.operations
         ],

@@ -55,7 +55,7 @@ def availability_to_json(snapshot: Snapshot) -> dict[str, Any]:
     """The verdict and both answers, as `status`, `check` and `fleet` print them."""
     answers = {
         name: {"result": str(answer.result), "evidence": answer.evidence, "age_s": round_number(answer.age_s)}
-        for name, answer in snapshot.service.by_name.items()
+        for name, answer in snapshot.availability.by_name.items()
     }
     return {"verdict": str(assess_cluster(snapshot).condition), "service": answers}
 

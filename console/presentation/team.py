@@ -25,11 +25,11 @@ def present_takeover(review: TakeoverReview) -> list[Section]:
     warnings = [
         Row(
             "",
-            f"{run.recorded_run.action} {run.recorded_run.target}: {run.problem}",
+            f"{run.recorded_run.action} {run.recorded_run.target}: {run.planning_error}",
             Status("no rollback", StatusLevel.WARNING),
         )
         for run in review.runs.values()
-        if run.problem and run.recorded_run.outcome == "done"
+        if run.planning_error and run.recorded_run.outcome == "done"
     ]
     return [Section("Progress", [*make_labelled_rows(facts), *warnings]), *map(_present_run, review.unfinished_runs)]
 
@@ -38,7 +38,7 @@ def _present_run(run: ReplannedRun) -> Section:
     state = run.recorded_run
     if run.plan is None:
         advice = f"Check {state.target}, and close run {state.run_id}"
-        problem = Row("", f"{run.problem}. {advice}", Status("no plan", StatusLevel.FAILED))
+        problem = Row("", f"{run.planning_error}. {advice}", Status("no plan", StatusLevel.FAILED))
         return Section(f"Unfinished: {state.action} {state.target}", [problem])
     statuses = Status("started", StatusLevel.CHANGING), Status("to do", StatusLevel.QUIET)
     _, steps = present_plan(run.plan)

@@ -3,8 +3,8 @@
 from console.cluster.assessment.topology import (
     FailureDomain,
     count_serving_and_total_servers,
-    describe_member_conflicts,
-    describe_server_conflicts,
+    describe_member_state_mismatch,
+    describe_server_state_mismatch,
     get_sync_source_name,
 )
 from console.cluster.snapshot import AppServer, Balancer, Member, Snapshot
@@ -42,7 +42,7 @@ def present_health_reports(snapshot: Snapshot, part: AppServer | Balancer | Memb
         facts = {"sends to": f"{serving} of {pluralize(total, 'server')}", "not to": ", ".join(idle)}
         rows = [Row("health", part.reason, health), *make_labelled_rows(facts)]
     elif isinstance(part, AppServer):
-        kind, conflict = "application server", describe_server_conflicts(snapshot, part)
+        kind, conflict = "application server", describe_server_state_mismatch(snapshot, part)
         database = part.database_health
         rows = [
             Row("own health", part.reason or format_number(part.latency_ms, "{:.0f} ms", ""), health),
@@ -50,7 +50,7 @@ def present_health_reports(snapshot: Snapshot, part: AppServer | Balancer | Memb
             *(map(present_pool_member, part.entries) if part.entries else [make_note_row("in no pool")]),
         ]
     else:
-        kind, conflict = "member", describe_member_conflicts(snapshot, part)
+        kind, conflict = "member", describe_member_state_mismatch(snapshot, part)
         source = f"syncs from {get_sync_source_name(snapshot, part) or 'no member'}"
         role = "accepts writes" if snapshot.replica_set.primary is part else source
         state = Row("state", part.reason, classify_member(part.state, part.health))

@@ -18,7 +18,7 @@ DESCRIPTION_BY_TABLE = {
 }
 
 
-def describe_damage(database: Database, start_s: float, end_s: float) -> Iterator[str]:
+def describe_corrupt_data(database: Database, start_s: float, end_s: float) -> Iterator[str]:
     segments = [segment for segment in list_segments(database) if segment.end_s >= start_s and segment.start_s <= end_s]
     if Table.SEGMENTS in database.damaged_tables:
         yield "The list of recorded times is damaged: times that are shown as not recorded may have been lost"

@@ -30,7 +30,7 @@ def export_period(
     """Write a new file with everything readable of this period. Raises RecordingError."""
     if os.path.lexists(target):
         raise RecordingError(f"Cannot export to {target}: it exists. Delete it, or choose another name")
-    info = replace(recording.read_info(), damage_notes=tuple(recording.find_damage(start, end)))
+    info = replace(recording.read_info(), source_corruption_notes=tuple(recording.list_corruption_notes(start, end)))
     action_rows = (
         Row(number, entry.at.timestamp(), entry.at.timestamp(), pack(entry))
         for number, entry in enumerate(dict.fromkeys((*recording.read_actions(), *actions)))

@@ -17,7 +17,7 @@ from console.recording.location import find_recording_path
 from console.recording.reader import Recording
 
 DISK_SAMPLE_COUNT = 16
-MIN_RECORDED_TIME_S = 600.0
+MIN_GROWTH_HISTORY_S = 600.0
 GROWTH_LOOKBACK_PERIOD = timedelta(days=7)
 
 
@@ -38,11 +38,11 @@ def read_disk_growth(recording: Recording, start: datetime, end: datetime) -> tu
     return tuple(
         DiskGrowth(member=name, bytes_per_day=86400 * _estimate_slope(sorted(used.items())), span_s=span_s)
         for name, used in readings.items()
-        if (span_s := max(used) - min(used)) >= MIN_RECORDED_TIME_S
+        if (span_s := max(used) - min(used)) >= MIN_GROWTH_HISTORY_S
     )
 
 
-def list_growth_notes(file: ClusterFile, state_dir: Path, snapshot: Snapshot, name: str) -> tuple[str, ...]:
+def list_disk_growth_notes(file: ClusterFile, state_dir: Path, snapshot: Snapshot, name: str) -> tuple[str, ...]:
     """The note of a plan on the days until the disk of a member is full; none without a recording."""
     path = find_recording_path(file, state_dir)
     member, end = (

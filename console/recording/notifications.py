@@ -119,7 +119,7 @@ def _make_event(cluster: str, phase: str, incident: Incident) -> dict[str, Any]:
                 {
                     "service": part.service,
                     "duration_s": part.duration_s,
-                    "measured": part.is_measured,
+                    "measured": part.is_duration_measured,
                     "partial": part.is_partial,
                     "at_least": part.is_duration_lower_bound,
                 }

@@ -27,10 +27,10 @@ def read_peaks(recording: Recording, end: datetime, period_s: float = PEAK_LOOKB
         peaks.add(0.0, sample.requests_per_s, sample.sessions, servers)
     overlaps = (min(period.end, end) - max(period.start, start) for period in recording.list_periods())
     load = peaks.compute_load(0.0, sum(max(0.0, overlap.total_seconds()) for overlap in overlaps))
-    return replace(load, disks=read_disk_growth(recording, start, end))
+    return replace(load, disk_growth_rates=read_disk_growth(recording, start, end))
 
 
-def add_peaks(snapshot: Snapshot, recorded: Load) -> Snapshot:
+def merge_recorded_peak_load(snapshot: Snapshot, recorded: Load) -> Snapshot:
     """The snapshot with the higher of its own and the recorded peaks."""
     if not recorded.window_s:
         return snapshot
@@ -40,7 +40,9 @@ def add_peaks(snapshot: Snapshot, recorded: Load) -> Snapshot:
             (peak.server, peak.peak_requests_per_s, peak.peak_sessions) for peak in load.servers if peak.server in names
         )
         peaks.add(0.0, load.peak_requests_per_s, load.peak_sessions, servers)
-    merged = replace(peaks.compute_load(0.0, max(recorded.window_s, current.window_s)), disks=recorded.disks)
+    merged = replace(
+        peaks.compute_load(0.0, max(recorded.window_s, current.window_s)), disk_growth_rates=recorded.disk_growth_rates
+    )
     return replace(
         snapshot, load=replace(merged, requests_per_s=current.requests_per_s, errors_per_s=current.errors_per_s)
     )
@@ -59,7 +61,7 @@ class PeakCache:
         if time.monotonic() >= self._expires_s:
             self._expires_s = time.monotonic() + RETENTION_S / 2  # the snapshot has the peaks since then
             asyncio.get_running_loop().run_in_executor(None, self._read, snapshot.at)
-        return add_peaks(snapshot, self._peaks)
+        return merge_recorded_peak_load(snapshot, self._peaks)
 
     def _read(self, end: datetime) -> None:
         with suppress(RecordingError):

@@ -18,7 +18,7 @@ from console.cluster.history.samples import SAMPLE_INTERVAL_S, Sample
 from console.cluster.incidents.incident import Incident
 from console.cluster.snapshot import Snapshot
 from console.recording.codec import decode, unpack
-from console.recording.damage import describe_damage
+from console.recording.damage import describe_corrupt_data
 from console.recording.database import Database, Row, Table, is_missing
 from console.recording.segments import Segment, list_segments, read_documents
 from console.recording.summaries import choose_resolution_s, get_summary_ids, merge_maxima
@@ -34,7 +34,7 @@ class RecordingInfo(Immutable, kw_only=True):
 
     cluster: str
     environment: str = ""
-    damage_notes: tuple[str, ...] = field(name="damage", default=())
+    source_corruption_notes: tuple[str, ...] = field(name="damage", default=())
     """In an export: what was missing in its source."""
 
 
@@ -151,10 +151,13 @@ class Recording:
                 rows = read_documents(database, Table.SAMPLES, segment)
                 yield from filter(None, (decode(row.data, Sample) for row in rows if start_s <= row.end_s <= end_s))
 
-    def find_damage(self, start: datetime | None = None, end: datetime | None = None) -> list[str]:
+    def list_corruption_notes(self, start: datetime | None = None, end: datetime | None = None) -> list[str]:
         """One sentence for each part that is missing. This reads every row of the period."""
         with self.open() as database:
-            return [*self.read_info().damage_notes, *describe_damage(database, *_to_seconds(start, end))]
+            return [
+                *self.read_info().source_corruption_notes,
+                *describe_corrupt_data(database, *_to_seconds(start, end)),
+            ]
 
     def _read_values(
         self, table: Table, kind: type[DecodedT], start: datetime | None = None, end: datetime | None = None

@@ -117,7 +117,7 @@ class Recorder:
         self.observe()
         while True:
             previous = self.snapshot
-            is_urgent = (previous and previous.service.is_failing) or any(
+            is_urgent = (previous and previous.availability.is_failing) or any(
                 incident.is_open for incident in self.incidents
             )
             elapsed_s = previous.at.timestamp() % SAMPLE_INTERVAL_S if previous else 0.0

@@ -10,7 +10,7 @@ RESERVED_BYTES = 2 * WRITE_AHEAD_LOG_BYTES
 """The part of the size limit that is left for that log, and for the current segment."""
 
 
-def apply_limits(database: Database, settings: RecordingTable, now_s: float) -> None:
+def apply_retention_limits(database: Database, settings: RecordingTable, now_s: float) -> None:
     """Delete segments in the order of writing, whatever the clock showed. Raises sqlite3.Error."""
     segments = list_segments(database)
     cutoff_s = now_s - settings.max_age_s

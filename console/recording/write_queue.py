@@ -41,7 +41,7 @@ class WriteQueue:
     def add(self, snapshot: Snapshot, changes: Sequence[Change], incidents: Iterable[Incident]) -> None:
         self._events.extend((snapshot.at, change) for change in changes)
         self._incidents |= {incident.id: incident for incident in incidents}
-        interval_s = OUTAGE_SNAPSHOT_INTERVAL_S if snapshot.service.is_failing else SAMPLE_INTERVAL_S
+        interval_s = OUTAGE_SNAPSHOT_INTERVAL_S if snapshot.availability.is_failing else SAMPLE_INTERVAL_S
         at_s, now_s = snapshot.at.timestamp(), time.monotonic()
         if (changes or at_s // interval_s != self._queued_at_s // interval_s) and now_s >= self._pause_until_s:
             self._pause_until_s = max(self._pause_until_s, now_s - WRITE_BURST_WINDOW_S) + self.writer.min_interval_s

@@ -21,7 +21,7 @@ from console.recording.codec import StreamCompressor, encode, pack
 from console.recording.database import SQLITE_ERRORS, Database, RecordingError, Row, Table
 from console.recording.files import get_damaged_file_path, grant_group_access, lock_recording, move_damaged_files
 from console.recording.reader import RecordingInfo, TimedChange
-from console.recording.retention import RESERVED_BYTES, WRITE_AHEAD_LOG_BYTES, apply_limits
+from console.recording.retention import RESERVED_BYTES, WRITE_AHEAD_LOG_BYTES, apply_retention_limits
 from console.recording.segments import MAX_FRAMES_PER_SEGMENT, STREAM_COMPRESSED_TABLES, Segment, list_segments
 from console.recording.summaries import SUMMARY_RESOLUTIONS_S, add_to_summaries, merge_maxima
 
@@ -151,7 +151,7 @@ class RecordingWriter:
         ):
             return segment._replace(end_s=at_s, frame_count=segment.frame_count + 1)
         number = database.find_next_id(Table.SEGMENTS)
-        apply_limits(database, self._settings, self._limit_clock_step(at_s))
+        apply_retention_limits(database, self._settings, self._limit_clock_step(at_s))
         self._compressors = [StreamCompressor() for _ in STREAM_COMPRESSED_TABLES]
         self._json_bytes = self._stored_bytes = 0
         return Segment(number, at_s, at_s, 1, is_continuation=segment is not None)

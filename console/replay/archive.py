@@ -15,7 +15,7 @@ from console.recording.export import export_period
 from console.recording.location import find_recording_path
 from console.recording.reader import Recording
 
-MAX_DAMAGE_NOTES = 3
+MAX_CORRUPTION_NOTES = 3
 EXPORT_TIME_MARGIN = timedelta(minutes=15)
 """By default, an export reaches this far before and after a moment."""
 
@@ -38,7 +38,7 @@ class Archive(Immutable):
         recording = Recording(path)
         return cls(recording, recording.read_info().cluster)
 
-    def read_actions(self, start: datetime | None = None) -> tuple[tuple[TimelineEntry, ...], list[str]]:
+    def read_operator_actions(self, start: datetime | None = None) -> tuple[tuple[TimelineEntry, ...], list[str]]:
         """What operators did, oldest first, and the problem if that is unknown. Raises RecordingError.
 
         The entries reach back at least to `start`, by default to the start of the recording.
@@ -55,19 +55,19 @@ class Archive(Immutable):
         """Write a period to a new file; return a summary, and what is missing. Raises RecordingError."""
         if end < start:
             raise RecordingError(f"The period ends at {format_time(end)}, before its start at {format_time(start)}")
-        actions, problems = self.read_actions(start)
+        actions, problems = self.read_operator_actions(start)
         export_period(self.recording, target, start, end, actions)
         copy = Recording(target)
         periods = copy.list_periods()
         first, last = periods[0].start, periods[-1].end
         period = f"{format_time(first, zone=False)} to {format_time(last, now=first)}"
-        return [f"Exported {period} as {target}", *copy.read_info().damage_notes, *problems]
+        return [f"Exported {period} as {target}", *copy.read_info().source_corruption_notes, *problems]
 
 
-def limit_damage_notes(notes: list[str]) -> list[str]:
+def limit_corruption_notes(notes: list[str]) -> list[str]:
     """As many as fit on a screen or in a report."""
-    more = len(notes) - MAX_DAMAGE_NOTES
-    return notes[:MAX_DAMAGE_NOTES] + [f"Further damaged parts: {more}"] * (more > 0)
+    more = len(notes) - MAX_CORRUPTION_NOTES
+    return notes[:MAX_CORRUPTION_NOTES] + [f"Further damaged parts: {more}"] * (more > 0)
 
 
 def make_file_stem(*parts: str | datetime) -> str:

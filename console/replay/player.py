@@ -10,7 +10,7 @@ from console.cluster.snapshot import Snapshot
 from console.ports.config.clusterfile import ClusterFile
 from console.recording.database import RecordingError
 from console.recording.reader import Frame, TimedChange
-from console.replay.archive import Archive, limit_damage_notes
+from console.replay.archive import Archive, limit_corruption_notes
 
 RECENT_EVENTS_WINDOW = timedelta(hours=1)
 FRAME_TIME_TOLERANCE = timedelta(seconds=15)
@@ -23,7 +23,7 @@ class ReplayPosition(Immutable):
     """A position in a recording."""
 
     frame: Frame
-    note: str = ""
+    seek_note: str = ""
     """Why it is not the requested one, or what was skipped to reach it."""
 
     @property
@@ -46,7 +46,7 @@ class Player:
         """The last snapshot at or before a time, or with `later` the first at or after it; else the nearest one."""
         frame = self._recording.read_frame(at)
         if frame is None:
-            damage = limit_damage_notes(self._recording.find_damage())
+            damage = limit_corruption_notes(self._recording.list_corruption_notes())
             hint = "`watchkeeper report` may still read its incidents" if damage else "Nothing has been recorded yet"
             raise RecordingError(". ".join([f"{self._recording.path} has no readable snapshot", *damage, hint]))
         if later and frame.snapshot.at < at:

@@ -8,14 +8,14 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_time
 from console.cluster.history.samples import Sample
 from console.cluster.history.series import Series, make_cluster_series
-from console.cluster.incidents.incident import CauseLevel, Incident, describe_interruptions, format_incident_duration
+from console.cluster.incidents.incident import CauseLayer, Incident, describe_interruptions, format_incident_duration
 from console.cluster.incidents.naming import join_node_names
 from console.cluster.incidents.timeline import build_timeline
 from console.cluster.text import clean
 from console.presentation.incidents import describe_duration
 from console.presentation.rows import Row, Section
 from console.recording.database import RecordingError
-from console.replay.archive import Archive, limit_damage_notes
+from console.replay.archive import Archive, limit_corruption_notes
 
 MAX_EVENT_ROWS, MAX_ACTION_ROWS = 12, 5
 MAX_TEXT_LENGTH = 300
@@ -38,7 +38,7 @@ class IncidentReport(Immutable, kw_only=True):
     """What the report lacks."""
 
 
-def read_report(archive: Archive, incident: Incident, now: datetime) -> IncidentReport:
+def build_incident_report(archive: Archive, incident: Incident, now: datetime) -> IncidentReport:
     """The report of a row of the timeline; without a recording it has no charts. `now` ends an open incident."""
     last = max(incident.started_at, incident.ended_at or now)
     margin = timedelta(seconds=max(MIN_CHART_MARGIN_S, incident.get_seconds_since_start(last) / 5))
@@ -48,13 +48,13 @@ def read_report(archive: Archive, incident: Incident, now: datetime) -> Incident
         ["The servers reported this afterwards: no console observed its start"] * incident.is_reconstructed,
     )
     try:
-        entries, problems = archive.read_actions(start)  # the timeline has only the newest ones
+        entries, problems = archive.read_operator_actions(start)  # the timeline has only the newest ones
         if entries:
             incident = next((row for row in build_timeline([incident], entries) if row.id == incident.id), incident)
         notes += problems
         if archive.recording.exists():
             samples = archive.recording.read_samples(start, end)
-            notes += limit_damage_notes(archive.recording.find_damage(start, end))
+            notes += limit_corruption_notes(archive.recording.list_corruption_notes(start, end))
     except RecordingError as error:
         notes.append(str(error))
     charts = tuple(chart for chart in make_cluster_series(samples, (end - start).total_seconds()) if chart.known_values)
@@ -117,7 +117,7 @@ def _list_sequence(incident: Incident) -> Iterator[tuple[datetime, str]]:
         yield period.started_at, f"not observed for {format_incident_duration(period.duration_s)}: {period.reason}"
     recovered: dict[datetime, list[tuple[datetime, str]]] = {}
     for problem in incident.problems:
-        if problem.ended_at and problem.level in (CauseLevel.NODE, CauseLevel.APPLICATION):
+        if problem.ended_at and problem.cause_layer in (CauseLayer.NODE, CauseLayer.APPLICATION):
             recovered.setdefault(problem.ended_at.replace(microsecond=0), []).append(
                 (problem.ended_at, problem.subject)
             )

@@ -79,7 +79,7 @@ def run_console(
 
             name, create_app = next_file.player.archive.cluster, partial(ReplayConsole, next_file)
         file_theme = cluster_file.table.theme if cluster_file else None
-        theme_name, errors = themes.find_first(theme, file_theme, read_saved_theme(config_dir, name))
+        theme_name, errors = themes.find_first_valid_name(theme, file_theme, read_saved_theme(config_dir, name))
         library = replace(themes, errors=(*themes.errors, *errors))
         app = create_app(state_dir, library, config_dir=config_dir)
         app.load_fleet, app.first_view = load_fleet, first_view

@@ -24,7 +24,7 @@ from console.tui.failsafe import describe_crash
 from console.tui.palette import Palette, PaletteEntry
 from console.tui.replay.navigation import ReplayApp
 from console.tui.screens.dashboard.screen import Dashboard
-from console.tui.screens.text import QuestionDialog, TooSmallScreen, is_large_enough
+from console.tui.screens.text import QuestionDialog, TooSmallScreen, is_terminal_large_enough
 from console.tui.shutdown import ShutdownHandler, stop_run
 from console.tui.themes import DEFAULT_THEME, ThemeLibrary, get_variable_defaults
 from console.tui.view import View
@@ -120,12 +120,12 @@ class Console(ReplayApp):
     async def on_event(self, event: Event) -> None:
         """Note each key and mouse event before it is handled."""
         if isinstance(event, InputEvent):
-            self.live_feed.record_activity()
+            self.live_feed.record_user_activity()
         await super().on_event(event)
 
     def on_resize(self, event: Resize) -> None:
         """Cover the screen while the terminal is too small."""
-        if not is_large_enough(event.size) and not isinstance(self.screen, TooSmallScreen):
+        if not is_terminal_large_enough(event.size) and not isinstance(self.screen, TooSmallScreen):
             self.push_screen(TooSmallScreen())
 
     def list_palette_entries(self) -> Iterator[PaletteEntry]:
@@ -328,5 +328,5 @@ class Console(ReplayApp):
                 self.show_notice(run.events[-1].message if run.events else str(run.outcome))
         if run is not None and run.id != self._warned_run and self.live_feed.regression_warning:
             self._warned_run = run.id
-            hint = f" To reverse the change: {reversal}" if (reversal := self.live_feed.reversal) else ""
+            hint = f" To reverse the change: {reversal}" if (reversal := self.live_feed.last_change_reversal) else ""
             self.show_notice(f"{self.live_feed.regression_warning}.{hint}", "warning")

@@ -32,7 +32,7 @@ class ChartHistory:
         self._loaded_s: float | None = None
 
     @property
-    def label(self) -> str:
+    def span_label(self) -> str:
         return TIME_SPAN_LABELS[self.span_s]
 
     @property

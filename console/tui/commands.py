@@ -25,7 +25,13 @@ KEY_NAMES = {
     "pageup": "PgUp",
 }
 
-PRIORITY_ACTIONS = ("app.replay_seek", "app.replay_export", "screen.filter", "screen.open_prompt", "screen.open_menu")
+PRIORITY_BINDING_ACTIONS = (
+    "app.replay_seek",
+    "app.replay_export",
+    "screen.filter",
+    "screen.open_prompt",
+    "screen.open_menu",
+)
 """Actions that run before the next key is handled: the text typed after them belongs to what they open."""
 SORT_HELP = "Sort by the column that starts with this letter; press again to reverse, a third time to reset"
 RAW_OUTPUT_HELP = "Show raw output from HAProxy, nginx or MongoDB"
@@ -345,4 +351,4 @@ def make_bindings(*scopes: str) -> list[BindingType]:
 
 def _has_priority(command: Command) -> bool:
     changes_field = command.scope in FORM_SCREENS and command.action in (NEXT_FIELD_ACTION, PREVIOUS_FIELD_ACTION)
-    return changes_field or command.action in PRIORITY_ACTIONS
+    return changes_field or command.action in PRIORITY_BINDING_ACTIONS

@@ -16,7 +16,7 @@ from console.tui.terminal.internals import get_time
 
 if TYPE_CHECKING:
     from console.change.engine.run import Run
-    from console.change.model.action import Reversal
+    from console.change.model.action import ReverseAction
     from console.cluster.assessment.verdict import Verdict
     from console.cluster.events.changes import ChangeTracker
     from console.cluster.events.timeline_entry import TimelineEntry
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 MAX_EVENTS = 500
 UNAVAILABLE_IN_REPLAY_MESSAGE = "Not available in a replay: it has no connection to the cluster"
-MIN_REFRESH_INTERVAL_FRACTION = 0.95
+REFRESH_DUE_AT_INTERVAL_FRACTION = 0.95
 """A snapshot is due after this part of the interval, because timers are not exact."""
 
 
@@ -135,7 +135,7 @@ class SnapshotFeed:
         return "" if repaired or unhealthy else aftercare.summary
 
     @property
-    def reversal(self) -> "Reversal | None":
+    def last_change_reversal(self) -> "ReverseAction | None":
         """The action that reverses the newest change of this console that is still in effect; None if there is none."""
         if self._session is None or self._session.run is None:
             return None
@@ -203,11 +203,11 @@ class SnapshotFeed:
         elapsed_s = get_time() - self._published_s
         if (
             self._session is not None
-            and elapsed_s >= MIN_REFRESH_INTERVAL_FRACTION * self._session.poller.metrics_interval_s
+            and elapsed_s >= REFRESH_DUE_AT_INTERVAL_FRACTION * self._session.poller.metrics_interval_s
         ):
             self.refresh()
 
-    def record_activity(self) -> None:
+    def record_user_activity(self) -> None:
         """Note that the operator uses the console."""
         if self._session is not None:
             self._session.poller.record_user_activity()

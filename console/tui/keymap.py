@@ -13,7 +13,7 @@ from pathlib import Path
 from textual.keys import Keys, key_to_character
 
 from console.cluster.text import format_name_suggestion
-from console.ports.system.files import describe_world_writable, read_limited
+from console.ports.system.files import describe_world_writable_risk, read_limited
 from console.ports.toml.textfile import MAX_FILE_BYTES, decode_text, parse_toml
 from console.tui.commands import COMMANDS, Command, format_keys, list_commands
 from console.tui.terminal.internals import character_to_key
@@ -34,7 +34,7 @@ MAX_LISTED_KEYS = 3
 """With more keys than this for one command, only the first and the last are listed."""
 SHARED_KEY_SCOPES = ("view", "table", "everywhere")
 """Groups of commands that share the screen with those of other groups."""
-OVERRIDABLE_COMMANDS_PATTERN = re.compile(
+CONFLICT_EXEMPT_COMMANDS_PATTERN = re.compile(
     r"logs\.connections|.*operations.*|(replay|report)\..*|.*\.(replay|report|period)"
 )
 """A user's file may be older than these commands, so its keys replace their default keys."""
@@ -53,7 +53,7 @@ class Keymap:
         """Read the user's `keys.toml`; the file is optional."""
         path = config_dir / KEYMAP_FILE
         try:
-            if insecure := describe_world_writable(path):
+            if insecure := describe_world_writable_risk(path):
                 return cls({}, (f"{path}: the default keys are used, because {insecure}",))
             table = parse_toml(decode_text(read_limited(path, MAX_FILE_BYTES)))
         except FileNotFoundError:
@@ -129,7 +129,9 @@ def _find_conflicts(keys: Mapping[str, str]) -> Iterable[tuple[str, str]]:
     """Changed commands whose key belongs to another command of the same screen, and the error text."""
     by_key: dict[str, list[Command]] = {}
     for command in (
-        command for command in COMMANDS if command.id in keys or not OVERRIDABLE_COMMANDS_PATTERN.fullmatch(command.id)
+        command
+        for command in COMMANDS
+        if command.id in keys or not CONFLICT_EXEMPT_COMMANDS_PATTERN.fullmatch(command.id)
     ):
         for key in keys.get(command.id, command.keys).split(","):
             by_key.setdefault(key, []).append(command)

@@ -254,7 +254,7 @@ class NavigationApp(FailSafeApp):
 
     def action_reverse_last_change(self) -> None:
         """Show the plan of the action that reverses the last change."""
-        if reversal := self.feed.reversal:
+        if reversal := self.feed.last_change_reversal:
             self.open_plan(reversal.action, reversal.target, dict(reversal.parameters))
         elif self.feed.is_replay:
             self.show_notice(UNAVAILABLE_IN_REPLAY_MESSAGE)

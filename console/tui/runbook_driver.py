@@ -21,11 +21,11 @@ if TYPE_CHECKING:
     from console.change.model.plan import Plan
     from console.change.runbook import Runbook
     from console.change.runbook.execution import RunbookRun
-    from console.change.runbook.operator import Answer, RunbookEvent, StageQuestion, Task
+    from console.change.runbook.operator import Answer, RunbookEvent, StageQuestion, StageTask
     from console.session import Session
 
 MAX_EVENTS = 500
-FINAL_RECORD_TIMEOUT_S = 2.0
+FINAL_JOURNAL_WRITE_TIMEOUT_S = 2.0
 """How long the console waits for the last journal record of a runbook when the user quits."""
 
 
@@ -39,7 +39,7 @@ class RunbookDriver:
         self.run: RunbookRun | None = None
         self.question: StageQuestion | None = None
         """The open question; the runbook waits for the answer."""
-        self.task: Task | None = None
+        self.task: StageTask | None = None
         """The last stage that was started."""
         self.plan: Plan | None = None
         """The plan of that stage."""
@@ -62,7 +62,7 @@ class RunbookDriver:
     @property
     def is_change_awaiting_answer(self) -> bool:
         """Whether the running change of this stage asks a question."""
-        event = self.events[0][1].run_event if self.events else None
+        event = self.events[0][1].action_event if self.events else None
         return event is not None and bool(event.choices)
 
     @property
@@ -70,10 +70,10 @@ class RunbookDriver:
         """The title of the runbook; empty if none was started."""
         return self.run.progress.runbook.table.title if self.run is not None else ""
 
-    def is_stage_finished(self, task: "Task") -> bool:
+    def is_stage_finished(self, task: "StageTask") -> bool:
         """Whether a stage has finished, or another one has started since."""
         is_current = self.task is not None and task.key == self.task.key
-        return not is_current or (self.run is not None and self.run.progress.is_completed(task.key))
+        return not is_current or (self.run is not None and self.run.progress.is_stage_completed(task.key))
 
     def get_duration_s(self, key: str) -> float | None:
         """Duration of a stage so far, in seconds; None if it was not started in this console."""
@@ -139,14 +139,14 @@ class RunbookDriver:
         self.change_signal.publish(self)
 
     async def wait_for_end(self) -> None:
-        """Wait until the end of the runbook is recorded, at most FINAL_RECORD_TIMEOUT_S."""
+        """Wait until the end of the runbook is recorded, at most FINAL_JOURNAL_WRITE_TIMEOUT_S."""
         with suppress(TimeoutError):
-            async with asyncio.timeout(FINAL_RECORD_TIMEOUT_S):
+            async with asyncio.timeout(FINAL_JOURNAL_WRITE_TIMEOUT_S):
                 await self._finished.wait()
 
     async def _run_to_end(self, run: "RunbookRun", session: "Session | None") -> None:
         try:
-            with session.reloader.pause() if session else nullcontext():
+            with session.reloader.pause_reloading() if session else nullcontext():
                 async with aclosing(run.execute()) as events:
                     async for event in events:
                         self._record_event(event)
@@ -168,7 +168,7 @@ class RunbookDriver:
             self.plan = event.plan
         self.change_signal.publish(self)
 
-    def _enter_stage(self, task: "Task", restart: bool) -> None:
+    def _enter_stage(self, task: "StageTask", restart: bool) -> None:
         if restart or self.task is None or task.key != self.task.key:
             self.task, self.plan = task, None
             self._started_s.setdefault(task.key, time.monotonic())

@@ -25,10 +25,10 @@ def draw_wrapped_command(command: str, width: int) -> Content:
 def draw_truncated_command(command: str, width: int) -> Content:
     """A command after a shell prompt, shortened to one line."""
     text = clean(command, limit=len(command))
-    return draw_line(Cell(" $ ", MUTED_STYLE), f"{text[: width - 4]}…" if is_too_long(command, width) else text)
+    return draw_line(Cell(" $ ", MUTED_STYLE), f"{text[: width - 4]}…" if is_command_too_wide(command, width) else text)
 
 
-def is_too_long(command: str, width: int) -> bool:
+def is_command_too_wide(command: str, width: int) -> bool:
     """Whether the command does not fit on one line."""
     return len(clean(command, limit=len(command))) > width - 3
 

@@ -60,7 +60,7 @@ class ThemeLibrary(Immutable):
             raise ValueError(f"no theme '{name}'; {format_name_suggestion(name, names)}available: {', '.join(names)}")
         return self.themes[names.index(name)]
 
-    def find_first(self, *names: str | None) -> tuple[str, tuple[str, ...]]:
+    def find_first_valid_name(self, *names: str | None) -> tuple[str, tuple[str, ...]]:
         """The first of these names that exists, or an empty one; and the errors of the names before it."""
         errors: list[str] = []
         for name in filter(None, names):

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 from textual.content import Content
 
 from console.cluster.base.immutable import Immutable
-from console.tui.widgets.styled_text import KEY_STYLE, Cell, draw_line
+from console.tui.widgets.styled_text import KEY_HINT_STYLE, Cell, draw_line
 
 if TYPE_CHECKING:
     from console.change.engine.run import Run
@@ -32,7 +32,7 @@ class TourStep(Immutable):
 
     text: str
     is_done: Callable[[TourState], bool]
-    skips_earlier_steps: bool = True
+    can_be_done_out_of_order: bool = True
     """Whether a user who has done this needs no earlier instruction."""
 
 
@@ -52,7 +52,9 @@ def _has_repaired(state: TourState) -> bool:
 TOUR_STEPS = (
     TourStep("This is the whole cluster. Select app2, press Enter. F2: hide tour", _make_screen_test("detail", "text")),
     TourStep(
-        "Press Esc to go back. This works on every screen.", _make_screen_test("dashboard"), skips_earlier_steps=False
+        "Press Esc to go back. This works on every screen.",
+        _make_screen_test("dashboard"),
+        can_be_done_out_of_order=False,
     ),
     TourStep("Press a for the actions of the selected row.", _make_screen_test("menu")),
     TourStep("Select an action, press Enter to see its plan. This changes nothing.", _make_screen_test("plan")),
@@ -60,7 +62,9 @@ TOUR_STEPS = (
     TourStep("Each step is verified. When finished: Esc, then b to reverse it.", _has_made_change),
     TourStep("Cause a failure: type :kill db1 and press Enter.", lambda state: bool(state.used_fault_commands)),
     TourStep(
-        "Repair it: press f, then Enter for the next step, or type :heal db1", _has_repaired, skips_earlier_steps=False
+        "Repair it: press f, then Enter for the next step, or type :heal db1",
+        _has_repaired,
+        can_be_done_out_of_order=False,
     ),
     TourStep("End of the tour. r: runbooks, ?: all keys, q: quit the demo.", lambda _: False),
 )
@@ -85,7 +89,7 @@ class Tour:
         done = [
             index
             for index, step in enumerate(TOUR_STEPS[self.step_index :], self.step_index)
-            if (step.skips_earlier_steps or index == self.step_index) and step.is_done(state)
+            if (step.can_be_done_out_of_order or index == self.step_index) and step.is_done(state)
         ]
         self.step_index = max(done, default=self.step_index - 1) + 1
         return bool(done)
@@ -94,5 +98,5 @@ class Tour:
         """The current instruction as one line; no line if the tour is hidden or the terminal is too small."""
         if self.hidden or height < MIN_TERMINAL_HEIGHT:
             return []
-        position = Cell(f" TOUR {self.step_index + 1}/{len(TOUR_STEPS)}  ", KEY_STYLE)
+        position = Cell(f" TOUR {self.step_index + 1}/{len(TOUR_STEPS)}  ", KEY_HINT_STYLE)
         return [draw_line(position, TOUR_STEPS[self.step_index].text)]

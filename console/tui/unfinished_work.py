@@ -28,7 +28,9 @@ async def describe_interrupted_runs(feed: SnapshotFeed) -> tuple[InterruptedRunN
     shared = [work for work in team.list_unfinished_runs() if work.is_runbook or not work.is_running]
     return (
         *(
-            InterruptedRunNotice(f"{w.main_change.subject} by {w.owner}", "u", f"{w.state} at {w.progress_text}")
+            InterruptedRunNotice(
+                f"{w.main_change.action_and_target} by {w.owner}", "u", f"{w.state} at {w.progress_text}"
+            )
             for w in shared
         ),
         *(InterruptedRunNotice(f"{run.action} {run.target} by {run.user}", "u") for run in changes),

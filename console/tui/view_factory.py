@@ -14,7 +14,7 @@ from console.tui.themes import ThemeLibrary
 if TYPE_CHECKING:
     from console.fleet import Fleet
 
-VIEWS_WITHOUT_SESSION = ("topology", "timeline", "journal", "fleet", "themes")
+VIEWS_AVAILABLE_BEFORE_CONNECT = ("topology", "timeline", "journal", "fleet", "themes")
 """Views that can be opened before there is a session."""
 VIEWS_AVAILABLE_IN_REPLAY = ("dashboard", "topology", "timeline", "findings", "headroom", "themes")
 
@@ -44,7 +44,7 @@ def create_view(name: str, app: ViewContext) -> Screen[Any]:  # noqa: C901 - one
     feed = app.feed
     if feed.is_replay and not is_available_in_replay(name, feed):
         raise ViewUnavailableError(UNAVAILABLE_IN_REPLAY_MESSAGE)
-    if name not in VIEWS_WITHOUT_SESSION and feed.snapshot is None:
+    if name not in VIEWS_AVAILABLE_BEFORE_CONNECT and feed.snapshot is None:
         raise ViewUnavailableError("Cannot open this view yet: still connecting to the cluster")
     match name:
         case "topology":

@@ -18,7 +18,7 @@ from console.web.messages import FontSize, Input, Ping, Resize, TerminalDimensio
 from console.web.terminal import PseudoTerminal
 
 COOKIE_NAME = "watchkeeper"
-MAX_CONSOLES = 4
+MAX_OPEN_CONSOLES = 4
 """Maximum number of open consoles; each is a process of about 60 MB."""
 MAX_MESSAGE_BYTES = 1024 * 1024
 """Maximum size of pasted text; the browser is disconnected if it sends more."""
@@ -140,8 +140,8 @@ class WebConsoleServer(Server):
         session = self._find_session(request)
         if session is None:
             raise web.HTTPUnauthorized(text="not logged in")
-        if len(self._consoles) >= MAX_CONSOLES:
-            raise web.HTTPServiceUnavailable(text=f"{MAX_CONSOLES} consoles are already open; close one")
+        if len(self._consoles) >= MAX_OPEN_CONSOLES:
+            raise web.HTTPServiceUnavailable(text=f"{MAX_OPEN_CONSOLES} consoles are already open; close one")
         websocket = web.WebSocketResponse(heartbeat=15, max_msg_size=MAX_MESSAGE_BYTES)
         self._consoles.add(websocket)  # before the first await: tabs that open at the same time count too
         try:

@@ -10,7 +10,7 @@ from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import suppress
 
 CHUNK_BYTES = 64 * 1024
-MAX_DIMENSION = 500
+MAX_TERMINAL_DIMENSION = 500
 """Maximum number of columns or lines."""
 
 
@@ -75,7 +75,7 @@ class PseudoTerminal:
 
     def resize(self, width: int, height: int) -> None:
         """Set the size in columns and lines."""
-        size = struct.pack("HHHH", *(max(1, min(MAX_DIMENSION, length)) for length in (height, width)), 0, 0)
+        size = struct.pack("HHHH", *(max(1, min(MAX_TERMINAL_DIMENSION, length)) for length in (height, width)), 0, 0)
         with suppress(OSError):
             fcntl.ioctl(self._master, termios.TIOCSWINSZ, size)
 

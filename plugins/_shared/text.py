@@ -24,7 +24,7 @@ def format_rows(rows: Iterable[tuple[str, Mapping[str, str]]]) -> str:
     return "\n\n".join(blocks)
 
 
-async def fetch_document(
+async def fetch_raw_document(
     title: str, fetch: Callable[[], Awaitable[str]], problems: tuple[type[Exception], ...]
 ) -> RawDocument:
     """An answer with its duration in the title, or the error if it is one of `problems`."""

@@ -5,6 +5,6 @@ from contextlib import AbstractAsyncContextManager, nullcontext
 from console.api import Tunnel
 
 
-def guard_tunnel(tunnel: Tunnel | None, host: str, port: int) -> AbstractAsyncContextManager[None]:
-    """See `Tunnel.guard_connection`."""
-    return tunnel.guard_connection(host, port) if tunnel else nullcontext()
+def fail_on_tunnel_loss(tunnel: Tunnel | None, host: str, port: int) -> AbstractAsyncContextManager[None]:
+    """See `Tunnel.detect_tunnel_failure`."""
+    return tunnel.detect_tunnel_failure(host, port) if tunnel else nullcontext()

@@ -96,7 +96,7 @@ class HAProxy(ServerCommands):
                 endpoint=self._settings.socket,
                 backends=tuple(name for name in managed if name in present),
                 pools=tuple(
-                    self._persistence.add_config_lines(self._pools[name]) for name in managed if name in present
+                    self._persistence.with_config_lines(self._pools[name]) for name in managed if name in present
                 ),
                 servers=tuple(server for server in servers if server.backend in managed),
             )
@@ -150,7 +150,7 @@ class HAProxy(ServerCommands):
         if self._level is None or self._level[0] != process.process_id:
             level = answers.require_complete_response(await self._runtime.send("show cli level", deadline))
             self._level = process.process_id, level.strip() == "admin"
-        return process, answers.parse_stat(answers.require_complete_response(stat)), answers.parse_states(states)
+        return process, answers.parse_stat(answers.require_complete_response(stat)), answers.parse_server_states(states)
 
     async def _refresh_config(self) -> None:
         if self._settings.config and time.monotonic() >= self._config_due_s:

@@ -103,7 +103,7 @@ def parse_stat(answer: str) -> list[StatsRow]:
     return rows
 
 
-def parse_states(answer: str) -> ServerStates:
+def parse_server_states(answer: str) -> ServerStates:
     """The states by backend and server; none from HAProxy 1.5 and older. Raises ParseError."""
     if answer.startswith("Unknown command"):
         return {}

@@ -24,7 +24,7 @@ EXPRESSION_PREFIX = "%["
 """Begins a part of a value that HAProxy computes."""
 
 
-class ParsedCheck(msgspec.Struct):
+class ParsedHealthCheck(msgspec.Struct):
     """The health check of one server, with the parts that Watchkeeper cannot reproduce."""
 
     settings: WrittenCheck
@@ -36,25 +36,25 @@ class ParsedCheck(msgspec.Struct):
     """Unsupported parts, each as a phrase that follows "HAProxy"."""
 
 
-def parse_check(config: Mapping[str, BackendConfig], backend: str, server: str) -> ParsedCheck:
+def parse_health_check(config: Mapping[str, BackendConfig], backend: str, server: str) -> ParsedHealthCheck:
     """The health check of one server; for `track`, that of the server that it tracks."""
     facts = config[backend]
-    options = parse_options(facts.get_parameters(server))
+    options = parse_options(facts.get_effective_server_options(server))
     tracked_backend, _, tracked = options.get("track", "").rpartition("/")
     other = config.get(tracked_backend or backend)
     if (
         tracked
         and other
         and tracked in other.options_by_server
-        and "track" not in parse_options(other.get_parameters(tracked))
+        and "track" not in parse_options(other.get_effective_server_options(tracked))
     ):
-        check = parse_check(config, tracked_backend or backend, tracked)
+        check = parse_health_check(config, tracked_backend or backend, tracked)
         host, port = split_address(facts.addresses[server])
         tracked_host, tracked_port = split_address(other.addresses[tracked])
         if host == tracked_host and port != tracked_port:
             check.settings = replace(check.settings, port=check.settings.port or tracked_port)
         return check
-    check = ParsedCheck(WrittenCheck(port=parse_digits(options.get("port", ""))), enabled="check" in options)
+    check = ParsedHealthCheck(WrittenCheck(port=parse_digits(options.get("port", ""))), enabled="check" in options)
     if address := options.get("addr"):
         check.unsupported_features.append(f"connects to {address}")
     _apply_server_options(check, options)
@@ -79,7 +79,7 @@ def parse_check(config: Mapping[str, BackendConfig], backend: str, server: str) 
     return check
 
 
-def _apply_server_options(check: ParsedCheck, options: Mapping[str, str]) -> None:
+def _apply_server_options(check: ParsedHealthCheck, options: Mapping[str, str]) -> None:
     """Without `http-check connect`: as for requests, but a separate port or address has options of its own."""
     separate = "port" in options or "addr" in options
     proxied = any(name.startswith("send-proxy") for name in options)
@@ -94,7 +94,7 @@ def _apply_server_options(check: ParsedCheck, options: Mapping[str, str]) -> Non
         check.unsupported_features.append("uses a SOCKS4 proxy")
 
 
-def _apply_rule(check: ParsedCheck, kind: str, rule: CheckRule) -> None:
+def _apply_rule(check: ParsedHealthCheck, kind: str, rule: CheckRule) -> None:
     match rule:
         case ["httpchk", *request] if kind == "httpchk":
             _set_request(check, *_parse_httpchk(request))
@@ -110,7 +110,7 @@ def _apply_rule(check: ParsedCheck, kind: str, rule: CheckRule) -> None:
             check.unsupported_features.append("compares answers (`tcp-check`)")
 
 
-def _apply_connect(check: ParsedCheck, words: Sequence[str]) -> None:
+def _apply_connect(check: ParsedHealthCheck, words: Sequence[str]) -> None:
     options = dict(pairwise(words))
     if "default" not in words:
         check.settings = replace(check.settings, tls="ssl" in words)
@@ -131,7 +131,7 @@ def _parse_httpchk(words: Sequence[str]) -> tuple[str, str, str]:
     return request[0], request[1], hosts[0] if hosts else ""
 
 
-def _apply_send(check: ParsedCheck, words: Sequence[str]) -> None:
+def _apply_send(check: ParsedHealthCheck, words: Sequence[str]) -> None:
     """`http-check send`; what it leaves out stays as in `option httpchk`."""
     rest = iter(words)
     options: dict[str, str] = {}
@@ -154,7 +154,7 @@ def _apply_send(check: ParsedCheck, words: Sequence[str]) -> None:
     _set_request(check, options.get("meth", ""), options.get("uri", ""), host)
 
 
-def _set_request(check: ParsedCheck, method: str, path: str, host: str) -> None:
+def _set_request(check: ParsedHealthCheck, method: str, path: str, host: str) -> None:
     check.settings = replace(check.settings, path=path or check.settings.path, host=host or check.settings.host)
     if method and method not in SUPPORTED_HTTP_METHODS:
         check.unsupported_features.append(f"sends {method}")

@@ -57,7 +57,7 @@ def parse_backends(lines: Iterable[Line]) -> dict[str, BackendConfig]:
                 backends[name] = section
             if words[0] != "backend":
                 frontends[name] = section
-    reads_body = {name: check.check_reads_body() for name, check in healthchecks.items()}
+    reads_body = {name: check.is_response_body_checked() for name, check in healthchecks.items()}
     routes = {name: frozenset(key for key, proxy in frontends.items() if proxy.can_route_to(name)) for name in backends}
     return {name: backend.to_backend_config(reads_body, routes[name]) for name, backend in backends.items()}
 

@@ -11,11 +11,11 @@ from msgspec.structs import replace
 
 from console.api import Backend, Completed, Context, LineChange, Permission, Refused, Shell, ShellError, clean
 from plugins._shared.host.local import LocalShell
-from plugins._shared.host.output import get_message
+from plugins._shared.host.output import get_first_output_line
 from plugins._shared.host.sudo import list_sudo_permissions, with_sudo
 from plugins._shared.host.textfile import TextFile
 from plugins.haproxy.runtime import RuntimeApi
-from plugins.haproxy.server_lines import BackendLines, apply_changes, read_lines
+from plugins.haproxy.server_lines import BackendServerLines, apply_changes, parse_server_lines
 
 CHECK_TIMEOUT_S = 20.0
 """Seconds for HAProxy to check a configuration; this includes resolving the host names of the servers."""
@@ -43,7 +43,7 @@ class ConfigurationFile:
         self._accepted: tuple[str, float] = ("", 0.0)
         """The text that could be written when this was last checked, and when that was."""
 
-    async def read_backends(self) -> tuple[str, Mapping[str, BackendLines]]:
+    async def read_backends(self) -> tuple[str, Mapping[str, BackendServerLines]]:
         """Why the file cannot be written, from a dry run, and the lines by backend.
 
         The dry run starts several programs, so it is not repeated soon after a success with the same text.
@@ -55,9 +55,9 @@ class ConfigurationFile:
         accepted, at_s = self._accepted
         if text != accepted or time.monotonic() >= at_s + RECHECK_INTERVAL_S:
             if reason := await self._file.find_write_problem() or await self._validate(self._file.path):
-                return reason, read_lines(text)
+                return reason, parse_server_lines(text)
             self._accepted = text, time.monotonic()
-        return "", read_lines(text)
+        return "", parse_server_lines(text)
 
     async def check(self) -> None:
         """Raises Refused unless HAProxy accepts the file."""
@@ -98,7 +98,7 @@ class ConfigurationFile:
 def extract_error(result: Completed) -> str:
     """The first error of HAProxy's check, without notices, warnings and the process ID."""
     error = ALERT_PATTERN.search(f"{result.stderr}\n{result.stdout}")
-    return clean(error[1]) if error else get_message(result)
+    return clean(error[1]) if error else get_first_output_line(result)
 
 
 class OptionalConfigFile:
@@ -107,7 +107,7 @@ class OptionalConfigFile:
     def __init__(self, settings: Settings, context: Context, runtime: RuntimeApi) -> None:
         self._file: ConfigurationFile | None = None
         self._refusal = "set `config` to the path of haproxy.cfg, and `socket` to a unix:// or ssh:// address"
-        self._lines: Mapping[str, BackendLines] = {}
+        self._lines: Mapping[str, BackendServerLines] = {}
         self.outdated = False
         """The file may have been written since the last read."""
         shell = runtime.shell or (LocalShell() if runtime.is_local_file else None)
@@ -144,7 +144,7 @@ class OptionalConfigFile:
         except TimeoutError:
             self._refusal = f"the check whether haproxy.cfg is writable did not finish within {deadline_s:g} s"
 
-    def add_config_lines(self, backend: Backend) -> Backend:
+    def with_config_lines(self, backend: Backend) -> Backend:
         """The backend with its configuration lines, or the reason why they cannot be changed."""
         lines = self._lines.get(backend.name)
         if lines is None:

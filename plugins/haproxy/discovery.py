@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from console import api
 
-from .checks import parse_check, split_address
+from .checks import parse_health_check, split_address
 from .config import parse_backends
 from .facts import BackendConfig
 from .sections import SECTION_KEYWORDS, Line, parse_lines
@@ -40,7 +40,7 @@ WEB_PORTS = (80, 443)
 SectionLines = list[list[str]]
 
 
-class BalancerDraft(msgspec.Struct):
+class DiscoveredBalancerConfig(msgspec.Struct):
     """The values found in a configuration so far."""
 
     backend_configs: Mapping[str, BackendConfig]
@@ -96,7 +96,7 @@ def _validate_lines(path: str, lines: Iterable[Line]) -> Iterator[Line]:
 
 
 def _parse_balancer(lines: Sequence[Line], parts: Sequence[str], files: api.Files) -> api.WrittenBalancer:
-    draft = BalancerDraft(parse_backends(line for line in lines if not line.condition))
+    draft = DiscoveredBalancerConfig(parse_backends(line for line in lines if not line.condition))
     section, name = "", ""
     for line in lines:
         if line.condition:
@@ -129,7 +129,7 @@ def _make_config_setting(socket: str, parts: Sequence[str]) -> dict[str, str]:
     return {"config": str(Path(parts[0]).absolute())} if len(parts) == 1 and not socket.startswith("tcp:") else {}
 
 
-def _parse_global_line(draft: BalancerDraft, line: Line, files: api.Files) -> None:
+def _parse_global_line(draft: DiscoveredBalancerConfig, line: Line, files: api.Files) -> None:
     match line.words:
         case ["stats", "socket", address, *rest]:
             draft.sockets += Socket.parse_all(address, rest, files)
@@ -141,14 +141,14 @@ def _parse_global_line(draft: BalancerDraft, line: Line, files: api.Files) -> No
             )
 
 
-def _note_defaults(draft: BalancerDraft, line: Line) -> None:
+def _note_defaults(draft: DiscoveredBalancerConfig, line: Line) -> None:
     for name, value in line.used_variable_defaults:
         draft.add_note(
             f"${{{name}}} was read as {value}, its default value: check that HAProxy does not set another one"
         )
 
 
-def _parse_backend_line(draft: BalancerDraft, line: Line, backend: str) -> None:
+def _parse_backend_line(draft: DiscoveredBalancerConfig, line: Line, backend: str) -> None:
     kind = line.words[0]
     if (
         kind not in ("server", "server-template", "dispatch")
@@ -168,7 +168,7 @@ def _parse_backend_line(draft: BalancerDraft, line: Line, backend: str) -> None:
         _parse_server_line(draft, line, backend)
 
 
-def _parse_server_line(draft: BalancerDraft, line: Line, backend: str) -> None:
+def _parse_server_line(draft: DiscoveredBalancerConfig, line: Line, backend: str) -> None:
     _, name, address, *_ = line.words
     host, port = split_address(address)
     if variables := VARIABLE_PATTERN.findall(address):
@@ -185,8 +185,8 @@ def _parse_server_line(draft: BalancerDraft, line: Line, backend: str) -> None:
         _add_server(draft, name, host, port, backend)
 
 
-def _add_server(draft: BalancerDraft, name: str, host: str, port: int | None, backend: str) -> None:
-    check = parse_check(draft.backend_configs, backend, name)
+def _add_server(draft: DiscoveredBalancerConfig, name: str, host: str, port: int | None, backend: str) -> None:
+    check = parse_health_check(draft.backend_configs, backend, name)
     key = host, port
     draft.backends_by_server.setdefault(key, []).append(backend)
     server = api.WrittenServer(name=name, address=host, port=port, check=check.settings)

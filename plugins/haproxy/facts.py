@@ -14,7 +14,7 @@ CheckRule = tuple[str, ...]
 class BackendConfig(Immutable):
     """The settings in the section of a backend, including those of its defaults."""
 
-    check_reads_body: bool | None = None
+    is_response_body_checked: bool | None = None
     has_stick_table: bool = False
     has_consistent_hash: bool = False
     uses_all_backups: bool = False
@@ -28,7 +28,7 @@ class BackendConfig(Immutable):
     """The parameters after the address, by server."""
     addresses: Mapping[str, str] = field(default_factory=dict)
     """The addresses as written, by server."""
-    reads_body_by_healthcheck: Mapping[str, bool | None] = field(default_factory=dict)
+    is_body_checked_per_section: Mapping[str, bool | None] = field(default_factory=dict)
     """Whether each `healthcheck` section of the file reads the body."""
     check_type: str = ""
     """The kind of health check, such as `httpchk` or `mysql-check`; empty: it only connects."""
@@ -37,20 +37,20 @@ class BackendConfig(Immutable):
     frontends: frozenset[str] = frozenset()
     """The frontends that can send requests to it."""
 
-    def get_parameters(self, server: str) -> tuple[str, ...]:
+    def get_effective_server_options(self, server: str) -> tuple[str, ...]:
         """All parameters that apply to a server; own ones are last."""
         return (
             *self.default_options_by_server.get(server, self.default_server_options),
             *self.options_by_server.get(server, ()),
         )
 
-    def server_check_reads_body(self, server: str) -> bool | None:
+    def is_body_checked_for_server(self, server: str) -> bool | None:
         """Whether the health check of a server checks more than the status code; None: unknown."""
-        section = parse_options(self.get_parameters(server)).get("healthcheck")
-        return self.reads_body_by_healthcheck.get(section) if section else self.check_reads_body
+        section = parse_options(self.get_effective_server_options(server)).get("healthcheck")
+        return self.is_body_checked_per_section.get(section) if section else self.is_response_body_checked
 
     def get_configured_weight(self, server: str) -> int | None:
         """The weight of a server after a start; None if it has no line in the section."""
         if server not in self.options_by_server:
             return None
-        return parse_digits(parse_options(self.get_parameters(server)).get("weight", "1"))
+        return parse_digits(parse_options(self.get_effective_server_options(server)).get("weight", "1"))

@@ -10,7 +10,7 @@ from .facts import BackendConfig, CheckRule
 
 MAX_TEMPLATE_SERVERS = 10_000
 BODY_MATCH_TYPES = frozenset({"string", "rstring", "string-lf"})
-NON_RULE_KEYWORDS = frozenset({"disable-on-404", "send-state"})
+HTTP_CHECK_FLAG_KEYWORDS = frozenset({"disable-on-404", "send-state"})
 """Keywords of `http-check` that do not override the rules of the defaults."""
 HTTP_CHECK_EXPECT_OPTIONS = frozenset(
     {"min-recv", "comment", "ok-status", "error-status", "tout-status", "on-success", "on-error", "status-code"}
@@ -35,11 +35,11 @@ class Proxy(msgspec.Struct):
     options_by_server: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
     addresses: dict[str, str] = msgspec.field(default_factory=dict)
     default_backend: str | None = None
-    used_backends: list[str] = msgspec.field(default_factory=list)
+    use_backend_targets: list[str] = msgspec.field(default_factory=list)
 
     def can_route_to(self, backend: str) -> bool:
         """Whether this frontend can use a backend; a name with `%[…]` is computed, and may be any."""
-        used = any(name == backend or "%[" in name for name in self.used_backends)
+        used = any(name == backend or "%[" in name for name in self.use_backend_targets)
         return used or self._get_setting("default_backend") == backend
 
     def to_backend_config(self, healthchecks: Mapping[str, bool | None], frontends: frozenset[str]) -> BackendConfig:
@@ -48,7 +48,7 @@ class Proxy(msgspec.Struct):
         inherited = len(words) - len(self.default_server_options)
         ends = {name: inherited + count for name, count in self.default_option_count_by_server.items()}
         return BackendConfig(
-            check_reads_body=self.check_reads_body(),
+            is_response_body_checked=self.is_response_body_checked(),
             has_stick_table=self.has_stick_table,
             has_consistent_hash=bool(self._get_setting("has_consistent_hash")),
             uses_all_backups=bool(self._get_setting("uses_all_backups")),
@@ -57,13 +57,13 @@ class Proxy(msgspec.Struct):
             default_options_by_server={name: words[:end] for name, end in ends.items() if end < len(words)},
             options_by_server=self.options_by_server,
             addresses=self.addresses,
-            reads_body_by_healthcheck=healthchecks,
+            is_body_checked_per_section=healthchecks,
             check_type=str(self._get_setting("check_type") or ""),
             check_rules=self._get_rules(),
             frontends=frontends,
         )
 
-    def check_reads_body(self) -> bool | None:
+    def is_response_body_checked(self) -> bool | None:
         """Whether the health check reads the body; None: it is neither HTTP nor a connection alone."""
         check = self._get_setting("check_type")
         if check != "httpchk":
@@ -81,7 +81,7 @@ class Proxy(msgspec.Struct):
             case ["default_backend", name]:
                 self.default_backend = name
             case ["use_backend", name, *_]:
-                self.used_backends.append(name)
+                self.use_backend_targets.append(name)
             case _:
                 self._apply_setting(words)
 
@@ -91,7 +91,7 @@ class Proxy(msgspec.Struct):
                 self._set_option(name, rest, on=True)
             case ["no", "option", name, *rest]:
                 self._set_option(name, rest, on=False)
-            case ["http-check" | "tcp-check", rule, *_] if rule not in NON_RULE_KEYWORDS:
+            case ["http-check" | "tcp-check", rule, *_] if rule not in HTTP_CHECK_FLAG_KEYWORDS:
                 self.check_rules = [*(self.check_rules or ()), tuple(words)]
             case ["stick", "on" | "match", *_]:
                 self.has_stick_table = True

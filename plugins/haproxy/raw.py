@@ -3,7 +3,7 @@
 from functools import partial
 
 from console.api import RawDocument
-from plugins._shared.text import fetch_document, format_rows
+from plugins._shared.text import fetch_raw_document, format_rows
 
 from .answers import ParseError, parse_stat, require_complete_response
 from .runtime import CommandNotSentError, NoAnswerError, RuntimeApi
@@ -15,7 +15,9 @@ async def fetch_documents(runtime: RuntimeApi) -> tuple[RawDocument, ...]:
     formatters = {"show info": _format_info, "show stat": _format_stat, "show servers state": _format_states}
     for command, formatter in formatters.items():
         fetch = partial(runtime.send, command, runtime.make_deadline())
-        document = await fetch_document(f"{command}  on {runtime.address}", fetch, (CommandNotSentError, NoAnswerError))
+        document = await fetch_raw_document(
+            f"{command}  on {runtime.address}", fetch, (CommandNotSentError, NoAnswerError)
+        )
         if document.problem:
             return (*documents, document)
         documents.append(RawDocument(title=document.title, text=formatter(document.text)))

@@ -9,7 +9,7 @@ from urllib.parse import urlsplit
 
 from console import api
 from console.api import Reason, ReasonCode
-from plugins._shared.tunnel import guard_tunnel
+from plugins._shared.tunnel import fail_on_tunnel_loss
 
 MAX_RESPONSE_BYTES = 8 * 1024 * 1024
 CHUNK_BYTES = 65536
@@ -99,7 +99,7 @@ class RuntimeApi:
     async def wait_for_tunnel(self) -> None:
         """Its login is no part of a deadline. Raises CommandNotSentError."""
         try:
-            async with guard_tunnel(self._tunnel, self._host, self._port):
+            async with fail_on_tunnel_loss(self._tunnel, self._host, self._port):
                 return
         except api.TunnelError as error:
             raise CommandNotSentError(str(error)) from None

@@ -25,14 +25,14 @@ class Section(msgspec.Struct):
     """Why its lines cannot be changed; empty: they can."""
 
 
-class BackendLines(Immutable):
+class BackendServerLines(Immutable):
     """The server lines of one backend, and whether they can be changed."""
 
     read_only_reason: str
     servers: tuple[WrittenLine, ...]
 
 
-def read_lines(text: str) -> dict[str, BackendLines]:
+def parse_server_lines(text: str) -> dict[str, BackendServerLines]:
     """The server lines by backend."""
     lines = text.splitlines()
     backends = {}
@@ -41,7 +41,7 @@ def read_lines(text: str) -> dict[str, BackendLines]:
             _make_variants(name, lines[number].strip()) for name, number in section.line_number_by_server.items()
         )
         refusal = section.read_only_reason or next(filter(None, map(_check_storable, servers)), "")
-        backends[backend] = BackendLines(refusal, () if refusal else servers)
+        backends[backend] = BackendServerLines(refusal, () if refusal else servers)
     return backends
 
 

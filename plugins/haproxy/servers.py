@@ -52,7 +52,7 @@ def parse_pool_members(
             address=format_address(row, state, facts.addresses.get(server, "") if facts else ""),
             sticky=by_cookie or config.get(backend, unknown).has_stick_table,
             checked=checked,
-            check_reads_body=config.get(check_backend, unknown).server_check_reads_body(check_server)
+            check_reads_body=config.get(check_backend, unknown).is_body_checked_for_server(check_server)
             if checked
             else None,
             limit=get_int(row, "slim"),

@@ -14,7 +14,7 @@ from plugins.systemd.units import STOP_TIMEOUT_S, UnitSettings
 
 from .data_file import NON_SECRET_LINE_PATTERN, parse_addresses, parse_routers
 
-CACHE_TTL_S, FAULT_CACHE_TTL_S = 60.0, 10.0
+CACHE_TTL_S, FAULT_STATE_CACHE_TTL_S = 60.0, 10.0
 """How long the routers and the answers of sudo are reused: each read of them adds lines to the host's log."""
 READ_STATE_SCRIPT = (
     'systemctl show "$1" --property=LoadState,ActiveState,UnitFileState,MainPID,ExecStart,BindsTo && '
@@ -84,18 +84,18 @@ class Keepalived:
             key = (view, properties.get("MainPID"))
             if thorough or not self._cached or self._cached[0] != key or time.monotonic() > self._cached[1]:
                 view = await self._add_details(view, properties)
-                is_faulty = not all(router.is_eligible for router in view.routers)
-                self._cached = key, time.monotonic() + (FAULT_CACHE_TTL_S if is_faulty else CACHE_TTL_S), view
+                is_faulty = not all(router.can_become_master for router in view.routers)
+                self._cached = key, time.monotonic() + (FAULT_STATE_CACHE_TTL_S if is_faulty else CACHE_TTL_S), view
         except ReadError as problem:
             self._cached = None
             return replace(view, reason=str(problem))
         return self._cached[2]
 
     async def turn(self, verb: api.Verb) -> None:
-        await self._changes.run_change(self._change_argvs[verb])
+        await self._changes.run_modifying_command(self._change_argvs[verb])
 
     def command(self, verb: api.Verb) -> str:
-        return self._changes.format(self._change_argvs[verb])
+        return self._changes.format_command(self._change_argvs[verb])
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         argvs = [*self._read_argvs, *(() if use is api.Use.READ_ONLY else self._change_argvs.values())]
@@ -122,7 +122,7 @@ class Keepalived:
             self._allowed_until_s = 0.0 if view.forbidden else time.monotonic() + CACHE_TTL_S
         if not view.is_running:
             return view
-        signal, read = map(self._commands.format, self._read_argvs)
+        signal, read = map(self._commands.format_command, self._read_argvs)
         script = DUMP_DATA_FILE_SCRIPT.format(signal=signal, read=read, path=shlex.quote(self._settings.data_file))
         try:
             routers = parse_routers(await self._commands.read(["sh", "-c", script]))

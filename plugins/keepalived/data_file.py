@@ -49,7 +49,7 @@ def _parse_router(name: str, lines: str, groups: dict[str, str]) -> api.VirtualR
             addresses=parse_addresses(re.findall(r"^ +(\S+)", _join_items(lines, "Virtual IP"), re.MULTILINE)),
             router_id=int(values["Virtual Router ID"]),
             priority=int(values["Priority"]),
-            is_eligible=values["State"] in ELIGIBLE_VRRP_STATES,
+            can_become_master=values["State"] in ELIGIBLE_VRRP_STATES,
             preempts=values.get("Preempt") != "disabled",
             check_weights=tuple(_list_weights(with_group, "(?:scripts|processes)") or file_weights),
             advertisement_interval_s=int(interval[:6]) / (1000 if unit == "milli-sec" else 1),

@@ -6,7 +6,7 @@ from .failover import MemoryFailover
 from .members import MEMBERS, SPARE_MEMBERS
 from .nodes import MemoryHostFacts, MemoryNodeResizer, MemoryService, MemoryShells
 from .replica_set import MemoryReplicaSet
-from .world import BALANCERS, SERVERS, SPARE_SERVERS, WORLDS_BY_NAME, World, world
+from .world import APP_SERVER_NAMES, BALANCERS, SPARE_SERVERS, WORLDS_BY_NAME, World, world
 
 __all__ = ["WORLDS_BY_NAME", "MemoryBalancer", "World", "cluster_file", "world"]
 
@@ -17,7 +17,7 @@ def cluster_file(world: str = "default", *, failover: bool = False) -> str:
     tables = [f"[{table}]\n{settings}" for table in ("replica_set", "health", "shell", "facts")]
     tables += [f'[[balancers]]\nname = "{name}"\n{settings}' for name in BALANCERS]
     tables += [f"[roles.balancer.failover]\n{settings}"] if failover else []
-    for role, names in (("app", SERVERS), ("balancer", BALANCERS), ("member", MEMBERS)):
+    for role, names in (("app", APP_SERVER_NAMES), ("balancer", BALANCERS), ("member", MEMBERS)):
         for name, rack in zip(names, "abc", strict=False):
             node = f'name = "{name}"\naddress = "{name}"\ndomain = "rack-{rack}"\nroles = ["{role}"]'
             inline_table = f'{{ plugin = "memory", world = "{world}" }}'

@@ -57,7 +57,7 @@ class MemoryBalancer(MemoryPort):
         refusal = (
             "No such backend."
             if backend not in STICKY_BY_BACKEND
-            else balancer.backend_refusals.get(backend, duplicate)
+            else balancer.refusal_reason_by_backend.get(backend, duplicate)
         )
         command = self.add_server_command(backend, server, address=address, weight=weight, options=options)
         self._send(command, refusal, lambda state: state.add((backend, server), address, weight))
@@ -107,7 +107,9 @@ class MemoryBalancer(MemoryPort):
                     balancer.config_lines[change.backend, change.server] = change.after
 
         refusal = f"the line was changed in the meantime: it is now {conflicts[0] or 'missing'}" if conflicts else ""
-        self._send(self.write_lines_command(changes), refusal or self.world.balancers[self.name].config_refusal, apply)
+        self._send(
+            self.write_lines_command(changes), refusal or self.world.balancers[self.name].config_read_only_reason, apply
+        )
 
     def write_lines_command(self, changes: Sequence[LineChange]) -> str:
         return "\n".join(f"write {change.backend}/{change.server}: {change.after or 'no line'}" for change in changes)
@@ -124,7 +126,7 @@ class MemoryBalancer(MemoryPort):
             raise Refused(f"cannot send the command to {self.name}: {make_health_view(self.world, self.name).reason}")
         if message := balancer.refusal_reason or refusal:
             raise Refused(f"{self.name}: {message}")
-        if balancer.applies_unanswered_changes:
+        if balancer.applies_change_if_response_lost:
             apply(balancer)
         if balancer.drops_responses:
             raise Unclear(f"'{command}' was sent to {self.name}: the connection was lost")

@@ -23,14 +23,20 @@ class VrrpElection:
     stopped_hosts: set[str] = field(default_factory=set)
     is_partitioned: bool = False
     """The hosts do not receive each other's announcements."""
-    holder: str = "lb1"
+    master_host: str = "lb1"
 
     def configure(self, *names: str, **fields: Any) -> None:
         """Change the routers of these hosts, or of all."""
         self.routers |= {name: replace(self.routers[name], **fields) for name in names or self.routers}
 
-    def find_holders(self) -> list[str]:
-        able = [name for name, router in self.routers.items() if router.is_eligible and name not in self.stopped_hosts]
-        rivals = [self.holder, *(name for name in able if self.routers[name].preempts)] if self.holder in able else able
-        self.holder = max(rivals, key=lambda name: self.routers[name].priority, default="")
-        return [name for name in able if self.is_partitioned or name == self.holder]
+    def elect_master_hosts(self) -> list[str]:
+        able = [
+            name for name, router in self.routers.items() if router.can_become_master and name not in self.stopped_hosts
+        ]
+        rivals = (
+            [self.master_host, *(name for name in able if self.routers[name].preempts)]
+            if self.master_host in able
+            else able
+        )
+        self.master_host = max(rivals, key=lambda name: self.routers[name].priority, default="")
+        return [name for name in able if self.is_partitioned or name == self.master_host]

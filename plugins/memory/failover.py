@@ -17,7 +17,7 @@ class MemoryFailover(MemoryPort):
             state=api.ServiceState.RUNNING if runs else api.ServiceState.STOPPED,
             starts_at_boot=runs,
             addresses=(VIRTUAL_ADDRESS,),
-            held_addresses=(VIRTUAL_ADDRESS,) if self.name in election.find_holders() else (),
+            held_addresses=(VIRTUAL_ADDRESS,) if self.name in election.elect_master_hosts() else (),
             routers=(election.routers[self.name],) if runs else (),
         )
 
@@ -25,7 +25,7 @@ class MemoryFailover(MemoryPort):
         election = self.world.vrrp_election
         self.world.command_log.append(f"{self.name}: {self.command(verb)}")
         (election.stopped_hosts.add if verb == "stop" else election.stopped_hosts.discard)(self.name)
-        election.find_holders()
+        election.elect_master_hosts()
 
     def command(self, verb: api.Verb) -> str:
         return f"{verb} failover"

@@ -23,7 +23,7 @@ class LeaseStore:
     refusal_reason: str = ""
     """The error for all requests, although there is a Primary; empty: none."""
     drops_responses: bool = False
-    applies_unanswered_changes: bool = True
+    writes_take_effect: bool = True
     """Whether a request is carried out although its answer is lost; it cannot be read back."""
 
     def advance_time(self, seconds: float) -> None:
@@ -139,7 +139,7 @@ class MemoryLease:
         old = self._read_documents().get(document.key)
         if document.revision != (old.revision if old else 0) + 1:
             return False
-        if self._store.applies_unanswered_changes:
+        if self._store.writes_take_effect:
             content = old.content if old and document.content is None else document.content
             self._store.documents[document.key] = replace(document, content=content), datetime.now(UTC)
         if self._store.drops_responses:
@@ -164,7 +164,7 @@ class MemoryLease:
         return replace(state, left_s=left_s, holder=state.holder if left_s > 0 else None, set_change=change)
 
     def _write(self, state: api.LeaseState, ttl_s: float) -> None:
-        if self._store.applies_unanswered_changes:
+        if self._store.writes_take_effect:
             self._store.state = state
             self._store.expires_at = datetime.now(UTC) + timedelta(seconds=ttl_s)
         if self._store.drops_responses:

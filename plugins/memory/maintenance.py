@@ -35,9 +35,12 @@ class MemoryMaintenance(MemoryPort):
             raise api.Refused(f"{directory.path} is on another host or file system than in the plan")
         if files.data_directory.old_data_state is state:
             return
-        if member not in self.world.stopped_nodes or (back and not files.is_empty):
+        if member not in self.world.stopped_nodes or (back and not files.is_data_directory_empty):
             raise api.Refused(f"{directory.path} is in use, or already has new data")
-        files.data_directory, files.is_empty = replace(files.data_directory, old_data_state=state), not back
+        files.data_directory, files.is_data_directory_empty = (
+            replace(files.data_directory, old_data_state=state),
+            not back,
+        )
 
     def move_data_command(self, member: str, directory: api.DataDirectory, *, back: bool) -> str:
         return f"{member}: move the files of {directory.path} {'back' if back else 'aside'}"

@@ -10,7 +10,7 @@ DEFAULT_DATA_DIRECTORY = api.DataDirectoryInfo(
     directory=api.DataDirectory("/var/lib/mongodb", "first disk"),
     old_data_path="/var/lib/mongodb/.watchkeeper-old-data",
     old_data_bytes=2 * GIB,
-    moved_at_s=1_795_400_000,
+    old_data_moved_epoch_s=1_795_400_000,
     free_bytes=80 * GIB,
     primary_data_bytes=2 * GIB,
 )
@@ -41,7 +41,7 @@ class MemberFiles:
 
     version: str = "memory"
     data_directory: api.DataDirectoryInfo = DEFAULT_DATA_DIRECTORY
-    is_empty: bool = False
+    is_data_directory_empty: bool = False
     """Its next start begins an initial sync."""
     oplog: api.OplogInfo = DEFAULT_OPLOG
     cache: api.CacheFacts | None = None

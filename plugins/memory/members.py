@@ -67,7 +67,7 @@ class ReplicaSetState:
     """Members that are locked for a backup."""
     backup_lock_id: str = "first backup"
     operations: defaultdict[str, list[RunningOperation]] = field(default_factory=lambda: defaultdict(list))
-    commit_wait_s: float = 0.0
+    majority_commit_wait_s: float = 0.0
     """How long the oldest write has waited for a majority."""
     index_builds: tuple[str, ...] = ()
     """The collections on which all members are building an index."""
@@ -75,10 +75,10 @@ class ReplicaSetState:
     """The default write concern set by an administrator; empty: MongoDB derives it from the configuration."""
     freeze_seconds_by_member: dict[str, int] = field(default_factory=dict)
     """The seconds for which each member was frozen."""
-    reconfig_refusal: str = ""
+    reconfig_refusal_reason: str = ""
     """The error for every reconfiguration; empty: none."""
     drops_reconfig_responses: bool = False
-    applies_unanswered_reconfig: bool = True
+    reconfig_takes_effect: bool = True
     """Whether a reconfiguration is carried out although its answer is lost."""
     primary: str | None = "db1"
     term: int = 1
@@ -86,7 +86,7 @@ class ReplicaSetState:
     election_duration_s: float = 0.02
     takeover_delay_s: float = 10.0
     """Seconds after which a member of higher priority than the Primary takes over."""
-    applies_step_down: bool = True
+    step_down_takes_effect: bool = True
     responds_to_step_down: bool = True
     _subscribers: set[asyncio.Event] = field(default_factory=set)
 
@@ -100,8 +100,8 @@ class ReplicaSetState:
 
     def revive(self, name: str) -> None:
         """Let a node answer again; a member returns as a secondary."""
-        if name in self.files and self.files[name].is_empty:
-            self.files[name].is_empty = False
+        if name in self.files and self.files[name].is_data_directory_empty:
+            self.files[name].is_data_directory_empty = False
             self.stale_members.discard(name)
             self._start_sync(name)
         self._set_health(name, Health.UP)
@@ -118,7 +118,7 @@ class ReplicaSetState:
     def drop_step_down_response(self, *, applied: bool) -> None:
         """Lose all answers to step-downs from now on, whether they are carried out or not."""
         self.responds_to_step_down = False
-        self.applies_step_down = applied
+        self.step_down_takes_effect = applied
 
     @property
     def members(self) -> tuple[str, ...]:
@@ -151,7 +151,7 @@ class ReplicaSetState:
 
     def drop_reconfig_responses(self, *, applied: bool) -> None:
         """Lose all answers to reconfigurations and freezes from now on, whether they are carried out or not."""
-        self.drops_reconfig_responses, self.applies_unanswered_reconfig = True, applied
+        self.drops_reconfig_responses, self.reconfig_takes_effect = True, applied
 
     @property
     def has_majority(self) -> bool:

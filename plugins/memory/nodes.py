@@ -23,7 +23,7 @@ class MemoryService(MemoryPort):
 
     async def turn(self, verb: api.Verb) -> None:
         self.world.command_log.append(f"{self.name}: {self.command(verb)}")
-        await asyncio.sleep(self.world.service_delay_s)
+        await asyncio.sleep(self.world.service_start_stop_delay_s)
         if verb == "start" and self.name in self.world.unstartable_nodes:
             raise api.Refused(f"{self.name}: job failed, see its log")
         if verb == "stop" and self.name not in self.world.stopped_nodes:
@@ -38,7 +38,7 @@ class MemoryService(MemoryPort):
             if self.name in self.world.balancers:
                 self.world.reload(self.name)
 
-    async def check_reload(self) -> None:
+    async def require_reload_permission(self) -> None:
         """It is always allowed."""
 
     async def reload(self) -> None:
@@ -64,7 +64,10 @@ class MemoryNodeResizer(MemoryPort):
 
     async def look(self) -> api.SizeView:
         return api.SizeView(
-            node=self.name, size=self._size, in_use_bytes=self.world.used_memory_bytes, live=self.world.resizes_live
+            node=self.name,
+            size=self._size,
+            in_use_bytes=self.world.used_memory_bytes,
+            live=self.world.supports_live_resize,
         )
 
     async def resize(self, size: api.Size) -> None:

@@ -15,7 +15,7 @@ MemberConfigs = Sequence[MemberConfig]
 
 POLL_INTERVAL_S = 0.5
 """Seconds between observations while nothing changes."""
-DATA_MEMBER_COUNT_WITH_ARBITER = 2
+PSA_DATA_MEMBER_COUNT = 2
 
 
 class MemoryReplicaSet(MemoryMaintenance):
@@ -65,7 +65,7 @@ class MemoryReplicaSet(MemoryMaintenance):
         successor = world.find_successor(world.primary, catch_up_s)
         if successor is None:
             raise Refused("MongoDB refused: No electable secondaries caught up")
-        if world.applies_step_down:
+        if world.step_down_takes_effect:
             world.freeze_seconds_by_member[world.primary] = period_s
             await world.hand_over_primary(successor)
         if not world.responds_to_step_down:
@@ -130,7 +130,7 @@ class MemoryReplicaSet(MemoryMaintenance):
             raise Refused(f"{address} is Primary or a candidate in an election")
         if not world.is_up(name):
             raise Unclear(f"the connection to {address} was lost after the command was sent")
-        if world.applies_unanswered_reconfig:
+        if world.reconfig_takes_effect:
             world.freeze_seconds_by_member.pop(name, None)
             world.freeze_seconds_by_member |= {name: seconds} if seconds else {}
         self._raise_if_answer_lost(address)
@@ -139,12 +139,12 @@ class MemoryReplicaSet(MemoryMaintenance):
         return f"db.adminCommand({{replSetFreeze: {seconds}}})  on {address}"
 
     def _compute_target(self, before: MemberConfigs, after: MemberConfigs, *, thorough: bool = False) -> MemberConfigs:
-        if self.world.reconfig_refusal:
-            raise Refused(self.world.reconfig_refusal)
+        if self.world.reconfig_refusal_reason:
+            raise Refused(self.world.reconfig_refusal_reason)
         return to_do(before, after, self.world.config, thorough=thorough)
 
     def _configure(self, members: MemberConfigs) -> None:
-        if self.world.applies_unanswered_reconfig:
+        if self.world.reconfig_takes_effect:
             self.world.configure(members)
         self._raise_if_answer_lost("the Primary")
 
@@ -162,8 +162,8 @@ def find_reconfig_error(current: Sequence[MemberConfig], target: Sequence[Member
         return "the new configuration would change the implicit default write concern"
     electable = sum(member.priority > 0 for member in target)
     psa = (
-        len(target) == DATA_MEMBER_COUNT_WITH_ARBITER + 1
-        and sum(not member.arbiter for member in target) == DATA_MEMBER_COUNT_WITH_ARBITER
+        len(target) == PSA_DATA_MEMBER_COUNT + 1
+        and sum(not member.arbiter for member in target) == PSA_DATA_MEMBER_COUNT
     )
     with_data, votes = _count_voters(current)
     if psa and electable > 1 and with_data <= votes // 2:

@@ -23,7 +23,7 @@ CHECK_RESULTS = {
 
 def make_health_view(world: World, server: str) -> api.HealthView:
     health, reason = _get_health(world, server)
-    latency_ms = world.latency_ms.get(server, 3.0)
+    latency_ms = world.check_latency_ms.get(server, 3.0)
     return api.HealthView(
         server=server,
         health=health,
@@ -95,7 +95,7 @@ def make_member_view(world: World, name: str) -> api.MemberView:
         config_version=world.config_version,
         operable=True,
         access_control=True,
-        facts=api.ReplicaSetFacts(commit_wait_s=world.commit_wait_s if is_primary else None),
+        facts=api.ReplicaSetFacts(commit_wait_s=world.majority_commit_wait_s if is_primary else None),
         write_concern=api.WriteConcern(w=world.write_concern or "majority", explicit=bool(world.write_concern)),
     )
 
@@ -131,12 +131,14 @@ def _make_backend(balancer: Balancer, backend: str) -> api.Backend:
     lines = {server: line for (name, server), line in balancer.config_lines.items() if name == backend}
     missing = tuple(server for server in lines if (backend, server) not in balancer.admin_states)
     refusal = (
-        "changes are always written to the configuration" if balancer.supports_only_maint else balancer.config_refusal
+        "changes are always written to the configuration"
+        if balancer.supports_only_maint
+        else balancer.config_read_only_reason
     )
     return api.Backend(
         name=backend,
-        refuses_servers=balancer.backend_refusals.get(backend, ""),
-        refuses_weights=balancer.backend_refusals.get(backend, ""),
+        refuses_servers=balancer.refusal_reason_by_backend.get(backend, ""),
+        refuses_weights=balancer.refusal_reason_by_backend.get(backend, ""),
         refuses_drain=DRAIN_UNSUPPORTED_REASON if balancer.supports_only_maint else "",
         checks=not balancer.supports_only_maint,
         lasts=balancer.supports_only_maint,
@@ -164,7 +166,7 @@ def _make_pool_member(world: World, name: str, balancer: Balancer, entry: Backen
         entry in balancer.health_checked_servers and not balancer.supports_only_maint,
     )
     check = api.Health.UP if health is api.Health.UP else api.Health.DOWN
-    failed = 7 if server in balancer.failing_servers and admin is api.Admin.READY else 0
+    failed = 7 if server in balancer.servers_failing_requests and admin is api.Admin.READY else 0
     pool_member = api.PoolMember(
         balancer=name,
         backend=backend,

@@ -15,7 +15,7 @@ from .members import ReplicaSetState
 
 STICKY_BY_BACKEND = {"app": False, "web": True}
 """Whether clients stick to a server, by backend."""
-SERVERS = ("app1", "app2", "app3")
+APP_SERVER_NAMES = ("app1", "app2", "app3")
 SPARE_SERVERS = ("app4",)
 """Healthy servers that are not in any backend at first."""
 DEFAULT_WEIGHT = 100
@@ -24,7 +24,7 @@ SERVER_OPTIONS = "check inter 500ms fall 2 rise 2"
 
 BackendServerKey = tuple[str, str]
 """(backend, server)."""
-BACKEND_SERVER_KEYS = tuple((backend, server) for backend in STICKY_BY_BACKEND for server in SERVERS)
+BACKEND_SERVER_KEYS = tuple((backend, server) for backend in STICKY_BY_BACKEND for server in APP_SERVER_NAMES)
 
 
 @dataclass(slots=True)
@@ -47,11 +47,11 @@ class Balancer:
     """Values for any other fields of a server's `PoolMember`, such as `limit`."""
     health_checked_servers: set[BackendServerKey] = field(default_factory=lambda: set(BACKEND_SERVER_KEYS))
     """The servers with a health check."""
-    failing_servers: set[str] = field(default_factory=set)
+    servers_failing_requests: set[str] = field(default_factory=set)
     """Servers that fail requests although their health checks pass."""
     before_command_hook: Callable[[str], None] = lambda command: None
     """Called with every command before it runs; may refuse it, or cause a fault at that moment."""
-    backend_refusals: dict[str, str] = field(default_factory=dict)
+    refusal_reason_by_backend: dict[str, str] = field(default_factory=dict)
     """Why a backend accepts no changes of servers and weights."""
     supports_only_maint: bool = False
     """It supports only maintenance: no drain, no health checks, no counters for sessions and requests."""
@@ -59,7 +59,7 @@ class Balancer:
         default_factory=lambda: {key: _format_line(key) for key in BACKEND_SERVER_KEYS}
     )
     """The lines in its configuration, which apply after a reload."""
-    config_refusal: str = ""
+    config_read_only_reason: str = ""
     """Why its configuration cannot be changed; empty: it can."""
     config_error: str = ""
     """Why its configuration cannot be loaded; empty: it can."""
@@ -67,7 +67,7 @@ class Balancer:
     refusal_reason: str = ""
     """The error for every change; empty: none."""
     drops_responses: bool = False
-    applies_unanswered_changes: bool = True
+    applies_change_if_response_lost: bool = True
     """Whether a change is carried out although its answer is lost."""
 
     def add(self, entry: BackendServerKey, address: str, weight: int) -> None:
@@ -89,17 +89,17 @@ class World(ReplicaSetState):
 
     balancers: dict[str, Balancer] = field(default_factory=lambda: {name: Balancer() for name in BALANCERS})
     vrrp_election: VrrpElection = field(default_factory=VrrpElection)
-    latency_ms: dict[str, float] = field(default_factory=dict)
+    check_latency_ms: dict[str, float] = field(default_factory=dict)
     """Latency of the health checks of a server in ms, if not 3 ms."""
     stopped_nodes: set[str] = field(default_factory=set)
     """Nodes with a stopped service."""
     unstartable_nodes: set[str] = field(default_factory=set)
-    service_delay_s: float = 0.0
+    service_start_stop_delay_s: float = 0.0
     """Seconds for a service to start or stop."""
     sizes: dict[str, Size] = field(default_factory=dict)
     nodes_ignoring_resize: set[str] = field(default_factory=set)
     """Nodes that report success for a new size but keep the old one."""
-    resizes_live: bool = False
+    supports_live_resize: bool = False
     used_memory_bytes: int = 2**30
     lease_store: LeaseStore = field(default_factory=LeaseStore)
     command_log: list[str] = field(default_factory=list)
@@ -125,16 +125,16 @@ class World(ReplicaSetState):
     def drop_responses(self, balancer: str, *, applied: bool) -> None:
         """Lose all answers to changes from now on, whether they are carried out or not."""
         self.balancers[balancer].drops_responses = True
-        self.balancers[balancer].applies_unanswered_changes = applied
+        self.balancers[balancer].applies_change_if_response_lost = applied
 
     def reload(self, balancer: str) -> None:
         """Restart the load balancer: a new process without the changes made at run time."""
         before = self.balancers[balancer]
         after = Balancer(
             process_id=before.process_id + 1,
-            backend_refusals=before.backend_refusals,
+            refusal_reason_by_backend=before.refusal_reason_by_backend,
             supports_only_maint=before.supports_only_maint,
-            config_refusal=before.config_refusal,
+            config_read_only_reason=before.config_read_only_reason,
             config_lines=before.config_lines,
         )
         for entry in set(after.admin_states) - set(after.config_lines):
@@ -148,7 +148,7 @@ class World(ReplicaSetState):
     def fail_requests(self, server: str) -> None:
         """Let a server pass its health checks but fail all requests from now on."""
         for balancer in self.balancers.values():
-            balancer.failing_servers.add(server)
+            balancer.servers_failing_requests.add(server)
 
     def get_weights(self, server: str) -> set[int]:
         return {w for b in self.balancers.values() for (_, name), w in b.weights.items() if name == server}

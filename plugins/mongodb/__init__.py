@@ -112,8 +112,8 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
                 partial(format_write_grant, self._users.operator_login, self._uri.options),
             )
 
-    async def write_once(self) -> bool:
-        return self._prober is not None and await self._prober.write_once()
+    async def send_probe_write(self) -> bool:
+        return self._prober is not None and await self._prober.send_probe_write()
 
     def _find_writable(self) -> MemberWatcher | None:
         primaries = (watch for watch in self._watches.values() if watch.primary_term is not None)
@@ -211,7 +211,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         self._tasks.append(asyncio.get_running_loop().create_task(watch.poll()))
 
     def _any_answered(self) -> bool:
-        return any(watch.has_answered for watch in self._watches.values())
+        return any(watch.has_ever_answered for watch in self._watches.values())
 
     def _publish(self, view: api.MemberView) -> None:
         for member in view.config:

@@ -95,7 +95,7 @@ class Login(Immutable, kw_only=True):
     auth_databases: list[str] | None = None
     """Where the user may be, if the URI leaves that open. The first is used; `detect_auth_database` removes others."""
 
-    def with_fallback_db(self, database: str, options: ClientOptions) -> "Login":
+    def with_fallback_auth_database(self, database: str, options: ClientOptions) -> "Login":
         """The login whose user may be in the database of the URI's path, if it is not in `admin`."""
         merged = self.apply_to_options(options)
         uses_scram = self.password and merged.get("authmechanism", "SCRAM").startswith("SCRAM")

@@ -15,7 +15,7 @@ from .client import Login, make_read_client
 from .configuration import Document
 from .errors import classify_connection_error
 from .release import describe_unsupported_version
-from .tunnel import add_tunnel, guard_member_connection
+from .tunnel import add_tunnel, detect_member_tunnel_failure
 from .uri import DEFAULT_PORT, MongoUri
 
 DISCOVERY_TIMEOUT_S = 3.0
@@ -55,7 +55,7 @@ class ReplicaSetDiscovery:
                 "the password was not saved: export WK_MONGO_PASSWORD, or change `password` in the cluster file"
             )
         hosts = [(member.address, member.port or DEFAULT_PORT) for member in members if member.name not in lost]
-        public_uri = uris.format_without_user(uri, hosts, set_name)
+        public_uri = uris.format_uri_without_login(uri, hosts, set_name)
         return WrittenSet(
             uri=public_uri, username=parsed.username, members=tuple(members), notes=tuple(notes), answered=answered
         )
@@ -75,7 +75,7 @@ async def _ask_hosts(
         timeout_s = DISCOVERY_TIMEOUT_S / (1 if tunnel else len(uri.hosts))
         try:
             async with (
-                guard_member_connection(tunnel, address),
+                detect_member_tunnel_failure(tunnel, address),
                 make_read_client(address, options, None, timeout_s) as client,
             ):
                 try:

@@ -29,7 +29,7 @@ class MemberReadings(api.Immutable, kw_only=True):
     config: Document | None = None
     ping_ms: float | None = None
     version: str = ""
-    measured_member: api.Member = api.Member(name="", address="")
+    member_with_measurements: api.Member = api.Member(name="", address="")
     """The member with only the values from `measurements`."""
     replica_set: api.ReplicaSetFacts = api.ReplicaSetFacts()
     write_concern: api.WriteConcern | None = None
@@ -164,7 +164,7 @@ def _make_member(facts: MemberReadings, status: Document, members: tuple[api.Pee
     terms = [term for term in (_to_int(status.get("term")), get_term(hello)) if term is not None]
     state = _parse_state(hello, own, facts.awaits_config)
     return replace(
-        facts.measured_member,
+        facts.member_with_measurements,
         address=_get_own_address(facts, status),
         state=state,
         health=api.Health.UP,

@@ -19,13 +19,13 @@ MAX_WAIT_FOR_FIRST_WRITE = timedelta(seconds=5)
 INTERNAL_NAMESPACE_PATTERN = re.compile(rf"^({DATABASE}|config|admin\.system)\.")
 
 
-def get_slow_commit_time(metrics: Document) -> datetime | None:
+def get_first_commit_time_if_slow(metrics: Document) -> datetime | None:
     """When the first entry of the term was committed, if that took long."""
     start, commit = metrics.get("newTermStartDate"), metrics.get("wMajorityWriteAvailabilityDate")
     return commit if start and commit and commit - start >= SLOW_COMMIT_THRESHOLD else None
 
 
-async def read_first_write(client: Client, metrics: Document, committed_at: datetime) -> Document | None:
+async def read_first_write_of_term(client: Client, metrics: Document, committed_at: datetime) -> Document | None:
     """Its `ts` and `wall`; only entries of these few seconds are read."""
     start, end = Timestamp(metrics["newTermStartDate"], 0), Timestamp(committed_at + MAX_WAIT_FOR_FIRST_WRITE, 0)
     query = {"ts": {"$gte": start, "$lte": end}, "op": {"$ne": "n"}, "ns": {"$not": INTERNAL_NAMESPACE_PATTERN}}
@@ -35,10 +35,10 @@ async def read_first_write(client: Client, metrics: Document, committed_at: date
 async def measure_commit_ack_delay(client: Client, status: Document, previous: Document) -> timedelta | None:
     """How long after the first commit it was acknowledged, if that happened between these two answers."""
     metrics, now = status["electionCandidateMetrics"], status["date"]
-    committed_at = get_slow_commit_time(metrics)
+    committed_at = get_first_commit_time_if_slow(metrics)
     if committed_at is None or now - committed_at > MAX_WAIT_FOR_FIRST_WRITE:
         return None
-    write = await read_first_write(client, metrics, committed_at)
+    write = await read_first_write_of_term(client, metrics, committed_at)
     if write is None or write["ts"] > status["optimes"]["lastCommittedOpTime"]["ts"]:
         return None
     earliest: datetime = max(write["wall"], previous.get("date", committed_at))

@@ -26,7 +26,7 @@ from .errors import DRIVER_ERRORS, convert_step_down_error
 
 SYNC_SWITCH_TIMEOUT_S = 6.0
 """Seconds for preparing all members; after that the step-down is sent in any case."""
-MAJORITY_FALLBACK_DELAY_S = 3.0
+WAIT_FOR_ALL_FOLLOWERS_S = 3.0
 """Seconds after which only as many members are prepared as a majority needs; before that, all of them."""
 MAX_ATTEMPTS = 4
 """Attempts per member: one made while no member is ahead costs a second, and the next one succeeds."""
@@ -95,7 +95,7 @@ async def prepare_sync_sources(primary: Client, followers: Sequence[Follower]) -
             unready = await _list_unready(primary, followers)
             chosen = _choose_next(followers, unready)
             ready = [follower for follower in followers if follower not in unready]
-            if len(ready) >= needed and (chosen is None or time.monotonic() - start_s > MAJORITY_FALLBACK_DELAY_S):
+            if len(ready) >= needed and (chosen is None or time.monotonic() - start_s > WAIT_FOR_ALL_FOLLOWERS_S):
                 await _pause_chained(primary, ready, needed)
                 return
             # One at a time: a member may pause for a second, and the majority must continue to replicate.
@@ -124,10 +124,10 @@ async def require_primary(client: Client, address: str, expected_term: int) -> N
         hello = await client.admin.command("hello")
     except PyMongoError as error:
         raise Refused(f"cannot query {address} before the step-down: {error}") from None
-    check_primary(hello, address, expected_term)
+    require_primary_in_hello(hello, address, expected_term)
 
 
-def check_primary(hello: Document, address: str, expected_term: int | None) -> None:
+def require_primary_in_hello(hello: Document, address: str, expected_term: int | None) -> None:
     """Raises Refused if this is not the answer of a Primary, or of one in another term than the given one."""
     if not is_writable(hello):
         raise Refused(f"{address} is no longer Primary; the current Primary is {hello.get('primary') or 'unknown'}")

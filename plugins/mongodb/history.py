@@ -11,12 +11,12 @@ from console.api import MALFORMED, Health, MemberHistory, PastElection, ReplicaS
 from .client import Client
 from .configuration import Document
 from .errors import DRIVER_ERRORS, get_error_message
-from .first_write import get_slow_commit_time, read_first_write
+from .first_write import get_first_commit_time_if_slow, read_first_write_of_term
 from .member import MemberWatcher
 from .oplog_terms import OplogEntry, find_term_changes, read_entry
 from .status_times import TimedStatus
 
-STARTUP_CONTACT_WINDOW_S = 10
+MAX_FIRST_HEARTBEAT_DELAY_S = 10
 """A member that starts reaches the others within this time, so they have not been away."""
 PLANNED_ELECTION_REASONS = ("stepUpRequest", "stepUpRequestSkipDryRun", "priorityTakeover")
 ELECTION_TIMEOUT_REASON = "electionTimeout"
@@ -26,7 +26,7 @@ async def read_history(watches: Iterable[MemberWatcher], connect: Callable[[str]
     """Uses the latest status of each member, and the oplog of the Primary or of another member."""
     readable = [(w.view, w.timed_status) for w in watches if w.timed_status and w.view.itself.health is Health.UP]
     if not readable:
-        return ReplicaSetHistory(problem="no member answers")
+        return ReplicaSetHistory(incomplete_reason="no member answers")
     view, source = max(readable, key=lambda pair: (pair[0].itself.term or 0, pair[0].itself.writable))
     statuses = [status for _, status in readable]
     members: tuple[MemberHistory, ...] = ()
@@ -42,7 +42,7 @@ async def read_history(watches: Iterable[MemberWatcher], connect: Callable[[str]
                 elections.insert(0, await _extend_to_first_write(client, election, source))
     except (BSONError, *DRIVER_ERRORS, *MALFORMED) as error:
         problem = f"the oplog of {view.address} cannot be read: {get_error_message(error)}"
-        return ReplicaSetHistory(elections=tuple(elections), members=members, problem=problem)
+        return ReplicaSetHistory(elections=tuple(elections), members=members, incomplete_reason=problem)
     return ReplicaSetHistory(elections=tuple(elections), members=members)
 
 
@@ -60,7 +60,9 @@ async def _read_last_committed(client: Client, status: Document, term: int) -> O
 
 async def _extend_to_first_write(client: Client, election: PastElection, source: TimedStatus) -> PastElection:
     metrics = _get_metrics(source.document, election.term)
-    if (commit := get_slow_commit_time(metrics)) and (write := await read_first_write(client, metrics, commit)):
+    if (commit := get_first_commit_time_if_slow(metrics)) and (
+        write := await read_first_write_of_term(client, metrics, commit)
+    ):
         return replace(
             election, writes_resumed_at=election.writes_resumed_at + max(timedelta(), write["wall"] - commit)
         )
@@ -112,14 +114,14 @@ def reconstruct_member_histories(statuses: Sequence[TimedStatus]) -> Iterator[Me
             reports.setdefault(str(entry["name"]), []).append((status, entry))
     for address, seen in reports.items():
         started_at = next(
-            (status.get_time_before(entry["uptime"]) for status, entry in seen if entry.get("self")), None
+            (status.get_time_before_response(entry["uptime"]) for status, entry in seen if entry.get("self")), None
         )
         contacts = [(status, entry["uptime"]) for status, entry in seen if entry["health"] and not entry.get("self")]
         returned_at = lost_at = None
         if contacts:
             status, contact_s = max(contacts, key=lambda contact: contact[1])
-            if _find_self(status.document)["uptime"] - contact_s > STARTUP_CONTACT_WINDOW_S:
-                returned_at = status.get_time_before(contact_s)
+            if _find_self(status.document)["uptime"] - contact_s > MAX_FIRST_HEARTBEAT_DELAY_S:
+                returned_at = status.get_time_before_response(contact_s)
         elif started_at is None:
             lost_at = max(
                 filter(None, (s.to_local_clock(entry.get("lastHeartbeatRecv")) for s, entry in seen)), default=None

@@ -54,7 +54,7 @@ class MongoJournalCopy:
         uri = uris.parse(settings.uri)
         self._options = {**uri.options, "authsource": settings.auth_source} if settings.auth_source else uri.options
         login = Login(username=settings.username, password=settings.password)
-        self._login = login.with_fallback_db(uri.database, self._options)
+        self._login = login.with_fallback_auth_database(uri.database, self._options)
 
     async def keep(self, records: Sequence[CopiedRecord]) -> None:
         try:

@@ -39,9 +39,9 @@ from .lease_documents import (
     APPROVAL_FIELDS,
     HOLDER_FIELDS,
     LEASE_FILTER,
-    READ_ALL_PIPELINE,
+    LEASE_VIEW_PIPELINE,
+    parse_lease_state,
     parse_lease_view,
-    parse_state,
 )
 
 DATABASE = "watchkeeper"
@@ -102,7 +102,9 @@ class MongoLease:
     async def _read_view(self) -> LeaseView:
         try:
             async with self._open_collection("lease") as leases:
-                return parse_lease_view([row async for row in await leases.aggregate(READ_ALL_PIPELINE)], self._own_rid)
+                return parse_lease_view(
+                    [row async for row in await leases.aggregate(LEASE_VIEW_PIPELINE)], self._own_rid
+                )
         except (Refused, Unclear) as error:
             reason = str(error)
         if self._reader and time.monotonic() >= self._reader_paused_until_s:
@@ -222,7 +224,7 @@ class MongoLease:
                 document = await leases.find_one_and_update(
                     query, update, upsert=upsert, return_document=ReturnDocument.AFTER
                 )
-                return parse_state(document if document else await _read(leases))
+                return parse_lease_state(document if document else await _read(leases))
         except Unclear as error:
             return await self._read_back(error)
 
@@ -231,7 +233,7 @@ class MongoLease:
         while True:
             try:
                 async with self._open_collection("lease") as leases:
-                    return parse_state(await _read(leases))
+                    return parse_lease_state(await _read(leases))
             except (Refused, Unclear):
                 if time.monotonic() > deadline_s:
                     raise error from None

@@ -13,7 +13,7 @@ HOLDER_FIELDS = ("owner", "run", "says", "reason", "since")
 LEASE_FILTER = {"_id": "cluster"}
 """The lease is one document."""
 NON_LEASE_COLLECTIONS = ("holds", "bars", "approvals")
-READ_ALL_PIPELINE: Sequence[Document] = [
+LEASE_VIEW_PIPELINE: Sequence[Document] = [
     {"$match": LEASE_FILTER},
     {"$set": {"at": "$$NOW"}},
     {"$replaceWith": {"of": "lease", "document": "$$ROOT"}},
@@ -31,12 +31,12 @@ READ_ALL_PIPELINE: Sequence[Document] = [
 
 
 def parse_lease_view(rows: Sequence[Document], own_rid: str) -> api.LeaseView:
-    """The view from the rows that READ_ALL_PIPELINE returns."""
+    """The view from the rows that LEASE_VIEW_PIPELINE returns."""
     stored = {
         name: [row["document"] for row in rows if row["of"] == name] for name in ("lease", *NON_LEASE_COLLECTIONS)
     }
     document: Document = next(iter(stored["lease"]), {})
-    state, lease = parse_state(document), parse_lease(document, own_rid)
+    state, lease = parse_lease_state(document), parse_lease(document, own_rid)
     return api.LeaseView(
         health=api.Health.UP,
         lease=lease if state.holder else None,
@@ -48,7 +48,7 @@ def parse_lease_view(rows: Sequence[Document], own_rid: str) -> api.LeaseView:
     )
 
 
-def parse_state(document: Document) -> api.LeaseState:
+def parse_lease_state(document: Document) -> api.LeaseState:
     """The lease, by the server's clock."""
     now: datetime | None = document.get("at")
     expires: datetime | None = document.get("expires")
@@ -87,7 +87,7 @@ def _parse_set_change(document: Document | None, now: datetime | None) -> api.Se
 
 def parse_lease(document: Document, own_rid: str) -> api.Lease | None:
     """The lease as shown to operators, also if it has expired."""
-    state = parse_state(document)
+    state = parse_lease_state(document)
     if (holder := _parse_holder(document)) is None:
         return None
     return api.Lease(

@@ -183,7 +183,7 @@ async def read_compatibility_version(client: Client, results: MeasurementResults
 
 
 @register_measurement("oplog window")
-async def read_oplog(client: Client, results: MeasurementResults) -> None:
+async def read_oplog_window(client: Client, results: MeasurementResults) -> None:
     """The time that the oplog covers now, and once it is full."""
     local = client["local"]
     first = await local["oplog.rs"].find_one({}, {"ts": 1}, sort=[("$natural", OLDEST_FIRST)])
@@ -198,7 +198,7 @@ async def read_oplog(client: Client, results: MeasurementResults) -> None:
 
 
 @register_measurement("data size and disk")
-async def read_storage(client: Client, results: MeasurementResults) -> None:
+async def read_storage_usage(client: Client, results: MeasurementResults) -> None:
     """The size of the replicated databases without indexes, and the fullest file system that holds one of them."""
     listed = await client.admin.command("listDatabases", nameOnly=True)
     names = [str(database["name"]) for database in listed["databases"]]

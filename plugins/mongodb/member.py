@@ -42,7 +42,7 @@ from .rights import AllowedChanges
 from .roles import format_monitor_grant
 from .scheduler import MeasurementScheduler
 from .status_times import add_write_times
-from .tunnel import get_tunnel, get_tunnel_failure, guard_member_connection
+from .tunnel import detect_member_tunnel_failure, get_tunnel, get_tunnel_failure
 
 BACKOFF_FACTOR = 2.0
 """While nothing changes, the status is read this many times less often; it stays younger than FRESH_S."""
@@ -89,7 +89,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         """Term, time and result of the latest write probe."""
 
     def expire_measurements(self) -> None:
-        self._scheduler.expire()
+        self._scheduler.mark_all_due()
 
     @property
     def primary_term(self) -> int | None:
@@ -122,7 +122,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
             self._publish(self.view)
 
     @property
-    def has_answered(self) -> bool:
+    def has_ever_answered(self) -> bool:
         """Whether it has answered hello since this console started."""
         return self._hello is not None
 
@@ -146,7 +146,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
             config=self._config,
             ping_ms=self._ping_ms,
             version=self._version or "",
-            measured_member=results.member,
+            member_with_measurements=results.member,
             replica_set=replace(set_facts, write_probe=self.last_write_probe_result),
             write_concern=results.write_concern,
             may_step_down=self.allowed_changes.may_step_down if self.allowed_changes else None,
@@ -261,7 +261,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         """The answer to hello, if any; an error is kept for the observation."""
         hello = current
         try:
-            async with guard_member_connection(self._tunnel, self.address):
+            async with detect_member_tunnel_failure(self._tunnel, self.address):
                 deadline_s = time.monotonic() + 2 * self._timeout_s  # for all calls together; each also has its own
                 if hello is None:
                     hello = await self._calls.run(self._read_hello(), 2 * self._timeout_s)

@@ -16,7 +16,7 @@ from .log import CONNECTION_RECORD_PATTERN, parse_log_line
 from .log_file import LogFile, make_tail_argv
 from .masking import mask_log_line
 from .spare import get_node_address
-from .tunnel import guard_member_connection
+from .tunnel import detect_member_tunnel_failure
 
 MAX_SEARCHED_SERVICE_LOG_LINES = 3000
 MAX_OUTPUT_BYTES = 4 * 2**20
@@ -76,7 +76,10 @@ class MemberLogs:
     async def _read_memory(self, node: str) -> list[str]:
         address = get_node_address(self._nodes[node], self._default_port)
         with suppress(*DRIVER_ERRORS, *api.MALFORMED):
-            async with guard_member_connection(self._context.tunnel, address), self._connect(address, True) as client:
+            async with (
+                detect_member_tunnel_failure(self._context.tunnel, address),
+                self._connect(address, True) as client,
+            ):
                 return [line.rstrip() for line in (await client.admin.command("getLog", "global"))["log"]]
         return []
 

@@ -12,7 +12,7 @@ from console.api import MemberConfig, Refused, to_do
 from .client import Client
 from .configuration import RECONFIG_TIMEOUT_MS, format_edits, make_next_config, parse_members
 from .errors import convert_freeze_error, convert_reconfigure_error
-from .handover import check_primary
+from .handover import require_primary_in_hello
 
 MemberConfigs = Sequence[MemberConfig]
 
@@ -39,7 +39,7 @@ class ReconfigureMixin(ABC):
             raise Refused("the replica set has no Primary, and only a Primary can change the configuration")
         async with self._open_operator(address, RECONFIG_TIMEOUT_MS / 1000 + TIMEOUT_MARGIN_S) as client:
             hello, config = await _read_config(client, address)
-            check_primary(hello, address, term)
+            require_primary_in_hello(hello, address, term)
             if wanted := to_do(before, after, parse_members(config), thorough=thorough):
                 command = {"replSetReconfig": make_next_config(config, wanted), "maxTimeMS": RECONFIG_TIMEOUT_MS}
                 await _send(client, address, command)

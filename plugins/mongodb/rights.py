@@ -66,7 +66,7 @@ def get_allowed_changes(grants: UserGrants) -> AllowedChanges:
     return AllowedChanges(STEP_DOWN_PRIVILEGE in actions, RECONFIGURE_PRIVILEGE in actions)
 
 
-def list_unrestricted_rights() -> tuple[Right, ...]:
+def list_rights_without_auth() -> tuple[Right, ...]:
     """The rights in a replica set without access control."""
     message = "the set has no access control: no user is needed"
     return tuple(Right(what=name, granted=True, says=message) for name in ("monitoring", "changes", "lease use"))

@@ -78,7 +78,7 @@ class MeasurementScheduler:
                     break
             return self._values != before
 
-    def expire(self) -> None:
+    def mark_all_due(self) -> None:
         """Take every measurement again with the next read."""
         self._taken_s.clear()
 

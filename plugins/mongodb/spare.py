@@ -19,7 +19,7 @@ from .errors import DRIVER_ERRORS, classify_connection_error, describe_command_e
 from .member import MemberWatcher
 from .member_reader import read_version
 from .release import infer_release
-from .tunnel import guard_member_connection
+from .tunnel import detect_member_tunnel_failure
 from .uri import format_address
 
 CONNECT_TEST_TIMEOUT_S = 3.0
@@ -88,7 +88,7 @@ class SpareMemberReader:
 
     async def _read_state(self, spare: api.SpareMember) -> api.SpareMember:
         try:
-            async with guard_member_connection(self._context.tunnel, spare.address):
+            async with detect_member_tunnel_failure(self._context.tunnel, spare.address):
                 return await self._query(spare)
         except DRIVER_ERRORS as error:
             if is_connection_error(error) or not isinstance(error, PyMongoError):

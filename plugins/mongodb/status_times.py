@@ -11,7 +11,7 @@ from .peers import EPOCH_YEAR
 from .scheduler import MeasurementResults
 
 RECENT_ELECTION_WINDOW = timedelta(minutes=1)
-TIME_KEYS_BY_WRITE_CONCERN = {
+WRITE_TIME_FIELDS_BY_CONCERN = {
     "majority": ("lastCommittedWallTime", "wMajorityWriteAvailabilityDate"),
     1: ("lastAppliedWallTime", "newTermStartDate"),
 }
@@ -32,16 +32,16 @@ class TimedStatus(Immutable):
             return None
         return min(max(date.replace(tzinfo=UTC), self.sent_at), self.received_at) - (date - value)
 
-    def get_time_before(self, seconds: float) -> datetime:
+    def get_time_before_response(self, seconds: float) -> datetime:
         return (self.to_local_clock(self.document.get("date")) or self.received_at) - timedelta(seconds=seconds)
 
 
 def add_write_times(results: MeasurementResults, status: TimedStatus | None) -> ReplicaSetFacts:
     """A member keeps no such times for other write concerns."""
     facts, concern = results.replica_set, results.write_concern
-    if status is None or concern is None or concern.w not in TIME_KEYS_BY_WRITE_CONCERN:
+    if status is None or concern is None or concern.w not in WRITE_TIME_FIELDS_BY_CONCERN:
         return facts
-    newest_key, first_key = TIME_KEYS_BY_WRITE_CONCERN[concern.w]
+    newest_key, first_key = WRITE_TIME_FIELDS_BY_CONCERN[concern.w]
     first = status.to_local_clock(status.document.get("electionCandidateMetrics", {}).get(first_key))
     if first and results.first_write_delay and concern.w == "majority":
         first += results.first_write_delay

@@ -41,9 +41,9 @@ def get_tunnel(options: ClientOptions) -> Tunnel | None:
     return getattr(options.get("driver"), "tunnel", None)
 
 
-def guard_member_connection(tunnel: Tunnel | None, address: str) -> AbstractAsyncContextManager[None]:
-    """See `Tunnel.guard_connection`."""
-    return tunnel.guard_connection(*_split_address(address)) if tunnel else nullcontext()
+def detect_member_tunnel_failure(tunnel: Tunnel | None, address: str) -> AbstractAsyncContextManager[None]:
+    """See `Tunnel.detect_tunnel_failure`."""
+    return tunnel.detect_tunnel_failure(*_split_address(address)) if tunnel else nullcontext()
 
 
 def get_tunnel_failure(tunnel: Tunnel | None, address: str) -> str:
@@ -55,7 +55,7 @@ async def wait_for_tunnel(tunnel: Tunnel | None, addresses: Iterable[str]) -> No
 
     async def log_in(address: str) -> bool:
         try:
-            async with guard_member_connection(tunnel, address):
+            async with detect_member_tunnel_failure(tunnel, address):
                 return True
         except TunnelError:
             return False

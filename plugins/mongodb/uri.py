@@ -107,7 +107,7 @@ def resolve(uri: str) -> MongoUri:
     )
 
 
-def format_without_user(uri: str, hosts: Sequence[tuple[str, int]], set_name: str) -> str:
+def format_uri_without_login(uri: str, hosts: Sequence[tuple[str, int]], set_name: str) -> str:
     """The URI with these hosts, and its database and options as written; a mongodb+srv:// URI keeps its name."""
     head, _, query = uri.partition("?")
     scheme, _, rest = head.partition("://")

@@ -32,9 +32,11 @@ class DatabaseUsers:
         self._options = uri.options
         self._addresses = addresses
         self._watches = watches
-        self.monitor_login = settings.login.with_fallback_db(uri.database, uri.options)
+        self.monitor_login = settings.login.with_fallback_auth_database(uri.database, uri.options)
         operator = settings.operator
-        self.operator_login = operator.login.with_fallback_db(uri.database, uri.options) if operator else None
+        self.operator_login = (
+            operator.login.with_fallback_auth_database(uri.database, uri.options) if operator else None
+        )
 
     def connect_as_monitor(self, address: str, login: bool) -> Client:
         """A client for one address, with the monitoring user's login or without a login."""
@@ -76,7 +78,7 @@ class DatabaseUsers:
 
     async def read_rights(self) -> tuple[Right, ...]:
         if await self.has_access_control() is False:
-            return rights.list_unrestricted_rights()
+            return rights.list_rights_without_auth()
         monitor, operator, options = self.monitor_login, self.operator_login, self._options
         monitor_grants = await self._read_grants(monitor) if monitor.is_configured(options) else None
         operator_grants = await self._read_grants(operator) if operator else None

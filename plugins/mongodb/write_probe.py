@@ -58,7 +58,7 @@ class WriteProber:
             await wait_for_event(self._has_result, 2 * WRITE_TIMEOUT_S + RETRY_DELAY_S)
         self._has_result.set()
 
-    async def write_once(self) -> bool:
+    async def send_probe_write(self) -> bool:
         """Whether one additional write is acknowledged."""
         primary = self._find_primary()
         result = await self._write(primary.address) if primary else None

@@ -15,13 +15,13 @@ from plugins._shared.host.processes import ProcessListError
 from plugins.nginx.stop_detection import explain_missing_master
 
 from . import edits, pools
-from .configuration import ConfigManager, ConfigOnDisk, LineEditor, LineSelector, describe_unloaded_files
+from .configuration import ConfigManager, ConfigOnDisk, LineEditor, LineSelector, describe_files_pending_reload
 from .discovery import ConfigReader
 from .edits import format_server_line, require_valid_name, require_valid_weight
 from .process import NginxProcesses, NginxReadError, NotRunningError, read_old_workers
 from .upstreams import ServerLine, Upstream
 
-LOCAL_HOST = "local"
+LOCAL_HOST_KEYWORD = "local"
 WRITE_ACCESS_CHECK_INTERVAL_S = 30.0
 
 
@@ -163,16 +163,18 @@ class Nginx:
         """Nothing to close: the shell belongs to the cluster."""
 
     async def _make_view(self, process: NginxProcesses, config: ConfigOnDisk) -> api.BalancerView:
-        unloaded = self._configuration.list_unloaded_files(process, config)
+        unloaded = self._configuration.list_files_pending_reload(process, config)
         managed = self._settings.upstreams or [name for name, block in config.upstreams.items() if block.servers]
         upstreams = [config.upstreams[name] for name in managed if name in config.upstreams]
         affected = [file for upstream in upstreams for file in upstream.files if file in unloaded]
         if affected:
-            raise NginxReadError(describe_unloaded_files(list(dict.fromkeys(affected))))
-        refusal = describe_unloaded_files(unloaded) if unloaded else await self._check_writable(upstreams)
+            raise NginxReadError(describe_files_pending_reload(list(dict.fromkeys(affected))))
+        refusal = describe_files_pending_reload(unloaded) if unloaded else await self._check_writable(upstreams)
         missing = [name for name in managed if name not in config.upstreams]
         version = self._version[1]
-        self._drain_refusals = {upstream.name: pools.find_drain_problem(upstream, version) for upstream in upstreams}
+        self._drain_refusals = {
+            upstream.name: pools.explain_drain_unsupported(upstream, version) for upstream in upstreams
+        }
         return api.BalancerView(
             balancer=self._name,
             health=api.Health.UP,
@@ -229,10 +231,12 @@ class Nginx:
 
 
 def _get_shell(host: str, context: api.Context) -> api.Shell:
-    if host == LOCAL_HOST:
+    if host == LOCAL_HOST_KEYWORD:
         return LocalShell()
     if context.shells is None:
-        raise ValueError(f'commands need a [shell] table, or host = "{LOCAL_HOST}" if nginx runs on this machine')
+        raise ValueError(
+            f'commands need a [shell] table, or host = "{LOCAL_HOST_KEYWORD}" if nginx runs on this machine'
+        )
     return context.shells.on(host)
 
 

@@ -10,7 +10,7 @@ from functools import partial
 from msgspec.structs import replace
 
 from console import api
-from plugins._shared.host.output import TRUNCATION_MARK, get_message, override_output_limit
+from plugins._shared.host.output import TRUNCATION_MARK, get_first_output_line, override_output_limit
 from plugins._shared.host.sudo import SudoCommand, escape_regex, find_denied_command, list_sudo_permissions, with_sudo
 from plugins._shared.host.textfile import TextFile
 
@@ -78,7 +78,7 @@ class ConfigManager:
     async def read_version(self) -> str:
         """As `nginx -v` prints it, e.g. `nginx/1.29.6`; empty when it fails. Raises ShellError."""
         result = await self._shell.run((*self._program, "-v"), timeout_s=self._deadline_s)
-        return get_message(result).partition("version: ")[2] if not result.status else ""
+        return get_first_output_line(result).partition("version: ")[2] if not result.status else ""
 
     async def read_processes(self) -> NginxProcesses:
         return await read_processes(self._shell, self._pid_file, self._deadline_s)
@@ -93,7 +93,7 @@ class ConfigManager:
         with override_output_limit(api.CONFIG_LIMIT_BYTES):
             dump = await self._run_nginx("-T")
         if dump.status:
-            raise NginxReadError(f"`nginx -T` failed: {get_message(dump)}")
+            raise NginxReadError(f"`nginx -T` failed: {get_first_output_line(dump)}")
         if TRUNCATION_MARK in dump.stdout:
             limit_kib = api.CONFIG_LIMIT_BYTES // 1024
             raise NginxReadError(f"the configuration is larger than {limit_kib} KiB, as `nginx -T` prints it")
@@ -109,7 +109,7 @@ class ConfigManager:
         self._cached, self._read_at_s = config, time.monotonic()
         return config
 
-    def list_unloaded_files(self, process: NginxProcesses, config: ConfigOnDisk) -> list[str]:
+    def list_files_pending_reload(self, process: NginxProcesses, config: ConfigOnDisk) -> list[str]:
         """The files that were changed after the workers had started."""
         if self._loaded == (process.worker_pids, config.files):
             return []  # touched, or rewritten with the same text
@@ -125,7 +125,7 @@ class ConfigManager:
         except api.ShellError as problem:
             raise api.Refused(str(problem)) from None
         if result.status:
-            raise api.Refused(f"{self._host}: `nginx -t` failed: {get_message(result)}")
+            raise api.Refused(f"{self._host}: `nginx -t` failed: {get_first_output_line(result)}")
 
     async def find_write_problem(self, upstreams: Sequence[Upstream]) -> str:
         """Why the files cannot be changed, by a dry run; empty: they can."""
@@ -180,8 +180,8 @@ class ConfigManager:
                 config = await self.read()
             except (NginxReadError, NotRunningError, api.ShellError) as problem:
                 raise api.Refused(f"{self._host}: {problem}; nothing was changed") from None
-            if unloaded := self.list_unloaded_files(process, config):
-                raise api.Refused(f"{self._host}: {describe_unloaded_files(unloaded)}; nothing was changed")
+            if unloaded := self.list_files_pending_reload(process, config):
+                raise api.Refused(f"{self._host}: {describe_files_pending_reload(unloaded)}; nothing was changed")
             file = self._make_file(select(await self._find_upstream(config.files, name)).file)
             before = await file.read()
             after = change(before, select(await self._find_upstream({**config.files, file.path: before}, name)))
@@ -219,7 +219,7 @@ class ConfigManager:
             for args in (("-t",), ("-s", "reload")):
                 result = await self._run_nginx(*args)
                 if result.status:
-                    return f"`nginx {' '.join(args)}` failed: {get_message(result)}"
+                    return f"`nginx {' '.join(args)}` failed: {get_first_output_line(result)}"
             until_s = time.monotonic() + timeout_s
             while time.monotonic() < until_s:
                 with suppress(NginxReadError, NotRunningError):  # there may be no worker for a moment
@@ -249,7 +249,7 @@ class ConfigManager:
         return await self._shell.run(argv, timeout_s=CHECK_TIMEOUT_S)
 
 
-def describe_unloaded_files(files: Sequence[str]) -> str:
+def describe_files_pending_reload(files: Sequence[str]) -> str:
     """What to do about files that were changed and not loaded."""
     fix = "run `nginx -s reload`, or restore the file and reload"
     return api.Reason(f"nginx has not loaded the changes in {', '.join(files)}", fix=fix, separator=": ")

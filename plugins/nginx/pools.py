@@ -45,7 +45,7 @@ def supports_drain(version: str) -> bool:
     return "(nginx-plus" in version or (match is not None and tuple(map(int, match.groups())) >= MIN_VERSION_WITH_DRAIN)
 
 
-def find_drain_problem(upstream: Upstream, version: str) -> str:
+def explain_drain_unsupported(upstream: Upstream, version: str) -> str:
     """Why servers of this upstream cannot be drained; empty: they can."""
     if not supports_drain(version):
         return DRAIN_UNSUPPORTED_REASON
@@ -60,7 +60,7 @@ def make_backend(upstream: Upstream, version: str) -> Backend:
     options = remove_route_parameter(template.options)
     return Backend(
         name=upstream.name,
-        refuses_drain=find_drain_problem(upstream, version),
+        refuses_drain=explain_drain_unsupported(upstream, version),
         options=options,
         notes=BACKEND_NOTES if options == template.options else (*BACKEND_NOTES, STICKY_ROUTE_NOTE),
         checks=False,

@@ -207,7 +207,7 @@ class NginxPlus:
             options=options,
             notes=() if options == template else (STICKY_ROUTE_NOTE,),
             line="server {address} weight={weight};",
-            checks=any(peer.has_checks for peer in peers),
+            checks=any(peer.has_active_health_checks for peer in peers),
             lasts=self._settings.state_file,
             all_backups=True,
         )

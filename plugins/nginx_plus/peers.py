@@ -27,7 +27,7 @@ class Peer(Immutable):
         return Admin.DRAIN if self.config.get("drain") or self.status.get("state") == "draining" else Admin.READY
 
     @property
-    def has_checks(self) -> bool:
+    def has_active_health_checks(self) -> bool:
         """Its upstream has active health checks."""
         return bool(self.status.get("health_checks", {}).get("checks")) or self.status.get("state") == "checking"
 
@@ -36,7 +36,7 @@ class Peer(Immutable):
         """The result of the last health check, or DOWN after failed requests."""
         if self.status.get("state") in ("unhealthy", "unavail"):
             return Health.DOWN
-        passed = self.status.get("health_checks", {}).get("last_passed") if self.has_checks else None
+        passed = self.status.get("health_checks", {}).get("last_passed") if self.has_active_health_checks else None
         if self.admin_state is Admin.MAINT or passed is None:
             return Health.UNKNOWN
         return Health.UP if passed else Health.DOWN
@@ -61,7 +61,7 @@ def make_pool_member(balancer: str, upstream: str, name: str, peer: Peer, *, per
         sessions=int(status["active"]) if "active" in status else None,
         queue=0,
         address=peer.address,
-        checked=peer.has_checks,
+        checked=peer.has_active_health_checks,
         limit=int(peer.config.get("max_conns") or 0) or None,
         errors=int(status.get("fails", 0)) + int(status.get("responses", {}).get("5xx", 0)),
         requests=int(status.get("requests", 0)),

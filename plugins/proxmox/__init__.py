@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from console.api import MALFORMED, Context, Permission, Refused, ServiceState, ServiceView, Size, SizeView, Use, Verb
-from plugins._shared.host.sizes import reject_config_fields
+from plugins._shared.host.sizes import reject_config_only_fields
 from plugins._shared.http.settings import RequestError
 
 from .disk import ProxmoxDisk
@@ -156,7 +156,7 @@ class ProxmoxResizer(_GuestPort):
         return self._allows_live and has_hotplug and str(self._config.get("numa")) == "1"
 
     def _make_form(self, size: Size) -> dict[str, str]:
-        reject_config_fields(size, self._node, "a virtual machine")
+        reject_config_only_fields(size, self._node, "a virtual machine")
         form = {}
         if size.memory_bytes is not None:
             memory_mib = size.memory_bytes // MIB

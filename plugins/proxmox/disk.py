@@ -33,10 +33,10 @@ class _Drive:
         try:
             storage, _ = await self._read()
         except ReadError as problem:  # the token may have no role yet
-            granted = self._guest.list_grants(*DISK_ROLE)
+            granted = self._guest.list_grant_commands(*DISK_ROLE)
             missing = f"the storage of {self._name} is unknown ({problem}): enter these lines, and ask again"
             return (*granted, Permission(where=granted[0].where, problem=missing))
-        return self._guest.list_grants(*DISK_ROLE, f"/storage/{storage}")
+        return self._guest.list_grant_commands(*DISK_ROLE, f"/storage/{storage}")
 
     async def _read(self) -> tuple[str, int]:
         """Its storage and its size. Raises ReadError."""

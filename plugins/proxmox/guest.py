@@ -74,9 +74,9 @@ class Guest:
 
     def list_permissions(self, use: Use) -> tuple[Permission, ...]:
         """The role of the API token on this machine."""
-        return self.list_grants(*ROLES[use])
+        return self.list_grant_commands(*ROLES[use])
 
-    def list_grants(self, role: str, privileges: str, *other_paths: str) -> tuple[Permission, ...]:
+    def list_grant_commands(self, role: str, privileges: str, *other_paths: str) -> tuple[Permission, ...]:
         """The commands that give the token a role on this machine, and on other paths."""
         paths = (f"/vms/{self._vmid}", *other_paths)
         commands = (

@@ -85,7 +85,7 @@ def _explain_host_key_error(
     if target.known_keys.keys:
         return Reason(
             f"the host key of {name} CHANGED to {key.get_fingerprint()} and does not match known_hosts: "
-            f"find out why; only if the change is expected, run: {format_key_removal_command(target.known_keys)}",
+            f"find out why; only if the change is expected, run: {format_forget_host_key_command(target.known_keys)}",
             ReasonCode.HOST_KEY,
         )
     mode = NON_STRICT_HOST_KEY_MODES.get(target.configuration.get("stricthostkeychecking"))
@@ -97,6 +97,6 @@ def _explain_host_key_error(
     )
 
 
-def format_key_removal_command(known: KnownKeys) -> str:
+def format_forget_host_key_command(known: KnownKeys) -> str:
     """The command that removes the known keys of a host."""
-    return f"ssh-keygen -R {known.name}" if known.name[0] != "[" else f"ssh-keygen -R '{known.name}'"
+    return f"ssh-keygen -R {known.host_name}" if known.host_name[0] != "[" else f"ssh-keygen -R '{known.host_name}'"

@@ -62,7 +62,7 @@ class Gateway:
         return connection
 
     @asynccontextmanager
-    async def guard_connection(self) -> AsyncIterator[None]:
+    async def detect_tunnel_failure(self) -> AsyncIterator[None]:
         connection, started_s = await self.connect(), time.monotonic()
         pings = asyncio.create_task(self._ping_repeatedly(connection))
         try:

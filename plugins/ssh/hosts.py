@@ -22,15 +22,15 @@ class HostConnections:
         self._hosts: dict[str, HostConnection] = {}
         self._gateways: dict[str, Gateway] = {}
 
-    def get_host(self, spec: str) -> HostConnection:
+    def get_host_connection(self, spec: str) -> HostConnection:
         """A host by node name or alias, or a jump list that ends with it."""
         if spec not in self._hosts:
-            self._hosts[spec] = HostConnection(spec, self._settings, self.get_host)
+            self._hosts[spec] = HostConnection(spec, self._settings, self.get_host_connection)
         return self._hosts[spec]
 
     def get_gateway(self, spec: str) -> Gateway:
         if spec not in self._gateways:
-            self._gateways[spec] = Gateway(self.get_host(spec))
+            self._gateways[spec] = Gateway(self.get_host_connection(spec))
         return self._gateways[spec]
 
     async def resolve_route(self, host: str) -> Route:
@@ -45,7 +45,7 @@ class HostConnections:
             ) from None
 
     async def fetch_host_key(self, host: str) -> HostKey:
-        return await trust.fetch_host_key(self.get_host(host))
+        return await trust.fetch_host_key(self.get_host_connection(host))
 
     async def trust(self, key: HostKey) -> str:
         try:

@@ -24,11 +24,11 @@ MAX_FILE_BYTES = 16 * 2**20
 class KnownKeys(Immutable, kw_only=True):
     """The known keys of one host."""
 
-    name: str
+    host_name: str
     """The name of the host in these files: its HostKeyAlias, or `[address]:port`."""
     keys: tuple[asyncssh.SSHKey, ...] = ()
     """The keys under exactly this name."""
-    keys_without_port: tuple[asyncssh.SSHKey, ...] = ()
+    keys_of_bare_address: tuple[asyncssh.SSHKey, ...] = ()
     """The keys listed for the address only; OpenSSH accepts them, but does not report a different key as changed."""
     authorities: tuple[asyncssh.SSHKey, ...] = ()
     """The keys that sign host certificates."""
@@ -39,9 +39,9 @@ class KnownKeys(Immutable, kw_only=True):
     def with_node_keys(self, node_name: str, by_name: "KnownKeys") -> "KnownKeys":
         """These keys of an address, and those that `ssh NODE` accepts."""
         return KnownKeys(
-            name=by_name.name if by_name.keys and not self.keys else self.name,
+            host_name=by_name.host_name if by_name.keys and not self.keys else self.host_name,
             keys=self.keys + by_name.keys,
-            keys_without_port=self.keys_without_port + by_name.keys_without_port,
+            keys_of_bare_address=self.keys_of_bare_address + by_name.keys_of_bare_address,
             authorities=self.authorities + by_name.authorities,
             revoked=self.revoked + by_name.revoked,
             node_name=node_name.lower(),
@@ -50,7 +50,7 @@ class KnownKeys(Immutable, kw_only=True):
     @property
     def asyncssh_known_hosts(self) -> tuple[tuple[asyncssh.SSHKey, ...], ...]:
         """In the form that asyncssh takes: host keys, authorities, revoked keys."""
-        return (*self.keys, *self.keys_without_port), self.authorities, self.revoked
+        return (*self.keys, *self.keys_of_bare_address), self.authorities, self.revoked
 
     def order_algorithms(self, allowed: Iterable[str]) -> list[str]:
         """The host key algorithms in an order that makes the host present a known key, if it has one."""
@@ -62,7 +62,9 @@ class KnownKeys(Immutable, kw_only=True):
         return [*(certificates if self.authorities else ()), *plain]
 
 
-def read(files: Iterable[Path], address: str, port: int, alias: str, command: Sequence[str] = ()) -> KnownKeys:
+def read_known_keys(
+    files: Iterable[Path], address: str, port: int, alias: str, command: Sequence[str] = ()
+) -> KnownKeys:
     """The entries for a host; invalid lines are skipped. Raises OSError, ValueError."""
     bare = (alias or address).lower()
     name = bare if alias or port == SSH_PORT else f"[{bare}]:{port}"
@@ -75,9 +77,9 @@ def read(files: Iterable[Path], address: str, port: int, alias: str, command: Se
             kind = marker or ("" if _matches(names, name) else "bare")
             keys[kind].append(key)
     return KnownKeys(
-        name=name,
+        host_name=name,
         keys=tuple(keys[""]),
-        keys_without_port=tuple(keys["bare"]),
+        keys_of_bare_address=tuple(keys["bare"]),
         authorities=tuple(keys["@cert-authority"]),
         revoked=tuple(keys["@revoked"]),
     )

@@ -18,7 +18,7 @@ ALGORITHM_OPTIONS = {
 }
 STRING_VALUED_OPTIONS = {"host_key_alias": "hostkeyalias", "preferred_auth": "preferredauthentications"}
 LIST_VALUED_OPTIONS = {"env": "setenv", "send_env": "sendenv"}
-PROXY_SCRIPT = 'exec "$0" -c "exec $1" 3>&2 2>/dev/null'
+PROXY_COMMAND_WRAPPER = 'exec "$0" -c "exec $1" 3>&2 2>/dev/null'
 """A ProxyCommand runs in the user's shell.
 
 asyncssh treats stderr as data of the connection, and the end of any pipe as its end: so stderr is discarded, and its
@@ -60,7 +60,15 @@ def make_connect_options(
         shell = os.environ.get("SHELL") or "/bin/sh"
         secrets = os.environ.keys() - copy_safe_environment().keys()
         unset = [arg for name in sorted(secrets) for arg in ("-u", name)]
-        options["proxy_command"] = ["env", *unset, "/bin/sh", "-c", PROXY_SCRIPT, shell, config.expand(command)]
+        options["proxy_command"] = [
+            "env",
+            *unset,
+            "/bin/sh",
+            "-c",
+            PROXY_COMMAND_WRAPPER,
+            shell,
+            config.expand(command),
+        ]
     if config.is_enabled("compression"):
         options["compression_algs"] = ["zlib@openssh.com", "zlib", "none"]
     if address := config.get("bindaddress"):

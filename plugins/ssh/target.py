@@ -138,9 +138,9 @@ async def _resolve_last_hop(spec: str, settings: ConnectionSettings) -> tuple[Co
 
 def _read_known_keys(config: Configuration, files: tuple[Path, ...], node_name: str, *, use_command: bool) -> KnownKeys:
     command = [config.expand(word) for word in shlex.split(config.get("knownhostscommand"))] if use_command else []
-    known = known_hosts.read(files, config.host, config.port, config.get("hostkeyalias"), command)
+    known = known_hosts.read_known_keys(files, config.host, config.port, config.get("hostkeyalias"), command)
     if node_name:
-        known = known.with_node_keys(node_name, known_hosts.read(files, node_name, config.port, "", command))
+        known = known.with_node_keys(node_name, known_hosts.read_known_keys(files, node_name, config.port, "", command))
     paths = config.get_paths("revokedhostkeys")
     revoked = read_revoked_keys(paths, (*known.asyncssh_known_hosts[0], *known.authorities)) if paths else ()
     return replace(known, revoked=(*known.revoked, *revoked))

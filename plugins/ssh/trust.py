@@ -5,7 +5,7 @@ import tempfile
 from pathlib import Path
 
 from console.api import HostKey, Refused, ShellError
-from plugins.ssh.errors import format_key_removal_command
+from plugins.ssh.errors import format_forget_host_key_command
 
 from .connection import HostConnection, connect_verified
 from .keys import Client
@@ -44,7 +44,7 @@ async def fetch_host_key(host: HostConnection) -> HostKey:
 
 def _make_host_key(spec: str, target: Target, key: asyncssh.SSHKey, *, known: bool) -> HostKey:
     changed = not known and bool(target.known_keys.keys)
-    fix = f"find out why; only if the change is expected, run: {format_key_removal_command(target.known_keys)}"
+    fix = f"find out why; only if the change is expected, run: {format_forget_host_key_command(target.known_keys)}"
     return HostKey(
         host=spec,
         kind=key.get_algorithm(),
@@ -68,7 +68,7 @@ async def trust_host_key(key: HostKey, settings: ConnectionSettings) -> str:
         raise Refused(_make_host_key(key.host, target, public, known=False).says)
     kind, data = key.public.split()[:2]
     try:
-        _append(path, f"{target.known_keys.name} {kind} {data}\n")
+        _append(path, f"{target.known_keys.host_name} {kind} {data}\n")
     except OSError as error:
         raise Refused(f"cannot write {path}: {error.strerror}; nothing was changed") from None
     return str(path)

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from .gateway import Gateway
     from .hosts import HostConnections
 
-MAX_SHARED_GATEWAYS = 3
+MAX_FALLBACK_GATEWAYS = 3
 """How many nodes are tried for an address that belongs to no node."""
 RESOLVE_TIMEOUT_S = 0.3
 
@@ -38,16 +38,16 @@ class SSHTunnel:
         """The last one that was used for each address."""
         nodes = [node for node in context.lines if node.name in context.hosts]
         nodes.sort(key=lambda node: (node.spare, "app" not in node.roles, "balancer" not in node.roles))
-        self._shared_hosts = list(dict.fromkeys(context.hosts[node.name] for node in nodes))[:MAX_SHARED_GATEWAYS]
+        self._shared_hosts = list(dict.fromkeys(context.hosts[node.name] for node in nodes))[:MAX_FALLBACK_GATEWAYS]
         self._nodes: defaultdict[str, list[NodeLine]] = defaultdict(list)
         for node in nodes:
             for name in (node.address, node.name, *node.also):
                 self._nodes[_normalize(name)].append(node)
 
     @asynccontextmanager
-    async def guard_connection(self, host: str, port: int) -> AsyncIterator[None]:
+    async def detect_tunnel_failure(self, host: str, port: int) -> AsyncIterator[None]:
         gateway = await self._choose_gateway(host, port)
-        async with gateway.guard_connection() if gateway else nullcontext():
+        async with gateway.detect_tunnel_failure() if gateway else nullcontext():
             yield
 
     async def open_socket(self, host: str, port: int) -> socket.socket:

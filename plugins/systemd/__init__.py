@@ -61,21 +61,21 @@ class SystemdService:
 
     async def turn(self, verb: Verb) -> None:
         try:
-            await self._commands.run_change(self._make_argv(verb))
+            await self._commands.run_modifying_command(self._make_argv(verb))
         except Refused as refusal:
             raise Refused(f"{refusal}{await self._read_last_log_line()}") from None
 
     def command(self, verb: Verb) -> str:
-        return self._commands.format(self._make_argv(verb))
+        return self._commands.format_command(self._make_argv(verb))
 
-    async def check_reload(self) -> None:
+    async def require_reload_permission(self) -> None:
         await self._commands.require_sudo(self._make_argv("reload"))
 
     async def reload(self) -> None:
-        await self._commands.run_change(self._make_argv("reload"))
+        await self._commands.run_modifying_command(self._make_argv("reload"))
 
     def reload_command(self) -> str:
-        return self._commands.format(self._make_argv("reload"))
+        return self._commands.format_command(self._make_argv("reload"))
 
     async def log(self, lines: int) -> str:
         """The log of the unit, with sudo only if the user may not read the journal. Raises ShellError with the fix."""

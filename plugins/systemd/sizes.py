@@ -5,9 +5,9 @@ import math
 from msgspec.structs import replace
 
 from console.api import Context, Permission, Refused, Size, SizeView, Unclear, Use, parse_digits
-from plugins._shared.host.cgroups import CgroupMeter, Usage, get_effective_size, read_host_size
+from plugins._shared.host.cgroups import CgroupMeter, CgroupUsage, get_effective_size, read_host_size
 from plugins._shared.host.node_commands import CommandRunner, ReadError
-from plugins._shared.host.sizes import make_example_size, reject_config_fields
+from plugins._shared.host.sizes import make_example_size, reject_config_only_fields
 from plugins._shared.host.sudo import SudoCommand, escape_regex
 
 from .units import UnitSettings, read_properties
@@ -52,7 +52,7 @@ class SystemdResizer:
                 if usage.used_memory_bytes is None:
                     usage = replace(usage, used_memory_bytes=await self._read_rss_bytes(unit["MainPID"]))
             else:
-                usage = Usage(_parse_limits(unit), used_memory_bytes=0)
+                usage = CgroupUsage(_parse_limits(unit), used_memory_bytes=0)
             size = get_effective_size(usage.limits, self._host_size)
             forbidden = await self._commands.find_sudo_problem([self._make_argv(size)], self._args_pattern)
         except (ReadError, ValueError) as problem:
@@ -67,10 +67,10 @@ class SystemdResizer:
             before = get_effective_size(_parse_limits(unit), await read_host_size(self._commands))
         except (ReadError, ValueError) as problem:
             raise Refused(f"{node}: {problem}; nothing was changed") from None
-        await self._commands.run_change(argv)
+        await self._commands.run_modifying_command(argv)
         # systemd reports success even if it could not write its drop-in; such a limit is lost at the next reload.
         if reason := await self._check_saved(unit["Id"], size):
-            await self._commands.run_change(self._make_argv(before.only(size)))
+            await self._commands.run_modifying_command(self._make_argv(before.only(size)))
             raise Refused(f"{node}: {reason}; the previous size was restored")
 
     async def _check_saved(self, unit: str, size: Size) -> str:
@@ -89,7 +89,7 @@ class SystemdResizer:
         return ""
 
     def resize_command(self, size: Size) -> str:
-        return self._commands.format(self._make_argv(size))
+        return self._commands.format_command(self._make_argv(size))
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
         if use is not Use.ADMINISTRATOR:
@@ -110,7 +110,7 @@ class SystemdResizer:
         return sum(kib) * 1024 if kib and len(kib) == len(fields) else None
 
     def _make_argv(self, size: Size) -> list[str]:
-        reject_config_fields(size, self._commands.node, "a unit")
+        reject_config_only_fields(size, self._commands.node, "a unit")
         return ["systemctl", *self._make_base_args(), *self._format_limits(size)]
 
     def _make_base_args(self) -> list[str]:

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from console.change.model.action import Action
 from console.change.model.events import Outcome
 from console.change.model.operation import Operation, Wait
-from console.change.nodes.operations import ControlService
+from console.change.nodes.operations import StartOrStopService
 from console.change.planning.planner import find_reversal, make_plan
 from console.change.planning.prediction import predict_snapshot
 from console.change.planning.registry import ACTIONS, find_action
@@ -88,7 +88,7 @@ async def test_effect_and_reverse_are_as_declared(tmp_path: Path, action: str, e
         effect, target = plan.effect, example.target
         reverse = find_reversal(plan, session.snapshot)
         assert (reverse and str(reverse)) == example.reverse
-        assert effect.stops_service == any(step.op == ControlService(target, "stop") for step in plan.steps)
+        assert effect.stops_service == any(step.op == StartOrStopService(target, "stop") for step in plan.steps)
         assert effect.takes_out_of_service != is_in_service(await complete(session, plan), target)
         assert session.journal
         records = [record for record in session.journal.read_records() if record.plan_hash == plan.hash]

@@ -31,7 +31,7 @@ async def open_without_spares(folder: Path) -> AsyncIterator[Session]:
 
 
 async def plan_host(session: Session, action: str = "add-secondary", host: str = "db4=db4") -> Plan:
-    return session.make_plan(action, await session.prepare_target(find_action(action), host, "rack-d"))
+    return session.make_plan(action, await session.resolve_and_refresh_target(find_action(action), host, "rack-d"))
 
 
 async def run_plan(session: Session, plan: Plan) -> Outcome:
@@ -63,7 +63,7 @@ async def test_a_withdrawn_host_is_no_longer_watched(tmp_path: Path) -> None:
 
 
 async def test_a_file_that_is_not_writable_stays_as_it_is(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("console.ports.new_node.find_write_problem", lambda _: "read-only")  # root may write
+    monkeypatch.setattr("console.ports.new_node.find_unwritable_reason", lambda _: "read-only")  # root may write
     async with open_without_spares(tmp_path) as session:
         assert await run_plan(session, await plan_host(session)) is Outcome.DONE
         await session.reloader.reload()

@@ -15,7 +15,7 @@ def match(folder: Path, plugin: str, text: str, *addresses: str) -> list[str | N
     (folder / "balancer.conf").write_text(text)
     written(folder, f"--{plugin}", str(folder / "balancer.conf"))
     file = ClusterFile.read(folder / "watchkeeper/clusters/prod.toml", PluginLoader((find_bundled_dir("plugins"),)))
-    return [node.name if node else None for node in map(NodeIndex(file.layout.nodes).find, addresses)]
+    return [node.name if node else None for node in map(NodeIndex(file.layout.nodes).find_by_address, addresses)]
 
 
 @pytest.mark.parametrize(

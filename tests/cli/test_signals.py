@@ -87,7 +87,7 @@ def test_ctrl_c_is_delayed_where_an_exception_would_be_lost(signals: SignalHandl
         return "completed"
 
     def reads() -> object:
-        assert signals.run_with_handler(completes, None) == "completed"
+        assert signals.run_with_interrupt_callback(completes, None) == "completed"
         return wait()
 
     with pytest.raises(KeyboardInterrupt):

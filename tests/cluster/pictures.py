@@ -339,7 +339,7 @@ def _balancer(number: int) -> Balancer:
         uptime_s=86_400,
         process_id=4000 + number,
         writable=True,
-        backends=BACKENDS,
+        backend_names=BACKENDS,
         pools=tuple(
             Backend(name=name, options="check inter 2s", line="server {server} {address} check weight {weight}")
             for name in BACKENDS

@@ -9,7 +9,7 @@ from console.cluster.configuration import (
     difference,
     list_changed_addresses,
     list_member_configs,
-    rebase_config,
+    reapply_config_change,
 )
 from console.cluster.views import MemberConfig
 from tests.cluster.pictures import calm, with_member
@@ -50,12 +50,12 @@ def test_a_change_is_reverted_and_another_one_is_kept() -> None:
     joined = replace(NEW, options=("_id=3",))
     theirs = replace(A, priority=3.0)
     assert list_changed_addresses((*ABC, NEW), ABC) == ("d",)
-    assert rebase_config((*ABC, NEW), ABC, (theirs, B, C, joined)) == (theirs, B, C)
-    assert rebase_config((A, B), ABC, (theirs, B)) == (theirs, B, C)
+    assert reapply_config_change((*ABC, NEW), ABC, (theirs, B, C, joined)) == (theirs, B, C)
+    assert reapply_config_change((A, B), ABC, (theirs, B)) == (theirs, B, C)
 
 
 def test_an_entry_that_was_changed_again_is_not_reverted() -> None:
     raised = replace(B, priority=2.0)
     theirs = replace(B, priority=5.0)
-    assert rebase_config((A, raised, C), ABC, (A, theirs, C)) == (A, theirs, C)
-    assert rebase_config((*ABC, NEW), ABC, ABC) == ABC
+    assert reapply_config_change((A, raised, C), ABC, (A, theirs, C)) == (A, theirs, C)
+    assert reapply_config_change((*ABC, NEW), ABC, ABC) == ABC

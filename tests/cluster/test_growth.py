@@ -7,7 +7,7 @@ import pytest
 from console.cluster.events.changes import diff_snapshots
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
-from console.cluster.merging.pool_reads import MAX_RATE_UPDATES_PER_S
+from console.cluster.merging.pool_reads import MAX_SERVERS_METERED_PER_S
 from console.cluster.snapshot import Admin, Health, PoolMember
 from console.cluster.views import BalancerView, HealthView, View
 from tests.cluster.pictures import AT
@@ -67,13 +67,13 @@ def test_the_cost_grows_with_the_number_of_servers(named: str) -> None:
 
 
 def test_an_observation_without_a_change_costs_less() -> None:
-    count = 2 * MAX_RATE_UPDATES_PER_S  # in a smaller pool, each read evaluates the counters of all entries
+    count = 2 * MAX_SERVERS_METERED_PER_S  # in a smaller pool, each read evaluates the counters of all entries
     calls(servers(count, "app", 1), servers(count, "app", 2))  # fills the caches
     same, other = (calls(servers(count, "app", 1), servers(count, "app", n)) for n in (1, 2))
     assert same < other
 
 
-@pytest.mark.parametrize("count", [MAX_RATE_UPDATES_PER_S, 2 * MAX_RATE_UPDATES_PER_S])
+@pytest.mark.parametrize("count", [MAX_SERVERS_METERED_PER_S, 2 * MAX_SERVERS_METERED_PER_S])
 def test_an_observation_without_a_change_needs_no_snapshot(count: int) -> None:
     store = ObservationStore(Layout(cluster="growing"))
     reads = [(1.0, 1), (2.0, 1), (3.0, 2)]

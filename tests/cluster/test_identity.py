@@ -70,17 +70,17 @@ def test_a_host_has_one_canonical_form(written: str, same: str) -> None:
 )
 def test_a_node_is_found_by_every_known_form_of_its_name(address: str) -> None:
     nodes = NodeIndex([db(1, also=("mongo-one.corp.example",)), db(2)], RESOLVED)
-    assert nodes.find(address) == db(1, also=("mongo-one.corp.example",))
+    assert nodes.find_by_address(address) == db(1, also=("mongo-one.corp.example",))
 
 
 def test_an_address_that_matches_two_nodes_matches_neither() -> None:
     nodes = NodeIndex([db(1, "10.0.2.1"), db(2, "10.0.2.1")])
-    assert nodes.find("10.0.2.1:27017") is None
+    assert nodes.find_by_address("10.0.2.1:27017") is None
 
 
 def test_nodes_on_one_host_are_distinguished_by_port() -> None:
     nodes = NodeIndex([db(1, "10.0.2.1", port=27017), db(2, "10.0.2.1:27018")])
-    assert [nodes.find(f"10.0.2.1:{port}") for port in (27017, 27018, 27019)] == [*nodes, None]
+    assert [nodes.find_by_address(f"10.0.2.1:{port}") for port in (27017, 27018, 27019)] == [*nodes, None]
 
 
 @pytest.mark.parametrize(
@@ -102,7 +102,10 @@ def test_members_that_report_swapped_names_are_matched_by_their_reports() -> Non
 def test_two_addresses_of_one_process_are_one_member() -> None:
     views = [view("10.0.2.11:27017", "db1.corp:27017", "p1"), view("vpn-one:27017", "", "p1")]
     found = make_member_directory(NodeIndex([db(1)]), config("db1.corp:27017"), views)
-    assert found.member_by_connection == {"10.0.2.11:27017": "db1.corp:27017", "vpn-one:27017": "db1.corp:27017"}
+    assert found.member_by_connection_address == {
+        "10.0.2.11:27017": "db1.corp:27017",
+        "vpn-one:27017": "db1.corp:27017",
+    }
 
 
 def test_a_member_is_matched_by_the_names_of_its_horizons() -> None:
@@ -121,7 +124,7 @@ def test_a_member_that_never_answered_is_matched_by_its_name(configured: str) ->
     down = view("10.0.2.11:27017", health=Health.DOWN)
     found = make_member_directory(NodeIndex([db(1)], RESOLVED), config(configured), [down])
     assert found.nodes == {configured: db(1)}
-    assert found.member_by_connection == {"10.0.2.11:27017": configured}
+    assert found.member_by_connection_address == {"10.0.2.11:27017": configured}
 
 
 def test_a_short_name_shared_by_two_members_matches_neither() -> None:

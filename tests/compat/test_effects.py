@@ -10,7 +10,7 @@ from console.change.planning.registry import find_action
 from console.cluster.events.changes import diff_snapshots
 from console.cluster.snapshot import Health, Lease
 from console.cluster.snapshot.activity import Activity, Effect, read_effect
-from plugins.mongodb.lease_documents import parse_state
+from plugins.mongodb.lease_documents import parse_lease_state
 from tests.cluster.pictures import calm, with_member
 from tests.compat.test_stored_data import stored
 
@@ -59,9 +59,9 @@ def test_the_title_of_a_lease_counts_only_without_an_activity(text: str, activit
 
 def test_the_activity_that_an_old_console_leaves_in_the_lease_is_ignored() -> None:
     activity = {"action": "stop", "target": "db2", "effect": "stop", "rid": "first"}
-    assert parse_state({"rid": "first", "activity": activity}).activity == Activity("stop", "db2", Effect.STOP)
-    assert parse_state({"rid": "second", "activity": activity}).activity is None
-    assert parse_state({"rid": "second"}).activity is None
+    assert parse_lease_state({"rid": "first", "activity": activity}).activity == Activity("stop", "db2", Effect.STOP)
+    assert parse_lease_state({"rid": "second", "activity": activity}).activity is None
+    assert parse_lease_state({"rid": "second"}).activity is None
 
 
 @pytest.mark.parametrize(
@@ -70,4 +70,4 @@ def test_the_activity_that_an_old_console_leaves_in_the_lease_is_ignored() -> No
 )
 def test_the_event_of_a_lease_has_its_target(text: str, activity: Activity | None) -> None:
     lease = Lease(owner="ann", run="1a", says=text, activity=activity, reason="", left_s=9, fence=1)
-    assert [change.run_target for change in diff_snapshots(calm(), replace(calm(), lease=lease))] == ["db1"]
+    assert [change.action_target for change in diff_snapshots(calm(), replace(calm(), lease=lease))] == ["db1"]

@@ -52,7 +52,9 @@ async def syslog_socket(request: pytest.FixtureRequest) -> AsyncIterator[Held[Jo
         # Read continuously, as a log daemon does: otherwise the sender blocks after two long messages.
         asyncio.get_running_loop().add_reader(log, take)
         port = Syslog(Syslog.Settings(address=f"unix://{path}"), CONTEXT)
-        yield _written_only("a socket as /dev/log", JournalFixture(port=port, read_back=read, detects_forks=False))
+        yield _written_only(
+            "a socket as /dev/log", JournalFixture(tested_plugin=port, read_back=read, detects_forks=False)
+        )
         asyncio.get_running_loop().remove_reader(log)
 
 
@@ -71,7 +73,7 @@ async def syslog_tcp(request: pytest.FixtureRequest) -> AsyncIterator[Held[Journ
             return _told(lines, journal_id)
 
         port = Syslog(Syslog.Settings(address=f"tcp://127.0.0.1:{server_port}"), CONTEXT)
-        yield _written_only("a TCP socket", JournalFixture(port=port, read_back=read, detects_forks=False))
+        yield _written_only("a TCP socket", JournalFixture(tested_plugin=port, read_back=read, detects_forks=False))
 
 
 @asynccontextmanager
@@ -90,7 +92,7 @@ async def syslog_octets(request: pytest.FixtureRequest) -> AsyncIterator[Held[Jo
 
         port = Syslog(Syslog.Settings(address=f"tcp://127.0.0.1:{server_port}", framing="octets"), CONTEXT)
         yield _written_only(
-            "a TCP socket with octet counting", JournalFixture(port=port, read_back=read, detects_forks=False)
+            "a TCP socket with octet counting", JournalFixture(tested_plugin=port, read_back=read, detects_forks=False)
         )
 
 
@@ -116,7 +118,7 @@ async def webhook(request: pytest.FixtureRequest) -> AsyncIterator[Held[JournalF
 
         settings = Webhook.Settings(url=f"http://127.0.0.1:{server_port}/events", token=Secret("t"))
         port = Webhook(settings, CONTEXT)
-        subject = JournalFixture(port=port, read_back=read)
+        subject = JournalFixture(tested_plugin=port, read_back=read)
         yield Held("webhook", "real", "a receiver of CloudEvents", subject, lacks=frozenset({ReadsBack}))
         await port.close()
 
@@ -143,7 +145,7 @@ async def lab_mongodb(request: pytest.FixtureRequest) -> AsyncIterator[Held[Jour
         found = client["watchkeeper"]["trial"].find({"_id": {"$regex": f"^{journal_id}:"}}).sort("seq")
         return [(str(document["_id"]), str(document["hash"])) async for document in found]
 
-    yield Held("mongodb", "real", mongod_version(), JournalFixture(port=port, read_back=read))
+    yield Held("mongodb", "real", mongod_version(), JournalFixture(tested_plugin=port, read_back=read))
     await client["watchkeeper"].drop_collection("trial")
     await client.close()
     await port.close()

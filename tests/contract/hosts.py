@@ -53,7 +53,7 @@ async def replayed_passwork(request: pytest.FixtureRequest) -> AsyncIterator[Hel
 async def lab_shell(request: pytest.FixtureRequest) -> AsyncIterator[Held[ShellFixture]]:
     reach = _reach(request)
     assert reach.shells
-    yield Held("ssh", "real", "the lab's SSH servers", ShellFixture(port=reach.shells, host="app1"))
+    yield Held("ssh", "real", "the lab's SSH servers", ShellFixture(tested_plugin=reach.shells, host="app1"))
     await reach.close()
 
 
@@ -63,7 +63,7 @@ async def openssh_shell(request: pytest.FixtureRequest) -> AsyncIterator[Held[Sh
     with sshd(network) as port:
         network.alias("app1", port)
         shells = network.shells(username=getpass.getuser())
-        yield Held("ssh", "real", "OpenSSH", ShellFixture(port=shells, host="app1"))
+        yield Held("ssh", "real", "OpenSSH", ShellFixture(tested_plugin=shells, host="app1"))
         await network.close()
 
 
@@ -72,14 +72,14 @@ async def lab_facts(request: pytest.FixtureRequest) -> AsyncIterator[Held[HostFa
     reach = _reach(request)
     assert reach.shells
     assert reach.host_facts
-    subject = HostFactsFixture(port=reach.host_facts, node="app1", shell=reach.shells.on("app1"))
+    subject = HostFactsFixture(tested_plugin=reach.host_facts, node="app1", shell=reach.shells.on("app1"))
     yield Held("linux", "real", "this kernel, over SSH", subject)
     await reach.close()
 
 
 def _health(port: Any, server_port: int, plugin: str, against: str, *, real: bool = True) -> Held[HealthCheckFixture]:
     subject = HealthCheckFixture(
-        port=port, server="app1", address="127.0.0.1", server_port=server_port, closed_endpoint=NOBODY
+        tested_plugin=port, server="app1", address="127.0.0.1", server_port=server_port, closed_endpoint=NOBODY
     )
     return Held(plugin, "real" if real else "replayed", against, subject)
 

@@ -54,8 +54,8 @@ async def pair(
     size = made(plugin, "size", {**table, **(sized or {})}, shells)
     before = (await size.look()).size or Size()
     return (
-        ServiceFixture(port=service, node="db1"),
-        ResizeFixture(port=size, node="db1", initial_size=before, test_size=other, service=service),
+        ServiceFixture(tested_plugin=service, node="db1"),
+        ResizeFixture(tested_plugin=size, node="db1", initial_size=before, test_size=other, service=service),
     )
 
 
@@ -66,8 +66,8 @@ async def memory(request: pytest.FixtureRequest) -> AsyncIterator[Held[Any]]:
     before = (await size.look()).size or Size()
     other = Size(cpus=1.0, memory_bytes=2 * GIB, workers=4)
     subject = (
-        ServiceFixture(port=service, node="app2"),
-        ResizeFixture(port=size, node="app2", initial_size=before, test_size=other, service=service),
+        ServiceFixture(tested_plugin=service, node="app2"),
+        ResizeFixture(tested_plugin=size, node="app2", initial_size=before, test_size=other, service=service),
     )
     yield Held("memory", "memory", "a world in memory", subject)
     await reach.close()
@@ -82,8 +82,8 @@ async def lab_command(request: pytest.FixtureRequest) -> AsyncIterator[Held[Any]
     before = (await size.look()).size or Size()
     other = Size(memory_bytes=768 * MIB, workers=4)
     subject = (
-        ServiceFixture(port=service, node="app2"),
-        ResizeFixture(port=size, node="app2", initial_size=before, test_size=other, service=service),
+        ServiceFixture(tested_plugin=service, node="app2"),
+        ResizeFixture(tested_plugin=size, node="app2", initial_size=before, test_size=other, service=service),
     )
     yield Held("command", "real", "the lab's own scripts, over SSH", subject)
     await reach.close()
@@ -139,8 +139,8 @@ async def replayed_proxmox(request: pytest.FixtureRequest, **config: object) -> 
         yield Held(
             "proxmox", "replayed", f"the API viewer of Proxmox VE 8{', with hotplug' * bool(config)}", (service, size)
         )
-        await service.port.close()  # type: ignore[attr-defined]
-        await size.port.close()  # type: ignore[attr-defined]
+        await service.tested_plugin.close()  # type: ignore[attr-defined]
+        await size.tested_plugin.close()  # type: ignore[attr-defined]
 
 
 SUBJECTS = [

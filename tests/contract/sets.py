@@ -49,7 +49,9 @@ async def open_mongodb(request: pytest.FixtureRequest) -> AsyncIterator[Held[Sub
     text = f'name = "open"\nenvironment = "test"\n[replica_set]\nplugin = "mongodb"\nuri = "{uri}"'
     async with _subjects(ClusterFile.decode(text, Path("open.toml"), PLUGINS)) as subjects:
         well = "expected a Primary and two secondaries"
-        await poll_until(subjects[0].port.look, lambda views: {view.itself.state for view in views} == WELL, well)
+        await poll_until(
+            subjects[0].tested_plugin.look, lambda views: {view.itself.state for view in views} == WELL, well
+        )
         yield Held("mongodb", "real", f"{mongod_version()} without access control", subjects)
 
 
@@ -74,7 +76,7 @@ async def _subjects(file: ClusterFile) -> AsyncIterator[Subjects]:
             assert isinstance(reach.replica_set, KeepsLease)
             ports.append(reach.replica_set)
         one, two = ports
-        yield ReplicaSetFixture(port=one), LeaseFixture(port=one.lease, other_store=two.lease)
+        yield ReplicaSetFixture(tested_plugin=one), LeaseFixture(tested_plugin=one.lease, other_store=two.lease)
 
 
 SUBJECTS = [

@@ -43,7 +43,9 @@ def case(make: Maker, name: str, *marks: pytest.MarkDecorator) -> Any:
 def list_lacking(held: Held[Any]) -> frozenset[type]:
     """No plugin may lose a released capability; a new one is required only of the cluster in memory."""
     new = [kind for kind in CAPABILITIES if f"console.ports.protocols:{kind.__name__}" not in RELEASED_NAMES]
-    return held.lacks | {kind for kind in new if held.plugin != "memory" and not isinstance(held.subject.port, kind)}
+    return held.lacks | {
+        kind for kind in new if held.plugin != "memory" and not isinstance(held.subject.tested_plugin, kind)
+    }
 
 
 async def held_to(

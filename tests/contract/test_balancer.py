@@ -34,7 +34,7 @@ async def test_a_plugin_that_ends_no_sessions_does_not_pass(
 ) -> None:
     behaviour = Behaviour("ends sessions", sessions_can_be_ended)
     async with memory(request) as held:
-        monkeypatch.setattr(held.subject.port, "end_sessions", AsyncMock())
+        monkeypatch.setattr(held.subject.tested_plugin, "end_sessions", AsyncMock())
         assert (await run_behaviour(behaviour, held.subject, may_change=True)).result is BehaviourResult.FAILED
         idle = replace(held.subject, open_session=nullcontext)
         assert (await run_behaviour(behaviour, idle, may_change=True)).result is BehaviourResult.SKIPPED

@@ -96,7 +96,7 @@ def main(folder: Path) -> None:
         "secret": lambda: resolve_secret({"file": str(file)}),
         "SSH key": lambda: asyncio.run(key(file)),
         "SSH configuration": lambda: reader.read_config("lb1", file),
-        "known_hosts": lambda: known_hosts.read([file], "lb1", 22, ""),
+        "known_hosts": lambda: known_hosts.read_known_keys([file], "lb1", 22, ""),
         "configuration of a load balancer": lambda: asyncio.run(LocalFiles().read(str(file))),
         "output of a command": lambda: asyncio.run(shell.run(["head", "-c", "100M", "/dev/zero"])).stdout.strip("\0"),
     }

@@ -174,7 +174,9 @@ PARSERS: tuple[Parser, ...] = (
     Parser(
         name="known_hosts",
         inputs=texts([samples.KNOWN_HOSTS]),
-        parse=in_file(lambda path: known_hosts.read([path], "lb1", 2222, "").order_algorithms(["ssh-ed25519"])),
+        parse=in_file(
+            lambda path: known_hosts.read_known_keys([path], "lb1", 2222, "").order_algorithms(["ssh-ed25519"])
+        ),
         slow=True,
     ),
     Parser(
@@ -270,7 +272,9 @@ PARSERS: tuple[Parser, ...] = (
     Parser(
         name="MongoDB URIs",
         inputs=texts(samples.MONGODB_URI),
-        parse=lambda text: (found := uri.parse(text)) and uri.format_without_user(text, found.hosts, found.set_name),
+        parse=lambda text: (
+            (found := uri.parse(text)) and uri.format_uri_without_login(text, found.hosts, found.set_name)
+        ),
         refuses=(ValueError,),
     ),
     Parser(

@@ -33,10 +33,10 @@ from console.ports.protocols import RawDocument
 from console.ports.secrets import Secret
 from console.ports.toml.decode import decode_table
 from plugins._shared.http.settings import Response
-from plugins.haproxy.answers import parse_info, parse_stat, parse_states
+from plugins.haproxy.answers import parse_info, parse_server_states, parse_stat
 from plugins.haproxy.config import parse_config
 from plugins.haproxy.dynamic_servers import make_backend
-from plugins.haproxy.server_lines import read_lines
+from plugins.haproxy.server_lines import parse_server_lines
 from plugins.haproxy.servers import parse_pool_members
 from plugins.mongodb.documents import MemberReadings, make_failed_view, make_member_view
 from plugins.nginx.upstreams import parse_upstreams, split_config_dump
@@ -95,12 +95,16 @@ def asking(plugin: str, port: str, **table: Any) -> Callable[[Mapping[str, str]]
 def haproxy(answers: Mapping[str, str]) -> object:
     """What the plugin makes of the three answers and the configuration."""
     parse_info(answers["info"])
-    rows, states, config = parse_stat(answers["stat"]), parse_states(answers["states"]), parse_config(answers["config"])
+    rows, states, config = (
+        parse_stat(answers["stat"]),
+        parse_server_states(answers["states"]),
+        parse_config(answers["config"]),
+    )
     backends = {row["pxname"] for row in rows}
     return (
         parse_pool_members("lb1", rows, states, config, "2.8.25"),
         [make_backend(name, rows, config, "2.8.25") for name in backends],
-        read_lines(answers["config"]),
+        parse_server_lines(answers["config"]),
     )
 
 
@@ -128,7 +132,7 @@ def in_file(parse: Callable[[Path], object], name: str = "input") -> Callable[[s
 def ssh_options(text: str) -> object:
     """Everything that is read from the output of `ssh -G`."""
     found = Configuration("lb1", parse_options(text))
-    known = known_hosts.read((), found.host, found.port, found.get("hostkeyalias"))
+    known = known_hosts.read_known_keys((), found.host, found.port, found.get("hostkeyalias"))
     lists = [found.get_known_hosts_paths(keyword) for keyword in ("userknownhostsfile", "globalknownhostsfile")]
     files = [found.get_paths(keyword) for keyword in ("identityfile", "certificatefile", "revokedhostkeys")]
     hops = [JumpHost.parse(hop) for hop in found.expand(found.get("proxyjump")).split(",") if hop]

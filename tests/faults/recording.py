@@ -102,7 +102,7 @@ def _fill(filler: Path) -> None:
 
 
 def _find_losses(path: Path, committed: list[int]) -> Iterator[str]:
-    yield from Recording(path).find_damage()
+    yield from Recording(path).list_corruption_notes()
     if lost := Counter(committed) - Counter(read_steps(path)):
         yield f"{path.name}: {len(lost)} snapshots are missing, the first is number {min(lost)}"
 

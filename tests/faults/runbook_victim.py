@@ -87,7 +87,7 @@ async def _main(cluster_file: Path, state_dir: Path, name: str, values: Mapping[
             runbook = load_runbook(name, BUNDLED_DIR)
             gone = await RunbookRun.start(session, operator, runbook, values, "a test")
         async for moment in gone.execute():
-            event = str(moment.run_event.kind) if moment.run_event else ""
+            event = str(moment.action_event.kind) if moment.action_event else ""
             key = moment.task.key if moment.task else ""
             told = {"kind": moment.kind, "key": key, "says": moment.message, "event": event, "run": gone.progress.id}
             print(json.dumps(told), flush=True)

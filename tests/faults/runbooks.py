@@ -23,7 +23,7 @@ from console.change.model.action import ParameterValue
 from console.change.planning.prediction import predict_snapshot
 from console.change.runbook.dry_run import DryRunStage, dry_run
 from console.change.runbook.library import BUNDLED_DIR, find_runbooks, load_runbook
-from console.change.runbook.stage_keys import find_position
+from console.change.runbook.stage_keys import find_stage_position
 from console.cluster.snapshot import Snapshot
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
@@ -138,7 +138,7 @@ class RunbookKill:
 
     def _strikes(self, kind: str, key: str, event: str) -> bool:
         """Whether to kill at this moment: once when a stage is reached, and once within it."""
-        told, found = self._told, find_position(self._runbook, key)
+        told, found = self._told, find_stage_position(self._runbook, key)
         if kind == "stage" and key not in told.boundaries:
             told.boundaries.add(key)
             return True

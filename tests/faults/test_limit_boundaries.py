@@ -38,7 +38,7 @@ FILES: dict[str, tuple[int, str, Callable[[Path], object]]] = {
     "keys.toml": (1024, "", read_keys),
     "password": (64, "", lambda path: resolve_secret({"file": str(path)})),
     "ssh_config": (1024, "", lambda path: reader.read_config("lb1", path)),
-    "known_hosts": (16384, "", lambda path: known_hosts.read([path], "lb1", 22, "")),
+    "known_hosts": (16384, "", lambda path: known_hosts.read_known_keys([path], "lb1", 22, "")),
     "revoked_keys": (16384, "", lambda path: read_revoked_keys([path], [])),
 }
 

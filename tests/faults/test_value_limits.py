@@ -14,7 +14,7 @@ from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.instances import PluginInstances
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.ports.watch.source import make_sources
-from console.tui.screens.text import is_large_enough
+from console.tui.screens.text import is_terminal_large_enough
 from tests.cluster.pictures import calm, with_balancer, with_member, with_spare
 from tests.cluster.replica_sets import build_set, with_cut
 from tests.faults.limited import cluster, written
@@ -52,7 +52,7 @@ def test_the_range_of_the_lease_time(tmp_path: Path, last: float, beyond: float)
 
 
 def test_the_smallest_terminal() -> None:
-    assert [is_large_enough(Size(*size)) for size in ((60, 15), (59, 15), (60, 14))] == [True, False, False]
+    assert [is_terminal_large_enough(Size(*size)) for size in ((60, 15), (59, 15), (60, 14))] == [True, False, False]
 
 
 def test_the_oldest_data_for_a_change() -> None:

@@ -84,7 +84,7 @@ async def wait_for_codes(session: Session, code: str, *, present: bool) -> set[s
     async with asyncio.timeout(90), aclosing(session.follow()) as snapshots:
         async for snapshot in snapshots:
             codes = {finding.code for finding in snapshot.findings}
-            serves = all(answer.result is SuccessState.YES for answer in snapshot.service.by_name.values())
+            serves = all(answer.result is SuccessState.YES for answer in snapshot.availability.by_name.values())
             if (code in codes) == present and (present or serves):
                 break
     return codes

@@ -11,7 +11,7 @@ import pymongo
 import pytest
 from pymongo.errors import OperationFailure, PyMongoError
 
-from console.cluster.analysis.write_concern import SET_WRITE_CONCERN_COMMAND, derive_implicit_default
+from console.cluster.analysis.write_concern import SET_WRITE_CONCERN_COMMAND, derive_implicit_write_concern
 from console.cluster.views import MemberConfig
 from console.lab import programs
 
@@ -87,7 +87,7 @@ def compared(primary: Client, now: list[dict[str, Any]]) -> int:
             members = [{**member(0), "_id": 9}, *(member(n) for n in range(10, 9 + with_data))]
             members += [member(n, **ARBITER) for n in range(20, 20 + arbiters)]
             words = refusal(primary, members, force=True)
-            changes = derive_implicit_default(lines(now)) != derive_implicit_default(lines(members))
+            changes = derive_implicit_write_concern(lines(now)) != derive_implicit_write_concern(lines(members))
             assert ("implicit default write concern" in words) is changes, (with_data, arbiters, words)
             refused += changes
     return refused

@@ -2,11 +2,11 @@
 
 from msgspec.structs import replace
 
-from console.change.balancers.operations import ControlFailover, ReloadBalancer, RestorePools
+from console.change.balancers.operations import ReloadBalancer, RestorePools, StartOrStopFailoverService
 from console.change.model.operation import Operation, Wait
 from console.change.model.plan import Plan
 from console.change.model.proof import Proof
-from console.change.nodes.operations import ControlService, Resize
+from console.change.nodes.operations import Resize, StartOrStopService
 from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.snapshot import ServiceState, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
@@ -23,7 +23,10 @@ def make_snapshot(site: Site) -> Snapshot:
         name, node = balancer.name, base.nodes[0]
         state = {"off": ServiceState.STOPPED, "unknown": ServiceState.UNKNOWN}.get(host.vrrp, ServiceState.RUNNING)
         router = replace(
-            DEFAULT_VIRTUAL_ROUTER, priority=200 - number, is_eligible=host.vrrp != "fault", preempts=site.preempts
+            DEFAULT_VIRTUAL_ROUTER,
+            priority=200 - number,
+            can_become_master=host.vrrp != "fault",
+            preempts=site.preempts,
         )
         failover = FailoverStatus(
             node=name,
@@ -83,11 +86,11 @@ class BalancerSimulation:
     def _apply(self, site: Site, operation: Operation) -> Site:
         own = site.hosts[self._target]
         match operation:
-            case ControlService(verb=verb) if own.up != (verb == "start"):
+            case StartOrStopService(verb=verb) if own.up != (verb == "start"):
                 return self._change(site, up=not own.up, closed=False, process=own.process + 1)
-            case ControlFailover(verb="stop"):
+            case StartOrStopFailoverService(verb="stop"):
                 return self._change(site, vrrp="off")
-            case ControlFailover(pool_restore=preparation) if own.vrrp == "off":
+            case StartOrStopFailoverService(pool_restore=preparation) if own.vrrp == "off":
                 return self._change(self._apply(site, preparation or Wait()), vrrp="standby")
             case RestorePools(source_balancer=source, disabled_servers=closed):
                 require(own.up, "a stopped load balancer is changed")

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from console.change.maintenance.operations import (
     DeleteOldData,
     EndOperation,
-    MoveData,
+    MoveDataFilesAside,
     ReleaseBackupLock,
     ResizeOplog,
     RotateCertificates,
@@ -18,7 +18,7 @@ from console.change.maintenance.operations import (
 )
 from console.change.members.operations import ForceReconfigure, Freeze, Reconfigure, StepDown
 from console.change.model.operation import Wait
-from console.change.nodes.operations import ControlService, Resize
+from console.change.nodes.operations import Resize, StartOrStopService
 from console.change.pools.operations import (
     AddServers,
     BackendServer,
@@ -98,7 +98,7 @@ def _delete_servers(state: State, operation: DeleteServers, _: State) -> State:
     return state
 
 
-def _turn_service(state: State, operation: ControlService, _: State) -> State:
+def _turn_service(state: State, operation: StartOrStopService, _: State) -> State:
     """A start succeeds: the node becomes healthy and catches up."""
     number, starts = parse_number(operation.node), operation.verb == "start"
     if starts == _is_running(state, operation.node):
@@ -143,7 +143,7 @@ def _grow_layer(state: State, operation: GrowStorageLayer, _: State) -> State:
     return _change_member(state, number, layer_bytes=tuple(sizes))
 
 
-def _move_data(state: State, operation: MoveData, _: State) -> State:
+def _move_data(state: State, operation: MoveDataFilesAside, _: State) -> State:
     number = parse_number(operation.member)
     require(not state.members[number].up, "the files of a running member are moved")
     require(state.members[number].data != "old and new", "data is overwritten")
@@ -264,12 +264,12 @@ EFFECTS: dict[type, Callable[[State, Any, State], State]] = {
     SetWeights: _set_weights,
     AddServers: _add_servers,
     DeleteServers: _delete_servers,
-    ControlService: _turn_service,
+    StartOrStopService: _turn_service,
     Resize: _resize,
     SetCacheSize: lambda state, op, _: _change_memory(state, op.member, cache_bytes=op.size_bytes),
     SaveCacheSize: lambda state, op, _: _change_memory(state, op.member, stored_cache_bytes=op.size_bytes),
     GrowStorageLayer: _grow_layer,
-    MoveData: _move_data,
+    MoveDataFilesAside: _move_data,
     DeleteOldData: _delete_old_data,
     ResizeOplog: _resize_oplog,
     SaveOplogRetention: lambda state, op, _: _change_member(state, parse_number(op.member), stored_hours=op.hours),

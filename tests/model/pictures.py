@@ -112,7 +112,7 @@ def _inspect(name: str, m: M, operable: bool | None) -> tuple[Inspection, ...]:
             configured_retention_hours=m.stored_hours,
         ),
         "certificate": replace(RENEWED_CERTIFICATE, in_use=served, on_disk=stored),
-        "operation": {"query": SLOW_QUERY, "protected": replace(SLOW_QUERY, protection_reason="an index")}.get(
+        "operation": {"query": SLOW_QUERY, "protected": replace(SLOW_QUERY, kill_refusal_reason="an index")}.get(
             m.operation
         ),
         "backup_lock_id": "a backup" if m.locked else "",

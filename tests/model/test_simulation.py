@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.model.plan import Plan
-from console.change.nodes.operations import ControlService
+from console.change.nodes.operations import StartOrStopService
 from console.cluster.analysis.whatif import SafetyGrade
 from tests.model.pictures import picture
 from tests.model.questions import Question
@@ -58,10 +58,10 @@ def test_swapped_or_missing_steps_are_noticed(command: str, order: tuple[int, ..
         ("remove-member db3", 1, None, "the previous settings are not restored"),
         ("stop app1", 5, None, "app1 is down and gets clients"),
         ("resize app1 cpus=2", 9, None, "app1 is stopped outside maintenance"),
-        ("restart db2", 2, ControlService("db3", "stop"), "outage: majority writes"),
+        ("restart db2", 2, StartOrStopService("db3", "stop"), "outage: majority writes"),
     ],
 )
-def test_a_wrong_rollback_is_noticed(command: str, number: int, undo: ControlService | None, expected: str) -> None:
+def test_a_wrong_rollback_is_noticed(command: str, number: int, undo: StartOrStopService | None, expected: str) -> None:
     plan = make_valid_plan(command)
     steps = list(plan.steps)
     steps[number - 1] = replace(steps[number - 1], undo=undo)

@@ -15,7 +15,7 @@ from console.session import Session
 
 def describe(snapshot: Snapshot) -> dict[str, object]:
     """The state with the keys of `check --json`."""
-    answers = {"requests": snapshot.service.requests, "writes": snapshot.service.writes}
+    answers = {"requests": snapshot.availability.requests, "writes": snapshot.availability.writes}
     return {
         "verdict": assess_cluster(snapshot).condition,
         "service": {name: {"result": answer.result} for name, answer in answers.items()},

@@ -163,7 +163,7 @@ async def test_a_server_with_sessions_is_not_deleted(reach: PluginInstances, wor
 
 
 async def test_a_backend_that_takes_no_servers_says_why(reach: PluginInstances, world: memory.World) -> None:
-    world.balancers["lb1"].backend_refusals["app"] = "it is static"
+    world.balancers["lb1"].refusal_reason_by_backend["app"] = "it is static"
     [pool] = [pool for pool in (await balancer(reach).look()).pools if pool.name == "app"]
     assert (pool.refuses_servers, pool.refuses_weights) == ("it is static", "it is static")
     with pytest.raises(Refused, match="it is static"):

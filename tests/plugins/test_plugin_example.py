@@ -50,6 +50,6 @@ async def test_the_example_keeps_the_contract(
 ) -> None:
     provider = PluginLoader((find_bundled_dir("plugins"), tmp_path)).load("supervisor", "service")
     settings = msgspec.convert({"program": "app"}, provider.Settings)
-    subject = ServiceFixture(port=provider(settings, Context(name="app1", shells=Supervised())), node="app1")
+    subject = ServiceFixture(tested_plugin=provider(settings, Context(name="app1", shells=Supervised())), node="app1")
     outcome = await run_behaviour(behaviour, subject, may_change=True)
     assert outcome.result is BehaviourResult.PASSED, outcome.reason

@@ -11,7 +11,7 @@ from console.cluster.advice import advise
 from console.cluster.sizing import GIB
 from console.cluster.snapshot import Snapshot
 from console.recording.location import find_recording_path
-from console.recording.peaks import add_peaks, read_peaks
+from console.recording.peaks import merge_recorded_peak_load, read_peaks
 from console.recording.reader import Recording
 from console.recording.writer import RecordingWriter
 from tests.change.maintenance.planning import make_plan
@@ -40,7 +40,11 @@ def record_days(path: Path, used_gib: Sequence[int], end: datetime = AT) -> Snap
 )
 def test_advice(tmp_path: Path, used_gib: Sequence[int], forecast: str, action: str) -> None:
     snapshot = record_days(path := tmp_path / "recording", used_gib)
-    [advice] = [item for item in advise(add_peaks(snapshot, read_peaks(Recording(path), AT))) if item.subject == "db2"]
+    [advice] = [
+        item
+        for item in advise(merge_recorded_peak_load(snapshot, read_peaks(Recording(path), AT)))
+        if item.subject == "db2"
+    ]
     assert forecast in " ".join((advice.message, *advice.reasons))
     assert advice.action == action
 

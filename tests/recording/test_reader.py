@@ -65,7 +65,7 @@ def test_an_export_has_exactly_its_period(tmp_path: Path) -> None:
     assert read_steps(target) == list(range(10, 126))
     assert Recording(target).list_periods() == [Period(get_time(10), get_time(125))]
     assert Recording(target).read_actions() == actions[1:]
-    assert Recording(target).find_damage() == []
+    assert Recording(target).list_corruption_notes() == []
     for name, step, message in (("export", 0, "exists"), ("late", 500, "no snapshot"), ("a/b", 0, "No such file")):
         with pytest.raises(RecordingError, match=message):
             export_period(source, tmp_path / name, get_time(step), get_time(step + 5))
@@ -87,7 +87,7 @@ def test_damage_at_any_page_is_named_and_the_rest_is_readable(tmp_path: Path, da
         steps = read_steps(copy.path)
         counts.append(len(steps))
         assert steps == sorted(set(steps) & set(range(240)))
-        assert len(steps) == 240 or copy.find_damage()
+        assert len(steps) == 240 or copy.list_corruption_notes()
         assert not steps or copy.read_frame(get_time(999)).snapshot.at == get_time(steps[-1])
     assert min(counts) < 240
     if damage == "end":
@@ -103,7 +103,7 @@ def test_an_export_names_what_was_missing_in_its_source(tmp_path: Path) -> None:
         connection.execute("UPDATE snapshots SET data = 'text' WHERE start_s = ?", (get_time(13).timestamp(),))
     export_period(source, tmp_path / "export", get_time(0), get_time(70))
     export = Recording(tmp_path / "export")
-    assert export.find_damage() == ["The snapshots from 2026-11-23 03:01:00 UTC to 03:04:55 UTC are damaged"]
+    assert export.list_corruption_notes() == ["The snapshots from 2026-11-23 03:01:00 UTC to 03:04:55 UTC are damaged"]
     assert export.list_gaps() == [Period(get_time(12), get_time(60))]
 
 

@@ -10,7 +10,7 @@ from console.change.journal import Journal
 from console.change.journal.past_changes import MAX_RECORDS
 from console.recording.writer import RecordingWriter
 from console.replay.archive import Archive
-from console.replay.report import read_report
+from console.replay.report import build_incident_report
 from console.replay.report_formats import render_markdown
 from tests.replay.failover import CLUSTER, make_snapshot, record_failover
 
@@ -25,7 +25,7 @@ def test_an_action_is_found_behind_many_newer_records(tmp_path: Path) -> None:
         journal.append_all([{"event.kind": "step.result"}] * MAX_RECORDS)
     archive.export(tmp_path / "export", start, end)
     for source in (archive, Archive.from_export(tmp_path / "export")):
-        assert [entry.reason for entry in source.read_actions()[0]] == ["new disk"]
+        assert [entry.reason for entry in source.read_operator_actions()[0]] == ["new disk"]
         assert "new disk" in render_markdown(
-            read_report(source, replace(incident, started_at=start, ended_at=end), end)
+            build_incident_report(source, replace(incident, started_at=start, ended_at=end), end)
         )

@@ -5,7 +5,7 @@ from msgspec.structs import replace
 from console.cluster.incidents.incident import Consequence, Incident
 from console.recording.writer import RecordingWriter
 from console.replay.archive import Archive
-from console.replay.report import read_report
+from console.replay.report import build_incident_report
 from console.replay.report_formats import render_html, render_markdown
 from tests.cluster.pictures import with_pools
 from tests.replay.failover import END_S, get_time, make_snapshot, record_failover
@@ -20,7 +20,7 @@ def read_failure(archive: Archive) -> Incident:
 
 def test_both_formats_have_impact_cause_sequence_actions_and_charts(tmp_path: Path) -> None:
     archive = record_failover(tmp_path)
-    report = read_report(archive, read_failure(archive), NOW)
+    report = build_incident_report(archive, read_failure(archive), NOW)
     markdown, html = render_markdown(report), render_html(report)
     for text in ("db1 failed, db2 took over", "(estimated)", "db1 recovered", "start db1 by ann@bastion1", "max "):
         assert text in markdown
@@ -33,7 +33,9 @@ def test_a_long_incident_with_markup_in_its_texts_stays_one_safe_page(tmp_path: 
     archive = record_failover(tmp_path)
     incident = read_failure(archive)
     consequences = tuple(Consequence(at=get_time(301), text=f"<script>{n} \x1b[2J\n# [a](b)") for n in range(200))
-    report = read_report(archive, replace(incident, consequences=consequences, actions=incident.actions * 50), NOW)
+    report = build_incident_report(
+        archive, replace(incident, consequences=consequences, actions=incident.actions * 50), NOW
+    )
     markdown = render_markdown(report)
     assert len(markdown.splitlines()) <= 55
     assert "46 more" in markdown
@@ -45,12 +47,12 @@ def test_errors_that_are_no_outage_are_a_part_of_the_impact(tmp_path: Path) -> N
     archive = record_failover(tmp_path)
     with RecordingWriter(archive.recording.path, archive.cluster) as writer:
         writer.append(with_pools(make_snapshot(302), "app1", balancer="lb1", backend="app", errors_s=1.5))
-    assert "counted up to 1.5 errors/s" in render_markdown(read_report(archive, read_failure(archive), NOW))
+    assert "counted up to 1.5 errors/s" in render_markdown(build_incident_report(archive, read_failure(archive), NOW))
 
 
 def test_time_that_was_not_recorded_has_no_line(tmp_path: Path) -> None:
     archive = record_failover(tmp_path)
-    report = read_report(archive, replace(read_failure(archive), started_at=get_time(30)), NOW)
+    report = build_incident_report(archive, replace(read_failure(archive), started_at=get_time(30)), NOW)
     assert render_html(report).partition('<path d="')[2].partition('"')[0].count("M") == 2
 
 
@@ -58,6 +60,6 @@ def test_a_remembered_incident_without_a_recording_claims_nothing_that_is_unknow
     archive = record_failover(tmp_path)
     incident = replace(read_failure(archive), is_reconstructed=True, ended_at=None)
     archive.recording.path.unlink()
-    markdown = render_markdown(read_report(archive, incident, NOW))
+    markdown = render_markdown(build_incident_report(archive, incident, NOW))
     for text in ("**requests** unknown", "not over at 03:07:00 UTC", "There are no charts"):
         assert text in markdown

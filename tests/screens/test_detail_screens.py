@@ -185,7 +185,7 @@ TOLD: dict[str, tuple[RawOutput | None, LogTail, Steps]] = {
         replace(
             log(*MONGOD[2:]),
             records=tuple(map(parse_log_line, MONGOD[2:])),
-            hides_connection_lines=True,
+            omits_client_connection_logs=True,
             note=FROM_MEMORY,
         ),
         telling("logs", "replica_set", "db2"),

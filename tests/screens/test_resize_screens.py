@@ -21,7 +21,7 @@ def make_snapshot() -> Snapshot:
     usage = {"disk_bytes": 100 * GIB, "disk_used_bytes": 94 * GIB}
     snapshot, size = with_member(calm(), "db3", cache_bytes=8 * GIB, **usage), Size(cpus=8.0, memory_bytes=16 * GIB)
     snapshot = with_node(
-        snapshot, "db3", size=size, can_resize_live=True, has_disk_config=True, reports_data_disk=True, **usage
+        snapshot, "db3", size=size, can_resize_live=True, has_disk_config=True, disk_usage_is_for_data_dir=True, **usage
     )
     facts = {
         "cache": replace(DEFAULT_CACHE, size_bytes=8 * GIB, configured_bytes=8 * GIB),

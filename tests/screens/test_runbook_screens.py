@@ -14,7 +14,7 @@ from console.change.model.events import Event, EventKind
 from console.change.model.plan import Plan
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.format import StageTable
-from console.change.runbook.operator import DEFAULT_CHOICES, OperatorChoice, RunbookEvent, StageQuestion, Task
+from console.change.runbook.operator import DEFAULT_CHOICES, OperatorChoice, RunbookEvent, StageQuestion, StageTask
 from console.cluster.analysis.simulation import simulate_member_down
 from console.cluster.snapshot import Approval, Snapshot
 from console.tui.app import Console
@@ -121,7 +121,7 @@ def running(session: StillSession) -> dict[str, Any]:
         21,
     ):
         event = Event(at=AT.replace(second=second), run_id="0123abcd", kind=kind, step=step, message=says)
-        told.append((1.0, RunbookEvent(kind="event", task=task(run, "4/app2/1"), run_event=event)))
+        told.append((1.0, RunbookEvent(kind="event", task=task(run, "4/app2/1"), action_event=event)))
     return {"progress": run, "told": told}
 
 
@@ -142,7 +142,7 @@ def unwinding(session: StillSession) -> dict[str, Any]:
         targets=TARGETS, is_rolling_back=True, stage_outcomes=dict.fromkeys((*FIRST, "back/5/db2/1/db2"), "done")
     )
     stage = StageTable(name="back: ready", action="ready", on="app1")
-    here = Task(key="back/4/app1/1/app1", stage=stage, target="app1", values={})
+    here = StageTask(key="back/4/app1/1/app1", stage=stage, target="app1", values={})
     plan = session.make_plan("ready", "app1")
     says = "rolling back completed changes, newest first"
     told: list[Told] = [

@@ -11,7 +11,7 @@ from textual.pilot import Pilot
 from textual.widgets import Input, OptionList
 
 from console.change.engine.run import Confirmation
-from console.change.journal import Journal, Problem, VerificationResult
+from console.change.journal import Journal, JournalIntegrityProblem, VerificationResult
 from console.change.model.events import Event, EventKind, Outcome
 from console.cluster.snapshot import Admin, Snapshot
 from console.tui.app import Console
@@ -209,7 +209,7 @@ async def leave_while_running(pilot: Pilot[int], session: StillSession) -> None:
 
 
 READ_ONLY = "journal /var/lib/watchkeeper/journal.sqlite3 cannot be written: disk full"
-CHANGED = Problem(7, "changed", "record 7 was changed: its content does not match its hash")
+CHANGED = JournalIntegrityProblem(7, "changed", "record 7 was changed: its content does not match its hash")
 ONE_IN_MAINT = with_pools(calm(), "app3", admin=Admin.MAINT, sessions=0)
 ALONE = with_pools(ONE_IN_MAINT, "app1", admin=Admin.DRAIN, sessions=3)
 DRAINED: tuple[Told, ...] = (

@@ -13,7 +13,7 @@ from textual.pilot import Pilot
 from console.change.journal.record import identify_writer
 from console.ports.plugins import find_bundled_dir
 from console.tui.app import Console
-from console.tui.screens.takeover import TakeoverDialog
+from console.tui.screens.takeover import RunTakeoverDialog
 from console.tui.themes import ThemeLibrary
 from plugins.memory import world
 from tests.change.team.colleagues import CLUSTER, kill_run, open_console, stop_patch, take_over
@@ -43,7 +43,7 @@ def make_console(folder: Path) -> Console:
 
 async def open_dialog(pilot: Pilot[int], key: str = "r") -> None:
     await pilot.press("u", key)
-    await until(lambda: isinstance(pilot.app.screen, TakeoverDialog))
+    await until(lambda: isinstance(pilot.app.screen, RunTakeoverDialog))
     await pilot.pause()
     await pilot.press(*"ill", "enter", *CLUSTER)
 

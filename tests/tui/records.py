@@ -24,7 +24,7 @@ class FixedJournal(Journal):
     def read_newest(self, count: int) -> Iterator[Record]:
         return iter(list(self.read_records())[-count:])
 
-    def read_open_records(self) -> list[Record]:
+    def read_unfinished_run_records(self) -> list[Record]:
         return list(self.read_records())
 
     def read_run(self, run: str) -> list[Record]:
@@ -112,7 +112,7 @@ class SlowJournal(FixedJournal):
         self.may_answer.wait(60)
         return iter(())
 
-    def read_open_records(self) -> list[Record]:
+    def read_unfinished_run_records(self) -> list[Record]:
         return []  # the start of the console waits for these
 
 

@@ -13,7 +13,7 @@ from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
 from console.change.runbook import progress as told_as
 from console.change.runbook.library import BUNDLED_DIR
-from console.change.runbook.operator import RunbookEvent, RunbookEventKind, StageQuestion, Task
+from console.change.runbook.operator import RunbookEvent, RunbookEventKind, StageQuestion, StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.tui import runbook_driver as guide
 from tests.tui.records import FixedJournal
@@ -65,16 +65,16 @@ def progress(name: str = "rolling-patch", **fields: object) -> RunbookProgress:
     return found
 
 
-def task(run: RunbookProgress, key: str) -> Task:
+def task(run: RunbookProgress, key: str) -> StageTask:
     """The stage of that key, as it is reached."""
     outer, *inner = key.split("/")
     stage = run.runbook.table.stages[int(outer) - 1]
     values: dict[str, ParameterValue] = dict(run.parameter_values)
     if not inner:
-        return Task(key=key, stage=stage, values=values)
+        return StageTask(key=key, stage=stage, values=values)
     target, number = inner
     own = {**values, "target": target}
-    return Task(key=key, stage=stage.stages[int(number) - 1], target=target, values=own)
+    return StageTask(key=key, stage=stage.stages[int(number) - 1], target=target, values=own)
 
 
 @dataclass

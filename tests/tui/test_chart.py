@@ -1,7 +1,7 @@
 from console.cluster.history.samples import RETENTION_S, SAMPLE_INTERVAL_S
 from console.cluster.history.series import Series
 from console.tui.terminal.glyphs import ASCII_CHARSET
-from console.tui.widgets.chart import compute_column_ranges, draw_chart, format_number, round_axis_max
+from console.tui.widgets.chart import compute_min_max_per_column, draw_chart, format_number, round_axis_max
 
 NOW_S = 1000.0
 DOTS, BLOCKS = True, False
@@ -60,13 +60,13 @@ def test_a_peak_is_not_lost_between_columns() -> None:
 
 def test_the_line_is_interpolated_between_near_samples() -> None:
     points = series(*[5.0] * 180).points
-    found = compute_column_ranges(points, NOW_S, 360)
+    found = compute_min_max_per_column(points, NOW_S, 360)
     assert all(found[4:])
-    assert compute_column_ranges(((0.0, 1.0), (RETENTION_S, 1.0)), RETENTION_S, 100)[50] is None
+    assert compute_min_max_per_column(((0.0, 1.0), (RETENTION_S, 1.0)), RETENTION_S, 100)[50] is None
 
 
 def test_a_column_shows_the_lowest_and_highest_of_its_samples() -> None:
-    assert compute_column_ranges(series(1.0, 9.0, 4.0).points, NOW_S, 10)[-1] == (1.0, 9.0)
+    assert compute_min_max_per_column(series(1.0, 9.0, 4.0).points, NOW_S, 10)[-1] == (1.0, 9.0)
 
 
 def test_without_braille_bars_are_half_blocks_or_ascii() -> None:

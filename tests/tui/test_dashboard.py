@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 
 from console.change.engine.run import Confirmation
-from console.change.model.action import Reversal
+from console.change.model.action import ReverseAction
 from console.change.model.events import Event, EventKind, Outcome
 from console.change.reports.aftercare import Baseline, ChangeVerdict, PostChangeReport
 from console.tui.app import Console
@@ -98,12 +98,12 @@ async def test_a_change_that_put_something_back_is_not_blamed_for_worse_numbers(
             summary="worse: latency 5 ms before, 80 ms after",
             observed_duration_s=60.0,
             metrics=(),
-            reversal=Reversal(action="set-weight", target="app2"),
+            reversal=ReverseAction(action="set-weight", target="app2"),
         )
         monkeypatch.setattr(session, "assess_last_change", lambda: care)
         assert pilot.app.feed.regression_warning == care.summary
         pilot.app.feed.publish(primary_lost())
         assert pilot.app.feed.regression_warning == ""
         pilot.app.feed.publish(calm())
-        care = replace(care, reversal=Reversal(action="stop", target="db1"))
+        care = replace(care, reversal=ReverseAction(action="stop", target="db1"))
         assert pilot.app.feed.regression_warning == ""

@@ -50,7 +50,7 @@ async def test_y_and_l_open_the_vendors_own_words_of_the_selected_row_and_esc_le
 
 async def test_a_key_shows_and_hides_the_lines_about_connections() -> None:
     member = session()
-    member.written = LogTail(node="db1", read_at=AT, lines=("a line",), hides_connection_lines=True)
+    member.written = LogTail(node="db1", read_at=AT, lines=("a line",), omits_client_connection_logs=True)
     async with opened(member) as pilot:
         await pilot.press("l")
         await until_read(pilot)

@@ -430,7 +430,10 @@ async def test_a_resumed_change_shows_its_completed_steps_with_their_results(
         with monkeypatch.context() as killed, suppress(JournalError):
 
             def at(_: RunbookRun, moment: RunbookEvent) -> None:
-                if moment.run_event and (moment.run_event.kind, moment.run_event.step) == (EventKind.STEP_VERIFIED, 2):
+                if moment.action_event and (moment.action_event.kind, moment.action_event.step) == (
+                    EventKind.STEP_VERIFIED,
+                    2,
+                ):
                     killed.setattr(Journal, "append", AsyncMock(side_effect=JournalError("killed")))
 
             await followed(run, at)

@@ -17,7 +17,7 @@ from console.tui.widgets.symbols import (
     CELL_BY_OUTCOME,
     CELL_BY_SEVERITY,
     MEMBER_STATE_SYMBOLS,
-    SEVERITY_SYMBOLS,
+    SYMBOL_BY_STATUS_LEVEL,
 )
 from plugins.memory import cluster_file
 from tests.bench.terminal import Terminal
@@ -138,7 +138,7 @@ def test_the_symbols_of_states_also_differ_in_ascii() -> None:
             CELL_BY_HEALTH,
             MEMBER_STATE_SYMBOLS,
             CELL_BY_SEVERITY,
-            SEVERITY_SYMBOLS,
+            SYMBOL_BY_STATUS_LEVEL,
             CELL_BY_EVENT_KIND,
             CELL_BY_OUTCOME,
             CELL_BY_JOURNAL_OUTCOME,

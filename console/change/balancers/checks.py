@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from console.change.balancers.pool_state import explain_why_not_ready, find_reenabled_server, make_balancer_view
+from console.change.balancers.pool_state import explain_balancer_not_ready, find_reenabled_server, make_balancer_view
 from console.change.model.plan import Check, PlanError
 from console.change.pools.proofs import STATE_LABELS
 from console.cluster.analysis.virtual_addresses import VirtualAddress, list_virtual_addresses
@@ -31,7 +31,7 @@ def list_successor_balancers(snapshot: Snapshot, name: str) -> list[str]:
 
 def check_handover(snapshot: Snapshot, own: FailoverStatus) -> tuple[Check, ...]:
     """Other hosts serve all its addresses afterwards. A holder gives them up even if no other host takes them."""
-    checks = [*check_failover_control(own)]
+    checks = [*check_failover_controllable(own)]
     for shared in list_virtual_addresses(snapshot, own.node):
         checks += _check_address(shared, own)
     checks += (
@@ -45,7 +45,7 @@ def check_handover(snapshot: Snapshot, own: FailoverStatus) -> tuple[Check, ...]
     return tuple(dict.fromkeys(checks))
 
 
-def check_failover_control(own: FailoverStatus) -> Iterator[Check]:
+def check_failover_controllable(own: FailoverStatus) -> Iterator[Check]:
     """Its state is known, and may be changed."""
     yield _check_known(own)
     if own.forbidden:
@@ -55,7 +55,7 @@ def check_failover_control(own: FailoverStatus) -> Iterator[Check]:
 def check_successor_balancer(snapshot: Snapshot, name: str, source: str, *, with_holds: bool = True) -> Check:
     """This load balancer serves clients as well as the source, and sends none to a server that is out of service."""
     balancer, fix = snapshot.find_balancer(name), ""
-    problem = explain_why_not_ready(make_balancer_view(snapshot, name), make_balancer_view(snapshot, source))
+    problem = explain_balancer_not_ready(make_balancer_view(snapshot, name), make_balancer_view(snapshot, source))
     if not problem and balancer and not is_fresh(balancer.age_s):
         problem = describe_age(balancer.age_s)
     if not problem and (reopened := find_reenabled_server(snapshot, name, source, with_holds=with_holds)):

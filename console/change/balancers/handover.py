@@ -5,12 +5,12 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from console.change.balancers.checks import check_handover, find_balancer, list_successor_balancers
-from console.change.balancers.operations import ControlFailover, RestorePools
+from console.change.balancers.operations import RestorePools, StartOrStopFailoverService
 from console.change.balancers.pool_state import find_reenabled_server, list_disabled_servers
-from console.change.balancers.proofs import BalancerIdle, HasFailoverState, OtherBalancersCanServe, PoolsRestored
+from console.change.balancers.proofs import BalancerIdle, FailoverServiceInState, OtherBalancersCanServe, PoolsRestored
 from console.change.model.operation import Wait
 from console.change.model.plan import Step, make_wait_step
-from console.cluster.analysis.virtual_addresses import is_balancer_withdrawn, list_virtual_addresses
+from console.cluster.analysis.virtual_addresses import is_balancer_out_of_vip_rotation, list_virtual_addresses
 from console.cluster.analysis.whatif import Impact, SafetyGrade, assess_impact
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
@@ -18,11 +18,11 @@ from console.cluster.text import inflect, join_names
 
 IDLE_WAIT_TIMEOUT_S = 5.0
 RESTORE_TIMEOUT_S = 60.0
-ADVERTISEMENTS_PER_ELECTION = 5
+VRRP_ELECTION_INTERVAL_COUNT = 5
 """A host that has just started decides after 3 to 4 intervals whether it takes the addresses."""
 
 
-def can_hand_over(snapshot: Snapshot, own: FailoverStatus) -> bool:
+def can_hand_over_addresses(snapshot: Snapshot, own: FailoverStatus) -> bool:
     return all(check.ok or check.is_warning_only for check in check_handover(snapshot, own))
 
 
@@ -30,21 +30,21 @@ def make_address_release_steps(
     snapshot: Snapshot, own: FailoverStatus, *, loses_pools: bool = True
 ) -> tuple[Step, ...]:
     """Give up the addresses. With `loses_pools`, later steps reset its pools, which a rollback restores first."""
-    if own.is_withdrawn:
+    if own.is_stopped_and_disabled:
         return ()
     name, moves = own.node, bool(own.held_addresses)
     purpose = f"move {_describe_move(snapshot, own)}" if moves else f"keep clients away from {name}"
     step = Step(
         description=f"{purpose}: stop {own.title}",
-        op=ControlFailover(name, "stop"),
+        op=StartOrStopFailoverService(name, "stop"),
         precondition=OtherBalancersCanServe(name),
-        proof=HasFailoverState(name, is_failover_running=False),
+        proof=FailoverServiceInState(name, is_failover_running=False),
         undo_note=f"none, because {name} did not serve clients before; `start {name}` puts it back",
     )
     if not own.is_running or find_balancer(snapshot, name).health is not Health.UP:
         return (step,)
-    undo = ControlFailover(name, "start", plan_pool_restore(snapshot, name) if loses_pools else None)
-    step = replace(step, undo=undo, undo_proof=HasFailoverState(name, is_failover_running=True), undo_note="")
+    undo = StartOrStopFailoverService(name, "start", plan_pool_restore(snapshot, name) if loses_pools else None)
+    step = replace(step, undo=undo, undo_proof=FailoverServiceInState(name, is_failover_running=True), undo_note="")
     wait = make_wait_step(
         f"wait for a quiet moment on {name}", BalancerIdle(name, IDLE_WAIT_TIMEOUT_S), 2 * IDLE_WAIT_TIMEOUT_S
     )
@@ -57,13 +57,13 @@ def plan_pool_restore(snapshot: Snapshot, name: str) -> RestorePools:
     others = (
         n
         for n in (*list_successor_balancers(snapshot, name), *up)
-        if n in up and not is_balancer_withdrawn(snapshot, n)
+        if n in up and not is_balancer_out_of_vip_rotation(snapshot, n)
     )
     source = next((other for other in others if not find_reenabled_server(snapshot, other, "", with_holds=True)), "")
     return RestorePools(name, source, list_disabled_servers(snapshot, source))
 
 
-def make_restore_steps(restore: RestorePools) -> tuple[Step, ...]:
+def make_pool_restore_steps(restore: RestorePools) -> tuple[Step, ...]:
     if not restore.source_balancer and not restore.disabled_servers:
         return ()
     state = (
@@ -84,16 +84,16 @@ def make_restore_steps(restore: RestorePools) -> tuple[Step, ...]:
 
 def make_rejoin_steps(snapshot: Snapshot, own: FailoverStatus, restore: RestorePools | None) -> tuple[Step, ...]:
     """Restore its pools, and only then let it take addresses again."""
-    name, steps = own.node, make_restore_steps(restore) if restore else ()
+    name, steps = own.node, make_pool_restore_steps(restore) if restore else ()
     hosts = (host for shared in list_virtual_addresses(snapshot, name) for host in shared.hosts)
-    election_s = ADVERTISEMENTS_PER_ELECTION * max(
+    election_s = VRRP_ELECTION_INTERVAL_COUNT * max(
         (router.advertisement_interval_s for host in hosts for router in host.routers), default=1.0
     )
     step = Step(
         description=f"let {name} take clients again: start {own.title}",
-        op=ControlFailover(name, "start"),
+        op=StartOrStopFailoverService(name, "start"),
         precondition=steps[0].proof if steps else None,
-        proof=HasFailoverState(name, is_failover_running=True),
+        proof=FailoverServiceInState(name, is_failover_running=True),
         undo_note="none, because no other host would take its addresses",
         timeout_s=RESTORE_TIMEOUT_S + election_s,
         stable_for_s=election_s,
@@ -102,20 +102,20 @@ def make_rejoin_steps(snapshot: Snapshot, own: FailoverStatus, restore: RestoreP
     if list_successor_balancers(snapshot, name):
         step = replace(
             step,
-            undo=ControlFailover(name, "stop"),
-            undo_proof=HasFailoverState(name, is_failover_running=False),
+            undo=StartOrStopFailoverService(name, "stop"),
+            undo_proof=FailoverServiceInState(name, is_failover_running=False),
             undo_note="",
         )
     return *steps, step
 
 
-def assess_downtime(snapshot: Snapshot, own: FailoverStatus) -> Impact:
+def assess_balancer_downtime(snapshot: Snapshot, own: FailoverStatus) -> Impact:
     """Safe only if no connection breaks, and two other hosts remain for each address."""
     up = {balancer.name for balancer in snapshot.balancers if balancer.health is Health.UP}
     addresses = list_virtual_addresses(snapshot, own.node)
     left = min((sum(host.node in up for host in shared.list_candidates(own.node)) for shared in addresses), default=0)
     impact = assess_impact(snapshot, snapshot, tier="app")
-    outage = replace(impact.after, servers_up=0, capacity_ratio=0.0)
+    outage = replace(impact.after, servers_up=0, serving_weight_fraction=0.0)
     if not left:
         summary = "no other load balancer can take the clients: service stops"
         return replace(impact, grade=SafetyGrade.UNSAFE, summary=summary, after=outage, after_next_loss=outage)

@@ -6,13 +6,13 @@ from msgspec.structs import replace
 
 from console.change.balancers import handover
 from console.change.balancers.checks import (
-    check_failover_control,
+    check_failover_controllable,
     check_handover,
     find_balancer,
     list_successor_balancers,
 )
-from console.change.balancers.operations import ControlFailover
-from console.change.model.action import Action, ParameterValue, Reversal
+from console.change.balancers.operations import StartOrStopFailoverService
+from console.change.model.action import Action, ParameterValue, ReverseAction
 from console.change.model.plan import Plan, PlanError
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -25,11 +25,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         raise PlanError(f"{target} has no virtual address: add `failover` to its [[nodes]] table")
     plan = Plan(
         title=f"Move the virtual address away from {target}",
-        impact=handover.assess_downtime(snapshot, own),
+        impact=handover.assess_balancer_downtime(snapshot, own),
         state_fingerprint=handover.make_state_fingerprint(snapshot, target),
     )
     if not own.held_addresses:
-        return replace(plan, checks=tuple(check_failover_control(own)))
+        return replace(plan, checks=tuple(check_failover_controllable(own)))
     steps, notes = (
         handover.make_address_release_steps(snapshot, own, loses_pools=False),
         tuple(handover.list_plan_notes(own)),
@@ -42,11 +42,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     return replace(plan, checks=check_handover(snapshot, own), steps=steps, notes=notes)
 
 
-def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
-    if plan.steps and plan.steps[-1].op == ControlFailover(plan.target, "stop"):
-        return Reversal(action="start", target=plan.target)
+def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
+    if plan.steps and plan.steps[-1].op == StartOrStopFailoverService(plan.target, "stop"):
+        return ReverseAction(action="start", target=plan.target)
     successors = list_successor_balancers(before, plan.target)
-    return Reversal(action=plan.action, target=successors[0]) if plan.steps and len(successors) == 1 else None
+    return ReverseAction(action=plan.action, target=successors[0]) if plan.steps and len(successors) == 1 else None
 
 
 def _is_dead_holder(snapshot: Snapshot, target: str) -> bool:
@@ -63,5 +63,5 @@ ACTION = Action(
     find_reversal=_find_reversal,
     check_resume=lambda snapshot, plan: (),  # the step that moves it repeats all checks
     list_targets=lambda snapshot: tuple(balancer.name for balancer in snapshot.balancers if balancer.failover),
-    repairs_target=_is_dead_holder,
+    would_repair_target=_is_dead_holder,
 )

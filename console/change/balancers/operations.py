@@ -9,13 +9,13 @@ from msgspec.structs import replace
 
 from console.change.balancers.pool_state import (
     DisabledServer,
-    explain_why_not_ready,
+    explain_balancer_not_ready,
     list_restore_operations,
     make_balancer_view,
 )
 from console.change.model.operation import Operation
 from console.change.model.proof import Proof
-from console.cluster.analysis.virtual_addresses import find_failover, list_virtual_addresses
+from console.cluster.analysis.virtual_addresses import find_failover_status, list_virtual_addresses
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import AppServer, Health, ServiceState, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
@@ -82,11 +82,11 @@ class RestorePools(Immutable, Operation, tag="RestorePools"):
         balancers = (replace(b, pools=source.pools) if b.name == self.balancer else b for b in snapshot.balancers)
         return replace(snapshot, balancers=tuple(balancers), app_servers=tuple(map(copy_entries, snapshot.app_servers)))
 
-    def make_lasting_effect_proof(self, proof: Proof) -> None:
+    def make_recheck_proof(self, proof: Proof) -> None:
         return None
 
 
-class ControlFailover(Immutable, Operation, tag="ControlFailover"):
+class StartOrStopFailoverService(Immutable, Operation, tag="ControlFailover"):
     """Let a host give up its virtual addresses and take none, also after a reboot; or end that."""
 
     causes_election = False
@@ -99,7 +99,7 @@ class ControlFailover(Immutable, Operation, tag="ControlFailover"):
         if self.pool_restore:
             await self.pool_restore.apply(plugins)
             deadline_s = time.monotonic() + WAIT_TIMEOUT_S
-            while problem := explain_why_not_ready(*await self.pool_restore.read_balancer_views(plugins)):
+            while problem := explain_balancer_not_ready(*await self.pool_restore.read_balancer_views(plugins)):
                 if time.monotonic() > deadline_s:
                     raise Refused(f"{self.node} must not get clients: {problem}")
                 await asyncio.sleep(POLL_INTERVAL_S)
@@ -110,7 +110,7 @@ class ControlFailover(Immutable, Operation, tag="ControlFailover"):
         return f"{self.pool_restore.format_command(plugins)}\n{command}" if self.pool_restore else command
 
     def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
-        own, starts = find_failover(snapshot, self.node), self.verb == "start"
+        own, starts = find_failover_status(snapshot, self.node), self.verb == "start"
         if own is None:
             return snapshot
         peers = (host for shared in list_virtual_addresses(snapshot, self.node) for host in shared.hosts)
@@ -121,7 +121,7 @@ class ControlFailover(Immutable, Operation, tag="ControlFailover"):
             snapshot = _predict_election(snapshot, address)
         return snapshot
 
-    def make_lasting_effect_proof(self, proof: Proof) -> None:
+    def make_recheck_proof(self, proof: Proof) -> None:
         return None
 
 
@@ -167,7 +167,9 @@ async def _read(plugins: PluginInstances, name: str) -> BalancerView:
 
 def _predict_election(snapshot: Snapshot, address: str) -> Snapshot:
     [shared] = (shared for shared in list_virtual_addresses(snapshot) if shared.address == address)
-    able = {host.node: router for host in shared.hosts if (router := host.find_router(address)) and router.is_eligible}
+    able = {
+        host.node: router for host in shared.hosts if (router := host.find_router(address)) and router.can_become_master
+    }
     holders = [name for name in shared.holders if name in able]
     rivals = [*holders, *(name for name, router in able.items() if router.preempts or not holders)]
     winner = max(rivals, key=lambda name: able[name].priority, default="")

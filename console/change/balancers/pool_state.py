@@ -19,7 +19,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, Backend, Health, PoolMember, Snapshot
 from console.cluster.views import BalancerView
 
-STATE_STRICTNESS = {Admin.READY: 0, Admin.DRAIN: 1, Admin.MAINT: 2}
+ADMIN_STATE_RANK = {Admin.READY: 0, Admin.DRAIN: 1, Admin.MAINT: 2}
 
 
 class DisabledServer(Immutable, kw_only=True, tag="ClosedEntry"):
@@ -82,7 +82,7 @@ def list_restore_operations(
     return changes
 
 
-def explain_why_not_ready(target: BalancerView, source: BalancerView | None) -> str:
+def explain_balancer_not_ready(target: BalancerView, source: BalancerView | None) -> str:
     """Why clients would be served worse by the target than by the source; empty if they would not."""
     if target.health is not Health.UP:
         return f"{target.health}: {target.reason or 'no reason given'}"
@@ -110,11 +110,11 @@ def find_reenabled_server(
     for server in snapshot.app_servers:
         states = {entry.backend: entry.admin for entry in server.known_pool_entries if entry.balancer == source}
         hold = snapshot.find_hold(server.name) if with_holds else None
-        mildest = min(states.values(), key=STATE_STRICTNESS.__getitem__, default=hold.admin if hold else Admin.READY)
+        mildest = min(states.values(), key=ADMIN_STATE_RANK.__getitem__, default=hold.admin if hold else Admin.READY)
         for entry in server.known_pool_entries:
             if (
                 entry.balancer == name
-                and STATE_STRICTNESS[entry.admin] < STATE_STRICTNESS[states.get(entry.backend, mildest)]
+                and ADMIN_STATE_RANK[entry.admin] < ADMIN_STATE_RANK[states.get(entry.backend, mildest)]
             ):
                 return server.name, states.get(entry.backend, mildest)
     return None

@@ -8,7 +8,7 @@ from console.change.balancers.pool_state import list_restore_operations, make_ba
 from console.change.model.plan import describe_blocking_checks
 from console.change.model.proof import Proof, ProofResult, is_outdated, make_no_data_result
 from console.change.pools.down_balancers import list_backend_servers
-from console.cluster.analysis.virtual_addresses import find_failover, list_virtual_addresses
+from console.cluster.analysis.virtual_addresses import find_failover_status, list_virtual_addresses
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health, Snapshot, sum_sessions
 from console.cluster.text import join_names, pluralize
@@ -60,14 +60,16 @@ class OtherBalancersCanServe(Immutable, Proof, tag="OthersCanServe"):
         return f"another load balancer {'has' if self.is_after_handover else 'can serve'} the clients of {self.node}"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        own = find_failover(snapshot, self.node)
-        if own is None or (self.is_after_handover and not own.is_withdrawn):
-            return HasFailoverState(self.node, is_failover_running=False).evaluate(snapshot, MAX_FAILOVER_STATE_AGE_S)
+        own = find_failover_status(snapshot, self.node)
+        if own is None or (self.is_after_handover and not own.is_stopped_and_disabled):
+            return FailoverServiceInState(self.node, is_failover_running=False).evaluate(
+                snapshot, MAX_FAILOVER_STATE_AGE_S
+            )
         failed = [check for check in check_handover(snapshot, own) if not check.ok and not check.is_warning_only]
         return ProofResult(not failed, describe_blocking_checks(failed) or self.description)
 
 
-class HasFailoverState(Immutable, Proof, tag="HasFailover"):
+class FailoverServiceInState(Immutable, Proof, tag="HasFailover"):
     """A host takes part in the election or not, and each of its addresses has exactly one holder."""
 
     node: str
@@ -80,13 +82,13 @@ class HasFailoverState(Immutable, Proof, tag="HasFailover"):
         return f"another host holds each virtual address, and {self.node} takes none after a reboot"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        own = find_failover(snapshot, self.node)
+        own = find_failover_status(snapshot, self.node)
         if own is None or is_outdated(own.age_s, since_s):
             return make_no_data_result(f"on the virtual addresses of {self.node}")
         if not (
             own.is_running and all(map(own.can_hold_address, own.addresses))
             if self.is_failover_running
-            else own.is_withdrawn
+            else own.is_stopped_and_disabled
         ):
             boot = ", starts at boot" if own.starts_at_boot and not self.is_failover_running else ""
             return ProofResult(False, f"{own.title}: {own.describe()}{boot}", is_data_missing=bool(own.reason))

@@ -3,7 +3,11 @@
 from msgspec.structs import replace
 
 from console.change.balancers import handover
-from console.change.balancers.checks import check_balancer_writable, check_failover_control, list_successor_balancers
+from console.change.balancers.checks import (
+    check_balancer_writable,
+    check_failover_controllable,
+    list_successor_balancers,
+)
 from console.change.model.plan import Plan
 from console.cluster.snapshot import Health, ServiceState, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
@@ -16,8 +20,8 @@ def add_handover_steps(snapshot: Snapshot, plan: Plan, own: FailoverStatus, *, s
         return plan
     name, restore = own.node, handover.plan_pool_restore(snapshot, own.node)
     # A stopped service must be repaired even if the addresses cannot be read or changed.
-    checks = [replace(check, is_warning_only=not service_runs) for check in check_failover_control(own)]
-    withdraws = own.is_running and handover.can_hand_over(snapshot, own)
+    checks = [replace(check, is_warning_only=not service_runs) for check in check_failover_controllable(own)]
+    withdraws = own.is_running and handover.can_hand_over_addresses(snapshot, own)
     is_host_off = not own.is_known and (node := snapshot.find_node(name)) is not None and node.health is not Health.UP
     if withdraws or is_host_off or (own.state is ServiceState.STOPPED and not own.forbidden):
         last_steps = handover.make_rejoin_steps(snapshot, own, restore)
@@ -25,7 +29,7 @@ def add_handover_steps(snapshot: Snapshot, plan: Plan, own: FailoverStatus, *, s
         note = f"If {name} has the highest priority and preempts, it takes the address: requests in flight break."
         notes = [note] if others else []
     else:
-        last_steps = handover.make_restore_steps(restore)
+        last_steps = handover.make_pool_restore_steps(restore)
         closed = join_names(entry.server for entry in restore.disabled_servers)
         notes = (
             [f"{name} may get clients at once: for a moment, they can reach {closed}."]

@@ -49,7 +49,7 @@ def describe_result(result: DrillResult, earlier: Sequence[DrillResult]) -> Iter
         yield f"Load balancers: {failed} of {total} requests failed{before}."
 
 
-def add_interruption_note(plan: Plan, history: DrillHistory) -> Plan:
+def add_past_write_outage_note(plan: Plan, history: DrillHistory) -> Plan:
     """A plan with a step-down also states how long the last ones interrupted writes."""
     if not any(isinstance(step.op, StepDown) for step in plan.steps):
         return plan

@@ -14,7 +14,7 @@ from console.change.engine.run import Run, RunExecutor
 from console.change.members import step_down
 from console.change.model.events import Outcome
 from console.change.runbook.cluster_state import capture_state
-from console.change.runbook.measurements import count_requests, find_primary_change, read_state
+from console.change.runbook.measurements import count_requests, decode_cluster_state, find_primary_change
 from console.cluster.snapshot import Snapshot
 from console.ports.protocols import ProbePort, ProbesWritesOnDemand
 from console.ports.system.tasks import cancel_and_wait
@@ -57,7 +57,7 @@ class _Measurement:
         self._before = cluster.poller.snapshot()
         self._writes: list[ProbeSeries] = []
         if isinstance(replica_set, ProbesWritesOnDemand):
-            self._writes.append(ProbeSeries(replica_set.write_once, WRITE_INTERVAL_S))
+            self._writes.append(ProbeSeries(replica_set.send_probe_write, WRITE_INTERVAL_S))
         self._requests = [ProbeSeries(partial(_send_request, prober.port), REQUEST_INTERVAL_S) for prober in probers]
         self._probe_count = len(probers)
         self._with_requests = with_requests
@@ -83,7 +83,7 @@ class _Measurement:
         self._ended_s = end_s - minimum_s if run.stopped_by else end_s
 
     def make_result(self, run: Run, after: Snapshot) -> DrillResult:
-        states = [read_state({"seen": capture_state(snapshot)}) for snapshot in (self._before, after)]
+        states = [decode_cluster_state({"seen": capture_state(snapshot)}) for snapshot in (self._before, after)]
         counts, election = count_requests(states if self._with_requests else ()), find_primary_change(*states)
         return DrillResult(
             at=datetime.now(UTC),

@@ -34,7 +34,7 @@ class ClusterLock:
         self._lease: HeldLease | None = None
 
     @property
-    def last_holder(self) -> Holder | None:
+    def previous_lease_holder(self) -> Holder | None:
         """Holder of the lease for the last change."""
         return self._lease.state.last if self._lease else None
 

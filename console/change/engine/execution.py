@@ -32,7 +32,7 @@ class RunMode(StrEnum):
 
 async def execute_run(run: Run, mode: RunMode, cluster: LiveCluster) -> tuple[Outcome, str]:
     """Execute the plan of a run; return the outcome and its message. Whatever happens, the journal shows the end."""
-    async with cluster.sharing.track_run(run.id) if cluster.sharing else nullcontext():
+    async with cluster.sharing.mark_as_running(run.id) if cluster.sharing else nullcontext():
         return await _execute_with_lock(run, mode, cluster)
 
 

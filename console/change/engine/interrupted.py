@@ -32,7 +32,7 @@ from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.planning.planner import make_plan
 from console.change.planning.prediction import predict_rollback_outage
 from console.change.planning.registry import find_action
-from console.change.pools.down_balancers import drop_down_balancers_from_plan, drop_skipped_pools
+from console.change.pools.down_balancers import drop_down_balancers_from_plan, drop_pools_of_skipped_balancers
 
 SETTLE_TIMEOUT_S = 2.0
 """Time in which the last operation takes effect; a step-down takes about one second."""
@@ -157,5 +157,5 @@ def _list_failed_checks(plan: Plan, cluster: LiveCluster) -> Sequence[Check]:
     snapshot, check_resume = cluster.poller.snapshot(), find_action(plan.action).check_resume
     if check_resume is None:
         return make_plan(cluster.plugins, snapshot, plan.action, plan.target, plan.parameters).blocking_checks
-    checks = check_resume(drop_skipped_pools(snapshot), plan)
+    checks = check_resume(drop_pools_of_skipped_balancers(snapshot), plan)
     return add_installation_checks(snapshot, replace(plan, checks=checks), cluster.plugins).blocking_checks

@@ -22,7 +22,7 @@ CLEANUP_LEASE_TTL_S = 10.0
 RELEASE_TIMEOUT_S = 3.0
 """Limit for the release, so that a process without a terminal ends soon even if the set does not answer."""
 
-StatusReader = Callable[[], str]
+RunStatusCallback = Callable[[], str]
 """Returns what the run does now."""
 
 
@@ -33,7 +33,9 @@ class LeaseTaken(Exception):
 class HeldLease:
     """The lease while one run holds it."""
 
-    def __init__(self, store: LeaseStore, state: LeaseState, sent_s: float, ttl_s: float, status: StatusReader) -> None:
+    def __init__(
+        self, store: LeaseStore, state: LeaseState, sent_s: float, ttl_s: float, status: RunStatusCallback
+    ) -> None:
         self.state = state
         """As it was granted."""
         self._store = store
@@ -55,7 +57,7 @@ class HeldLease:
         owner: str,
         run: str,
         reason: str,
-        status: StatusReader,
+        status: RunStatusCallback,
         ttl_s: float,
         takes_over: Sequence[str] = (),
         activity: Activity | None = None,

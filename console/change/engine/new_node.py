@@ -12,7 +12,7 @@ from console.ports.config.editing import save_node
 async def save_new_node(run: Run, cluster: LiveCluster) -> None:
     """Write the node before the first step, so that an interrupted run can be resumed. Raises RunRefused."""
     node = run.plan.new_node
-    if node is None or node.write_problem:
+    if node is None or node.unwritable_file_reason:
         return
     detail = {"says": f"add {node.name} to {node.cluster_file_path}", "lines": node.toml_text}
     await cluster.journal.append("file.edit", target=node.name, reason=run.confirmation.reason, detail=detail)
@@ -25,7 +25,7 @@ async def save_new_node(run: Run, cluster: LiveCluster) -> None:
 
 async def clear_spare_flag(run: Run) -> str:
     """Remove `spare` after the last step, so that a loss of the node is reported; return what to add to the outcome."""
-    if (node := run.plan.new_node) and not node.write_problem:
+    if (node := run.plan.new_node) and not node.unwritable_file_reason:
         try:
             await asyncio.to_thread(save_node, node)
         except ClusterFileError as error:

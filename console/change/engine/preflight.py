@@ -32,13 +32,13 @@ async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> Sn
     if fresh.blocking_checks:
         raise RunRefused(describe_blocking_checks(fresh.blocking_checks))
     check_confirmation(run, lock)
-    if run.confirmation.interactive and fresh.hold_owner not in ("", plan.hold_owner):
+    if run.confirmation.interactive and fresh.overridden_hold_owner not in ("", plan.overridden_hold_owner):
         raise RunRefused(f"this plan now {fresh.risk_description}. Read it again")
     if run.confirmation.plan_hash is None and fresh.fingerprint_hash == plan.fingerprint_hash:
         # The state is the same and no certain plan was confirmed: details such as the likely successor may differ.
         run.plan = plan = replace(fresh, new_node=plan.new_node)
     if fresh.hash != plan.hash:
-        last = f"; last changed: {describe_holder(lock.last_holder)}" if lock.last_holder else ""
+        last = f"; last changed: {describe_holder(lock.previous_lease_holder)}" if lock.previous_lease_holder else ""
         raise RunRefused(f"the cluster has changed since this plan was made: {plan.describe_difference(fresh)}{last}")
     return snapshot
 
@@ -56,12 +56,12 @@ def check_confirmation(run: Run, lock: ClusterLock) -> None:
         raise RunRefused(f"the confirmed plan {given.plan_hash} is out of date: the current plan is {plan.hash}")
     check_typed_cluster_name(run, lock)
     # A repair may have made the lease available before it was interrupted: the same options must resume it.
-    is_repair = find_action(plan.action).repairs_replica_set and not plan.hold_owner
+    is_repair = find_action(plan.action).repairs_replica_set and not plan.overridden_hold_owner
     is_cluster_confirmed = lock.without_lease or (
         is_repair and given.without_lease and given.typed_text == plan.cluster
     )
     if plan.text_to_type not in (None, given.typed_text) and not is_cluster_confirmed:
-        hint = f"Type {plan.text_to_type} to confirm (`{plan.confirm_option}`)"
+        hint = f"Type {plan.text_to_type} to confirm (`{plan.cli_confirm_option}`)"
         raise RunRefused(f"this plan {plan.risk_description}. {hint}")
 
 

@@ -4,7 +4,7 @@ import time
 
 from console.change.engine.live_cluster import LiveCluster
 from console.change.model.proof import Proof, ProofResult
-from console.change.nodes.failed_start import ExitDetector
+from console.change.nodes.failed_start import ServiceExitDetector
 from console.change.pools.proofs import NoSessions
 from console.change.pools.session_wait import SessionDrainMonitor
 from console.cluster.snapshot import Snapshot
@@ -19,7 +19,12 @@ class ProofEvaluator:
     """The snapshot of the last evaluation."""
 
     def __init__(
-        self, proof: Proof, cluster: LiveCluster, began_s: float, deadline_s: float, exits: ExitDetector | None = None
+        self,
+        proof: Proof,
+        cluster: LiveCluster,
+        began_s: float,
+        deadline_s: float,
+        exits: ServiceExitDetector | None = None,
     ) -> None:
         self.service_exited = False
         self._proof = proof

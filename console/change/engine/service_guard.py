@@ -4,7 +4,7 @@ import asyncio
 import time
 from math import inf
 
-from console.change.balancers.operations import ControlFailover
+from console.change.balancers.operations import StartOrStopFailoverService
 from console.change.engine.run import Run
 from console.change.model.operation import Wait
 from console.change.planning.registry import find_action
@@ -35,9 +35,9 @@ class ServiceGuard:
         self._recovered_at_s = inf
 
     def record_baseline(self) -> None:
-        self._baseline = self._poller.snapshot().service
+        self._baseline = self._poller.snapshot().availability
 
-    def expect_interruption(self) -> None:
+    def tolerate_brief_outage(self) -> None:
         """Note something that the operator has agreed to, and that clients notice for a moment."""
         self._tolerated_until_s = time.monotonic() + RECOVERY_TIMEOUT_S
         self._interrupted, self._recovered_at_s = False, inf
@@ -48,7 +48,7 @@ class ServiceGuard:
         # The counters may show the errors of an interruption a few seconds after writes have recovered.
         if now_s >= min(self._tolerated_until_s, self._recovered_at_s + FAULT_CONFIRMATION_S):
             return harm
-        if harm or snapshot.service.needs_more_readings:
+        if harm or snapshot.availability.needs_more_readings:
             self._interrupted, self._recovered_at_s = self._interrupted or bool(harm), inf
         elif self._interrupted:
             self._recovered_at_s = min(self._recovered_at_s, now_s)
@@ -59,9 +59,9 @@ class ServiceGuard:
         steps = self._run.plan.steps
         # A member that starts or stops can cause an election too, by its priority.
         if steps[number - 1].op.causes_election or self._poller.snapshot().find_member(self._run.plan.target):
-            self.expect_interruption()
-        if isinstance(steps[number - 1].op, ControlFailover):
-            self.expect_interruption()
+            self.tolerate_brief_outage()
+        if isinstance(steps[number - 1].op, StartOrStopFailoverService):
+            self.tolerate_brief_outage()
         # A service that this run stopped is always started again; its rollback would do the same.
         if any(
             done.undo_failure_stops_rollback and done.undo == later.op
@@ -79,13 +79,15 @@ class ServiceGuard:
 
     def _must_wait(self, snapshot: Snapshot, began_s: float) -> bool:
         delay_s = ERROR_REPORTING_DELAY_S if snapshot.load.requests_per_s else 0.0
-        needed_s = FAULT_CONFIRMATION_S if snapshot.service.needs_more_readings else delay_s
+        needed_s = FAULT_CONFIRMATION_S if snapshot.availability.needs_more_readings else delay_s
         return bool(self._compare(snapshot)) or time.monotonic() - began_s < needed_s
 
     def _compare(self, snapshot: Snapshot) -> str:
-        if not snapshot.service.is_failing or self._run.plan.impact.grade is SafetyGrade.UNSAFE:  # a confirmed outage
+        if (
+            not snapshot.availability.is_failing or self._run.plan.impact.grade is SafetyGrade.UNSAFE
+        ):  # a confirmed outage
             return ""
-        plan, answers = self._run.plan, snapshot.service.by_name
+        plan, answers = self._run.plan, snapshot.availability.by_name
         changes_follow = any(not isinstance(step.op, Wait) for step in plan.steps[self._run.step :])
         if not changes_follow and not plan.causes_election and not snapshot.find_member(plan.target):
             del answers["writes"]  # this run cannot be their cause, and has nothing left to hold back

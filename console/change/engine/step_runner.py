@@ -22,15 +22,15 @@ from console.change.model.events import EventKind, Outcome, join_sentences
 from console.change.model.operation import Operation, Wait
 from console.change.model.plan import Step
 from console.change.model.proof import Proof, ProofResult
-from console.change.nodes.failed_start import ExitDetector, read_log_tail
-from console.change.nodes.operations import ControlService
+from console.change.nodes.failed_start import ServiceExitDetector, read_log_tail
+from console.change.nodes.operations import StartOrStopService
 from console.change.pools.proofs import NoSessions
 from console.change.pools.servers import make_session_wait_step
 from console.cluster.snapshot import Admin, Snapshot
 
 POLL_INTERVAL_S = 0.1
 """Interval between two evaluations of a proof."""
-WAIT_AFTER_REFUSAL_S = 1.0
+POLL_DELAY_AFTER_REFUSAL_S = 1.0
 """Age that data must exceed after a refused rollback: an earlier poll may still show the state before it."""
 CHECK_CLUSTER_HINT = "Check the cluster before any other change"
 
@@ -50,7 +50,7 @@ class StepRunner:
         self._guard = ServiceGuard(run, cluster.poller)
         self._forced_step = 0
         """The last step whose remaining sessions were ended."""
-        self._exits: ExitDetector | None = None
+        self._exits: ServiceExitDetector | None = None
         """Follows the service that this run has started, until the run stops it."""
 
     @property
@@ -145,8 +145,8 @@ class StepRunner:
 
     async def _follow_service(self, number: int, op: Operation, answer: SendResult) -> None:
         """After a start, watch for an exit of the service; if the start has failed, show its log."""
-        if isinstance(op, ControlService):
-            self._exits = ExitDetector(op.node, confirmed=answer.accepted) if op.verb == "start" else None
+        if isinstance(op, StartOrStopService):
+            self._exits = ServiceExitDetector(op.node, confirmed=answer.accepted) if op.verb == "start" else None
             if self._exits and answer.refused:
                 await self._show_log(number)
 
@@ -156,10 +156,10 @@ class StepRunner:
 
     async def _holds_anyway(self, proof: Proof, began_s: float) -> bool:
         """After a refusal: the replica set may have elected by itself the Primary that this step was for."""
-        reader = ProofEvaluator(proof, self._cluster, began_s, WAIT_AFTER_REFUSAL_S)
+        reader = ProofEvaluator(proof, self._cluster, began_s, POLL_DELAY_AFTER_REFUSAL_S)
         while True:
             holds = (await reader.evaluate()).is_satisfied
-            if holds or time.monotonic() - began_s > WAIT_AFTER_REFUSAL_S:
+            if holds or time.monotonic() - began_s > POLL_DELAY_AFTER_REFUSAL_S:
                 return holds
             await asyncio.sleep(POLL_INTERVAL_S)
 
@@ -206,7 +206,7 @@ class StepRunner:
             return None
         if choice == "end-sessions":
             self._forced_step = number
-            self._guard.expect_interruption()
+            self._guard.tolerate_brief_outage()
             if step.end_sessions_operation:
                 await self._sender.send(
                     number, step.end_sessions_operation, "end the remaining sessions", step.timeout_s
@@ -252,14 +252,14 @@ class StepRunner:
 
     async def _roll_back_step(self, number: int, step: Step, undo: Operation) -> str:
         """Roll back one step and verify it; return why it failed, or an empty string. Raises LockLost."""
-        if isinstance(undo, ControlService) and undo.verb == "stop":
+        if isinstance(undo, StartOrStopService) and undo.verb == "stop":
             await self._finish_requests(number)
         description = f"roll back: {step.description}"
         answer = await self._sender.send(number, undo, description, step.timeout_s, rolls_back=True)
         began_s = time.monotonic()
         result = ProofResult(answer.accepted, answer.message)
         await self._follow_service(number, undo, answer)
-        exits = self._exits if isinstance(undo, ControlService) else None
+        exits = self._exits if isinstance(undo, StartOrStopService) else None
         reader = step.undo_proof and ProofEvaluator(step.undo_proof, self._cluster, began_s, step.timeout_s, exits)
         while reader:
             # Also after a refusal: a node that refused the step itself is unchanged.
@@ -270,7 +270,7 @@ class StepRunner:
             if answer.refused and not result.is_satisfied:
                 result = replace(result, message=f"{answer.message}; {result.message}")
             elapsed_s = time.monotonic() - began_s
-            refused = answer.refused and not result.is_data_missing and elapsed_s > WAIT_AFTER_REFUSAL_S
+            refused = answer.refused and not result.is_data_missing and elapsed_s > POLL_DELAY_AFTER_REFUSAL_S
             if result.is_satisfied or refused or elapsed_s > step.timeout_s:
                 break
             await asyncio.sleep(POLL_INTERVAL_S)

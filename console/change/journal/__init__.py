@@ -4,21 +4,21 @@ The hash of a record is `SHA256(0x00 || prev || body)`; its body is RFC 8785 JSO
 is also in an anchor file and in syslog, if there is one, so that deleted newest records are found as well.
 """
 
-from console.change.journal.copies import CopyState, JournalCopier
+from console.change.journal.copies import JournalCopier, JournalCopyStatus
 from console.change.journal.past_changes import PastChange, list_past_changes, read_newest_records, read_recent_changes
 from console.change.journal.record import JournalError, Record, identify_operator
 from console.change.journal.store import JOURNAL_FILE, Journal, export_records
 from console.change.journal.unfinished import RecordedRun, find_completed_run_ids, find_confirmed_plan, find_run
-from console.change.journal.verification import Problem, VerificationResult, verify_chain, verify_copies
+from console.change.journal.verification import JournalIntegrityProblem, VerificationResult, verify_chain, verify_copies
 
 __all__ = [
     "JOURNAL_FILE",
-    "CopyState",
     "Journal",
     "JournalCopier",
+    "JournalCopyStatus",
     "JournalError",
+    "JournalIntegrityProblem",
     "PastChange",
-    "Problem",
     "Record",
     "RecordedRun",
     "VerificationResult",

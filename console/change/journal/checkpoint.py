@@ -35,12 +35,12 @@ class Checkpoint(Immutable):
     version: int
     last_seq: int = field(name="seq")
     """The newest record that it covers."""
-    open_record_numbers: tuple[int, ...] = field(name="open_seqs")
+    unfinished_run_seqs: tuple[int, ...] = field(name="open_seqs")
     digest: str
     """SHA-256 of the hashes of all these records."""
 
 
-def read_open_records(path: Path, *, save: bool) -> list[Record]:
+def read_unfinished_run_records(path: Path, *, save: bool) -> list[Record]:
     """The records of all unfinished runs and runbooks; `save` updates the checkpoint. Raises sqlite3.Error."""
     start, records = read_checkpoint(path)
     runs, newest, intact = OpenRuns(path, records), None, True
@@ -66,7 +66,7 @@ def read_checkpoint(path: Path) -> tuple[int, list[Record]]:
     """The position and the records of a journal's checkpoint; 0 and none if it is unusable. Raises sqlite3.Error."""
     try:
         checkpoint = msgspec.json.decode(read_limited(path.with_name(CHECKPOINT_FILE), MAX_FILE_BYTES), type=Checkpoint)
-        seqs = [*checkpoint.open_record_numbers, checkpoint.last_seq]
+        seqs = [*checkpoint.unfinished_run_seqs, checkpoint.last_seq]
         records = [decode_record(*row) for row in read_rows(path, seqs)]
     except (OSError, ValueError, OverflowError, RecursionError, msgspec.DecodeError):
         return 0, []

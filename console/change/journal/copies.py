@@ -36,7 +36,7 @@ POLL_INTERVAL_S = 0.5
 RETRY_DELAY_S = 5.0
 
 
-class CopyState(Immutable, kw_only=True):
+class JournalCopyStatus(Immutable, kw_only=True):
     """State of one journal copy."""
 
     name: str
@@ -68,7 +68,7 @@ class JournalCopier(msgspec.Struct):
 
     journal: Journal
     copies: Mapping[str, JournalCopy]
-    states: dict[str, CopyState] = msgspec.field(default_factory=dict)
+    states: dict[str, JournalCopyStatus] = msgspec.field(default_factory=dict)
     _tasks: list[asyncio.Task[None]] = msgspec.field(default_factory=list)
     _locks: dict[str, asyncio.Lock] = msgspec.field(default_factory=dict)
 
@@ -81,7 +81,7 @@ class JournalCopier(msgspec.Struct):
         await cancel_and_wait(self._tasks)
         await self.sync_all()
 
-    async def sync_all(self) -> tuple[CopyState, ...]:
+    async def sync_all(self) -> tuple[JournalCopyStatus, ...]:
         """Send every copy its missing records."""
         return tuple(await asyncio.gather(*(self.sync(name) for name in self.copies)))
 
@@ -90,13 +90,13 @@ class JournalCopier(msgspec.Struct):
             state = await self.sync(name)
             await asyncio.sleep(RETRY_DELAY_S if state.problem else POLL_INTERVAL_S)
 
-    async def sync(self, name: str) -> CopyState:
+    async def sync(self, name: str) -> JournalCopyStatus:
         """Send a copy its missing records in batches; never raises."""
         path = self._locate_position_file(name)
         async with self._locks.setdefault(name, asyncio.Lock()):
             with _open_position_file(path) as (handle, has_lock):
                 if handle is None:
-                    state = CopyState(name=name, problem=f"cannot read or write {path}")
+                    state = JournalCopyStatus(name=name, problem=f"cannot read or write {path}")
                 elif has_lock:
                     state = await self._send_missing(name, handle)
                 else:  # another console is sending
@@ -111,7 +111,7 @@ class JournalCopier(msgspec.Struct):
             file_name += f"-{sha256(name.encode()).hexdigest()[:8]}"
         return self.journal.path.parent / f"journal.copy.{file_name}"
 
-    async def _send_missing(self, name: str, handle: int) -> CopyState:
+    async def _send_missing(self, name: str, handle: int) -> JournalCopyStatus:
         state = await asyncio.to_thread(self._read_state, name, handle)
         while state.missing_count and not state.problem:
             try:
@@ -130,19 +130,21 @@ class JournalCopier(msgspec.Struct):
                 return replace(state, problem=str(fork), has_diverged=True)
             except Exception as error:  # noqa: BLE001 - a plugin may raise anything
                 return replace(state, problem=f"plugin error: {describe_error(error)}")
-            state = CopyState(
+            state = JournalCopyStatus(
                 name=name, last_record_number=last.seq, missing_count=max(0, state.missing_count - len(batch))
             )
         return state
 
-    def _read_state(self, name: str, handle: int) -> CopyState:
+    def _read_state(self, name: str, handle: int) -> JournalCopyStatus:
         """Read its position and count the newer records; a new journal starts at 0."""
         fields = os.pread(handle, 4096, 0).decode("ascii", "replace").split()
         seq = (parse_digits(fields[1]) or 0) if len(fields) == 3 and fields[0] == self.journal.journal_id else 0
         try:
-            return CopyState(name=name, last_record_number=seq, missing_count=count_rows(self.journal.path, seq))
+            return JournalCopyStatus(
+                name=name, last_record_number=seq, missing_count=count_rows(self.journal.path, seq)
+            )
         except (sqlite3.Error, OSError) as error:
-            return CopyState(name=name, last_record_number=seq, problem=f"cannot read the journal: {error}")
+            return JournalCopyStatus(name=name, last_record_number=seq, problem=f"cannot read the journal: {error}")
 
     def _read_batch(self, after: int) -> list[CopiedRecord]:
         batch = []

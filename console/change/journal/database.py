@@ -96,7 +96,7 @@ def read_last_seq(path: Path) -> int:
         return int(row[0]) if row else 0
 
 
-def find_tail_start(path: Path, row_count: int) -> int:
+def find_seq_before_last_rows(path: Path, row_count: int) -> int:
     """The seq after which the newest `row_count` rows follow. Raises sqlite3.Error."""
     with closing(connect(path, read_only=True)) as connection:
         query = "SELECT seq FROM record ORDER BY seq DESC LIMIT 1 OFFSET ?"

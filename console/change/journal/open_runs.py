@@ -5,12 +5,12 @@ from pathlib import Path
 
 from console.change.journal.database import find_rows
 from console.change.journal.record import Record, decode_record
-from console.change.journal.unfinished import PROCESS_OWNER_RECORD_KINDS, RUN_END_RECORD_KINDS, list_unfinished_runs
+from console.change.journal.unfinished import RUN_END_RECORD_KINDS, RUNNER_WRITTEN_RECORD_KINDS, list_unfinished_runs
 
 TAKEN_OVER_OUTCOME = "taken over"
 FINAL_RUNBOOK_OUTCOMES = ("done", "unwound", TAKEN_OVER_OUTCOME)
 """A runbook with such an outcome cannot be resumed."""
-FIRST_RECORD_KINDS = ("plan.confirmed", "runbook.began")
+RUN_OPENING_RECORD_KINDS = ("plan.confirmed", "runbook.began")
 
 
 class OpenRuns:
@@ -34,7 +34,7 @@ class OpenRuns:
         group, run = self._select_group(record), read_run_id(record)
         if record.corruption_reason or not run:
             return
-        if run in group or record.kind in FIRST_RECORD_KINDS:
+        if run in group or record.kind in RUN_OPENING_RECORD_KINDS:
             group.setdefault(run, []).append(record)
         elif _reopens(record):
             history = (earlier for earlier in find_run_records(self._path, run) if earlier.seq < record.seq)
@@ -75,5 +75,5 @@ def _reopens(record: Record) -> bool:
     """Whether a run that counted as finished may be unfinished after this record."""
     if record.kind == "plan.finished":
         return record.outcome in ("partial", "unknown")
-    kinds = (*PROCESS_OWNER_RECORD_KINDS, "runbook.resumed", "runbook.taken_over", "runbook.finished")
+    kinds = (*RUNNER_WRITTEN_RECORD_KINDS, "runbook.resumed", "runbook.taken_over", "runbook.finished")
     return record.kind in kinds and not _ends_runbook(record)

@@ -8,12 +8,12 @@ from pathlib import Path
 from console.change.journal.process import is_writer_alive
 from console.change.journal.record import Record
 from console.change.journal.store import JOURNAL_FILE, Journal
-from console.change.journal.unfinished import PROCESS_OWNER_RECORD_KINDS
+from console.change.journal.unfinished import RUNNER_WRITTEN_RECORD_KINDS
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot.activity import Effect
 
 MAX_RECORDS = 2000
-ACTIVE_RUN_RECORD_KINDS = (*PROCESS_OWNER_RECORD_KINDS, "runbook.began", "runbook.resumed")
+ACTIVE_RUN_RECORD_KINDS = (*RUNNER_WRITTEN_RECORD_KINDS, "runbook.began", "runbook.resumed")
 """Records of a run that is running; without an end after them it was interrupted."""
 DEFAULT_OUTCOME_BY_RECORD_KIND = {
     "plan.finished": "done",

@@ -15,11 +15,11 @@ from typing import Any
 
 from console.change.journal.anchor import ANCHOR_FILE, HashChainAnchor, write_syslog
 from console.change.journal.body import encode_body, redact_secrets, to_json_value
-from console.change.journal.checkpoint import read_open_records
+from console.change.journal.checkpoint import read_unfinished_run_records
 from console.change.journal.database import (
     SELECT_NEWEST_SQL,
     connect,
-    find_tail_start,
+    find_seq_before_last_rows,
     iter_rows,
     prepare_schema,
     read_first_or_last_body,
@@ -181,27 +181,27 @@ class Journal:
     def read_newest(self, count: int) -> Iterator[Record]:
         """The newest `count` records, oldest first. Raises JournalError."""
         with self._explain_read_errors():
-            return self.read_records(find_tail_start(self.path, count))
+            return self.read_records(find_seq_before_last_rows(self.path, count))
 
-    def read_open_records(self) -> list[Record]:
+    def read_unfinished_run_records(self) -> list[Record]:
         """The records of unfinished runs and runbooks of any age, in order. Raises JournalError."""
         with self._explain_read_errors():
-            return read_open_records(self.path, save=not self.read_only_reason)
+            return read_unfinished_run_records(self.path, save=not self.read_only_reason)
 
     def update_checkpoint(self) -> None:
         """Read the records after the checkpoint in advance; an error is reported when they are needed."""
         with suppress(JournalError):
-            self.read_open_records()
+            self.read_unfinished_run_records()
 
     def read_run(self, run: str) -> list[Record]:
         """The records of a run; only for a finished one the whole journal is searched. Raises JournalError."""
-        records = [record for record in self.read_open_records() if record.run_id == run]
+        records = [record for record in self.read_unfinished_run_records() if record.run_id == run]
         with self._explain_read_errors():
             return records or find_run_records(self.path, run)
 
     def list_unfinished_runs(self) -> list[RecordedRun]:
         """Interrupted and running runs. Raises JournalError."""
-        return list_unfinished_runs(self.read_open_records())
+        return list_unfinished_runs(self.read_unfinished_run_records())
 
     def add_secret(self, secret: str) -> None:
         """Replace this value by `***` in all records."""

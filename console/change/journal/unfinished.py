@@ -18,7 +18,7 @@ from console.cluster.snapshot.activity import Effect
 RUN_END_RECORD_KINDS = ("plan.finished", "plan.abandoned")
 RUN_BEGIN_RECORD_KINDS = ("plan.confirmed", "plan.resumed", "plan.undoing")
 STEP_INTENT_RECORD_KINDS = ("step.intent", "step.undo")
-PROCESS_OWNER_RECORD_KINDS = (*RUN_BEGIN_RECORD_KINDS, *STEP_INTENT_RECORD_KINDS)
+RUNNER_WRITTEN_RECORD_KINDS = (*RUN_BEGIN_RECORD_KINDS, *STEP_INTENT_RECORD_KINDS)
 """Records that only the process of the run writes; after a resume this is another process."""
 
 
@@ -127,12 +127,12 @@ def _list_runs(records: Iterable[Record]) -> list[RecordedRun]:
         if record.run_id and not record.corruption_reason:
             runs.setdefault(record.run_id, []).append(record)
     return [
-        _summarize_run(group) for group in runs.values() if any(r.kind in PROCESS_OWNER_RECORD_KINDS for r in group)
+        _summarize_run(group) for group in runs.values() if any(r.kind in RUNNER_WRITTEN_RECORD_KINDS for r in group)
     ]
 
 
 def _summarize_run(records: list[Record]) -> RecordedRun:
-    owned = [record for record in records if record.kind in PROCESS_OWNER_RECORD_KINDS]
+    owned = [record for record in records if record.kind in RUNNER_WRITTEN_RECORD_KINDS]
     first = owned[0]
     intents = [record for record in owned if record.kind in STEP_INTENT_RECORD_KINDS]
     intent = intents[-1] if intents else None

@@ -15,7 +15,7 @@ from console.cluster.base.immutable import Immutable
 from console.ports.protocols import JournalCopy, NotKept, ReadsBack
 
 
-class Problem(Immutable):
+class JournalIntegrityProblem(Immutable):
     """One difference from the journal as it was written."""
 
     seq: int
@@ -29,7 +29,7 @@ class VerificationResult(Immutable):
 
     record_count: int
     head_hash: str
-    problems: tuple[Problem, ...]
+    problems: tuple[JournalIntegrityProblem, ...]
 
     @property
     def ok(self) -> bool:
@@ -55,7 +55,9 @@ def verify_chain(path: Path) -> VerificationResult:
             return result
         return replace(result, problems=(*result.problems, *_check_anchor(path, anchor)))
     except (sqlite3.Error, OSError) as error:
-        return VerificationResult(0, "", (Problem(0, "unreadable", f"cannot read journal {path}: {error}"),))
+        return VerificationResult(
+            0, "", (JournalIntegrityProblem(0, "unreadable", f"cannot read journal {path}: {error}"),)
+        )
 
 
 async def verify_copies(
@@ -75,47 +77,57 @@ async def verify_copies(
             head = await copy.head(journal_id)
             digest, last_seq = _read_hash(path, head[0]) if head else None, read_last_seq(path)
         except sqlite3.Error as error:
-            problems.append(Problem(0, "unreadable", f"cannot read journal {path}: {error}"))
+            problems.append(JournalIntegrityProblem(0, "unreadable", f"cannot read journal {path}: {error}"))
             break
         except NotKept as problem:
-            problems.append(Problem(0, "no-anchor", f"cannot read copy {name}: {problem}"))
+            problems.append(JournalIntegrityProblem(0, "no-anchor", f"cannot read copy {name}: {problem}"))
             continue
         if head and digest is None:
             text = f"the newest records were deleted: copy {name} has record {head[0]}, the journal ends at {last_seq}"
-            problems.append(Problem(last_seq + 1, "cut", text))
+            problems.append(JournalIntegrityProblem(last_seq + 1, "cut", text))
         elif head and digest != head[1]:
             text = f"the chain was rewritten: record {head[0]} differs from that in copy {name}"
-            problems.append(Problem(head[0], "rewritten", text))
+            problems.append(JournalIntegrityProblem(head[0], "rewritten", text))
     return replace(result, problems=tuple(problems))
 
 
 def _verify_records(path: Path) -> VerificationResult:
     """Check the chain and the checkpoint, one record at a time. Raises sqlite3.Error."""
     checkpoint_seq, open_records = read_checkpoint(path)
-    runs, problems = OpenRuns(path), list[Problem]()
+    runs, problems = OpenRuns(path), list[JournalIntegrityProblem]()
     total, digest = 0, b""
     expected_seq, expected_prev, previous_moved = 1, GENESIS_HASH, False
     for seq, prev, body, digest in iter_rows(path):
         total += 1
         if seq < 1:
-            problems.append(Problem(seq, "reordered", f"record {seq} was not written by a console: numbers start at 1"))
+            problems.append(
+                JournalIntegrityProblem(
+                    seq, "reordered", f"record {seq} was not written by a console: numbers start at 1"
+                )
+            )
             continue
         record = decode_record(seq, prev, body, digest)
         if seq != expected_seq:
-            problems.append(Problem(expected_seq, "removed", _describe_gap(expected_seq, seq)))
+            problems.append(JournalIntegrityProblem(expected_seq, "removed", _describe_gap(expected_seq, seq)))
         own_seq = _read_own_seq(record)
         if moved := own_seq not in (None, seq):
-            problems.append(Problem(seq, "reordered", f"record {seq} was moved: it was written as record {own_seq}"))
+            problems.append(
+                JournalIntegrityProblem(seq, "reordered", f"record {seq} was moved: it was written as record {own_seq}")
+            )
         elif record.corruption_reason and hash_record(prev, body) != digest:
-            problems.append(Problem(seq, "changed", f"record {seq} was changed: its content does not match its hash"))
+            problems.append(
+                JournalIntegrityProblem(
+                    seq, "changed", f"record {seq} was changed: its content does not match its hash"
+                )
+            )
         elif prev != expected_prev and seq == expected_seq and not previous_moved:
-            problems.append(Problem(seq, "rewritten", _describe_rewrite(seq)))
+            problems.append(JournalIntegrityProblem(seq, "rewritten", _describe_rewrite(seq)))
         if seq <= checkpoint_seq and not problems:
             runs.add(record)
         expected_seq, expected_prev, previous_moved = seq + 1, digest, moved
     if not problems and runs.records != open_records:
         message = f"{path.with_name(CHECKPOINT_FILE)} was changed and may hide interrupted runs: delete this file"
-        problems.append(Problem(checkpoint_seq, "changed", message))
+        problems.append(JournalIntegrityProblem(checkpoint_seq, "changed", message))
     return VerificationResult(total, digest.hex(), tuple(problems))
 
 
@@ -145,16 +157,18 @@ def _describe_gap(first: int, next_seq: int) -> str:
     return f"{subject} missing: the record after {first - 1 or 'the start'} is {next_seq}"
 
 
-def _check_anchor(path: Path, anchor: HashChainAnchor | None) -> Iterator[Problem]:
+def _check_anchor(path: Path, anchor: HashChainAnchor | None) -> Iterator[JournalIntegrityProblem]:
     if anchor is None:
-        yield Problem(0, "no-anchor", "no readable anchor file: deleted newest records cannot be detected")
+        yield JournalIntegrityProblem(
+            0, "no-anchor", "no readable anchor file: deleted newest records cannot be detected"
+        )
         return
     last_seq = read_last_seq(path)
     if last_seq < anchor.seq:
         text = f"the newest records were deleted: the anchor has record {anchor.seq}, the journal ends at {last_seq}"
-        yield Problem(last_seq + 1, "cut", text)
+        yield JournalIntegrityProblem(last_seq + 1, "cut", text)
         return
     digest = _read_hash(path, anchor.seq)
     if digest and digest != anchor.hash:
         text = f"the chain was rewritten: record {anchor.seq} differs from that in the anchor"
-        yield Problem(anchor.seq, "rewritten", text)
+        yield JournalIntegrityProblem(anchor.seq, "rewritten", text)

@@ -30,7 +30,7 @@ def find_data_member(snapshot: Snapshot, name: str) -> Member:
     return member
 
 
-def check_inspection(inspection: Inspection, found: str) -> Check:
+def check_inspection_succeeded(inspection: Inspection, found: str) -> Check:
     """Its facts were read, and may be changed."""
     name, problem = f"{inspection.request.topic} of {inspection.request.member}", inspection.problem
     return Check(name=name, ok=not problem, actual=problem or found, expected="accessible")
@@ -58,7 +58,7 @@ def check_other_data_copies(snapshot: Snapshot, name: str) -> Check:
     )
 
 
-def assess_online_change(snapshot: Snapshot, loss: str = "", after: Snapshot | None = None) -> Impact:
+def assess_no_downtime_change(snapshot: Snapshot, loss: str = "", after: Snapshot | None = None) -> Impact:
     """The impact of a change that stops nothing; a `loss` that cannot be reversed needs a typed confirmation."""
     impact = assess_impact(snapshot, after or snapshot, tier="replica_set")
     summary = "; ".join(filter(None, (loss, "no member is stopped")))

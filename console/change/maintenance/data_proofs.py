@@ -13,7 +13,7 @@ from console.change.maintenance.checks import (
 )
 from console.change.members import configuration as members
 from console.change.members.candidate import check_oplog_covers_sync
-from console.change.members.stop_checks import check_data_safety
+from console.change.members.stop_checks import check_stop_is_safe_for_data
 from console.change.model.plan import Check
 from console.change.model.proof import Proof, ProofResult, is_outdated
 from console.change.nodes.proofs import HasServiceState, MemberCaughtUp
@@ -44,7 +44,7 @@ def check_data_is_redundant(snapshot: Snapshot, name: str) -> Iterator[Check]:
         yield Check(
             name=f"role of {name}", ok=False, actual="Primary", expected="not Primary", fix="run `step-down` first"
         )
-    yield from check_data_safety(snapshot, name)
+    yield from check_stop_is_safe_for_data(snapshot, name)
     if sources := list_other_data_copies(snapshot, name):
         yield replace(
             check_oplog_covers_sync(snapshot.replica_set, sources), fix="run `resize-oplog` for the others first"
@@ -73,7 +73,7 @@ class DataIsRedundant(Immutable, Proof, tag="DataDispensable"):
         return checks_to_proof_result(check_data_is_redundant(snapshot, self.member), self.description)
 
 
-class HasOldDataState(Immutable, Proof, tag="HasOldData"):
+class PreResyncDataInState(Immutable, Proof, tag="HasOldData"):
     """The old data in a directory is in this state."""
 
     member: str

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 from msgspec.structs import replace
 
 from console.change.maintenance import checks
-from console.change.maintenance.data_proofs import HasOldDataState
+from console.change.maintenance.data_proofs import PreResyncDataInState
 from console.change.maintenance.operations import DeleteOldData
 from console.change.members import configuration as members
 from console.change.model.action import Action, ParameterValue
@@ -16,7 +16,7 @@ from console.cluster.base.times import format_time
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.inspection import DataDirectoryInfo, InspectionRequest, InspectionTopic, OldDataState
-from console.ports.protocols import MovesData
+from console.ports.protocols import MovesDataDirectory
 
 DELETE_TIMEOUT_S = 600.0
 
@@ -26,13 +26,13 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     member = checks.find_data_member(snapshot, target)
     inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.DATA, target))
     data, title = inspection.data_directory, f"Delete the old data of {target}"
-    access = checks.check_inspection(inspection, data.directory.path if data else "")
+    access = checks.check_inspection_succeeded(inspection, data.directory.path if data else "")
     if data is None or data.old_data_state is OldDataState.NONE:
-        return Plan(title=title, checks=(access,), impact=checks.assess_online_change(snapshot))
+        return Plan(title=title, checks=(access,), impact=checks.assess_no_downtime_change(snapshot))
     step = Step(
         description=f"delete {data.old_data_path} on {target}",
-        op=DeleteOldData(target, data.directory, data.moved_at_s),
-        proof=HasOldDataState(target, data.directory, OldDataState.NONE),
+        op=DeleteOldData(target, data.directory, data.old_data_moved_epoch_s),
+        proof=PreResyncDataInState(target, data.directory, OldDataState.NONE),
         undo_note="deleted files cannot be restored",
         timeout_s=DELETE_TIMEOUT_S,
     )
@@ -40,8 +40,10 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=title,
         checks=(access, *_check_deletion(snapshot, member, data)),
         steps=(step,),
-        impact=checks.assess_online_change(snapshot, f"{format_bytes(data.old_data_bytes)} are deleted permanently"),
-        state_fingerprint=((f"{target} old data", f"{data.old_data_state} {data.moved_at_s}"),),
+        impact=checks.assess_no_downtime_change(
+            snapshot, f"{format_bytes(data.old_data_bytes)} are deleted permanently"
+        ),
+        state_fingerprint=((f"{target} old data", f"{data.old_data_state} {data.old_data_moved_epoch_s}"),),
     )
 
 
@@ -49,7 +51,8 @@ def _check_deletion(snapshot: Snapshot, member: Member, data: DataDirectoryInfo)
     yield Check(
         name=f"old data of {member.name}",
         ok=data.old_data_state is not OldDataState.PARTLY_MOVED,
-        actual=f"{data.old_data_state} at {format_time(datetime.fromtimestamp(data.moved_at_s, UTC), 'minutes')}",
+        actual=f"{data.old_data_state} at "
+        f"{format_time(datetime.fromtimestamp(data.old_data_moved_epoch_s, UTC), 'minutes')}",
         expected="completely moved aside",
         fix="resume or roll back the interrupted resync",
     )
@@ -65,7 +68,7 @@ ACTION = Action(
     effect=Effect.OTHER,
     draft_plan=make_plan,
     find_reversal=None,
-    capabilities=(MovesData,),
+    capabilities=(MovesDataDirectory,),
     inspection_topic=InspectionTopic.DATA,
     list_targets=checks.list_data_members,
     is_destructive=True,

@@ -54,11 +54,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         expected = f"expected an ID such as 4711-1a2b3c4d, as `watchkeeper operations {target}` lists it"
         raise PlanError(f"{expected}, got '{operation_id}'" if operation_id else expected, parameter="id")
     proof = OperationEnded(target, operation_id)
-    inspection, impact = snapshot.get_inspection(proof.inspection_request), checks.assess_online_change(snapshot)
+    inspection, impact = snapshot.get_inspection(proof.inspection_request), checks.assess_no_downtime_change(snapshot)
     operation, title = inspection.operation, f"End operation {operation_id} on {target}"
     if inspection.problem:
-        return Plan(title=title, checks=(checks.check_inspection(inspection, ""),), impact=impact)
-    if operation is None or operation.protection_reason:
+        return Plan(title=title, checks=(checks.check_inspection_succeeded(inspection, ""),), impact=impact)
+    if operation is None or operation.kill_refusal_reason:
         return Plan(title=title, checks=(_check_operation(operation),), impact=impact)
     step = Step(
         description=f"end the {operation.command} on {operation.collection} from {operation.client}",
@@ -75,7 +75,9 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=title,
         checks=(_check_operation(operation),),
         steps=(step,),
-        impact=checks.assess_online_change(snapshot, PARTIAL_WRITE_WARNING) if operation.may_write else read_impact,
+        impact=checks.assess_no_downtime_change(snapshot, PARTIAL_WRITE_WARNING)
+        if operation.may_write
+        else read_impact,
         state_fingerprint=((f"{target} operation", "write" if operation.may_write else "read"),),
         notes=(f"Ends {subject}. Its client ({client}) gets an error, and may try again.",),
     )
@@ -83,11 +85,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 
 def _check_operation(operation: RunningOperation | None) -> Check:
     found = (
-        (operation.protection_reason or "running")
+        (operation.kill_refusal_reason or "running")
         if operation
         else "not found: it has ended, or the member was restarted"
     )
-    is_allowed = operation is not None and not operation.protection_reason
+    is_allowed = operation is not None and not operation.kill_refusal_reason
     return Check(name="operation", ok=is_allowed, actual=found, expected="a running operation of a client")
 
 

@@ -3,7 +3,7 @@
 from msgspec import field
 from msgspec.structs import replace
 
-from console.change.model.operation import InspectionOnlyMixin, Operation
+from console.change.model.operation import NoSnapshotEffectMixin, Operation
 from console.cluster.analysis.simulation import simulate_node_started, simulate_node_stopped
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
@@ -11,7 +11,7 @@ from console.cluster.snapshot.inspection import DataDirectory
 from console.ports.instances import PluginInstances
 from console.ports.protocols import (
     EndsOperations,
-    MovesData,
+    MovesDataDirectory,
     ReleasesBackupLocks,
     ResizesOplog,
     RotatesCertificates,
@@ -19,7 +19,7 @@ from console.ports.protocols import (
 )
 
 
-class MoveData(Immutable, Operation, tag="MoveData"):
+class MoveDataFilesAside(Immutable, Operation, tag="MoveData"):
     """Move the files of a stopped member aside, or back."""
 
     causes_election = False
@@ -28,10 +28,12 @@ class MoveData(Immutable, Operation, tag="MoveData"):
     is_restore: bool = field(name="back", default=False)
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.require_capability(MovesData).move_data(self.member, self.directory, back=self.is_restore)
+        await plugins.require_capability(MovesDataDirectory).move_data(
+            self.member, self.directory, back=self.is_restore
+        )
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require_capability(MovesData).move_data_command(
+        return plugins.require_capability(MovesDataDirectory).move_data_command(
             self.member, self.directory, back=self.is_restore
         )
 
@@ -44,7 +46,7 @@ class MoveData(Immutable, Operation, tag="MoveData"):
         return simulate_node_started(simulate_node_stopped(emptied, self.member), self.member)
 
 
-class DeleteOldData(Immutable, InspectionOnlyMixin, Operation, tag="DeleteOldData"):
+class DeleteOldData(Immutable, NoSnapshotEffectMixin, Operation, tag="DeleteOldData"):
     """Delete the files that a resync has moved aside."""
 
     causes_election = False
@@ -53,13 +55,15 @@ class DeleteOldData(Immutable, InspectionOnlyMixin, Operation, tag="DeleteOldDat
     moved_at_s: int
 
     async def apply(self, plugins: PluginInstances) -> None:
-        await plugins.require_capability(MovesData).delete_old_data(self.member, self.directory, self.moved_at_s)
+        await plugins.require_capability(MovesDataDirectory).delete_old_data(
+            self.member, self.directory, self.moved_at_s
+        )
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require_capability(MovesData).delete_old_data_command(self.member, self.directory)
+        return plugins.require_capability(MovesDataDirectory).delete_old_data_command(self.member, self.directory)
 
 
-class ResizeOplog(Immutable, InspectionOnlyMixin, Operation, tag="ResizeOplog"):
+class ResizeOplog(Immutable, NoSnapshotEffectMixin, Operation, tag="ResizeOplog"):
     """Set the size and the minimum retention of a running member's oplog; None: unchanged."""
 
     causes_election = False
@@ -76,7 +80,7 @@ class ResizeOplog(Immutable, InspectionOnlyMixin, Operation, tag="ResizeOplog"):
         )
 
 
-class SaveOplogRetention(Immutable, InspectionOnlyMixin, Operation, tag="StoreRetention"):
+class SaveOplogRetention(Immutable, NoSnapshotEffectMixin, Operation, tag="StoreRetention"):
     """Write the minimum retention to a member's configuration file; None removes it."""
 
     causes_election = False
@@ -110,7 +114,7 @@ class SetCompatibilityVersion(Immutable, Operation, tag="SetCompatibility"):
         return replace(snapshot, replica_set=replace(snapshot.replica_set, members=members))
 
 
-class RotateCertificates(Immutable, InspectionOnlyMixin, Operation, tag="RotateCertificates"):
+class RotateCertificates(Immutable, NoSnapshotEffectMixin, Operation, tag="RotateCertificates"):
     """Let a member load its certificate file, if that still has the certificate that was checked."""
 
     causes_election = False
@@ -124,7 +128,7 @@ class RotateCertificates(Immutable, InspectionOnlyMixin, Operation, tag="RotateC
         return plugins.require_capability(RotatesCertificates).rotate_certificates_command(self.member)
 
 
-class EndOperation(Immutable, InspectionOnlyMixin, Operation, tag="EndOperation"):
+class EndOperation(Immutable, NoSnapshotEffectMixin, Operation, tag="EndOperation"):
     """End the operation of a client that has this ID."""
 
     causes_election = False
@@ -138,7 +142,7 @@ class EndOperation(Immutable, InspectionOnlyMixin, Operation, tag="EndOperation"
         return plugins.require_capability(EndsOperations).end_operation_command(self.member, self.operation_id)
 
 
-class ReleaseBackupLock(Immutable, InspectionOnlyMixin, Operation, tag="ReleaseBackupLock"):
+class ReleaseBackupLock(Immutable, NoSnapshotEffectMixin, Operation, tag="ReleaseBackupLock"):
     """Release the backup lock that has this ID."""
 
     causes_election = False

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping
 from msgspec import field
 from msgspec.structs import replace
 
-from console.change.maintenance.checks import assess_online_change, checks_to_proof_result
+from console.change.maintenance.checks import assess_no_downtime_change, checks_to_proof_result
 from console.change.maintenance.operations import SetCompatibilityVersion
 from console.change.maintenance.versions import (
     check_member_version,
@@ -72,7 +72,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=f"Raise the feature compatibility version to {series or 'that of the members'}",
         target=name,
         checks=(members.check_primary(snapshot.replica_set, name), *_check_members(snapshot, series)),
-        impact=assess_online_change(snapshot),
+        impact=assess_no_downtime_change(snapshot),
         state_fingerprint=(("compatibility", current), *((f"{m.name} version", m.version) for m in configured)),
     )
     if current == series or not series:
@@ -95,7 +95,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             Check(name="permission to change it", ok=not problem, actual=problem or "yes", expected="yes"),
         ),
         steps=(step,),
-        impact=assess_online_change(snapshot, f"versions before {series} will no longer start on this data"),
+        impact=assess_no_downtime_change(snapshot, f"versions before {series} will no longer start on this data"),
         notes=("There is no rollback. Do this when the new version has worked for some days, and after a backup.",),
     )
 

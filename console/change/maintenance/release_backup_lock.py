@@ -46,11 +46,13 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     member, title = checks.find_data_member(snapshot, target), f"Release the backup lock of {target}"
     inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.BACKUP_LOCK, target))
     lock = inspection.backup_lock_id
-    check = replace(checks.check_inspection(inspection, "held" if lock else "none"), expected="can be released")
+    check = replace(
+        checks.check_inspection_succeeded(inspection, "held" if lock else "none"), expected="can be released"
+    )
     if check.ok and member.backup_lock and not lock:
         check = replace(check, ok=False, actual="it has just changed", fix="try again")
     if not lock:
-        return Plan(title=title, checks=(check,), impact=checks.assess_online_change(snapshot))
+        return Plan(title=title, checks=(check,), impact=checks.assess_no_downtime_change(snapshot))
     step = Step(
         description=f"release the backup lock of {target}",
         op=ReleaseBackupLock(target, lock),
@@ -67,7 +69,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=title,
         checks=(check,),
         steps=(step,),
-        impact=checks.assess_online_change(snapshot, loss, step.op.predict_snapshot(snapshot)),
+        impact=checks.assess_no_downtime_change(snapshot, loss, step.op.predict_snapshot(snapshot)),
         state_fingerprint=((f"{target} backup lock", lock),),
         notes=tuple(notes),
     )

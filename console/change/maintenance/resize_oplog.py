@@ -8,7 +8,14 @@ from msgspec import field
 from console.change.maintenance import checks
 from console.change.maintenance.operations import ResizeOplog, SaveOplogRetention
 from console.change.members import configuration as members
-from console.change.model.action import Action, CurrentValue, CurrentValues, Parameter, ParameterValue, Reversal
+from console.change.model.action import (
+    Action,
+    CurrentParameterValue,
+    CurrentParameterValues,
+    Parameter,
+    ParameterValue,
+    ReverseAction,
+)
 from console.change.model.plan import Check, Plan, PlanError, Step
 from console.change.model.proof import Proof, ProofResult, is_outdated
 from console.cluster.analysis.oplog import MIN_WINDOW_S, WINDOW_SAFETY_FACTOR
@@ -69,7 +76,7 @@ class HasOplogLimits(Immutable, Proof, tag="HasOplogLimits"):
         return ProofResult(holds, HasOplogLimits(self.member, oplog.size_bytes, oplog.retention_hours).description)
 
 
-class HasStoredRetention(Immutable, Proof, tag="HasStoredRetention"):
+class OplogRetentionSaved(Immutable, Proof, tag="HasStoredRetention"):
     """The configuration file of a member has this retention; None: it has none."""
 
     member: str
@@ -89,7 +96,7 @@ class HasStoredRetention(Immutable, Proof, tag="HasStoredRetention"):
             return checks.make_failed_inspection_result(inspection)
         if oplog.config_problem:
             return ProofResult(False, oplog.config_problem, is_data_missing=True)
-        found = HasStoredRetention(self.member, oplog.configured_retention_hours)
+        found = OplogRetentionSaved(self.member, oplog.configured_retention_hours)
         return ProofResult(found == self, found.description)
 
 
@@ -102,10 +109,10 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     basics = (
         members.check_member_state(member, checks.SERVING_STATES),
         *members.check_backup_lock(member),
-        checks.check_inspection(inspection, current),
+        checks.check_inspection_succeeded(inspection, current),
     )
     if oplog is None:
-        return Plan(title=title, checks=basics, impact=checks.assess_online_change(snapshot))
+        return Plan(title=title, checks=basics, impact=checks.assess_no_downtime_change(snapshot))
     size_bytes, hours = _read_limits(parameters, oplog)
     shrinks = size_bytes < oplog.size_bytes or hours < oplog.retention_hours
     # A retention that was set by hand is stored too.
@@ -120,7 +127,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *(_check_shrinking(snapshot, member, oplog, size_bytes, hours) if shrinks else ()),
         ),
         steps=tuple(_make_steps(target, oplog, size_bytes, hours, stores)),
-        impact=checks.assess_online_change(
+        impact=checks.assess_no_downtime_change(
             snapshot, "the oldest entries may be deleted permanently" if shrinks else ""
         ),
         state_fingerprint=((f"{target} oplog", f"{oplog.size_bytes} bytes, {oplog.retention_hours:g} h"),),
@@ -197,9 +204,9 @@ def _make_steps(name: str, oplog: OplogInfo, size_bytes: int, hours: float, stor
         yield Step(
             description=f"write {_format_limits(None, hours)} to {oplog.config_path} on {name}",
             op=SaveOplogRetention(name, oplog.config_path, hours or None),
-            proof=HasStoredRetention(name, hours or None),
+            proof=OplogRetentionSaved(name, hours or None),
             undo=SaveOplogRetention(name, oplog.config_path, oplog.configured_retention_hours),
-            undo_proof=HasStoredRetention(name, oplog.configured_retention_hours),
+            undo_proof=OplogRetentionSaved(name, oplog.configured_retention_hours),
             timeout_s=STEP_TIMEOUT_S,
         )
     resizes, retains = size_bytes != oplog.size_bytes, hours != oplog.retention_hours
@@ -232,23 +239,23 @@ def _format_limits(size_bytes: int | None, hours: float | None) -> str:
     return " and ".join(filter(None, (size, retention)))
 
 
-def _read_settings(snapshot: Snapshot, target: str, given: Mapping[str, ParameterValue]) -> CurrentValues:
+def _read_settings(snapshot: Snapshot, target: str, given: Mapping[str, ParameterValue]) -> CurrentParameterValues:
     oplog = snapshot.get_inspection(InspectionRequest(InspectionTopic.OPLOG, target)).oplog
     if oplog is None:
-        return {p.name: CurrentValue(value="", range_hint="", display_text="unknown") for p in PARAMETERS}
+        return {p.name: CurrentParameterValue(value="", range_hint="", display_text="unknown") for p in PARAMETERS}
     return {
-        "size": CurrentValue(value=oplog.size_bytes, range_hint="at least 990 MiB"),
-        "hours": CurrentValue(value=oplog.retention_hours, range_hint="kept even beyond the size; 0: none"),
+        "size": CurrentParameterValue(value=oplog.size_bytes, range_hint="at least 990 MiB"),
+        "hours": CurrentParameterValue(value=oplog.retention_hours, range_hint="kept even beyond the size; 0: none"),
     }
 
 
-def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
+def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     undo = plan.steps[-1].undo if plan.steps else None
     if not isinstance(undo, ResizeOplog):
         return None
     values = (("size", undo.size_bytes), ("hours", undo.retention_hours))
     parameters = tuple((name, value) for name, value in values if value is not None)
-    return Reversal(action=plan.action, target=plan.target, parameters=parameters)
+    return ReverseAction(action=plan.action, target=plan.target, parameters=parameters)
 
 
 ACTION = Action(

@@ -5,20 +5,20 @@ from math import inf
 
 from msgspec.structs import replace
 
-from console.change.maintenance.checks import check_inspection, find_data_member, list_data_members
+from console.change.maintenance.checks import check_inspection_succeeded, find_data_member, list_data_members
 from console.change.maintenance.data_proofs import (
     DataIsRedundant,
-    HasOldDataState,
     MemberResynced,
+    PreResyncDataInState,
     check_data_is_redundant,
 )
-from console.change.maintenance.operations import MoveData
+from console.change.maintenance.operations import MoveDataFilesAside
 from console.change.members import configuration as members
 from console.change.members.candidate import estimate_sync_duration_s
 from console.change.model.action import Action, ParameterValue, make_deadline_parameters
 from console.change.model.plan import Check, Plan, Step, make_wait_step
 from console.change.nodes.checks import check_service, check_service_permission
-from console.change.nodes.operations import ControlService
+from console.change.nodes.operations import StartOrStopService
 from console.change.nodes.proofs import HasServiceState
 from console.change.nodes.service import MIN_STOP_TIMEOUT_S, START_TIMEOUT_S, find_node
 from console.cluster.analysis.simulation import simulate_member_down
@@ -28,7 +28,7 @@ from console.cluster.base.duration import format_rounded_duration
 from console.cluster.snapshot import Health, Member, MemberState, Node, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.inspection import DataDirectoryInfo, InspectionRequest, InspectionTopic, OldDataState
-from console.ports.protocols import MovesData
+from console.ports.protocols import MovesDataDirectory
 
 CHOICES_ON_TIMEOUT = ("wait", "extend")
 DATA_MOVE_TIMEOUT_S = 120.0
@@ -54,7 +54,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         checks=(
             *check_data_is_redundant(snapshot, target),
             *_check_node(member, node),
-            check_inspection(inspection, f"{data.directory.path}, in use by {target}" if data else ""),
+            check_inspection_succeeded(inspection, f"{data.directory.path}, in use by {target}" if data else ""),
             *(_check_directory(target, data) if data else ()),
         ),
         steps=tuple(_make_steps(node, data, float(parameters["deadline"]))) if data else (),
@@ -106,9 +106,9 @@ def _make_steps(node: Node, data: DataDirectoryInfo, deadline_s: float) -> Itera
     yield Step(
         description=f"stop the service of {name}",
         precondition=DataIsRedundant(name),
-        op=ControlService(name, "stop"),
+        op=StartOrStopService(name, "stop"),
         proof=HasServiceState(name, ServiceState.STOPPED),
-        undo=ControlService(name, "start"),
+        undo=StartOrStopService(name, "start"),
         undo_proof=HasServiceState(name, ServiceState.RUNNING),
         undo_failure_stops_rollback=True,
         timeout_s=max(MIN_STOP_TIMEOUT_S, node.stop_timeout_s or 0.0),
@@ -116,17 +116,17 @@ def _make_steps(node: Node, data: DataDirectoryInfo, deadline_s: float) -> Itera
     yield Step(
         description=f"move the data of {name} to {data.old_data_path}",
         precondition=DataIsRedundant(name, must_be_stopped=True),
-        op=MoveData(name, directory),
-        proof=HasOldDataState(name, directory, OldDataState.MOVED),
-        undo=MoveData(name, directory, is_restore=True),
-        undo_proof=HasOldDataState(name, directory, OldDataState.NONE),
+        op=MoveDataFilesAside(name, directory),
+        proof=PreResyncDataInState(name, directory, OldDataState.MOVED),
+        undo=MoveDataFilesAside(name, directory, is_restore=True),
+        undo_proof=PreResyncDataInState(name, directory, OldDataState.NONE),
         undo_failure_stops_rollback=True,
         timeout_s=DATA_MOVE_TIMEOUT_S,
     )
     yield Step(
         description=f"start the service of {name}",
-        op=ControlService(name, "start"),
-        proof=HasOldDataState(name, directory, OldDataState.MOVED, must_be_running=True),
+        op=StartOrStopService(name, "start"),
+        proof=PreResyncDataInState(name, directory, OldDataState.MOVED, must_be_running=True),
         undo_note="none, as the new data may hold acknowledged writes; the old data is kept",
         timeout_s=START_TIMEOUT_S,
     )
@@ -148,7 +148,7 @@ def _list_notes(snapshot: Snapshot, member: Member) -> Iterator[str]:
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     """The directory must be that of the plan; the steps that stop and move check the other members themselves."""
-    proof = next(step.proof for step in plan.steps if isinstance(step.proof, HasOldDataState))
+    proof = next(step.proof for step in plan.steps if isinstance(step.proof, PreResyncDataInState))
     result, data = proof.evaluate(snapshot, inf), snapshot.get_inspection(proof.inspection_request).data_directory
     name = f"data directory of {plan.target}"
     directory = Check(name=name, ok=not result.is_data_missing, actual=result.message, expected="that of the plan")
@@ -167,7 +167,7 @@ ACTION = Action(
     effect=Effect.RESTART,
     draft_plan=make_plan,
     find_reversal=None,
-    capabilities=(MovesData,),
+    capabilities=(MovesDataDirectory,),
     inspection_topic=InspectionTopic.DATA,
     parameters=PARAMETERS,
     list_targets=list_data_members,

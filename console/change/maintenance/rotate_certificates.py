@@ -59,9 +59,9 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             replace(
                 members.check_member_state(member, checks.SERVING_STATES), fix=fix if member.certificate_expired else ""
             ),
-            checks.check_inspection(inspection, _describe(facts.in_use) if facts else ""),
+            checks.check_inspection_succeeded(inspection, _describe(facts.in_use) if facts else ""),
         ),
-        impact=checks.assess_online_change(snapshot),
+        impact=checks.assess_no_downtime_change(snapshot),
     )
     if facts is None:
         return plan
@@ -81,7 +81,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         plan,
         checks=(*plan.checks, *_check_file(facts)),
         steps=(step,),
-        impact=checks.assess_online_change(snapshot, risk),
+        impact=checks.assess_no_downtime_change(snapshot, risk),
         state_fingerprint=(
             (f"{target} certificate", facts.in_use.fingerprint),
             (facts.path, facts.on_disk.fingerprint),

@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 
 from console.change.members import configuration as members
-from console.change.members.candidate import check_candidate, estimate_sync_duration_s
-from console.change.members.configuration_proofs import HasConfiguration, MemberSynced
+from console.change.members.candidate import check_spare_can_join, estimate_sync_duration_s
+from console.change.members.configuration_proofs import HasReplicaSetConfig, MemberSynced
 from console.change.model.action import (
     Action,
     Parameter,
@@ -47,7 +47,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     checks: tuple[Check, ...] = (
         *members.check_reconfig(replica_set, _with_vote(_without_vote(snapshot, spare), spare.address, votes)),
         *(members.check_member_state(m, members.HEALTHY_STATES) for m in replica_set.members if m.configured),
-        *check_candidate(replica_set, spare, votes),
+        *check_spare_can_join(replica_set, spare, votes),
         *((members.check_voter_count_is_odd(replica_set.votes, replica_set.votes + votes),) if votes else ()),
     )
     return Plan(
@@ -101,22 +101,22 @@ def _without_vote(snapshot: Snapshot, spare: SpareMember) -> MemberConfigs:
 
 
 def _with_vote(without_vote: MemberConfigs, address: str, votes: int) -> MemberConfigs:
-    return members.update_member(without_vote, address, votes=votes, priority=float(votes))
+    return members.replace_member_config(without_vote, address, votes=votes, priority=float(votes))
 
 
 def _make_vote_steps(spare: SpareMember, without_vote: MemberConfigs) -> tuple[Step, ...]:
     """The steps that give it its vote, at the current Primary, which refuses if the configuration has changed."""
     voting = _with_vote(without_vote, spare.address, 1)
     expected = f"{spare.name} has an active vote and priority 1"
-    proof = HasConfiguration(expected, voting, required_voter=spare.address)
+    proof = HasReplicaSetConfig(expected, voting, required_voter=spare.address)
     voters = [config for config in without_vote if config.votes]
     if sum(not config.arbiter for config in voters) > len(voters) // 2:
         title = f"give {spare.name} its vote and priority 1"
         return (members.make_reconfig_step(title, expected, without_vote, voting, proof=proof),)
     # With arbiters it could be elected without the newest writes: MongoDB requires the vote before the priority.
-    vote_only = members.update_member(without_vote, spare.address, votes=1)
+    vote_only = members.replace_member_config(without_vote, spare.address, votes=1)
     vote_active = f"{spare.name} has an active vote"
-    vote_proof = HasConfiguration(vote_active, vote_only, required_voter=spare.address)
+    vote_proof = HasReplicaSetConfig(vote_active, vote_only, required_voter=spare.address)
     title = f"give {spare.name} its vote"
     return (
         members.make_reconfig_step(title, vote_active, without_vote, vote_only, proof=vote_proof),

@@ -28,7 +28,7 @@ def estimate_sync_duration_s(replica_set: ReplicaSet) -> float | None:
     return max(MIN_SYNC_DURATION_S, max(sizes) / SYNC_BYTES_PER_S) if sizes else None
 
 
-def check_candidate(replica_set: ReplicaSet, spare: SpareMember, votes: int) -> Iterator[Check]:
+def check_spare_can_join(replica_set: ReplicaSet, spare: SpareMember, votes: int) -> Iterator[Check]:
     """All checks, in the order in which failures should be fixed."""
     members = [member for member in replica_set.members if member.configured]
     yield _check_active_votes(members)

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from console.change.members.configuration_proofs import HasConfiguration
+from console.change.members.configuration_proofs import HasReplicaSetConfig
 from console.change.members.operations import Reconfigure
 from console.change.model.plan import Check, PlanError, Step
 from console.change.model.proof import Proof
@@ -83,16 +83,16 @@ def make_reconfig_step(
     return Step(
         description=description,
         op=Reconfigure(before, after, term),
-        proof=proof or HasConfiguration(expected, after),
+        proof=proof or HasReplicaSetConfig(expected, after),
         undo=Reconfigure(after, before, best_effort=True),
-        undo_proof=HasConfiguration(
+        undo_proof=HasReplicaSetConfig(
             f"previous configuration of {join_names(changed)}", before, compared_addresses=changed
         ),
         timeout_s=RECONFIGURE_TIMEOUT_S,
     )
 
 
-def update_member(before: MemberConfigs, address: str, **values: float) -> MemberConfigs:
+def replace_member_config(before: MemberConfigs, address: str, **values: float) -> MemberConfigs:
     """The same configuration with other `votes` or another `priority` for one member."""
     return tuple(replace(member, **values) if member.address == address else member for member in before)
 

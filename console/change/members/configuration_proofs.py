@@ -12,7 +12,7 @@ from console.cluster.text import pluralize
 from console.cluster.views import MemberConfig
 
 
-class HasConfiguration(Immutable, Proof, tag="ConfigurationIs"):
+class HasReplicaSetConfig(Immutable, Proof, tag="ConfigurationIs"):
     """Every reachable member has the same configuration, with these members."""
 
     description: Uncompared[str] = field(name="says")
@@ -88,7 +88,7 @@ class MemberRemoved(Immutable, Proof, tag="Outside"):
         return f"no reachable member has {self.member} in its configuration, and it is REMOVED or does not answer"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        result = HasConfiguration(f"{self.member} is removed", self.members).evaluate(snapshot, since_s)
+        result = HasReplicaSetConfig(f"{self.member} is removed", self.members).evaluate(snapshot, since_s)
         if not result.is_satisfied:
             return result
         member = snapshot.find_member(self.address)

@@ -12,7 +12,7 @@ from console.cluster.snapshot import MemberState, Snapshot
 from console.cluster.text import format_count_with_verb, join_names, pluralize
 
 
-class CanHandOver(Immutable, Proof, tag="CanHandOver"):
+class PrimaryCanStepDown(Immutable, Proof, tag="CanHandOver"):
     """MongoDB would accept a step-down of the Primary now."""
 
     successor: str = field(name="to", default="")

@@ -6,7 +6,7 @@ from functools import reduce
 from msgspec.structs import replace
 
 from console.change.members import configuration as members
-from console.change.members.configuration_proofs import HasConfiguration
+from console.change.members.configuration_proofs import HasReplicaSetConfig
 from console.change.members.operations import ForceReconfigure
 from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import Check, Plan, Step
@@ -60,7 +60,7 @@ def _make_step(survivor: Member, lost: list[Member], before: MemberConfigs, afte
     return Step(
         description=f"force a configuration without {names} on {survivor.name}",
         op=ForceReconfigure(survivor.address, before, after),
-        proof=HasConfiguration(expected, after, needs_primary=True),
+        proof=HasReplicaSetConfig(expected, after, needs_primary=True),
         undo_note="to bring lost members back, empty their data directories and add them again",
         timeout_s=ELECTION_TIMEOUT_S,
     )

@@ -5,7 +5,7 @@ from typing import ClassVar
 from msgspec import field
 from msgspec.structs import replace
 
-from console.change.members.configuration_proofs import HasConfiguration
+from console.change.members.configuration_proofs import HasReplicaSetConfig
 from console.change.model.operation import Operation
 from console.change.model.proof import Proof
 from console.cluster.analysis.candidates import can_become_primary, rank_for_election
@@ -26,7 +26,7 @@ class StepDown(Immutable, Operation, tag="StepDown"):
     step_down_period_s: int = field(name="period_s")
     catch_up_timeout_s: int = field(name="catch_up_s")
     term: int
-    sync_sources: tuple[tuple[str, str], ...] = field(name="follow", default=())
+    sync_source_overrides: tuple[tuple[str, str], ...] = field(name="follow", default=())
     """(member, sync source) to set before the step-down, so that a majority replicates from the new Primary at once."""
 
     async def apply(self, plugins: PluginInstances) -> None:
@@ -36,25 +36,28 @@ class StepDown(Immutable, Operation, tag="StepDown"):
             period_s=self.step_down_period_s,
             catch_up_s=self.catch_up_timeout_s,
             term=self.term,
-            follow=self.sync_sources,
+            follow=self.sync_source_overrides,
         )
 
     def format_command(self, plugins: PluginInstances) -> str:
         return plugins.require_capability(StepsDown).step_down_command(
-            self.address, period_s=self.step_down_period_s, catch_up_s=self.catch_up_timeout_s, follow=self.sync_sources
+            self.address,
+            period_s=self.step_down_period_s,
+            catch_up_s=self.catch_up_timeout_s,
+            follow=self.sync_source_overrides,
         )
 
     def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         """The expected successor is Primary; without one, the member most likely to be elected."""
         ready = (m for m in snapshot.replica_set.members if can_become_primary(m) and m.address != self.address)
         favourite = next((m.address for m in sorted(ready, key=rank_for_election)), "")
-        successor = self.sync_sources[0][0] if self.sync_sources else favourite
+        successor = self.sync_source_overrides[0][0] if self.sync_source_overrides else favourite
         return replace(snapshot, replica_set=simulate_new_primary(snapshot.replica_set, successor))
 
     def list_election_freezes(self) -> tuple[tuple[str, int], ...]:
         return ((self.address, self.step_down_period_s),)
 
-    def make_lasting_effect_proof(self, proof: Proof) -> None:
+    def make_recheck_proof(self, proof: Proof) -> None:
         return None  # any later election may move the Primary
 
 
@@ -72,8 +75,8 @@ class _ConfigurationChange:
     def list_reconfigured_members(self) -> tuple[str, ...]:
         return list_changed_addresses(self.before, self.after)
 
-    def make_lasting_effect_proof(self, proof: Proof) -> Proof:
-        return HasConfiguration(proof.description, self.after, compared_addresses=self.list_reconfigured_members())
+    def make_recheck_proof(self, proof: Proof) -> Proof:
+        return HasReplicaSetConfig(proof.description, self.after, compared_addresses=self.list_reconfigured_members())
 
 
 class Reconfigure(Immutable, _ConfigurationChange, Operation, tag="Reconfigure"):

@@ -3,7 +3,14 @@
 from collections.abc import Mapping
 
 from console.change.members import configuration as members
-from console.change.model.action import Action, CurrentValue, CurrentValues, Parameter, ParameterValue, Reversal
+from console.change.model.action import (
+    Action,
+    CurrentParameterValue,
+    CurrentParameterValues,
+    Parameter,
+    ParameterValue,
+    ReverseAction,
+)
 from console.change.model.plan import Check, Plan
 from console.cluster.analysis.candidates import list_electable_members
 from console.cluster.analysis.simulation import simulate_priority
@@ -28,7 +35,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     """One reconfiguration; the rollback restores the previous value."""
     member, priority = members.find_member(snapshot, target), float(parameters["priority"])
     before = members.get_member_configs(snapshot)
-    after = members.update_member(before, member.address, priority=priority)
+    after = members.replace_member_config(before, member.address, priority=priority)
     title = f"set the priority of {member.name} to {priority:g} (now {member.priority:g})"
     expected = f"{member.name} has priority {priority:g}"
     step = members.make_reconfig_step(title, expected, before, after, term=snapshot.replica_set.term)
@@ -42,14 +49,14 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     )
 
 
-def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentValues:
+def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentParameterValues:
     """Its priority, and that of the Primary."""
     member, primary = members.find_member(snapshot, target), snapshot.replica_set.primary
     if primary is None or primary is member:
         hint = "above 0, up to 1000"
     else:
         hint = f"0 (never Primary) to 1000; {primary.name} has {primary.priority:g}"
-    return {"priority": CurrentValue(value=member.priority, range_hint=hint)}
+    return {"priority": CurrentParameterValue(value=member.priority, range_hint=hint)}
 
 
 def _check_priority(snapshot: Snapshot, member: Member, priority: float) -> tuple[Check, ...]:
@@ -89,11 +96,11 @@ def _list_notes(snapshot: Snapshot, member: Member, priority: float) -> tuple[st
     )
 
 
-def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
+def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     member = before.find_member(plan.target)
     if member is None:
         return None
-    return Reversal(action=plan.action, target=plan.target, parameters=(("priority", member.priority),))
+    return ReverseAction(action=plan.action, target=plan.target, parameters=(("priority", member.priority),))
 
 
 ACTION = Action(

@@ -4,9 +4,16 @@ from collections.abc import Mapping
 
 from console.change.members import configuration as members
 from console.change.members import step_down_to
-from console.change.members.election_proofs import CanHandOver, HasNewPrimary
+from console.change.members.election_proofs import HasNewPrimary, PrimaryCanStepDown
 from console.change.members.operations import StepDown
-from console.change.model.action import Action, CurrentValue, CurrentValues, Parameter, ParameterValue, Reversal
+from console.change.model.action import (
+    Action,
+    CurrentParameterValue,
+    CurrentParameterValues,
+    Parameter,
+    ParameterValue,
+    ReverseAction,
+)
 from console.change.model.plan import Check, Plan, PlanError, Step
 from console.cluster.analysis.candidates import (
     MAX_CAUGHT_UP_LAG_S,
@@ -92,10 +99,10 @@ def _make_step(primary: Member, parameters: Mapping[str, ParameterValue], source
             step_down_period_s=int(parameters["period"]),
             catch_up_timeout_s=int(parameters["catch-up"]),
             term=primary.term or 0,
-            sync_sources=sources,
+            sync_source_overrides=sources,
         ),
         # Without writes the lag can look high for a moment: check it again right before the command.
-        precondition=CanHandOver(),
+        precondition=PrimaryCanStepDown(),
         proof=HasNewPrimary(old_primary=primary.name, term=primary.term or 0),
         undo_note="only a new step-down moves the Primary back",
         timeout_s=ELECTION_TIMEOUT_S + int(parameters["catch-up"]),
@@ -206,20 +213,20 @@ def _list_targets(snapshot: Snapshot) -> tuple[str, ...]:
     return (primary.name,) if primary else ()
 
 
-def _read_settings(snapshot: Snapshot, _: str, given: Mapping[str, ParameterValue]) -> CurrentValues:
+def _read_settings(snapshot: Snapshot, _: str, given: Mapping[str, ParameterValue]) -> CurrentParameterValues:
     """The Primary, and which members can take over."""
     primary = snapshot.replica_set.primary
     eligible = [candidate.member for candidate in list_candidates(snapshot) if candidate.is_eligible]
     hint = f"{join_names(eligible, 'or')}; empty: by election" if eligible else "no member can take over"
-    return {"to": CurrentValue(value="", range_hint=hint, display_text=primary.name if primary else "none")}
+    return {"to": CurrentParameterValue(value="", range_hint=hint, display_text=primary.name if primary else "none")}
 
 
-def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
+def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     # Only a member named in the plan is certainly Primary now: another may have lost the role again.
     successor, primary = str(plan.parameters.get("to", "")), before.replica_set.primary
     if not successor or primary is None:
         return None
-    return Reversal(action=plan.action, target=successor, parameters=(("to", primary.name),))
+    return ReverseAction(action=plan.action, target=successor, parameters=(("to", primary.name),))
 
 
 ACTION = Action(

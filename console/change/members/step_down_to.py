@@ -7,7 +7,7 @@ does not know about the freeze, hands over to a frozen member, and the set waits
 from msgspec.structs import replace
 
 from console.change.members import configuration as members
-from console.change.members.election_proofs import CanHandOver, HasNewPrimary
+from console.change.members.election_proofs import HasNewPrimary, PrimaryCanStepDown
 from console.change.model.action import Parameter
 from console.change.model.plan import Check, Plan, PlanError, Step
 from console.cluster.analysis.candidates import Candidate
@@ -68,14 +68,14 @@ def add_handover_steps(
 def _require_successor(step: Step, chosen: str) -> Step:
     if not isinstance(step.proof, HasNewPrimary):
         return step
-    return replace(step, precondition=CanHandOver(chosen), proof=replace(step.proof, successor=chosen))
+    return replace(step, precondition=PrimaryCanStepDown(chosen), proof=replace(step.proof, successor=chosen))
 
 
 def _raise_priority_around(
     steps: tuple[Step, ...], snapshot: Snapshot, member: Member, priority: float
 ) -> tuple[Step, ...]:
     name, original, before = member.name, f"{member.priority:g}", members.get_member_configs(snapshot)
-    during, term = members.update_member(before, member.address, priority=priority), snapshot.replica_set.term
+    during, term = members.replace_member_config(before, member.address, priority=priority), snapshot.replica_set.term
     title = f"raise the priority of {name} to {priority:g} for the handover (now {original})"
     first = members.make_reconfig_step(title, f"{name} has priority {priority:g}", before, during, term=term)
     title = f"restore the priority of {name} to {original}"

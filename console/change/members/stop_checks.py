@@ -45,7 +45,7 @@ def check_member_can_stop(snapshot: Snapshot, member: Member, absence_s: float) 
     ]
 
 
-def check_data_safety(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
+def check_stop_is_safe_for_data(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
     """The failed checks for stopping a member with or without a vote: backup, default write concern, index builds."""
     member = snapshot.find_member(name)
     if member is None:

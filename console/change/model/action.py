@@ -97,7 +97,7 @@ def make_deadline_parameters(
     )
 
 
-class CurrentValue(Immutable, kw_only=True):
+class CurrentParameterValue(Immutable, kw_only=True):
     """The current value of what a parameter changes."""
 
     value: ParameterValue
@@ -105,15 +105,15 @@ class CurrentValue(Immutable, kw_only=True):
     """The possible values, such as `0 to 256`."""
     display_text: str = ""
     """The current state as text, if it is not `value`."""
-    derived_value: ParameterValue | None = None
+    implied_new_value: ParameterValue | None = None
     """The value that it gets if the parameter is not given, because another parameter changes it."""
 
 
-CurrentValues = Mapping[str, CurrentValue]
+CurrentParameterValues = Mapping[str, CurrentParameterValue]
 """By the names of their parameters."""
 
 
-class Reversal(Immutable, kw_only=True):
+class ReverseAction(Immutable, kw_only=True):
     """An action with its target and parameters, ready to be planned."""
 
     action: str
@@ -124,9 +124,9 @@ class Reversal(Immutable, kw_only=True):
         return " ".join((self.action, self.target, *(f"--{name} {value}" for name, value in self.parameters)))
 
 
-def make_reversal_finder(action: str) -> Callable[[Plan, Snapshot], Reversal]:
+def make_reversal_finder(action: str) -> Callable[[Plan, Snapshot], ReverseAction]:
     """For `Action.find_reversal`: this action on the same target."""
-    return lambda plan, before: Reversal(action=action, target=plan.target)
+    return lambda plan, before: ReverseAction(action=action, target=plan.target)
 
 
 class Action(Immutable, kw_only=True):
@@ -138,7 +138,7 @@ class Action(Immutable, kw_only=True):
     effect: Effect
     draft_plan: Callable[[Snapshot, str, Mapping[str, ParameterValue]], Plan]
     """Drafts the plan for a target and the values of all parameters; `make_plan` adds what is declared here."""
-    find_reversal: Callable[[Plan, Snapshot], Reversal | None] | None
+    find_reversal: Callable[[Plan, Snapshot], ReverseAction | None] | None
     """Finds what restores the snapshot from before a completed plan; None: nothing does."""
     capabilities: tuple[type, ...] = ()
     """The protocols that the plugins of its tier must have."""
@@ -151,11 +151,11 @@ class Action(Immutable, kw_only=True):
     needs_target: bool = True
     parameters: tuple[Parameter, ...] = ()
     list_targets: Callable[[Snapshot], tuple[str, ...]]
-    read_current_values: Callable[[Snapshot, str, Mapping[str, ParameterValue]], CurrentValues] = (
+    read_current_values: Callable[[Snapshot, str, Mapping[str, ParameterValue]], CurrentParameterValues] = (
         lambda snapshot, target, given: {}
     )
     """What it changes on a target, with the given parameters; empty if that is unknown, or if it needs no value."""
-    repairs_target: Callable[[Snapshot, str], bool] = lambda snapshot, target: False
+    would_repair_target: Callable[[Snapshot, str], bool] = lambda snapshot, target: False
     """Whether it repairs a target, as `ready` does for a drained server: preselected in menus."""
     keeps_target_in_service: Callable[[Plan], bool] = lambda plan: False
     """Whether this plan keeps its target in service; its effect is then OTHER, so a loss does not count as planned."""

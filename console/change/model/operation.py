@@ -41,12 +41,12 @@ class Operation:
         """(address, seconds) of members that then cannot be elected for that time; 0: they can again."""
         return ()
 
-    def make_lasting_effect_proof(self, proof: Proof) -> Proof | None:
+    def make_recheck_proof(self, proof: Proof) -> Proof | None:
         """The part of its step's proof that must still hold after changes to other nodes; None: nothing."""
         return proof
 
 
-class InspectionOnlyMixin:
+class NoSnapshotEffectMixin:
     """For an operation whose effect only an inspection shows."""
 
     __slots__ = ()
@@ -54,7 +54,7 @@ class InspectionOnlyMixin:
     def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         return snapshot
 
-    def make_lasting_effect_proof(self, proof: Proof) -> Proof | None:
+    def make_recheck_proof(self, proof: Proof) -> Proof | None:
         return None
 
 

@@ -132,7 +132,7 @@ class Plan(Immutable, kw_only=True):
     """Facts to know before confirming, such as what a drain does not stop."""
     hold: PlannedHold | None = None
     """None: no hold is recorded."""
-    hold_owner: str = field(name="held_by", default="")
+    overridden_hold_owner: str = field(name="held_by", default="")
     """Another operator, whose stop or hold of the target this plan ends."""
     new_node: NewNode | None = None
     """The lines for a target that is not in the cluster file."""
@@ -172,7 +172,7 @@ class Plan(Immutable, kw_only=True):
         return tuple(check for check in self.checks if not check.ok and not check.is_warning_only)
 
     @property
-    def has_warnings(self) -> bool:
+    def is_safe_with_warnings(self) -> bool:
         """The impact is safe, but a check has failed, at least with a warning: then it is not called safe."""
         return self.impact.grade is SafetyGrade.SAFE and not all(check.ok for check in self.checks)
 
@@ -180,7 +180,7 @@ class Plan(Immutable, kw_only=True):
     def text_to_type(self) -> str | None:
         """What must be typed: nothing for a safe plan, the target for a degraded one, the cluster for an unsafe one."""
         texts = {
-            SafetyGrade.SAFE: self.target if self.hold_owner else None,
+            SafetyGrade.SAFE: self.target if self.overridden_hold_owner else None,
             SafetyGrade.DEGRADED: self.target,
             SafetyGrade.UNSAFE: self.cluster,
         }
@@ -189,12 +189,12 @@ class Plan(Immutable, kw_only=True):
     @property
     def risk_description(self) -> str:
         """Completes "This plan …"."""
-        if self.hold_owner:
-            return f"ends the stop or hold of {self.target} by {self.hold_owner}"
+        if self.overridden_hold_owner:
+            return f"ends the stop or hold of {self.target} by {self.overridden_hold_owner}"
         return f"is {self.impact.grade}: {self.impact.summary}"
 
     @property
-    def confirm_option(self) -> str:
+    def cli_confirm_option(self) -> str:
         """The option of the command line that confirms it."""
         return "--yes" if self.text_to_type is None else f"--confirm {shlex.quote(self.text_to_type)}"
 

@@ -21,7 +21,7 @@ def check_stop(
     absence_checks = (
         stop_checks.check_member_can_stop(snapshot, roles.member, float(parameters["absence"])) if roles.member else ()
     )
-    data_checks = stop_checks.check_data_safety(snapshot, roles.node.name)
+    data_checks = stop_checks.check_stop_is_safe_for_data(snapshot, roles.node.name)
     return (
         check_service(roles.node, (ServiceState.RUNNING,)),
         *check_service_permission(roles.node),
@@ -52,7 +52,7 @@ def _check_roles(snapshot: Snapshot, roles: NodeComponents) -> tuple[Check, ...]
     if "member" in declared and roles.member is None and not snapshot.replica_set.is_known:
         value = "unknown, its configuration has not been read"
         checks.append(Check(name=f"{name} in the replica set", ok=False, actual=value, expected="known"))
-    if "app" in declared and roles.server is None:
+    if "app" in declared and roles.app_server is None:
         checks += _check_unread_balancers(snapshot, name)
     return tuple(checks)
 
@@ -71,9 +71,9 @@ def _check_unread_balancers(snapshot: Snapshot, name: str) -> Iterator[Check]:
 
 
 def _check_server(snapshot: Snapshot, roles: NodeComponents) -> tuple[Check, ...]:
-    if roles.server is None:
+    if roles.app_server is None:
         return ()
-    return (*check_backends(snapshot, roles.server), check_capacity(snapshot, roles.server, Admin.MAINT))
+    return (*check_backends(snapshot, roles.app_server), check_capacity(snapshot, roles.app_server, Admin.MAINT))
 
 
 def _check_balancer(snapshot: Snapshot, roles: NodeComponents) -> tuple[Check, ...]:
@@ -99,7 +99,7 @@ def check_service(node: Node, states: tuple[ServiceState, ...] = (ServiceState.R
 
 def check_service_permission(node: Node) -> tuple[Check, ...]:
     """Fails if the user may not start and stop the service; empty if it may."""
-    if not node.service_denial_reason:
+    if not node.start_stop_denial_reason:
         return ()
     name = f"permission to start and stop the service of {node.name}"
-    return (Check(name=name, ok=False, actual=node.service_denial_reason, expected="yes"),)
+    return (Check(name=name, ok=False, actual=node.start_stop_denial_reason, expected="yes"),)

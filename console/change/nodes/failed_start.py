@@ -14,7 +14,7 @@ TAIL_LINES, MAX_ERROR_LINES = 5, 2
 MAX_LINE_LENGTH = 400
 
 
-class ExitDetector:
+class ServiceExitDetector:
     """Follows one service from the answer to its start command."""
 
     def __init__(self, node: str, *, confirmed: bool) -> None:

@@ -5,8 +5,8 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from console.change.model.plan import Check, Plan
-from console.change.nodes.operations import ControlService
-from console.cluster.analysis.installations import join_server_names, list_differences, list_servers_with_item
+from console.change.nodes.operations import StartOrStopService
+from console.cluster.analysis.installations import join_server_names, list_differences, list_servers_reporting_item
 from console.cluster.base.freshness import NOT_READ_YET_REASON
 from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -15,7 +15,7 @@ from console.ports.instances import PluginInstances
 from console.ports.protocols import DescribesApplication
 
 NO_SSH_ACCESS_REASON = "the cluster file gives no SSH access to it"
-EXPECTED_VALUE_TEXT = "the same on all servers"
+SAME_ON_ALL_SERVERS_TEXT = "the same on all servers"
 EFFECTS_THAT_ADD_TRAFFIC = (Effect.READY, Effect.ADD, Effect.START)
 
 
@@ -27,11 +27,13 @@ def add_installation_checks(snapshot: Snapshot, plan: Plan, plugins: PluginInsta
         return plan
     unread = NOT_READ_YET_REASON if plan.target in plugins.installation_readers else NO_SSH_ACCESS_REASON
     own = snapshot.find_installation(plan.target) or Installation(node=plan.target, reason=unread)
-    if own.runs_background_tasks and any(step.op == ControlService(plan.target, "stop") for step in plan.steps):
+    if own.runs_background_tasks and any(step.op == StartOrStopService(plan.target, "stop") for step in plan.steps):
         return replace(plan, checks=(*plan.checks, _check_other_task_servers(snapshot, plan.target)))
     if not _gives_traffic(snapshot, plan):
         return plan
-    absent = [item for item in own.items if item.is_default_path_missing and not list_servers_with_item(snapshot, item)]
+    absent = [
+        item for item in own.items if item.is_default_path_missing and not list_servers_reporting_item(snapshot, item)
+    ]
     notes = [_describe_unchecked_key(own.node, reason) for reason in _list_key_problems(snapshot, own)]
     checks = _check_items(snapshot, replace(own, items=tuple(item for item in own.items if item not in absent)))
     return replace(plan, checks=(*plan.checks, *checks), notes=(*notes, *plan.notes))
@@ -49,11 +51,11 @@ def _list_key_problems(snapshot: Snapshot, own: Installation) -> Iterator[str]:
     ):
         yield own.reason
     for item in (item for item in own.items if item.kind is ComparedItemKind.KEY_FILE):
-        servers = list_servers_with_item(snapshot, item)
+        servers = list_servers_reporting_item(snapshot, item)
         if item.is_default_path_missing and not servers:
             yield f"no server has {item.path}"
-        elif item.problem or servers == [own.node]:
-            yield item.problem or "it was not read on any other server"
+        elif item.read_error or servers == [own.node]:
+            yield item.read_error or "it was not read on any other server"
 
 
 def _gives_traffic(snapshot: Snapshot, plan: Plan) -> bool:
@@ -72,22 +74,22 @@ def _check_items(snapshot: Snapshot, own: Installation) -> Iterator[Check]:
         equal = [other.node for other in snapshot.installations if other.node != own.node and item in other.items]
         if difference and item.kind is ComparedItemKind.KEY_FILE and not difference.is_expected_value_unknown:
             fix = "save the wrong key, then replace it with the one that the data was written with"
-            yield Check(name=name, ok=False, actual=difference.description, expected=EXPECTED_VALUE_TEXT, fix=fix)
+            yield Check(name=name, ok=False, actual=difference.description, expected=SAME_ON_ALL_SERVERS_TEXT, fix=fix)
         elif difference:
             yield _make_warning(name, difference.description)
-        elif item.problem or not equal:
-            yield _make_warning(name, f"not checked: {item.problem or 'not read on another server in service'}")
+        elif item.read_error or not equal:
+            yield _make_warning(name, f"not checked: {item.read_error or 'not read on another server in service'}")
         else:
             yield Check(
                 name=name,
                 ok=True,
                 actual=f"the same as on {join_server_names(equal)}",
-                expected=EXPECTED_VALUE_TEXT,
+                expected=SAME_ON_ALL_SERVERS_TEXT,
             )
 
 
 def _make_warning(name: str, value: str) -> Check:
-    return Check(name=name, ok=False, actual=value, expected=EXPECTED_VALUE_TEXT, is_warning_only=True)
+    return Check(name=name, ok=False, actual=value, expected=SAME_ON_ALL_SERVERS_TEXT, is_warning_only=True)
 
 
 def _check_other_task_servers(snapshot: Snapshot, target: str) -> Check:

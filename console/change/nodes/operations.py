@@ -10,7 +10,7 @@ from console.ports.instances import PluginInstances
 from console.ports.protocols import Verb
 
 
-class ControlService(Immutable, Operation, tag="TurnService"):
+class StartOrStopService(Immutable, Operation, tag="TurnService"):
     """Start or stop the service of a node."""
 
     causes_election = False

@@ -1,6 +1,6 @@
 """Proofs that read the service, size and health of a node."""
 
-from console.change.members.stop_checks import check_data_safety
+from console.change.members.stop_checks import check_stop_is_safe_for_data
 from console.change.model.plan import describe_blocking_checks
 from console.change.model.proof import Proof, ProofResult, is_outdated, make_no_data_result
 from console.cluster.analysis.absence import is_unreachable_by_all, list_unready_voters
@@ -30,7 +30,7 @@ class HasServiceState(Immutable, Proof, tag="ServiceIs"):
         return ProofResult(node.service_state is self.state, f"the service of {self.node} is {node.service_state_text}")
 
 
-class HasSize(Immutable, Proof, tag="SizeIs"):
+class NodeHasSize(Immutable, Proof, tag="SizeIs"):
     """The node has the requested size, and a member has the requested cache."""
 
     node: str
@@ -139,7 +139,9 @@ class MemberCanStop(Immutable, Proof, tag="Spared"):
             return ProofResult(False, f"no data from {self.member} for {since_s:g} s", is_data_missing=True)
         if member.writable:
             return ProofResult(False, f"{self.member} is Primary")
-        if failed := [check for check in check_data_safety(snapshot, self.member) if not check.is_warning_only]:
+        if failed := [
+            check for check in check_stop_is_safe_for_data(snapshot, self.member) if not check.is_warning_only
+        ]:
             return ProofResult(False, describe_blocking_checks(failed))
         if not member.votes:
             return ProofResult(True, self.description)

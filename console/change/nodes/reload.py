@@ -47,7 +47,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     plan = Plan(
         title=f"Reload {target}",
         checks=(*_check_reload(snapshot, target), *_check_resets(view)),
-        steps=(step, *handover.make_restore_steps(restore)),
+        steps=(step, *handover.make_pool_restore_steps(restore)),
         impact=replace(impact, grade=SafetyGrade.SAFE, summary="no connection is closed", considerations=()),
     )
     plan = _protect_closed_servers(snapshot, plan, restore)
@@ -77,13 +77,13 @@ def _protect_closed_servers(snapshot: Snapshot, plan: Plan, restore: RestorePool
     if own and own.is_known and not own.held_addresses:
         return replace(plan, state_fingerprint=handover.make_state_fingerprint(snapshot, name))
     fix = f"allow this console to write the configuration of {name}, as for --persist"
-    if own and handover.can_hand_over(snapshot, own):
+    if own and handover.can_hand_over_addresses(snapshot, own):
         first_steps = handover.make_address_release_steps(snapshot, own)
         return replace(
             plan,
             checks=(*plan.checks, *check_handover(snapshot, own)),
             steps=(*first_steps, plan.steps[0], *handover.make_rejoin_steps(snapshot, own, restore)),
-            impact=handover.assess_downtime(snapshot, own),
+            impact=handover.assess_balancer_downtime(snapshot, own),
             state_fingerprint=handover.make_state_fingerprint(snapshot, name),
             notes=(
                 f"The address moves so that no request reaches {servers}. To avoid the move, {fix}.",

@@ -16,14 +16,14 @@ from console.change.model.action import Parameter, ParameterValue
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, PlanError, Step
 from console.change.model.proof import Proof
-from console.change.nodes.operations import ControlService
+from console.change.nodes.operations import StartOrStopService
 from console.change.nodes.proofs import HasServiceState, MemberCanStop, MemberCaughtUp, MemberRejoined, ServerHealthy
 from console.change.pools import abilities, drain
 from console.change.pools import servers as pool
 from console.change.pools.proofs import HasAdminState
 from console.cluster.analysis.absence import is_unreachable_by_all
 from console.cluster.analysis.simulation import simulate_member_down, simulate_server_in_maint
-from console.cluster.analysis.virtual_addresses import find_failover
+from console.cluster.analysis.virtual_addresses import find_failover_status
 from console.cluster.analysis.whatif import Impact, assess_impact
 from console.cluster.base.duration import Duration
 from console.cluster.base.immutable import Immutable
@@ -54,7 +54,7 @@ class NodeComponents(Immutable, kw_only=True):
     """A node with its server and its member in the cluster."""
 
     node: Node
-    server: AppServer | None = None
+    app_server: AppServer | None = None
     """Set if it is in a pool."""
     member: Member | None = None
     """Set if it has a vote or can become Primary."""
@@ -75,7 +75,9 @@ def list_targets(snapshot: Snapshot) -> tuple[str, ...]:
 
 def can_redirect_traffic(snapshot: Snapshot, node: Node) -> bool:
     """False for a load balancer without a virtual address, or whose service may be that of another role."""
-    return "balancer" not in node.roles or (len(node.roles) == 1 and find_failover(snapshot, node.name) is not None)
+    return "balancer" not in node.roles or (
+        len(node.roles) == 1 and find_failover_status(snapshot, node.name) is not None
+    )
 
 
 def is_down(snapshot: Snapshot, name: str) -> bool:
@@ -105,10 +107,10 @@ def find_node_components(snapshot: Snapshot, name: str) -> NodeComponents:
     member = snapshot.find_member(name)
     return NodeComponents(
         node=node,
-        server=server if server and server.entries else None,
+        app_server=server if server and server.entries else None,
         member=member if member and (member.votes or member.priority) else None,
         in_replica_set=member is not None and member.configured,
-        failover=find_failover(snapshot, name),
+        failover=find_failover_status(snapshot, name),
     )
 
 
@@ -132,7 +134,7 @@ def make_stop_steps(
     deadline_s = float(parameters["deadline"])
     handover = plan_step_down(snapshot, roles)
     return (
-        *(pool.make_maint_steps(snapshot, roles.server, deadline_s, stops=True) if roles.server else ()),
+        *(pool.make_maint_steps(snapshot, roles.app_server, deadline_s, stops=True) if roles.app_server else ()),
         *(handover.steps if handover else ()),
         *(addresses.make_address_release_steps(snapshot, roles.failover) if roles.failover else ()),
         _make_stop_step(roles),
@@ -144,9 +146,9 @@ def _make_start_step(roles: NodeComponents, between: tuple[Step, ...]) -> Step:
     name = roles.node.name
     step = Step(
         description=f"start the service of {name}",
-        op=ControlService(name, "start"),
+        op=StartOrStopService(name, "start"),
         proof=make_availability_proof(roles),
-        undo=ControlService(name, "stop"),
+        undo=StartOrStopService(name, "stop"),
         undo_failure_stops_rollback=True,
         undo_proof=HasServiceState(name, ServiceState.STOPPED),
         timeout_s=START_TIMEOUT_S,
@@ -161,11 +163,11 @@ def list_plan_notes(snapshot: Snapshot, roles: NodeComponents) -> tuple[str, ...
         return tuple(addresses.list_plan_notes(roles.failover))
     handover = plan_step_down(snapshot, roles)
     notes = handover.notes if handover else ()
-    if roles.server is None:
+    if roles.app_server is None:
         return notes
     return (
-        *pool.list_drain_notes(roles.server),
-        *abilities.list_drain_unsupported_notes(snapshot, roles.server),
+        *pool.list_drain_notes(roles.app_server),
+        *abilities.list_drain_unsupported_notes(snapshot, roles.app_server),
         *notes,
     )
 
@@ -173,7 +175,7 @@ def list_plan_notes(snapshot: Snapshot, roles: NodeComponents) -> tuple[str, ...
 def assess_downtime(snapshot: Snapshot, roles: NodeComponents, parameters: Mapping[str, ParameterValue]) -> Impact:
     """The impact while the node is out of service."""
     if roles.failover:
-        return addresses.assess_downtime(snapshot, roles.failover)
+        return addresses.assess_balancer_downtime(snapshot, roles.failover)
     if roles.member or (roles.in_replica_set and stop_checks.is_needed_for_write_concern(snapshot, roles.node.name)):
         after, absence_s = simulate_member_down(snapshot, roles.node.name), float(parameters["absence"])
         return assess_impact(snapshot, after, tier="replica_set", absence_s=absence_s)
@@ -189,8 +191,8 @@ def make_state_fingerprint(snapshot: Snapshot, roles: NodeComponents) -> tuple[t
         (f"{roles.node.name} service", str(roles.node.service_state)),
         (f"{roles.node.name} size", str(roles.node.size)),
     ]
-    if roles.server:
-        state += pool.make_state_fingerprint(roles.server)
+    if roles.app_server:
+        state += pool.make_state_fingerprint(roles.app_server)
     if roles.member:
         state += step_down.make_state_fingerprint(snapshot.replica_set)
     if roles.failover:
@@ -222,10 +224,10 @@ def _make_stop_step(roles: NodeComponents) -> Step:
     name = roles.node.name
     return Step(
         description=f"stop the service of {name}",
-        op=ControlService(name, "stop"),
+        op=StartOrStopService(name, "stop"),
         precondition=_make_stop_precondition(roles),
         proof=HasServiceState(name, ServiceState.STOPPED),
-        undo=ControlService(name, "start"),
+        undo=StartOrStopService(name, "start"),
         undo_failure_stops_rollback=True,
         undo_proof=make_availability_proof(roles),
         timeout_s=max(MIN_STOP_TIMEOUT_S, roles.node.stop_timeout_s or 0.0),
@@ -234,21 +236,21 @@ def _make_stop_step(roles: NodeComponents) -> Step:
 
 def _make_stop_precondition(roles: NodeComponents) -> Proof | None:
     """The condition right before the stop, because the steps before may have taken long."""
-    if roles.member or (roles.in_replica_set and not roles.server):
+    if roles.member or (roles.in_replica_set and not roles.app_server):
         return MemberCanStop(roles.node.name)
-    if roles.server:
-        return HasAdminState(_list_maint_states(roles.server))
+    if roles.app_server:
+        return HasAdminState(_list_maint_states(roles.app_server))
     return OtherBalancersCanServe(roles.node.name, is_after_handover=True) if roles.failover else None
 
 
 def _make_restore_steps(snapshot: Snapshot, roles: NodeComponents) -> tuple[Step, ...]:
     """Restore the previous state in each backend; if all were ready, the proof is every health check."""
-    name, server = roles.node.name, roles.server
+    name, server = roles.node.name, roles.app_server
     if roles.failover:
         restore = addresses.plan_pool_restore(snapshot, name)
         if roles.failover.is_running:
             return addresses.make_rejoin_steps(snapshot, roles.failover, restore)
-        return addresses.make_restore_steps(restore)
+        return addresses.make_pool_restore_steps(restore)
     if not server or server.admin_states == {Admin.MAINT}:
         return ()
     previous = tuple((pool.to_backend_server(entry), entry.admin) for entry in server.entries)

@@ -6,11 +6,11 @@ from msgspec.structs import replace
 
 from console.change.balancers.proofs import BalancerUp
 from console.change.balancers.start import add_handover_steps
-from console.change.model.action import Action, ParameterValue, Reversal, make_deadline_parameters
+from console.change.model.action import Action, ParameterValue, ReverseAction, make_deadline_parameters
 from console.change.model.plan import Check, Plan, PlannedHold, Step, make_wait_step
 from console.change.model.proof import Proof
 from console.change.nodes.checks import check_service
-from console.change.nodes.operations import ControlService
+from console.change.nodes.operations import StartOrStopService
 from console.change.nodes.proofs import HasServiceState, MemberRejoined, ServerHealthy
 from console.change.nodes.service import can_redirect_traffic, is_down
 from console.change.nodes.start_checks import NodeToStart, check_start, find_node_to_start
@@ -18,7 +18,7 @@ from console.change.pools import ready, reload
 from console.change.pools import servers as pool
 from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.analysis.simulation import simulate_node_started, simulate_server_ready
-from console.cluster.analysis.virtual_addresses import find_failover
+from console.cluster.analysis.virtual_addresses import find_failover_status
 from console.cluster.analysis.whatif import Impact, SafetyGrade, assess_impact
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -38,13 +38,13 @@ PARAMETERS = make_deadline_parameters(
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Start the service, wait until the node works, and end the hold of a stop."""
     roles = find_node_to_start(snapshot, target)
-    ready_step = roles.server_to_enable and ready.make_step(roles.server_to_enable)
+    ready_step = roles.server_to_enable and ready.make_set_ready_step(roles.server_to_enable)
     start_steps = () if roles.is_running else tuple(_make_start_steps(roles, float(parameters["deadline"])))
     has_stop = snapshot.find_planned_stop(target) is not None
     if has_stop and roles.is_running and not ready_step:  # a reboot has started it
         description = f"check that {target} runs, and record the end of its stop"
         start_steps = (make_wait_step(description, HasServiceState(target, ServiceState.RUNNING), 15.0),)
-    entries = roles.server.entries if roles.server else ()
+    entries = roles.app_server.entries if roles.app_server else ()
     admin_states = ((str(pool.to_backend_server(entry)), str(entry.admin)) for entry in entries)
     plan = Plan(
         title=f"Start {target}",
@@ -55,7 +55,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         notes=tuple(_list_notes(snapshot, roles)),
         hold=PlannedHold(admin_state=Admin.READY) if roles.server_to_enable or (has_stop and not roles.hold) else None,
     )
-    failover = find_failover(snapshot, target)
+    failover = find_failover_status(snapshot, target)
     return add_handover_steps(snapshot, plan, failover, service_runs=roles.is_running) if failover else plan
 
 
@@ -63,12 +63,12 @@ def _make_start_steps(roles: NodeToStart, deadline_s: float) -> Iterator[Step]:
     name = roles.node.name
     yield Step(
         description=f"start the service of {name}",
-        op=ControlService(name, "start"),
+        op=StartOrStopService(name, "start"),
         precondition=None
         if roles.node.service_state is ServiceState.PARTIAL
         else HasServiceState(name, ServiceState.STOPPED),
         proof=HasServiceState(name, ServiceState.RUNNING),
-        undo=ControlService(name, "stop"),
+        undo=StartOrStopService(name, "stop"),
         undo_proof=HasServiceState(name, ServiceState.STOPPED),
         timeout_s=deadline_s,
     )
@@ -84,10 +84,10 @@ def _make_health_proof(roles: NodeToStart) -> Proof | None:
         return MemberRejoined(name)
     if roles.balancer:
         return BalancerUp(name)
-    if roles.server is None:
+    if roles.app_server is None:
         return None
-    serving = tuple(entry for entry in roles.server.entries if entry.admin is Admin.READY and entry.known)
-    return pool.make_serving_proof(replace(roles.server, entries=serving)) if serving else ServerHealthy(name)
+    serving = tuple(entry for entry in roles.app_server.entries if entry.admin is Admin.READY and entry.known)
+    return pool.make_serving_proof(replace(roles.app_server, entries=serving)) if serving else ServerHealthy(name)
 
 
 def _assess_impact(snapshot: Snapshot, roles: NodeToStart) -> Impact:
@@ -100,29 +100,29 @@ def _assess_impact(snapshot: Snapshot, roles: NodeToStart) -> Impact:
     if roles.member:
         summary = f"{pluralize(redundancy.votes_up, 'vote')} will be up, {redundancy.majority} are needed"
     else:
-        summary = f"{redundancy.servers_up} of {redundancy.regular_server_count} application servers will serve"
+        summary = f"{redundancy.servers_up} of {redundancy.non_backup_server_count} application servers will serve"
     return replace(result, grade=SafetyGrade.SAFE, summary=f"nothing is taken out of service; {summary}")
 
 
 def _list_notes(snapshot: Snapshot, roles: NodeToStart) -> Iterator[str]:
     name, primary = roles.node.name, snapshot.replica_set.primary
-    states = roles.server.admin_states - {Admin.READY} if roles.server else ()
+    states = roles.app_server.admin_states - {Admin.READY} if roles.app_server else ()
     if states and not roles.server_to_enable:
         yield f"{name} stays out of service ({join_names(states)}). `ready {name}` puts it back into its pools."
     if roles.server_to_enable:
-        yield from reload.list_state_notes(snapshot, roles.server_to_enable, Admin.READY, {})
+        yield from reload.list_admin_state_reset_notes(snapshot, roles.server_to_enable, Admin.READY, {})
     if roles.member and primary and roles.member.priority > primary.priority:
         yield f"{name} has a higher priority than {primary.name}: it becomes Primary by an election after the start."
     drained = [s.name for s in snapshot.app_servers if s.admin_states - {Admin.READY}] if roles.balancer else []
-    if drained and not find_failover(snapshot, name):
+    if drained and not find_failover_status(snapshot, name):
         names = join_names(drained)
         yield f"{name} starts with its own configuration and may send traffic to {names}: repeat the drain then."
 
 
 def _may_be_stopped(snapshot: Snapshot, roles: NodeToStart) -> bool:
     """A service that was last seen running may have stopped since: services are read rarely."""
-    failover = find_failover(snapshot, roles.node.name)
-    return roles.is_stopped or is_down(snapshot, roles.node.name) or bool(failover and failover.is_withdrawn)
+    failover = find_failover_status(snapshot, roles.node.name)
+    return roles.is_stopped or is_down(snapshot, roles.node.name) or bool(failover and failover.is_stopped_and_disabled)
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
@@ -130,13 +130,13 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     return (check_service(find_node_to_start(snapshot, plan.target).node),)
 
 
-def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
+def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     node = before.find_node(plan.target)
     if node and not can_redirect_traffic(before, node):
         return None
     if node and node.service_state is ServiceState.RUNNING:
-        return pool.find_state_reversal(plan, before)  # it was only put back into its pools
-    return Reversal(action="stop", target=plan.target)
+        return pool.find_admin_state_reversal(plan, before)  # it was only put back into its pools
+    return ReverseAction(action="stop", target=plan.target)
 
 
 ACTION = Action(
@@ -149,6 +149,6 @@ ACTION = Action(
     check_resume=_check_resume,
     parameters=PARAMETERS,
     list_targets=lambda snapshot: tuple(node.name for node in snapshot.nodes if node.has_service),
-    repairs_target=lambda snapshot, target: _may_be_stopped(snapshot, find_node_to_start(snapshot, target)),
+    would_repair_target=lambda snapshot, target: _may_be_stopped(snapshot, find_node_to_start(snapshot, target)),
     repairs_replica_set=True,
 )

@@ -16,7 +16,7 @@ class NodeToStart(Immutable, kw_only=True):
     """A node whose service is started, with its parts in the cluster."""
 
     node: Node
-    server: AppServer | None
+    app_server: AppServer | None
     member: Member | None
     balancer: Balancer | None
     hold: Hold | None
@@ -33,7 +33,11 @@ class NodeToStart(Immutable, kw_only=True):
     @property
     def server_to_enable(self) -> AppServer | None:
         """The server, if it is put back into its pools: it was stopped in maintenance, and nothing else holds it."""
-        return self.server if self.server and self.server.admin_states == {Admin.MAINT} and not self.hold else None
+        return (
+            self.app_server
+            if self.app_server and self.app_server.admin_states == {Admin.MAINT} and not self.hold
+            else None
+        )
 
 
 def find_node_to_start(snapshot: Snapshot, name: str) -> NodeToStart:
@@ -42,7 +46,7 @@ def find_node_to_start(snapshot: Snapshot, name: str) -> NodeToStart:
     member = snapshot.find_member(name)
     return NodeToStart(
         node=find_node(snapshot, name),
-        server=snapshot.find_app_server(name) or next(spares, None),
+        app_server=snapshot.find_app_server(name) or next(spares, None),
         member=member if member and member.configured else None,
         balancer=snapshot.find_balancer(name),
         hold=next((hold for hold in snapshot.holds if hold.target == name and not hold.stopped), None),
@@ -78,7 +82,7 @@ def _check_other_process(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Che
     """While the service is stopped, nothing may answer in its place: it could not use the same port and files."""
     name = roles.node.name
     spare = next((spare for spare in snapshot.spare_members if spare.name == name), None)
-    for role in (roles.member, roles.server, roles.balancer, spare):
+    for role in (roles.member, roles.app_server, roles.balancer, spare):
         if role is not None:
             health, reason = role.health, role.reason
             if isinstance(role, Member) and health is Health.UNKNOWN and is_unreachable_by_all(role):  # not read yet

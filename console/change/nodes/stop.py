@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from console.change.balancers.checks import check_handover
 from console.change.balancers.handover import make_address_release_steps
-from console.change.model.action import Action, ParameterValue, Reversal
+from console.change.model.action import Action, ParameterValue, ReverseAction
 from console.change.model.plan import Plan, PlannedHold
 from console.change.nodes import service
 from console.change.nodes.checks import check_resume, check_stop
@@ -21,7 +21,9 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     held = any(hold.target == target and not hold.stopped for hold in snapshot.holds)  # for another reason, which stays
     checks = () if stopped else check_stop(snapshot, roles, parameters)
     steps = () if stopped else service.make_stop_steps(snapshot, roles, parameters)
-    if stopped and (own := roles.failover) and own.is_known and not own.is_withdrawn:  # a reboot would bring clients
+    if (
+        stopped and (own := roles.failover) and own.is_known and not own.is_stopped_and_disabled
+    ):  # a reboot would bring clients
         checks, steps = check_handover(snapshot, own), make_address_release_steps(snapshot, own)
     needs_hold = bool(steps) and not held
     return Plan(
@@ -33,19 +35,23 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         notes=(
             *service.list_plan_notes(snapshot, roles),
             f"It stays out of service until `start {target}`.",
-            *(reload.list_state_notes(snapshot, roles.server, Admin.MAINT, parameters) if roles.server else ()),
+            *(
+                reload.list_admin_state_reset_notes(snapshot, roles.app_server, Admin.MAINT, parameters)
+                if roles.app_server
+                else ()
+            ),
         ),
         hold=PlannedHold(admin_state=Admin.MAINT, service_stopped=True) if needs_hold else None,
     )
 
 
-def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
+def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     node, server = before.find_node(plan.target), before.find_app_server(plan.target)
     was_stopped = node is not None and node.service_state is ServiceState.STOPPED
     # `start` makes a server ready, so it only reverses a stop of a server that was ready.
     if was_stopped or (server and not server.admin_states <= {Admin.READY}):
         return None
-    return Reversal(action="start", target=plan.target)
+    return ReverseAction(action="start", target=plan.target)
 
 
 ACTION = Action(

@@ -19,7 +19,7 @@ def add_hold_warning(snapshot: Snapshot, plan: Plan) -> Plan:
         return plan
     name, fix = f"work of other operators on {hold.target}", f"ask {colleague} first"
     check = Check(name=name, ok=False, actual=hold.describe(), expected="none", fix=fix, is_warning_only=True)
-    return replace(plan, hold_owner=colleague, checks=(*plan.checks, check))
+    return replace(plan, overridden_hold_owner=colleague, checks=(*plan.checks, check))
 
 
 def _list_overruled_owners(plan: Plan, hold: Hold) -> tuple[str, ...]:

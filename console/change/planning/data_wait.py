@@ -38,7 +38,7 @@ class FreshDataWaiter:
         return time.monotonic() - self._since_s < MAX_WAIT_S
 
     def _depends_on_age(self, plan: Plan, snapshot: Snapshot) -> bool:
-        if plan.impact.grade is SafetyGrade.SAFE and not plan.has_warnings:
+        if plan.impact.grade is SafetyGrade.SAFE and not plan.is_safe_with_warnings:
             return False
         renewed = replace(
             snapshot,
@@ -56,7 +56,7 @@ class FreshDataWaiter:
         return not fresh.blocking_checks and _summarize(fresh) != _summarize(plan)
 
 
-def find_unread_inspection(plan: Plan, snapshot: Snapshot) -> InspectionRequest | None:
+def find_pending_inspection(plan: Plan, snapshot: Snapshot) -> InspectionRequest | None:
     """The inspection that the plan needs, if its first read has not ended."""
     request = find_action(plan.action).make_inspection_request(plan.target, plan.parameters)
     node = snapshot.find_node(plan.target)
@@ -70,7 +70,7 @@ def find_unread_inspection(plan: Plan, snapshot: Snapshot) -> InspectionRequest 
 
 
 def _summarize(plan: Plan) -> tuple[bool, SafetyGrade, bool]:
-    return bool(plan.blocking_checks), plan.impact.grade, plan.has_warnings
+    return bool(plan.blocking_checks), plan.impact.grade, plan.is_safe_with_warnings
 
 
 def _reset_ages(parts: tuple[ClusterComponentT, ...]) -> tuple[ClusterComponentT, ...]:
@@ -81,7 +81,7 @@ def _has_unread_parts(plan: Plan, snapshot: Snapshot) -> bool:
     """A refusal may be caused by something whose first read has not ended."""
     if not plan.blocking_checks:
         return False
-    if find_unread_inspection(plan, snapshot):
+    if find_pending_inspection(plan, snapshot):
         return True
     if node := snapshot.find_node(plan.target):
         if node.has_service and node.service_state is ServiceState.UNKNOWN and node.service_state_age_s is None:

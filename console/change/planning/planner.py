@@ -4,14 +4,14 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
-from console.change.model.action import ParameterValue, Reversal
+from console.change.model.action import ParameterValue, ReverseAction
 from console.change.model.plan import Check, Plan, PlanError
 from console.change.nodes.installation_checks import add_installation_checks
 from console.change.planning.colleagues import add_hold_warning
 from console.change.planning.registry import find_action
 from console.change.pools import persist
 from console.change.pools.abilities import check_capabilities
-from console.change.pools.down_balancers import drop_skipped_pools
+from console.change.pools.down_balancers import drop_pools_of_skipped_balancers
 from console.cluster.identity import find_servers_on_same_host
 from console.cluster.snapshot import Lease, Snapshot
 from console.cluster.text import clean, inflect, join_names, pluralize
@@ -44,10 +44,10 @@ def make_plan(
     return replace(plan, steps=steps)
 
 
-def find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
+def find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     """The action that restores the state before the plan; None if there is none, or if that state was mixed."""
     reverse = find_action(plan.action).find_reversal
-    reversal = reverse(plan, drop_skipped_pools(before)) if reverse else None
+    reversal = reverse(plan, drop_pools_of_skipped_balancers(before)) if reverse else None
     persists = persist.is_persist_requested(plan.parameters)
     if reversal and persists and persist.PERSIST_PARAMETER in find_action(reversal.action).parameters:
         return replace(reversal, parameters=(*reversal.parameters, (persist.PERSIST_PARAMETER.name, persist.YES)))

@@ -7,7 +7,7 @@ from socket import AF_INET6, inet_ntop, inet_pton
 
 from msgspec.structs import replace
 
-from console.change.model.action import Action, Parameter, ParameterValue, Reversal
+from console.change.model.action import Action, Parameter, ParameterValue, ReverseAction
 from console.change.model.plan import Check, Plan, PlanError, PlannedHold
 from console.change.pools import persist, ramp
 from console.change.pools import servers as pool
@@ -87,8 +87,10 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     server = _find_candidate(snapshot, target)
     entries = _make_entries(snapshot, server, int(parameters["weight"]))
     locations, persists = [entry.location for entry in entries], persist.is_persist_requested(parameters)
-    persist_steps = persist.make_steps(snapshot, locations, parameters, partial(format_server_line, snapshot, entries))
-    ramp_steps = ramp.make_steps(snapshot, target, entries, float(parameters["hold"])) if entries else ()
+    persist_steps = persist.make_persist_steps(
+        snapshot, locations, parameters, partial(format_server_line, snapshot, entries)
+    )
+    ramp_steps = ramp.make_ramp_up_steps(snapshot, target, entries, float(parameters["hold"])) if entries else ()
     serving = (replace(entry.make_pool_member(), admin=Admin.READY, check=Health.UP) for entry in entries)
     after = replace(server, entries=(*server.entries, *serving))
     return Plan(
@@ -111,7 +113,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     )
 
 
-def list_missing_backends(snapshot: Snapshot, name: str) -> list[tuple[str, str]]:
+def list_backends_without_server(snapshot: Snapshot, name: str) -> list[tuple[str, str]]:
     """The (balancer, backend) pairs that have other servers of the cluster file, but not this one."""
     nodes = {node.name for node in snapshot.nodes}
     backends = {(e.balancer, e.backend) for s in snapshot.app_servers if s.name in nodes for e in s.entries}
@@ -137,7 +139,7 @@ def list_targets(snapshot: Snapshot) -> tuple[str, ...]:
     """Every spare server, and every server that is missing in a backend."""
     servers = (*snapshot.spare_servers, *snapshot.app_servers)
     nodes = {node.name for node in snapshot.nodes}
-    return tuple(s.name for s in servers if s.name in nodes and list_missing_backends(snapshot, s.name))
+    return tuple(s.name for s in servers if s.name in nodes and list_backends_without_server(snapshot, s.name))
 
 
 def _find_candidate(snapshot: Snapshot, name: str) -> AppServer:
@@ -154,7 +156,7 @@ def _find_candidate(snapshot: Snapshot, name: str) -> AppServer:
 def _make_entries(snapshot: Snapshot, server: AppServer, weight: int) -> tuple[ServerSpec, ...]:
     """The final entry for each backend in which the server is missing."""
     entries = []
-    for name, backend in list_missing_backends(snapshot, server.name):
+    for name, backend in list_backends_without_server(snapshot, server.name):
         config = snapshot.find_backend(name, backend)
         entries.append(
             ServerSpec(
@@ -188,10 +190,10 @@ def _check_missing(server: AppServer, entries: tuple[ServerSpec, ...]) -> Check:
     return Check(name=f"backends without {server.name}", ok=bool(entries), actual=value, expected="at least 1")
 
 
-def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
+def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     # `remove-server` would also delete the server from the pools that it was already in.
     server = before.find_app_server(plan.target)
-    return None if server and server.entries else Reversal(action="remove-server", target=plan.target)
+    return None if server and server.entries else ReverseAction(action="remove-server", target=plan.target)
 
 
 ACTION = Action(

@@ -30,7 +30,7 @@ def find_skipped_balancers(snapshot: Snapshot) -> tuple[str, ...]:
     return tuple(balancer.name for balancer in recent if balancer.health is Health.DOWN)
 
 
-def drop_skipped_pools(snapshot: Snapshot) -> Snapshot:
+def drop_pools_of_skipped_balancers(snapshot: Snapshot) -> Snapshot:
     """The snapshot without the last known entries of skipped load balancers."""
     skipped = find_skipped_balancers(snapshot)
     if not skipped:
@@ -42,7 +42,7 @@ def skip_down_balancers(planner: PlanFactory) -> PlanFactory:
     """The same planner, for the load balancers that are not skipped."""
 
     def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-        plan = planner(drop_skipped_pools(snapshot), target, parameters)
+        plan = planner(drop_pools_of_skipped_balancers(snapshot), target, parameters)
         skipped = tuple(check.skipped_balancer for check in plan.checks if check.skipped_balancer)
         return _mark_skipped(replace(plan, target=target), skipped) if skipped and plan.steps else plan
 

@@ -47,8 +47,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         notes=(
             *([kept_note] if kept else ()),
             *pool.list_drain_notes(drained, then_maint=False),
-            *until.list_plan_notes(str(parameters["until"])),
-            *reload.list_state_notes(snapshot, server, Admin.DRAIN, parameters),
+            *until.list_duration_notes(str(parameters["until"])),
+            *reload.list_admin_state_reset_notes(snapshot, server, Admin.DRAIN, parameters),
         ),
         hold=PlannedHold(admin_state=Admin.DRAIN, duration_s=until.parse_duration_s(str(parameters["until"]))),
     )
@@ -60,7 +60,7 @@ ACTION = Action(
     tier="app",
     effect=Effect.DRAIN,
     draft_plan=skip_down_balancers(make_plan),
-    find_reversal=pool.find_state_reversal,
+    find_reversal=pool.find_admin_state_reversal,
     capabilities=(SetsAdmin,),
     parameters=PARAMETERS,
     list_targets=pool.list_servers,

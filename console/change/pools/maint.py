@@ -21,7 +21,9 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     drain_plan = drain.make_plan(snapshot, target, parameters)
     entries = [pool.to_backend_server(entry) for entry in server.entries]
     maint_steps = pool.make_maint_steps(snapshot, server, float(parameters["deadline"]))
-    persist_steps = persist.make_steps(snapshot, entries, parameters, lambda line, _: line.maint if line else None)
+    persist_steps = persist.make_persist_steps(
+        snapshot, entries, parameters, lambda line, _: line.maint if line else None
+    )
     return replace(
         drain_plan,
         title=f"Put {target} into maintenance",
@@ -34,10 +36,10 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         hold=PlannedHold(admin_state=Admin.MAINT, duration_s=until.parse_duration_s(str(parameters["until"]))),
         notes=(
             *pool.list_drain_notes(server),
-            *until.list_plan_notes(str(parameters["until"])),
+            *until.list_duration_notes(str(parameters["until"])),
             *abilities.list_drain_unsupported_notes(snapshot, server),
             f"The load balancers do not check {target} during maintenance; `ready {target}` checks its health first.",
-            *reload.list_state_notes(snapshot, server, Admin.MAINT, parameters),
+            *reload.list_admin_state_reset_notes(snapshot, server, Admin.MAINT, parameters),
         ),
     )
 
@@ -48,7 +50,7 @@ ACTION = Action(
     tier="app",
     effect=Effect.MAINT,
     draft_plan=skip_down_balancers(make_plan),
-    find_reversal=pool.find_state_reversal,
+    find_reversal=pool.find_admin_state_reversal,
     capabilities=(SetsAdmin,),
     parameters=(*drain.PARAMETERS, persist.PERSIST_PARAMETER),
     list_targets=pool.list_servers,

@@ -30,7 +30,7 @@ PERSIST_PARAMETER = Parameter(
     omit_default_from_plan=True,
 )
 
-LineEditor = Callable[[WrittenLine | None, BackendServer], str | None]
+ServerLineEditor = Callable[[WrittenLine | None, BackendServer], str | None]
 """Makes the new line of a server from the current one."""
 
 
@@ -56,8 +56,11 @@ def check_config_writable(
     )
 
 
-def make_steps(
-    snapshot: Snapshot, entries: Iterable[BackendServer], parameters: Mapping[str, ParameterValue], edit: LineEditor
+def make_persist_steps(
+    snapshot: Snapshot,
+    entries: Iterable[BackendServer],
+    parameters: Mapping[str, ParameterValue],
+    edit: ServerLineEditor,
 ) -> tuple[Step, ...]:
     """The step that writes every line that changes; none without --persist."""
     if not is_persist_requested(parameters):

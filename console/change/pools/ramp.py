@@ -28,7 +28,9 @@ PROOF_TIMEOUT_S = 30.0
 ServerWeights = tuple[tuple[BackendServer, int], ...]
 
 
-def make_steps(snapshot: Snapshot, name: str, entries: tuple[ServerSpec, ...], hold_s: float) -> tuple[Step, ...]:
+def make_ramp_up_steps(
+    snapshot: Snapshot, name: str, entries: tuple[ServerSpec, ...], hold_s: float
+) -> tuple[Step, ...]:
     """Add it in maintenance, check it in drain, make it ready at the first weight, then raise the weight."""
     locations = tuple(entry.location for entry in entries)
     # Without drain there is no state between maintenance and traffic.

@@ -23,8 +23,10 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     """Ready on all load balancers or on none; the proof is every health check."""
     server = pool.find_server(snapshot, target)
     entries = [pool.to_backend_server(entry) for entry in server.entries]
-    persist_steps = persist.make_steps(snapshot, entries, parameters, lambda line, _: line.ready if line else None)
-    step = make_step(server)
+    persist_steps = persist.make_persist_steps(
+        snapshot, entries, parameters, lambda line, _: line.ready if line else None
+    )
+    step = make_set_ready_step(server)
     hold = snapshot.find_hold(target)
     if step is None and (hold or any(entry.lost for entry in server.entries)):  # a reload has made it ready
         result = "end its hold" if hold else "record that it stays in service"
@@ -40,12 +42,12 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         steps=(*([step] if step else []), *persist_steps),
         impact=assess_impact(snapshot, simulate_server_ready(snapshot, target)),
         state_fingerprint=pool.make_state_fingerprint(server),
-        notes=(*_list_notes(server), *reload.list_state_notes(snapshot, server, Admin.READY, parameters)),
+        notes=(*_list_notes(server), *reload.list_admin_state_reset_notes(snapshot, server, Admin.READY, parameters)),
         hold=PlannedHold(admin_state=Admin.READY),
     )
 
 
-def make_step(server: AppServer) -> Step | None:
+def make_set_ready_step(server: AppServer) -> Step | None:
     """The step that makes it ready, proved by every health check; None if it is ready everywhere."""
     step = pool.plan_admin_state_change(server.entries, Admin.READY, f"make {server.name} ready on every load balancer")
     return replace(step, proof=pool.make_serving_proof(server), timeout_s=30.0, stable_for_s=1.0) if step else None
@@ -74,9 +76,9 @@ ACTION = Action(
     tier="app",
     effect=Effect.READY,
     draft_plan=skip_down_balancers(make_plan),
-    find_reversal=pool.find_state_reversal,
+    find_reversal=pool.find_admin_state_reversal,
     capabilities=(SetsAdmin,),
     parameters=(persist.PERSIST_PARAMETER,),
     list_targets=pool.list_servers,
-    repairs_target=_is_out_of_service,
+    would_repair_target=_is_out_of_service,
 )

@@ -10,7 +10,7 @@ from console.cluster.text import join_names
 RELOAD_EFFECT_BY_STATE = {Admin.READY: "makes {} ready again", Admin.MAINT: "puts {} into maintenance again"}
 
 
-def list_state_notes(
+def list_admin_state_reset_notes(
     snapshot: Snapshot, server: AppServer, admin: Admin, parameters: Mapping[str, ParameterValue]
 ) -> tuple[str, ...]:
     """The load balancers whose next reload ends this state of a server."""
@@ -27,7 +27,7 @@ def list_state_notes(
     )
 
 
-def list_weight_notes(
+def list_weight_reset_notes(
     snapshot: Snapshot,
     server: AppServer,
     weights: Mapping[tuple[str, str], int],

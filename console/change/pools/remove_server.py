@@ -4,11 +4,11 @@ from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
-from console.change.model.action import Action, ParameterValue, Reversal
+from console.change.model.action import Action, ParameterValue, ReverseAction
 from console.change.model.plan import Check, Plan, PlannedHold, Step
 from console.change.pools import abilities, drain, maint, persist
 from console.change.pools import servers as pool
-from console.change.pools.add_server import list_missing_backends
+from console.change.pools.add_server import list_backends_without_server
 from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.join_proofs import ServerDeleted, ServerPresent
 from console.change.pools.operations import AddServers, DeleteServers, ServerSpec
@@ -28,7 +28,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     server = pool.find_server(snapshot, target)
     maint_plan = maint.make_plan(snapshot, target, {**parameters, persist.PERSIST_PARAMETER.name: persist.NO})
     entries = [pool.to_backend_server(entry) for entry in server.entries]
-    persist_steps = persist.make_steps(snapshot, entries, parameters, lambda line, entry: None)
+    persist_steps = persist.make_persist_steps(snapshot, entries, parameters, lambda line, entry: None)
     wait = pool.make_session_wait_step(snapshot, server, server.entries, float(parameters["deadline"]), last=True)
     steps = (*maint_plan.steps, wait) if wait and wait not in maint_plan.steps else maint_plan.steps
     weights = ((f"{pool.to_backend_server(entry)} weight", str(entry.weight)) for entry in server.entries)
@@ -100,9 +100,13 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     return make_plan(snapshot, plan.target, plan.parameters).checks if server and server.entries else ()
 
 
-def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
+def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     # `add-server` adds the server to every pool, also to those that it was not in.
-    return None if list_missing_backends(before, plan.target) else Reversal(action="add-server", target=plan.target)
+    return (
+        None
+        if list_backends_without_server(before, plan.target)
+        else ReverseAction(action="add-server", target=plan.target)
+    )
 
 
 ACTION = Action(

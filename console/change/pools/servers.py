@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from statistics import median_low
 
-from console.change.model.action import Reversal
+from console.change.model.action import ReverseAction
 from console.change.model.plan import Plan, PlanError, Step, make_wait_step
 from console.change.pools.abilities import can_drain
 from console.change.pools.operations import BackendServer, EndSessions, SetAdminState
@@ -159,9 +159,9 @@ def make_session_wait_step(
     )
 
 
-def find_state_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
+def find_admin_state_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     """The action that is named after the previous state of the server; None if its pools differed."""
     server = before.find_app_server(plan.target)
     if server is None or len(server.admin_states) != 1:
         return None
-    return Reversal(action=server.entries[0].admin.value, target=plan.target)
+    return ReverseAction(action=server.entries[0].admin.value, target=plan.target)

@@ -2,7 +2,14 @@
 
 from collections.abc import Iterator, Mapping
 
-from console.change.model.action import Action, CurrentValue, CurrentValues, Parameter, ParameterValue, Reversal
+from console.change.model.action import (
+    Action,
+    CurrentParameterValue,
+    CurrentParameterValues,
+    Parameter,
+    ParameterValue,
+    ReverseAction,
+)
 from console.change.model.plan import Plan, Step
 from console.change.pools import persist, reload
 from console.change.pools import servers as pool
@@ -44,7 +51,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         weights = {entry: pool.find_median_weight(snapshot, entry.balancer, entry.backend, target) for entry in entries}
         label = "that of the other servers"
     after = tuple((entry, weights[entry]) for entry in entries)
-    persist_steps = persist.make_steps(
+    persist_steps = persist.make_persist_steps(
         snapshot,
         entries,
         parameters,
@@ -72,12 +79,14 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         ),
         notes=(
             *_list_notes(server, weights),
-            *reload.list_weight_notes(snapshot, server, {(p.balancer, p.backend): w for p, w in after}, parameters),
+            *reload.list_weight_reset_notes(
+                snapshot, server, {(p.balancer, p.backend): w for p, w in after}, parameters
+            ),
         ),
     )
 
 
-def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentValues:
+def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentParameterValues:
     """Its weight, and that of the others; where its weights differ, the lowest one."""
     pools = pool.find_server(snapshot, target).entries
     weights = sorted({entry.weight for entry in pools})
@@ -85,7 +94,9 @@ def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, Paramet
         return {}
     others = sorted({pool.find_median_weight(snapshot, entry.balancer, entry.backend, target) for entry in pools})
     hint = f"0 to 256; other servers: {join_names(map(str, others))}"
-    return {"weight": CurrentValue(value=weights[0], range_hint=hint, display_text=join_names(map(str, weights)))}
+    return {
+        "weight": CurrentParameterValue(value=weights[0], range_hint=hint, display_text=join_names(map(str, weights)))
+    }
 
 
 def _list_notes(server: AppServer, after: Mapping[BackendServer, int]) -> Iterator[str]:
@@ -101,12 +112,12 @@ def _list_notes(server: AppServer, after: Mapping[BackendServer, int]) -> Iterat
         )
 
 
-def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
+def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     server = before.find_app_server(plan.target)
     weights = {pool.weight for pool in server.entries} if server else set()
     if len(weights) != 1:
         return None
-    return Reversal(action=plan.action, target=plan.target, parameters=(("weight", weights.pop()),))
+    return ReverseAction(action=plan.action, target=plan.target, parameters=(("weight", weights.pop()),))
 
 
 ACTION = Action(

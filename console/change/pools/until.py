@@ -29,7 +29,7 @@ def parse_duration_s(text: str) -> float | None:
     return float(duration)
 
 
-def list_plan_notes(text: str) -> tuple[str, ...]:
+def list_duration_notes(text: str) -> tuple[str, ...]:
     """The duration as it was understood; none for `open`."""
     seconds = parse_duration_s(text)
     return () if seconds is None else (f"Out of service for {format_duration(seconds)}; other operators see this.",)

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable
 from enum import StrEnum
 from statistics import fmean, median
 
-from console.change.model.action import Reversal
+from console.change.model.action import ReverseAction
 from console.change.model.plan import Plan
 from console.change.planning.planner import find_reversal
 from console.cluster.analysis.candidates import MAX_CAUGHT_UP_LAG_S
@@ -62,7 +62,7 @@ class PostChangeReport(Immutable, kw_only=True):
     summary: str
     observed_duration_s: float
     metrics: tuple[MetricChange, ...]
-    reversal: Reversal | None
+    reversal: ReverseAction | None
 
 
 def compare_with_baseline(

@@ -9,7 +9,7 @@ from console.change.journal import PastChange, identify_operator
 from console.change.model.events import EventKind, Outcome
 from console.change.model.operation import Operation, Wait
 from console.change.model.plan import Plan
-from console.change.nodes.operations import ControlService
+from console.change.nodes.operations import StartOrStopService
 from console.change.pools.operations import SetAdminState
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import Admin, Hold, ServiceState, Snapshot
@@ -46,7 +46,7 @@ def _predict_state(plan: Plan, sent: Iterable[Operation]) -> str:
     """The state of the target after these operations; empty if it is in service or another property was changed."""
     service, admin = "", ""
     for op in sent:
-        if isinstance(op, ControlService) and op.node == plan.target:
+        if isinstance(op, StartOrStopService) and op.node == plan.target:
             service = Effect(op.verb).resulting_state
         elif isinstance(op, SetAdminState):
             admin = Effect(op.states[-1][1]).resulting_state

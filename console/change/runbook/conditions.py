@@ -19,7 +19,7 @@ def _check_servers(snapshot: Snapshot) -> Check:
     servers = [server for server in snapshot.app_servers if server.entries]
     healthy = [server for server in servers if server.is_serving and is_fresh(server.age_s)]
     unhealthy = ", ".join(server.name for server in servers if server not in healthy)
-    if not unhealthy and snapshot.service.requests.is_failing:
+    if not unhealthy and snapshot.availability.requests.is_failing:
         return _check_answer("requests", snapshot)
     return Check(
         name="application servers in service",
@@ -39,7 +39,7 @@ def _check_members(snapshot: Snapshot) -> Check:
         and (member.writable or (member.lag_s is not None and member.lag_s <= MAX_CAUGHT_UP_LAG_S))
     ]
     unhealthy = ", ".join(f"{member.name} {member.state}" for member in members if member not in healthy)
-    if not unhealthy and snapshot.service.writes.is_failing:
+    if not unhealthy and snapshot.availability.writes.is_failing:
         return _check_answer("writes", snapshot)
     return Check(
         name="members that are PRIMARY or up to date",
@@ -73,13 +73,13 @@ def _check_server_redundancy(snapshot: Snapshot) -> Check:
 
 def _check_findings(snapshot: Snapshot) -> Check:
     critical = [finding.message for finding in snapshot.findings if finding.severity is Severity.CRITICAL]
-    critical = critical or [answer.evidence for answer in snapshot.service.by_name.values() if answer.is_failing]
+    critical = critical or [answer.evidence for answer in snapshot.availability.by_name.values() if answer.is_failing]
     value = "; ".join(critical) or "none"
     return Check(name="critical findings", ok=not critical, actual=value, expected="none")
 
 
 def _check_answer(name: str, snapshot: Snapshot) -> Check:
-    answer = snapshot.service.by_name[name]
+    answer = snapshot.availability.by_name[name]
     return Check(name=f"{name} succeed", ok=answer.result is SuccessState.YES, actual=answer.describe(), expected="yes")
 
 

@@ -6,7 +6,7 @@ from typing import Any
 from console.change.journal import Journal
 from console.change.model.plan import PlanError
 from console.change.runbook.cluster_state import capture_state
-from console.change.runbook.operator import Answer, Operator, RunbookEvent, RunbookSession, Task
+from console.change.runbook.operator import Answer, Operator, RunbookEvent, RunbookSession, StageTask
 from console.change.runbook.progress import STAGE_ENDED_EVENT, TARGETS_CHOSEN_EVENT, RunbookProgress
 from console.change.runbook.selectors import select_nodes
 from console.cluster.base.immutable import Immutable
@@ -42,12 +42,14 @@ class RunbookContext(Immutable):
             await self.record(TARGETS_CHOSEN_EVENT, stage=key, targets=list(targets))
         return self.progress.targets[key]
 
-    async def record_stage_end(self, task: Task, outcome: str, message: str = "", changed: Iterable[str] = ()) -> None:
+    async def record_stage_end(
+        self, task: StageTask, outcome: str, message: str = "", changed: Iterable[str] = ()
+    ) -> None:
         """Record the end of a stage and the state of the cluster; `changed` are the nodes changed by hand."""
         names, state = sorted(filter(None, changed)), self.cluster_state
         await self.record(STAGE_ENDED_EVENT, stage=task.key, outcome=outcome, says=message, ours=names, seen=state)
 
-    async def record_skip(self, task: Task, answer: Answer) -> RunbookEvent:
+    async def record_skip(self, task: StageTask, answer: Answer) -> RunbookEvent:
         """Record that the operator skipped a stage, and why."""
         await self.record_stage_end(task, "skipped", answer.reason)
         return RunbookEvent(kind="skipped", task=task, message=f"skipped: {answer.reason}")

@@ -11,7 +11,7 @@ from console.change.planning.prediction import predict_snapshot
 from console.change.planning.registry import find_action
 from console.change.runbook.conditions import ALL_UPGRADED_CONDITION, HOST_REBOOTED_CONDITION, MEMBER_UPGRADED_CONDITION
 from console.change.runbook.format import Runbook, StageTable, fill_placeholders
-from console.change.runbook.operator import Task, expand_tasks
+from console.change.runbook.operator import StageTask, expand_tasks
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import SELECTORS, select_nodes
 from console.change.runbook.stage_keys import list_stages
@@ -42,7 +42,7 @@ class DryRunStage(Immutable, kw_only=True):
     @property
     def has_warnings(self) -> bool:
         """It would be refused, or one of its checks has failed with a warning."""
-        return self.status == "refused" or (self.plan is not None and self.plan.has_warnings)
+        return self.status == "refused" or (self.plan is not None and self.plan.is_safe_with_warnings)
 
 
 def dry_run(
@@ -61,7 +61,7 @@ def dry_run(
     return tuple(_predict_stages(runbook, values, snapshot, planner, progress))
 
 
-def check_plans(
+def validate_stage_arguments(
     runbook: Runbook, values: Mapping[str, ParameterValue], snapshot: Snapshot, planner: PlanFactory
 ) -> None:
     """Check the names and parameters in all stages before the first change. Raises RunbookError."""
@@ -76,7 +76,7 @@ def check_plans(
                 raise runbook.make_error(f"{path}.{error[0]}", error[1])
 
 
-def _find_error(task: Task, snapshot: Snapshot, planner: PlanFactory) -> tuple[str, str] | None:
+def _find_error(task: StageTask, snapshot: Snapshot, planner: PlanFactory) -> tuple[str, str] | None:
     """The field with an invalid name or parameter, and the error; None if an earlier stage may make a plan possible."""
     on, parameters = task.fill_placeholders(task.stage.on), task.parameters
     for target in SELECTORS[on](snapshot)[:1] if on in SELECTORS else (on,):
@@ -150,7 +150,7 @@ def _predict_stages(
         if not tasks:
             yield DryRunStage(key=str(number), title=stage.name, status="left out", message="no targets")
         for task in tasks:
-            if progress and progress.is_completed(task.key):
+            if progress and progress.is_stage_completed(task.key):
                 continue
             if not reached:
                 yield DryRunStage(key=task.key, title=task.title, status="not reached")
@@ -183,9 +183,9 @@ def _list_tasks(
     values: Mapping[str, ParameterValue],
     snapshot: Snapshot,
     progress: RunbookProgress | None,
-) -> Iterator[Task]:
+) -> Iterator[StageTask]:
     if not stage.each:
-        yield Task(key=key, stage=stage, values=values)
+        yield StageTask(key=key, stage=stage, values=values)
         return
     targets = progress.targets.get(key) if progress else None
     if targets is None:
@@ -194,7 +194,7 @@ def _list_tasks(
 
 
 def _predict_task(
-    task: Task, snapshot: Snapshot, planner: PlanFactory, progress: RunbookProgress | None
+    task: StageTask, snapshot: Snapshot, planner: PlanFactory, progress: RunbookProgress | None
 ) -> Iterator[tuple[DryRunStage, Snapshot]]:
     """Predicted results of one stage, one per target, each with the snapshot after it."""
     stage = task.stage
@@ -219,7 +219,9 @@ def _predict_task(
         yield DryRunStage(key=task.key, title=task.title, status="asked", message=message), snapshot
 
 
-def _predict_action(task: Task, target: str, snapshot: Snapshot, planner: PlanFactory) -> tuple[DryRunStage, Snapshot]:
+def _predict_action(
+    task: StageTask, target: str, snapshot: Snapshot, planner: PlanFactory
+) -> tuple[DryRunStage, Snapshot]:
     def make_result(status: DryRunStatus, message: str, plan: Plan | None = None) -> DryRunStage:
         return DryRunStage(key=task.key, title=task.title, status=status, message=message, plan=plan)
 

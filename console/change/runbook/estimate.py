@@ -16,7 +16,13 @@ from console.change.runbook.progress import (
     list_runbook_runs,
 )
 from console.change.runbook.selectors import SELECTORS, select_nodes
-from console.change.runbook.stage_keys import StagePosition, find_position, get_selector, list_positions, list_stages
+from console.change.runbook.stage_keys import (
+    StagePosition,
+    find_stage_position,
+    get_selector,
+    list_stage_positions,
+    list_stages,
+)
 from console.cluster.base.duration import format_rounded_duration
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
@@ -55,7 +61,7 @@ class StageEstimate(Immutable, kw_only=True):
     stage: StageTable
     duration: DurationStats | None
     """Duration for one target; None if unknown."""
-    is_from_other_runs: bool
+    is_based_on_action_history: bool
     """The duration is from other runs of its action."""
     target_count: int | None
     """None if the number of targets is unknown."""
@@ -64,7 +70,7 @@ class StageEstimate(Immutable, kw_only=True):
     def summary(self) -> str:
         if self.duration is None:
             return "unknown"
-        source = f", from other runs of {self.stage.action}" if self.is_from_other_runs else ""
+        source = f", from other runs of {self.stage.action}" if self.is_based_on_action_history else ""
         return f"{self.duration.summary}{source}"
 
 
@@ -74,7 +80,7 @@ class Estimate(Immutable):
     stages: tuple[StageEstimate, ...]
 
     @property
-    def known_stage_count(self) -> int:
+    def estimated_stage_count(self) -> int:
         return len(list(self._list_known()))
 
     @property
@@ -92,11 +98,11 @@ class Estimate(Immutable):
     @property
     def summary(self) -> str:
         """The total as text, with the number of stages that it covers."""
-        if not self.known_stage_count:
+        if not self.estimated_stage_count:
             return "unknown: no earlier runs"
         spread = _format_range(self.min_s, self.max_s)
-        rest = "" if self.known_stage_count == len(self.stages) else "; the others are unknown"
-        basis = f"from earlier runs of {self.known_stage_count} of {len(self.stages)} stages{rest}"
+        rest = "" if self.estimated_stage_count == len(self.stages) else "; the others are unknown"
+        basis = f"from earlier runs of {self.estimated_stage_count} of {len(self.stages)} stages{rest}"
         return f"{_format_seconds(self.median_s)}{f' ({spread})' if spread else ''}, {basis}"
 
     def _list_known(self) -> Iterator[tuple[DurationStats, int]]:
@@ -125,7 +131,7 @@ def estimate_duration(
     defaults = {parameter.name: parameter.default or "" for parameter in runbook.table.parameters}
     stages = [stage for _, stage in list_stages(runbook, {**defaults, **(values or {})})]
     positions = (
-        position for position in list_positions(runbook) if (position.parent_stage or position.stage) in stages
+        position for position in list_stage_positions(runbook) if (position.parent_stage or position.stage) in stages
     )
     return Estimate(tuple(_estimate_stage(position, earlier, actions, counts) for position in positions))
 
@@ -148,7 +154,7 @@ def _estimate_stage(
         key=position.number,
         stage=stage,
         duration=own or fallback,
-        is_from_other_runs=own is None and fallback is not None,
+        is_based_on_action_history=own is None and fallback is not None,
         target_count=count,
     )
 
@@ -179,7 +185,7 @@ def _read_stage_durations(
         elif record.kind == TARGETS_CHOSEN_EVENT:
             counts[get_selector(runs[id], key)] = len(record.detail.get("targets") or ())
         elif record.kind == STAGE_ENDED_EVENT:
-            at, position = reached.pop((id, key), None), find_position(runs[id], key)
+            at, position = reached.pop((id, key), None), find_stage_position(runs[id], key)
             if at and position and record.detail.get("outcome") == "done":
                 durations[_identify_stage(position)].append((record.at - at).total_seconds())
         elif record.kind != CHANGE_STARTED_EVENT:

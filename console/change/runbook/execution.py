@@ -31,7 +31,7 @@ from console.change.runbook.operator import (
     RunbookEvent,
     RunbookSession,
     StageQuestion,
-    Task,
+    StageTask,
     expand_tasks,
 )
 from console.change.runbook.progress import (
@@ -132,7 +132,7 @@ class RunbookRun:
     async def execute(self) -> AsyncGenerator[RunbookEvent]:
         """Run the stages, and yield every event until the run has ended or stopped. Raises JournalError."""
         sharing = self._context.session.sharing
-        async with sharing.track_run(self.progress.id) if sharing else nullcontext():
+        async with sharing.mark_as_running(self.progress.id) if sharing else nullcontext():
             try:
                 async for event in self._run_to_end():
                     yield event
@@ -191,7 +191,7 @@ class RunbookRun:
 
     async def _recheck_changes(self) -> AsyncIterator[RunbookEvent]:
         """Check the newest completed change of each target; repeat those that are no longer in effect."""
-        if not self.progress.run_ids:
+        if not self.progress.action_run_ids:
             return
         started_s, records = time.monotonic(), read_change_records(self._context.journal, self.progress)
         newest = list(list_newest_changes(self.progress, records))  # an interrupted change is resumed by its own stage
@@ -206,14 +206,14 @@ class RunbookRun:
 
     def _list_repeated_stages(self, key: str) -> list[str]:
         """A completed stage, and the checks and manual steps after it up to the next change."""
-        changing = {changed for changed, _ in self.progress.run_ids}
+        changing = {changed for changed, _ in self.progress.action_run_ids}
         later = dropwhile(lambda ended: ended != key, self.progress.stage_outcomes)
         return list(takewhile(lambda ended: ended == key or ended not in changing, later))
 
-    async def _list_tasks(self, key: str, stage: StageTable) -> AsyncIterator[Task]:
+    async def _list_tasks(self, key: str, stage: StageTable) -> AsyncIterator[StageTask]:
         values = self.progress.parameter_values
         if not stage.each:
-            yield Task(key=key, stage=stage, values=values)
+            yield StageTask(key=key, stage=stage, values=values)
             return
         only = fill_placeholders(stage.only, values)
         if only and key not in self.progress.targets:
@@ -226,9 +226,9 @@ class RunbookRun:
         if missing := list_unavailable_nodes(await self._context.session.refresh(), only):
             raise RunStopped(f"{stage.name}: {', '.join(missing)} is down, or no longer in the cluster")
 
-    async def _run_stage(self, task: Task, undo_id: str = "") -> AsyncIterator[RunbookEvent]:
+    async def _run_stage(self, task: StageTask, undo_id: str = "") -> AsyncIterator[RunbookEvent]:
         """Run one stage; repeat it after a problem if the operator asks. Raises RunStopped or RollbackRequested."""
-        while not self.progress.is_completed(task.key):
+        while not self.progress.is_stage_completed(task.key):
             async for event in self._handle_requests(task):
                 yield event
             try:
@@ -242,7 +242,7 @@ class RunbookRun:
                 async for event in self._resolve(task, problem, message):
                     yield event
 
-    async def _handle_requests(self, task: Task) -> AsyncIterator[RunbookEvent]:
+    async def _handle_requests(self, task: StageTask) -> AsyncIterator[RunbookEvent]:
         """Pause, stop or roll back before a stage, if requested. Raises RunStopped or RollbackRequested."""
         if self.paused:
             await self._context.record(RUN_PAUSED_EVENT, stage=task.key)
@@ -255,7 +255,7 @@ class RunbookRun:
         if self._stopped_by:
             raise RunStopped(f"stopped by {self._stopped_by} before {task.title}")
 
-    async def _resolve(self, task: Task, problem: StageError, message: str) -> AsyncIterator[RunbookEvent]:
+    async def _resolve(self, task: StageTask, problem: StageError, message: str) -> AsyncIterator[RunbookEvent]:
         """Ask the operator how to handle a problem. Raises RunStopped or RollbackRequested."""
         choices: tuple[OperatorChoice, ...] = ("again", "skip", "stop")
         choices = (CONTINUE_CHOICE, *choices) if problem.differences else choices

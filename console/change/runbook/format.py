@@ -29,11 +29,11 @@ from console.change.runbook.conditions import (
 from console.change.runbook.error import RunbookError
 from console.change.runbook.markdown import MARKDOWN_SUFFIX, TextSection, split_front_matter
 from console.change.runbook.parameters import ParameterTable
-from console.change.runbook.selectors import NODE_LIST_PARAMETER_TYPES, SELECTORS
+from console.change.runbook.selectors import SELECTOR_BY_NODE_LIST_TYPE, SELECTORS
 from console.change.runbook.toml_lines import describe_path, find_line
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import format_name_suggestion
-from console.ports.system.files import describe_world_writable, read_limited
+from console.ports.system.files import describe_world_writable_risk, read_limited
 from console.ports.toml.decode import InvalidValueError, decode_table, restore_key_alias
 from console.ports.toml.textfile import decode_text, parse_toml
 
@@ -142,7 +142,7 @@ class Runbook:
     def read(cls, path: Path) -> "Runbook":
         """Read and validate a file. Raises RunbookError."""
         try:
-            if insecure := describe_world_writable(path):
+            if insecure := describe_world_writable_risk(path):
                 raise RunbookError(f"Runbook {path} changes the cluster, but {insecure}")
             runbook = cls.decode(path.stem, decode_text(read_limited(path, MAX_FILE_BYTES)), path)
         except OSError as error:
@@ -294,7 +294,7 @@ def _validate(table: RunbookTable) -> None:
         _check_known("$.rehearsal.until", table.rehearsal.until, CONDITIONS, "condition")
     for name in table.rehearsal.parameters:
         _check_known("$.rehearsal.with", name, names, "parameter")
-    lists = [f"{{{parameter.name}}}" for parameter in table.parameters if parameter.type in NODE_LIST_PARAMETER_TYPES]
+    lists = [f"{{{parameter.name}}}" for parameter in table.parameters if parameter.type in SELECTOR_BY_NODE_LIST_TYPE]
     for index, stage in enumerate(table.stages):
         _check_stage(stage, f"$.stages[{index}]", set(names))
         if stage.only:

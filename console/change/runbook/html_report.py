@@ -8,7 +8,7 @@ from jinja2 import Environment, FileSystemLoader, StrictUndefined, Template
 from markupsafe import Markup
 
 from console.change.runbook.markdown_report import (
-    describe_effects,
+    describe_client_impact,
     describe_journal_integrity,
     describe_outcome,
     list_run_details,
@@ -39,7 +39,7 @@ def render_html(report: RunReport, drawings: Sequence[tuple[ReportFigure, str]] 
         facts=list(list_run_details(report)),
         drawings=[(figure, Markup(drawing)) for figure, drawing in drawings],
         describe_outcome=describe_outcome,
-        describe_effects=describe_effects,
+        describe_client_impact=describe_client_impact,
         integrity=describe_journal_integrity(report),
         time=partial(format_time, zone=False),
     )

@@ -52,7 +52,7 @@ def describe_write_outages(report: RunReport) -> str:
     return f"{changes}; no Primary for {'up to ' if count > 1 else ''}{format_time_without_primary(longest_s)}"
 
 
-def describe_effects(stage: StageReport) -> Iterator[str]:
+def describe_client_impact(stage: StageReport) -> Iterator[str]:
     """Effects of one stage on clients, if it changed something."""
     if stage.changes:
         yield stage.request_counts.summary
@@ -93,7 +93,7 @@ def _render_stage(stage: StageReport) -> Iterator[str]:
     yield f"## {escape(f'{stage.key} {stage.title}'.strip() or 'Between stages')}"
     yield ""
     if stage.key:
-        yield ". ".join(escape(text) for text in (describe_outcome(stage), *describe_effects(stage)))
+        yield ". ".join(escape(text) for text in (describe_outcome(stage), *describe_client_impact(stage)))
         yield ""
     for change in stage.changes:
         yield from _render_change(change)

@@ -109,7 +109,7 @@ class RequestCounter(msgspec.Struct):
             self.has_measurements, self.requests, self.failed = True, self.requests + added, self.failed + failed
 
 
-def read_state(detail: Mapping[str, Any]) -> ClusterState | None:
+def decode_cluster_state(detail: Mapping[str, Any]) -> ClusterState | None:
     """The state of the cluster in a record, safe to show; None if there is none."""
     try:
         return msgspec.convert(_clean(detail["seen"]), ClusterState)

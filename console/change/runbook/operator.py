@@ -39,7 +39,7 @@ CONTINUE_CHOICE: Final = "go on"
 DEFAULT_CHOICES: tuple[OperatorChoice, ...] = (CONTINUE_CHOICE, "skip", "stop")
 
 
-class Task(Immutable, kw_only=True):
+class StageTask(Immutable, kw_only=True):
     """One stage for one target."""
 
     key: str
@@ -72,22 +72,22 @@ class Task(Immutable, kw_only=True):
 
 def expand_tasks(
     key: str, stage: StageTable, values: Mapping[str, ParameterValue], targets: Iterable[str]
-) -> Iterator[Task]:
+) -> Iterator[StageTask]:
     """The stages of an `each`, for one target after the other."""
     for target in targets:
         target_values = {**values, TARGET_PARAMETER: target}
         for number, inner in enumerate(stage.stages, 1):
-            yield Task(key=f"{key}/{target}/{number}", stage=inner, target=target, values=target_values)
+            yield StageTask(key=f"{key}/{target}/{number}", stage=inner, target=target, values=target_values)
 
 
 class RunbookEvent(Immutable, kw_only=True):
     """One event of a runbook run."""
 
     kind: RunbookEventKind
-    task: Task | None = None
+    task: StageTask | None = None
     message: str = ""
     plan: Plan | None = None
-    run_event: Event | None = None
+    action_event: Event | None = None
     check: Check | None = None
 
 
@@ -95,7 +95,7 @@ class StageQuestion(Immutable, kw_only=True):
     """One question to the operator."""
 
     kind: QuestionKind
-    task: Task
+    task: StageTask
     message: str
     plan: Plan | None = None
     problem: str = ""

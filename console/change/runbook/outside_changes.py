@@ -8,7 +8,7 @@ from contextlib import suppress
 from console.change.journal import JournalError
 from console.change.runbook.cluster_state import list_regressions
 from console.change.runbook.context import RunbookContext
-from console.change.runbook.operator import Answer, NoticeDisplay, RunbookEvent, StageQuestion, Task
+from console.change.runbook.operator import Answer, NoticeDisplay, RunbookEvent, StageQuestion, StageTask
 from console.change.runbook.progress import OUTSIDE_CHANGE_EVENT, QUESTION_ANSWERED_EVENT, read_change_records
 from console.change.runbook.rollback import explain_reverted_change, list_newest_changes
 from console.change.team.sharing import RunTakenOver
@@ -21,7 +21,7 @@ CHECK_INTERVAL_S = 2.0
 class OutsideChangeWatcher:
     """Compares the cluster with its state when a question was asked."""
 
-    def __init__(self, context: RunbookContext, task: Task, own_nodes: Collection[str] = ()) -> None:
+    def __init__(self, context: RunbookContext, task: StageTask, own_nodes: Collection[str] = ()) -> None:
         """`own_nodes` are those on which the operator works. Raises JournalError."""
         self._context, self._task, self._own_nodes = context, task, own_nodes
         self._state = context.cluster_state
@@ -37,7 +37,7 @@ class OutsideChangeWatcher:
         ]
         """The changes of this run that keep nodes out of service."""
 
-    async def ask_while_watching(self, question: StageQuestion) -> Answer:
+    async def ask_and_report_changes(self, question: StageQuestion) -> Answer:
         """Ask the operator, show changes until the answer, and record both. Raises JournalError or RunTakenOver."""
         watching = asyncio.create_task(self._keep_reporting())
         try:
@@ -97,7 +97,7 @@ class OutsideChangeWatcher:
         """Target and description of each new run."""
         others = (work for work in self._context.session.team.list_runs() if work.id != self._context.progress.id)
         for line in (line for work in others for line in work.all_changes if line.run not in self._known_runs):
-            yield line.target, clean(f"{line.operator} ran `{line.subject}` (reason: {line.reason})", 400)
+            yield line.target, clean(f"{line.operator} ran `{line.action_and_target}` (reason: {line.reason})", 400)
 
     def _list_lost_effects(self, ignored_nodes: Collection[str] = ()) -> Iterator[str]:
         snapshot = self._context.session.snapshot

@@ -10,7 +10,7 @@ from console.change.runbook.error import RunbookError
 from console.change.runbook.selectors import (
     ALL_NODES_KEYWORD,
     NO_NODES_KEYWORD,
-    NODE_LIST_PARAMETER_TYPES,
+    SELECTOR_BY_NODE_LIST_TYPE,
     SELECTOR_BY_PARAMETER_TYPE,
     split_names,
 )
@@ -34,7 +34,7 @@ VALUE_PARSERS: Mapping[str, Callable[[ParameterValue], ParameterValue]] = {
     "size": lambda raw: int(ByteSize(raw)),
     "duration": lambda raw: float(Duration(raw)),
     **dict.fromkeys(SELECTOR_BY_PARAMETER_TYPE, str),
-    **dict.fromkeys(NODE_LIST_PARAMETER_TYPES, _parse_names),
+    **dict.fromkeys(SELECTOR_BY_NODE_LIST_TYPE, _parse_names),
 }
 
 NUMERIC_TYPES: Mapping[str, type] = {"integer": int, "number": float, "size": ByteSize, "duration": Duration}
@@ -110,13 +110,13 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         known = self.list_nodes(snapshot)
         named = (
             split_names(str(raw))
-            if self.type in NODE_LIST_PARAMETER_TYPES
+            if self.type in SELECTOR_BY_NODE_LIST_TYPE
             else (raw,)
             if self.type in SELECTOR_BY_PARAMETER_TYPE
             else ()
         )
-        kind = f"available {self.type.removesuffix('s')}" if self.type in NODE_LIST_PARAMETER_TYPES else self.type
-        if self.type in NODE_LIST_PARAMETER_TYPES and raw in (ALL_NODES_KEYWORD, NO_NODES_KEYWORD):
+        kind = f"available {self.type.removesuffix('s')}" if self.type in SELECTOR_BY_NODE_LIST_TYPE else self.type
+        if self.type in SELECTOR_BY_NODE_LIST_TYPE and raw in (ALL_NODES_KEYWORD, NO_NODES_KEYWORD):
             return
         for name in named:
             if name not in known:
@@ -129,5 +129,5 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
 
     def list_nodes(self, snapshot: Snapshot) -> tuple[str, ...]:
         """Possible nodes; empty for other types."""
-        selector = SELECTOR_BY_PARAMETER_TYPE.get(self.type) or NODE_LIST_PARAMETER_TYPES.get(self.type)
+        selector = SELECTOR_BY_PARAMETER_TYPE.get(self.type) or SELECTOR_BY_NODE_LIST_TYPE.get(self.type)
         return selector(snapshot) if selector else ()

@@ -11,7 +11,7 @@ import msgspec
 from console.change.journal import Journal, Record
 from console.change.journal.open_runs import FINAL_RUNBOOK_OUTCOMES
 from console.change.journal.process import is_writer_alive
-from console.change.model.action import ParameterValue, Reversal
+from console.change.model.action import ParameterValue, ReverseAction
 from console.change.model.plan import PlanError
 from console.change.runbook.error import RunbookError
 from console.change.runbook.format import Runbook
@@ -63,9 +63,9 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
     """Targets of each `each` that was reached, by its key."""
     stage_outcomes: dict[str, str] = msgspec.field(default_factory=dict)
     """Outcome of each stage by its key: done, skipped, left out, failed, refused or stopped."""
-    run_ids: dict[tuple[str, str], str] = msgspec.field(default_factory=dict)
+    action_run_ids: dict[tuple[str, str], str] = msgspec.field(default_factory=dict)
     """The newest run, by stage key and target."""
-    reversals: dict[tuple[str, str], Reversal | None] = msgspec.field(default_factory=dict)
+    reversals: dict[tuple[str, str], ReverseAction | None] = msgspec.field(default_factory=dict)
     """The action that restores the state before the stage, by stage key and target; None: impossible."""
     last_cluster_state: Mapping[str, Any] = msgspec.field(default_factory=dict)
     """State of the cluster at the last comparison."""
@@ -91,7 +91,7 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
         """Whether it has ended and cannot be resumed."""
         return self.outcome in FINAL_RUNBOOK_OUTCOMES
 
-    def is_completed(self, key: str) -> bool:
+    def is_stage_completed(self, key: str) -> bool:
         """Whether the stage is completed, skipped or left out."""
         return self.stage_outcomes.get(key) in COMPLETED_OUTCOMES
 
@@ -106,12 +106,12 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
             if "boot_id" in detail:
                 self.boot_ids[key.partition("/")[2].removesuffix("/1")] = str(detail["boot_id"])
         elif kind == CHANGE_STARTED_EVENT:
-            self.run_ids.pop((key, target), None)  # keeps the order in which they ran
-            self.run_ids[key, target] = str(detail.get("run", ""))
+            self.action_run_ids.pop((key, target), None)  # keeps the order in which they ran
+            self.action_run_ids[key, target] = str(detail.get("run", ""))
             self.reversals.setdefault((key, target), _decode_reversal(detail.get("way_back")))
             self.changed_at_by_target[target] = at
         elif kind == STAGE_REPEATED_EVENT:
-            self.run_ids.pop((key, target), None)
+            self.action_run_ids.pop((key, target), None)
             repeated = set(detail.get("stages") or ())
             self.stage_outcomes = {key: outcome for key, outcome in self.stage_outcomes.items() if key not in repeated}
         elif kind == STAGE_ENDED_EVENT:
@@ -141,7 +141,7 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
 
     @property
     def summary(self) -> str:
-        done = sum(self.is_completed(key) for key in self.stage_outcomes)
+        done = sum(self.is_stage_completed(key) for key in self.stage_outcomes)
         state = f"{'rollback ' if self.is_rolling_back else ''}not finished, {done} stage{'s' * (done != 1)} completed"
         state = "rolled back" if self.outcome == "unwound" else self.outcome or state
         started = format_time(self.started_at, "minutes")
@@ -179,13 +179,13 @@ def get_runbook_run(records: Iterable[Record], id: str) -> RunbookProgress:
 
 def read_progress(journal: Journal, id: str) -> RunbookProgress:
     """Find a run; the whole journal is read only if it is not among the open ones. Raises PlanError or JournalError."""
-    unfinished = (run for run in list_runbook_runs(journal.read_open_records()) if run.id == id)
+    unfinished = (run for run in list_runbook_runs(journal.read_unfinished_run_records()) if run.id == id)
     return next(unfinished, None) or get_runbook_run(journal.read_records(), id)
 
 
 def read_change_records(journal: Journal, run: RunbookProgress) -> list[Record]:
     """The records of the changes of a run, also of older ones that it has resumed. Raises JournalError."""
-    ids = set(run.run_ids.values())
+    ids = set(run.action_run_ids.values())
     records = [record for record in journal.read_records(run.first_record_number) if record.run_id in ids]
     older_ids = ids - {record.run_id for record in records if record.kind == "plan.confirmed"}
     return [
@@ -220,13 +220,15 @@ def _make_progress(id: str, record: Record) -> RunbookProgress | None:
     )
 
 
-def encode_reversal(reversal: Reversal | None) -> dict[str, Any] | None:
+def encode_reversal(reversal: ReverseAction | None) -> dict[str, Any] | None:
     if reversal is None:
         return None
     return {"action": reversal.action, "target": reversal.target, "parameters": dict(reversal.parameters)}
 
 
-def _decode_reversal(stored: Mapping[str, Any] | None) -> Reversal | None:
+def _decode_reversal(stored: Mapping[str, Any] | None) -> ReverseAction | None:
     if not stored:
         return None
-    return Reversal(action=stored["action"], target=stored["target"], parameters=tuple(stored["parameters"].items()))
+    return ReverseAction(
+        action=stored["action"], target=stored["target"], parameters=tuple(stored["parameters"].items())
+    )

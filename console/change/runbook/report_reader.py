@@ -8,7 +8,7 @@ from typing import Any
 from console.change.journal import Record
 from console.change.model.plan import Check, PlanError
 from console.change.runbook import Runbook, RunbookError
-from console.change.runbook.measurements import count_requests, find_primary_change, read_state
+from console.change.runbook.measurements import count_requests, decode_cluster_state, find_primary_change
 from console.change.runbook.progress import (
     APPROVAL_REQUESTED_EVENT,
     CHANGE_STARTED_EVENT,
@@ -77,7 +77,7 @@ def _make_report(records: Sequence[Record], own: Sequence[Record], id: str) -> R
     end = next((r for r in reversed(own) if r.kind in (RUN_FINISHED_EVENT, RUN_RESUMED_EVENT)), None)
     end = end if end and end.kind == RUN_FINISHED_EVENT else None
     between = [record for record in records if first.seq <= record.seq <= last.seq]
-    states = [state for record in own if (state := read_state(record.detail))]
+    states = [state for record in own if (state := decode_cluster_state(record.detail))]
     return RunReport(
         id=_clean(id),
         runbook=name,
@@ -123,9 +123,9 @@ def _group_stages(runbook: Runbook | None, own: Iterable[Record], between: Seque
             stage = None
         stage = stage or StageReport(key=key, title=_clean(_format_title(runbook, key)), started_at=record.at)
         if record.kind == STAGE_REACHED_EVENT:
-            stage.start_record_number, stage.before = record.seq, read_state(record.detail)
+            stage.start_record_number, stage.before = record.seq, decode_cluster_state(record.detail)
             continue
-        stage.after = read_state(record.detail) or stage.after
+        stage.after = decode_cluster_state(record.detail) or stage.after
         _add_changes(stage, between, record.seq)
         if record.kind in EVENT_LABELS:
             stage.lines.append(_make_line(record))
@@ -211,7 +211,7 @@ def _list_figures(runbook: Runbook | None, own: Sequence[Record]) -> Iterator[Re
             STAGE_PROBLEM_EVENT: (f"problem-{key}", "problem at"),
             RUN_FINISHED_EVENT: ("end", "end"),
         }.get(record.kind, ("", ""))
-        if not name or not (state := read_state(record.detail)):
+        if not name or not (state := decode_cluster_state(record.detail)):
             continue
         number += 1
         title = " ".join(filter(None, (label, key, _format_title(runbook, key)))) if number > 1 else label

@@ -4,14 +4,14 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
 from console.change.journal import Record, find_completed_run_ids, find_confirmed_plan, find_run
-from console.change.model.action import Reversal
+from console.change.model.action import ReverseAction
 from console.change.model.plan import Plan
-from console.change.nodes.operations import ControlService
+from console.change.nodes.operations import StartOrStopService
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.planning.registry import find_action
 from console.change.runbook.conditions import HOST_REBOOTED_CONDITION, TARGET_CONDITIONS
 from console.change.runbook.format import StageTable
-from console.change.runbook.operator import Task
+from console.change.runbook.operator import StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import ServiceState, Snapshot
@@ -21,7 +21,7 @@ class PendingRollback(Immutable, kw_only=True):
     """One change that is still in effect."""
 
     description: str
-    task: Task | None
+    task: StageTask | None
     """Reverses it; None if that is impossible."""
     run_id: str = ""
     """The interrupted run to roll back; empty: the task needs a new plan."""
@@ -36,7 +36,7 @@ def list_changed_nodes(plan: Plan, target: str, snapshot: Snapshot) -> set[str]:
 def list_newest_changes(progress: RunbookProgress, records: Sequence[Record]) -> Iterator[tuple[str, str, Plan]]:
     """Stage, target and plan of the newest change of each target, if it is completed."""
     completed = find_completed_run_ids(records)
-    for target, (key, id) in {target: (key, id) for (key, target), id in progress.run_ids.items()}.items():
+    for target, (key, id) in {target: (key, id) for (key, target), id in progress.action_run_ids.items()}.items():
         if id in completed:
             with suppress(PlanDecodeError):
                 yield key, target, decode_plan(find_confirmed_plan(records, id))
@@ -53,12 +53,12 @@ def explain_reverted_change(
     rebooted = TARGET_CONDITIONS[HOST_REBOOTED_CONDITION](snapshot, plan.target, boot_id).ok or (
         needs_data and not boot_id
     )
-    node, stop = snapshot.find_node(plan.target), ControlService(plan.target, "stop")
+    node, stop = snapshot.find_node(plan.target), StartOrStopService(plan.target, "stop")
     ends_stopped = bool(plan.steps) and plan.steps[-1].op == stop
     if ends_stopped and not rebooted and node and node.service_state is ServiceState.RUNNING:
         return f"the service of {plan.target} is running"
     steps = [step for step in plan.steps if step.op != stop]  # a reboot may start a service again
-    proof = steps[-1].op.make_lasting_effect_proof(steps[-1].proof) if steps else None
+    proof = steps[-1].op.make_recheck_proof(steps[-1].proof) if steps else None
     result = proof.evaluate(snapshot, since_s) if proof else None
     return "" if result is None or result.is_satisfied or (needs_data and result.is_data_missing) else result.message
 
@@ -66,7 +66,7 @@ def explain_reverted_change(
 def list_rollbacks(progress: RunbookProgress, records: Sequence[Record]) -> Iterator[PendingRollback]:
     """The changes of a run and how to roll each back, newest first."""
     first: dict[tuple[str, str], tuple[str, str, str]] = {}
-    for (key, target), id in progress.run_ids.items():
+    for (key, target), id in progress.action_run_ids.items():
         run = find_run(records, id)
         if run is None or run.outcome in ("failed", "abandoned"):
             continue  # it never started, or was rolled back or closed
@@ -79,7 +79,7 @@ def list_rollbacks(progress: RunbookProgress, records: Sequence[Record]) -> Iter
     for (target, _), (key, action, id) in reversed(first.items()):
         reversal = progress.reversals.get((key, target))
         if id:
-            task = _make_task(key, Reversal(action=action, target=target))
+            task = _make_task(key, ReverseAction(action=action, target=target))
             yield PendingRollback(description=f"roll back run {id}", task=task, run_id=id)
         elif reversal is None:
             yield PendingRollback(description=f"{action} {target} (stage {key}) cannot be rolled back", task=None)
@@ -87,7 +87,7 @@ def list_rollbacks(progress: RunbookProgress, records: Sequence[Record]) -> Iter
             yield PendingRollback(description=str(reversal), task=_make_task(key, reversal))
 
 
-def _make_task(key: str, reversal: Reversal) -> Task:
+def _make_task(key: str, reversal: ReverseAction) -> StageTask:
     name = f"roll back: {reversal.action}"
     stage = StageTable(name=name, action=reversal.action, on=reversal.target, parameters=dict(reversal.parameters))
-    return Task(key=f"back/{key}/{reversal.target}", stage=stage, target=reversal.target, values={})
+    return StageTask(key=f"back/{key}/{reversal.target}", stage=stage, target=reversal.target, values={})

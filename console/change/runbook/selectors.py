@@ -59,7 +59,7 @@ SELECTOR_BY_PARAMETER_TYPE: Mapping[str, Selector] = {
 }
 """Possible nodes by type of parameter."""
 
-NODE_LIST_PARAMETER_TYPES: Mapping[str, Selector] = {
+SELECTOR_BY_NODE_LIST_TYPE: Mapping[str, Selector] = {
     "app servers": _list_servers,
     "members": SELECTORS["each member"],
     "balancers": SELECTOR_BY_PARAMETER_TYPE["balancer"],
@@ -81,5 +81,5 @@ def select_nodes(snapshot: Snapshot, selector: str, only: str) -> tuple[str, ...
 
 def list_unavailable_nodes(snapshot: Snapshot, only: str) -> tuple[str, ...]:
     """The names in `only` that no selector finds now, for example of a member that is down."""
-    available = (*NODE_LIST_PARAMETER_TYPES["nodes"](snapshot), *_list_balancers(snapshot), ALL_NODES_KEYWORD)
+    available = (*SELECTOR_BY_NODE_LIST_TYPE["nodes"](snapshot), *_list_balancers(snapshot), ALL_NODES_KEYWORD)
     return tuple(name for name in split_names(only) if name not in available)

@@ -18,7 +18,14 @@ from console.change.runbook.cluster_state import capture_state, list_regressions
 from console.change.runbook.context import RunbookContext
 from console.change.runbook.error import ClusterChangedWhileAsking, RollbackRequested, RunStopped, StageError
 from console.change.runbook.format import PLACEHOLDER_PATTERN
-from console.change.runbook.operator import DEFAULT_CHOICES, Answer, OperatorChoice, RunbookEvent, StageQuestion, Task
+from console.change.runbook.operator import (
+    DEFAULT_CHOICES,
+    Answer,
+    OperatorChoice,
+    RunbookEvent,
+    StageQuestion,
+    StageTask,
+)
 from console.change.runbook.outside_changes import OutsideChangeWatcher
 from console.change.runbook.progress import (
     APPROVAL_REQUESTED_EVENT,
@@ -52,7 +59,7 @@ class StageRunner:
         self.state_accepted = False
         """The operator accepts the present state, once."""
 
-    async def execute(self, task: Task, undo_id: str) -> AsyncIterator[RunbookEvent]:
+    async def execute(self, task: StageTask, undo_id: str) -> AsyncIterator[RunbookEvent]:
         """Run one stage. Raises StageError, RunStopped or RollbackRequested."""
         stage, progress = task.stage, self._progress
         compares = bool(stage.action) or not progress.last_cluster_state
@@ -92,7 +99,7 @@ class StageRunner:
         await self._context.record_stage_end(task, "done", message, changed)
         yield RunbookEvent(kind="done", task=task, message=task.title)
 
-    async def _compare(self, task: Task) -> Snapshot:
+    async def _compare(self, task: StageTask) -> Snapshot:
         """Read the cluster and compare it with its last state. Raises StageError if it is worse and not accepted."""
         deadline_s, progress = time.monotonic() + RECOVERY_TIMEOUT_S, self._progress
         while True:
@@ -107,14 +114,14 @@ class StageRunner:
                 raise StageError("the cluster has changed since the previous stage: ", worse)
             await asyncio.sleep(POLL_INTERVAL_S)
 
-    async def _compare_after_waiting(self, task: Task, confirmation: Confirmation) -> None:
+    async def _compare_after_waiting(self, task: StageTask, confirmation: Confirmation) -> None:
         """A person may have needed hours to confirm or approve a plan. Raises StageError."""
         if confirmation.interactive or task.stage.approval:
             await self._compare(task)
         if self.cancelled:
             raise StageError("not started")
 
-    async def _check(self, task: Task) -> Check:
+    async def _check(self, task: StageTask) -> Check:
         """Check or wait for the condition. Raises StageError if it does not hold, or not in time."""
         stage, progress = task.stage, self._progress
         deadline_s, since_s = time.monotonic() + (stage.patience_s if stage.wait else 0.0), None
@@ -128,14 +135,14 @@ class StageRunner:
                 raise StageError(describe_blocking_checks([check]))
             await asyncio.sleep(POLL_INTERVAL_S)
 
-    async def _ask(self, task: Task, own_nodes: set[str]) -> Answer:
+    async def _ask(self, task: StageTask, own_nodes: set[str]) -> Answer:
         """Ask the operator, who may change `own_nodes`. Raises StageError, RunStopped or RollbackRequested."""
         text = task.fill_placeholders(task.stage.question or task.stage.manual)
         kind: Final = "question" if task.stage.question else "manual"
         facts = describe_target(self._session.snapshot, task, self._progress)
         question = StageQuestion(kind=kind, task=task, message=text, choices=self._choices, target_details=facts)
         watch = OutsideChangeWatcher(self._context, task, own_nodes)
-        answer = _raise_if_ended(task, await watch.ask_while_watching(question))
+        answer = _raise_if_ended(task, await watch.ask_and_report_changes(question))
         if answer.choice != "skip" and (conflicts := await watch.read_conflicts()):
             raise ClusterChangedWhileAsking("the cluster has changed while the question was open: ", conflicts)
         return answer
@@ -144,7 +151,7 @@ class StageRunner:
     def _choices(self) -> tuple[OperatorChoice, ...]:
         return DEFAULT_CHOICES if self._progress.is_rolling_back else (*DEFAULT_CHOICES, "unwind")
 
-    async def _run_action(self, task: Task, undo_id: str) -> AsyncIterator[RunbookEvent]:
+    async def _run_action(self, task: StageTask, undo_id: str) -> AsyncIterator[RunbookEvent]:
         """Run the action for each target. Raises StageError, RunStopped or RollbackRequested."""
         for target in await self._select_targets(task):
             if self._has_run(task, target):
@@ -156,7 +163,7 @@ class StageRunner:
                 if event.kind == "skipped":
                     return
 
-    async def _run_change(self, task: Task, target: str, undo_id: str) -> AsyncIterator[RunbookEvent]:
+    async def _run_change(self, task: StageTask, target: str, undo_id: str) -> AsyncIterator[RunbookEvent]:
         """Plan, confirm and run one change. Raises StageError, RunStopped or RollbackRequested."""
         answer = Answer(choice="again")
         while answer.choice == "again":
@@ -175,7 +182,9 @@ class StageRunner:
                 return
             choices: tuple[OperatorChoice, ...] = ("again", *self._choices)
             question = StageQuestion(kind="plan", task=task, message=plan.title, plan=plan, choices=choices)
-            answer = _raise_if_ended(task, await OutsideChangeWatcher(self._context, task).ask_while_watching(question))
+            answer = _raise_if_ended(
+                task, await OutsideChangeWatcher(self._context, task).ask_and_report_changes(question)
+            )
         if answer.choice == "skip" or answer.confirmation is None:
             yield await self._context.record_skip(task, answer)
             return
@@ -188,13 +197,13 @@ class StageRunner:
             yield event
 
     async def _follow_change(
-        self, task: Task, target: str, run: Run, *, is_new: bool = True
+        self, task: StageTask, target: str, run: Run, *, is_new: bool = True
     ) -> AsyncIterator[RunbookEvent]:
         """Record a change that has just started, and wait for its end. Raises StageError."""
         self.current_run = run
         await self._record_start(task, target, run.plan, run, is_new=is_new)
         async for run_event in run.follow():
-            yield RunbookEvent(kind="event", task=task, run_event=run_event)
+            yield RunbookEvent(kind="event", task=task, action_event=run_event)
         outcome = await run.wait()
         self.current_run = None
         if outcome is not Outcome.DONE:
@@ -207,23 +216,23 @@ class StageRunner:
             return self._session.undo(undo_id, confirmation)
         return self._session.resume(resume_id, confirmation) if resume_id else self._session.start(plan, confirmation)
 
-    async def _record_start(self, task: Task, target: str, plan: Plan, run: Run, *, is_new: bool) -> None:
+    async def _record_start(self, task: StageTask, target: str, plan: Plan, run: Run, *, is_new: bool) -> None:
         snapshot = self._session.snapshot
         reversal, changed = find_reversal(plan, snapshot), list_changed_nodes(plan, target, snapshot)
         detail = {"way_back": encode_reversal(reversal), "ours": sorted(changed), "is_new_run": is_new}
         await self._context.record(CHANGE_STARTED_EVENT, stage=task.key, target=target, run=run.id, **detail)
 
-    def _has_run(self, task: Task, target: str) -> bool:
+    def _has_run(self, task: StageTask, target: str) -> bool:
         """Whether the change was done before an interruption. Raises JournalError."""
-        id = self._progress.run_ids.get((task.key, target), "")
+        id = self._progress.action_run_ids.get((task.key, target), "")
         run = find_run(read_change_records(self._context.journal, self._progress), id) if id else None
         return run is not None and run.outcome == "done"
 
-    async def _select_targets(self, task: Task) -> tuple[str, ...]:
+    async def _select_targets(self, task: StageTask) -> tuple[str, ...]:
         on = task.fill_placeholders(task.stage.on)
         return await self._context.select_targets(f"{task.key}/on", on) if on in SELECTORS else (on,)
 
-    def _make_plan(self, task: Task, target: str, undo_id: str) -> tuple[Plan, str]:
+    def _make_plan(self, task: StageTask, target: str, undo_id: str) -> tuple[Plan, str]:
         """A new plan, or that of an interrupted run and the id of that run. Raises StageError."""
         try:
             if undo_id:
@@ -235,7 +244,7 @@ class StageRunner:
         except PlanError as error:
             raise StageError(str(error)) from None
 
-    async def _get_approval(self, task: Task, title: str) -> AsyncIterator[RunbookEvent]:
+    async def _get_approval(self, task: StageTask, title: str) -> AsyncIterator[RunbookEvent]:
         """Get the approval of a second operator, if required. Raises StageError or RunStopped."""
         if not task.stage.approval:
             return
@@ -251,10 +260,15 @@ class StageRunner:
 def _only_ends_own_hold(plan: Plan, snapshot: Snapshot) -> bool:
     """A reboot or a reload has already done the work, so there is no change to confirm or approve."""
     only_waits = all(isinstance(step.op, Wait) for step in plan.steps)
-    return plan.effect.returns_to_service and only_waits and not plan.hold_owner and snapshot.expired_lease is None
+    return (
+        plan.effect.returns_to_service
+        and only_waits
+        and not plan.overridden_hold_owner
+        and snapshot.expired_lease is None
+    )
 
 
-def _raise_if_ended(task: Task, answer: Answer) -> Answer:
+def _raise_if_ended(task: StageTask, answer: Answer) -> Answer:
     if answer.choice == "stop":
         raise RunStopped(f"{task.title}: stopped by the operator")
     if answer.choice == "unwind":

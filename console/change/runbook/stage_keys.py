@@ -25,7 +25,7 @@ def list_stages(runbook: Runbook, values: Mapping[str, ParameterValue]) -> list[
     return [(number, stage) for number, stage in numbered if fill_placeholders(stage.only, values) != NO_NODES_KEYWORD]
 
 
-def list_positions(runbook: Runbook) -> Iterator[StagePosition]:
+def list_stage_positions(runbook: Runbook) -> Iterator[StagePosition]:
     """All stages except `each`, in order."""
     for number, stage in enumerate(runbook.table.stages, 1):
         if stage.each:
@@ -34,16 +34,16 @@ def list_positions(runbook: Runbook) -> Iterator[StagePosition]:
             yield StagePosition(str(number), None, stage)
 
 
-def find_position(runbook: Runbook, key: str) -> StagePosition | None:
+def find_stage_position(runbook: Runbook, key: str) -> StagePosition | None:
     """The stage with this key; None if there is none."""
     number, *inner = key.split("/")
     wanted = f"{number}.{inner[-1]}" if inner else number
-    return next((position for position in list_positions(runbook) if position.number == wanted), None)
+    return next((position for position in list_stage_positions(runbook) if position.number == wanted), None)
 
 
 def get_stage_title(runbook: Runbook, key: str) -> str:
     """Name and target of the stage with this key; empty if there is none."""
-    position, (_, *inner) = find_position(runbook, key), key.split("/")
+    position, (_, *inner) = find_stage_position(runbook, key), key.split("/")
     return "" if position is None else ": ".join([position.stage.name, *inner[:1]])
 
 
@@ -51,7 +51,7 @@ def get_selector(runbook: Runbook, key: str) -> str:
     """The selector of an `each` or of an action's `on`; empty if there is none."""
     number, is_action = key.removesuffix("/on"), key.endswith("/on")
     if is_action:
-        position = find_position(runbook, number)
+        position = find_stage_position(runbook, number)
         return position.stage.on if position else ""
     index = (parse_digits(number) or 0) - 1
     stages = runbook.table.stages

@@ -11,7 +11,7 @@ from console.change.runbook.conditions import (
     VERSION_CONDITIONS,
     VERSION_PARAMETER,
 )
-from console.change.runbook.operator import Task
+from console.change.runbook.operator import StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.cluster.analysis import oplog
 from console.cluster.base.duration import format_rounded_duration
@@ -19,7 +19,9 @@ from console.cluster.base.times import format_time
 from console.cluster.snapshot import Snapshot
 
 
-def check_condition(condition: str, snapshot: Snapshot, task: Task, progress: RunbookProgress | None = None) -> Check:
+def check_condition(
+    condition: str, snapshot: Snapshot, task: StageTask, progress: RunbookProgress | None = None
+) -> Check:
     """The result of a condition, for the target of this stage."""
     if condition in CONDITIONS:
         return CONDITIONS[condition](snapshot)
@@ -29,12 +31,12 @@ def check_condition(condition: str, snapshot: Snapshot, task: Task, progress: Ru
     return TARGET_CONDITIONS[condition](snapshot, task.target, boot_id)
 
 
-def describe_target(snapshot: Snapshot, task: Task, progress: RunbookProgress) -> tuple[str, ...]:
+def describe_target(snapshot: Snapshot, task: StageTask, progress: RunbookProgress) -> tuple[str, ...]:
     """What the operator needs to know about the target during a manual task."""
     return tuple(_list_facts(snapshot, task, progress)) if task.target else ()
 
 
-def _list_facts(snapshot: Snapshot, task: Task, progress: RunbookProgress) -> Iterator[str]:
+def _list_facts(snapshot: Snapshot, task: StageTask, progress: RunbookProgress) -> Iterator[str]:
     target, since = task.target, progress.changed_at_by_target.get(task.target)
     cluster = capture_state(snapshot)
     state = cluster["members"].get(target) or cluster["servers"].get(target) or cluster["balancers"].get(target)

@@ -58,9 +58,9 @@ def plan_cache_resize(snapshot: Snapshot, node: Node, wanted: Size) -> CacheChan
     )
     if new_bytes == old_bytes and is_stored:
         return CacheChange(old_bytes=old_bytes)
-    if facts is None or facts.problem:
+    if facts is None or facts.resize_problem:
         return _plan_without_access(
-            node, member, wanted, old_bytes, facts, facts.problem if facts else inspection.problem
+            node, member, wanted, old_bytes, facts, facts.resize_problem if facts else inspection.problem
         )
     found = f"{format_exact_bytes(facts.size_bytes)}; {facts.config_path} is writable"
     return CacheChange(

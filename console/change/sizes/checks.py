@@ -11,16 +11,16 @@ from console.cluster.base.bytesize import format_bytes
 from console.cluster.sizing import MIN_CACHE_BYTES, MONGOD_OVERHEAD_BYTES
 from console.cluster.snapshot import Node, Size
 
-MAX_SIZE_AGE_S = 90.0
+MAX_SIZE_READING_AGE_S = 90.0
 """This can be long, because a size does not change by itself."""
 
 
-def check_size(node: Node, wanted: Size, cache: CacheChange | None = None) -> tuple[Check, ...]:
+def check_resize_allowed(node: Node, wanted: Size, cache: CacheChange | None = None) -> tuple[Check, ...]:
     """Its size is known and may be changed, and the new one is possible and large enough.
 
     `cache` is given for a member whose size plugin does not set its cache.
     """
-    is_fresh = node.size_reading_age_s is not None and node.size_reading_age_s <= MAX_SIZE_AGE_S
+    is_fresh = node.size_reading_age_s is not None and node.size_reading_age_s <= MAX_SIZE_READING_AGE_S
     reason = f": {node.size_read_error}" if node.size_read_error else ""
     known = Check(
         name=f"size of {node.name}",
@@ -28,7 +28,7 @@ def check_size(node: Node, wanted: Size, cache: CacheChange | None = None) -> tu
         actual=(format_size(node.size) if node.size else f"unknown{reason}")
         if node.has_size_config
         else "not configured",
-        expected=f"read within {MAX_SIZE_AGE_S:g} s"
+        expected=f"read within {MAX_SIZE_READING_AGE_S:g} s"
         if node.has_size_config
         else "configured with `size` in its [[nodes]] table",
     )

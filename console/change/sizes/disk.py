@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from math import isclose
 
-from console.change.maintenance.checks import check_inspection
-from console.change.model.action import CurrentValue
+from console.change.maintenance.checks import check_inspection_succeeded
+from console.change.model.action import CurrentParameterValue
 from console.change.model.plan import Check, PlanError, Step
 from console.change.sizes.operations import GrowStorageLayer
 from console.change.sizes.proofs import HasLayerSize
@@ -18,7 +18,7 @@ from console.cluster.snapshot.inspection import InspectionRequest, InspectionTop
 MAX_DISK_BYTES = 2**50
 LAYER_OVERHEAD_BYTES = 16 * MIB
 """What a layer may leave unused at the end of the one below: for alignment, or a copy of the partition table."""
-MAX_USUAL_GROWTH_FACTOR = 10
+GROWTH_WARNING_FACTOR = 10
 """More growth than this may be a mistake in the unit."""
 STEP_TIMEOUT_S = 120.0
 
@@ -44,12 +44,12 @@ def plan_disk_resize(snapshot: Snapshot, node: Node, size_bytes: int) -> DiskCha
         return DiskChange((Check(name=f"disk of {node.name}", ok=False, actual="not configured", expected=limit),))
     inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.DISK, node.name))
     if (facts := inspection.disk) is None:
-        return DiskChange((check_inspection(inspection, ""),))
+        return DiskChange((check_inspection_succeeded(inspection, ""),))
     targets = _compute_targets(facts, size_bytes)
     growing = [(found, needed) for found, needed in targets if needed > found.size_bytes]
     layout = ", on ".join(str(found.layer) for found in reversed(facts.layers))
     checks = (
-        check_inspection(inspection, layout),
+        check_inspection_succeeded(inspection, layout),
         *_check_size(facts.resize_target_layer, size_bytes),
         *(_check_identity(snapshot, node.name, facts, growing) if growing else ()),
         *_check_limits(growing),
@@ -57,13 +57,15 @@ def plan_disk_resize(snapshot: Snapshot, node: Node, size_bytes: int) -> DiskCha
     return DiskChange(checks, tuple(_make_step(node.name, found, needed) for found, needed in growing))
 
 
-def read_current_disk_size(snapshot: Snapshot, name: str) -> CurrentValue:
+def read_current_disk_size(snapshot: Snapshot, name: str) -> CurrentParameterValue:
     """The field starts empty, because even the current size can enlarge a partition."""
     facts = snapshot.get_inspection(InspectionRequest(InspectionTopic.DISK, name)).disk
     if facts is None:
-        return CurrentValue(value="", range_hint="can only grow", display_text="unknown")
+        return CurrentParameterValue(value="", range_hint="can only grow", display_text="unknown")
     hint = f"{format_bytes(facts.used_bytes)} in use; can only grow"
-    return CurrentValue(value="", range_hint=hint, display_text=format_bytes(facts.resize_target_layer.size_bytes))
+    return CurrentParameterValue(
+        value="", range_hint=hint, display_text=format_bytes(facts.resize_target_layer.size_bytes)
+    )
 
 
 def _compute_targets(facts: DiskFacts, size_bytes: int) -> TargetLayerSizes:
@@ -89,8 +91,8 @@ def _check_size(sized: LayerSize, size_bytes: int) -> Iterator[Check]:
     is_smaller = _round_up(size_bytes, max(MIB, sized.extent_bytes)) < current
     limit = f"at least {format_exact_bytes(current)}, its current size"
     yield Check(name=name, ok=not is_smaller, actual=value, expected=limit, fix="a disk is never made smaller")
-    if size_bytes > MAX_USUAL_GROWTH_FACTOR * current:
-        limit = f"at most {MAX_USUAL_GROWTH_FACTOR} times its current size"
+    if size_bytes > GROWTH_WARNING_FACTOR * current:
+        limit = f"at most {GROWTH_WARNING_FACTOR} times its current size"
         yield Check(name=name, ok=False, actual=value, expected=limit, fix="check the unit", is_warning_only=True)
 
 

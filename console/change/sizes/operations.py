@@ -2,7 +2,7 @@
 
 from msgspec.structs import replace
 
-from console.change.model.operation import InspectionOnlyMixin, Operation
+from console.change.model.operation import NoSnapshotEffectMixin, Operation
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.disk import Layer
@@ -10,7 +10,7 @@ from console.ports.instances import PluginInstances
 from console.ports.protocols import ResizesCache
 
 
-class SetCacheSize(Immutable, InspectionOnlyMixin, Operation, tag="SetCache"):
+class SetCacheSize(Immutable, NoSnapshotEffectMixin, Operation, tag="SetCache"):
     """Set the cache of a running member, until its next start."""
 
     causes_election = False
@@ -31,7 +31,7 @@ class SetCacheSize(Immutable, InspectionOnlyMixin, Operation, tag="SetCache"):
         return replace(snapshot, replica_set=replace(snapshot.replica_set, members=tuple(members)))
 
 
-class SaveCacheSize(Immutable, InspectionOnlyMixin, Operation, tag="StoreCache"):
+class SaveCacheSize(Immutable, NoSnapshotEffectMixin, Operation, tag="StoreCache"):
     """Write the size of the cache to a member's configuration file; None removes it."""
 
     causes_election = False
@@ -45,7 +45,7 @@ class SaveCacheSize(Immutable, InspectionOnlyMixin, Operation, tag="StoreCache")
         return plugins.require_capability(ResizesCache).save_cache_size_command(self.member, self.size_bytes)
 
 
-class GrowStorageLayer(Immutable, InspectionOnlyMixin, Operation, tag="GrowLayer"):
+class GrowStorageLayer(Immutable, NoSnapshotEffectMixin, Operation, tag="GrowLayer"):
     """Enlarge a disk or a logical volume to this size; any other layer fills the one below, and gets at least this."""
 
     causes_election = False

@@ -51,7 +51,7 @@ class HasStoredCacheSize(Immutable, Proof, tag="HasStoredCache"):
         if inspection.cache is None or is_outdated(inspection.age_s, since_s):
             return make_failed_inspection_result(inspection)
         if not inspection.cache.config_path:
-            return ProofResult(False, inspection.cache.problem, is_data_missing=True)
+            return ProofResult(False, inspection.cache.resize_problem, is_data_missing=True)
         found = HasStoredCacheSize(self.member, inspection.cache.configured_bytes)
         return ProofResult(found == self, found.description)
 

@@ -5,15 +5,22 @@ from collections.abc import Callable, Mapping
 from msgspec.structs import replace
 
 from console.change.members.configuration import check_backup_lock
-from console.change.model.action import Action, CurrentValue, CurrentValues, Parameter, ParameterValue, Reversal
+from console.change.model.action import (
+    Action,
+    CurrentParameterValue,
+    CurrentParameterValues,
+    Parameter,
+    ParameterValue,
+    ReverseAction,
+)
 from console.change.model.plan import Check, Plan, PlanError, Step, make_wait_step
 from console.change.nodes import service
 from console.change.nodes.checks import check_resume, check_stop
-from console.change.nodes.operations import ControlService, Resize
-from console.change.nodes.proofs import HasServiceState, HasSize, format_size
+from console.change.nodes.operations import Resize, StartOrStopService
+from console.change.nodes.proofs import HasServiceState, NodeHasSize, format_size
 from console.change.pools.down_balancers import skip_down_balancers
 from console.change.sizes.cache import CacheChange, find_cache_bytes, needs_separate_cache_resize, plan_cache_resize
-from console.change.sizes.checks import check_memory_in_use, check_size
+from console.change.sizes.checks import check_memory_in_use, check_resize_allowed
 from console.change.sizes.disk import plan_disk_resize, read_current_disk_size
 from console.change.sizes.proofs import CacheWithinLimit
 from console.cluster.analysis.whatif import Impact, SafetyGrade, assess_impact
@@ -109,7 +116,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     return Plan(
         title=f"Resize {target}" + (f" to {', '.join(str(size) for size in sizes if size)}" if any(sizes) else ""),
         checks=(
-            *(() if is_only_disk else check_size(node, wanted, cache)),
+            *(() if is_only_disk else check_resize_allowed(node, wanted, cache)),
             *disk.checks,
             *(check_stop(snapshot, roles, parameters) if restart else check_backup_lock(snapshot.find_member(target))),
         ),
@@ -151,7 +158,7 @@ def _assess_impact(
 
 
 def _is_live(plan: Plan) -> bool:
-    return bool(plan.steps) and not any(isinstance(step.op, ControlService) for step in plan.steps)
+    return bool(plan.steps) and not any(isinstance(step.op, StartOrStopService) for step in plan.steps)
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
@@ -163,7 +170,7 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     return (*in_use, *check_backup_lock(snapshot.find_member(plan.target)))
 
 
-def read_current_values(snapshot: Snapshot, target: str, given: Mapping[str, ParameterValue]) -> CurrentValues:
+def read_current_values(snapshot: Snapshot, target: str, given: Mapping[str, ParameterValue]) -> CurrentParameterValues:
     """The current size, and how far each value can be changed."""
     host = service.find_node_components(snapshot, target).node
     size, limit, settings = host.size, host.max_size, {}
@@ -176,18 +183,20 @@ def read_current_values(snapshot: Snapshot, target: str, given: Mapping[str, Par
         used = "" if host.service_memory_bytes is None else f"{format_bytes(host.service_memory_bytes)} in use; "
         hint = used + _describe_limit(limit.memory_bytes, host.memory_bytes, size.memory_bytes, format_bytes)
         text = format_bytes(size.memory_bytes)
-        settings["memory"] = CurrentValue(value=size.memory_bytes, range_hint=hint, display_text=text)
+        settings["memory"] = CurrentParameterValue(value=size.memory_bytes, range_hint=hint, display_text=text)
     if size.cpus is not None:
-        settings["cpus"] = CurrentValue(value=size.cpus, range_hint=_describe_limit(limit.cpus, host.cpus, size.cpus))
+        settings["cpus"] = CurrentParameterValue(
+            value=size.cpus, range_hint=_describe_limit(limit.cpus, host.cpus, size.cpus)
+        )
     if size.cache_bytes is not None:
         memory = int(given.get("memory", 0))
         derived = compute_default_cache_bytes(memory) if memory not in (0, size.memory_bytes) else None
         text = format_bytes(size.cache_bytes)
-        settings["cache"] = CurrentValue(
-            value=size.cache_bytes, range_hint="follows the memory", display_text=text, derived_value=derived
+        settings["cache"] = CurrentParameterValue(
+            value=size.cache_bytes, range_hint="follows the memory", display_text=text, implied_new_value=derived
         )
     if size.workers is not None:
-        settings["workers"] = CurrentValue(value=size.workers, range_hint="requests at the same time")
+        settings["workers"] = CurrentParameterValue(value=size.workers, range_hint="requests at the same time")
     return settings | disk
 
 
@@ -248,12 +257,12 @@ def _make_steps(
         description=f"resize {name} to {format_size(wanted)}",
         op=Resize(name, wanted),
         precondition=HasServiceState(name, ServiceState.STOPPED) if restart else None,
-        proof=HasSize(name, wanted),
+        proof=NodeHasSize(name, wanted),
         undo=Resize(name, before),
-        undo_proof=HasSize(name, before),
+        undo_proof=NodeHasSize(name, before),
         timeout_s=60.0,
     )
-    verify = [make_wait_step(f"read the new size inside {name}", HasSize(name, wanted), 60.0)]
+    verify = [make_wait_step(f"read the new size inside {name}", NodeHasSize(name, wanted), 60.0)]
     shrinks = (wanted.memory_bytes or 0) < (before.memory_bytes or 0)
     if shrinks and cache.old_bytes:
         fits = CacheWithinLimit(name, compute_max_cache_bytes(wanted.memory_bytes or 0))
@@ -270,18 +279,18 @@ def _list_notes(wanted: Size, needs_release: bool) -> tuple[str, ...]:
     return (f"The WiredTiger cache is set to {format_bytes(wanted.cache_bytes)} when the member starts.",)
 
 
-def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
+def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     node = before.find_node(plan.target)
     size = (node.size if node else None) or Size()
     previous = {"memory": size.memory_bytes, "cpus": size.cpus, "cache": size.cache_bytes, "workers": size.workers}
     cache = before.get_inspection(InspectionRequest(InspectionTopic.CACHE, plan.target)).cache
-    if size.cache_bytes is None and cache and not cache.problem:
+    if size.cache_bytes is None and cache and not cache.resize_problem:
         previous["cache"] = cache.size_bytes
     given = {name for name in previous if plan.parameters.get(name)}
     if "memory" in given:  # the cache was resized with it
         given.add("cache")
     values = tuple((name, value) for name, value in previous.items() if value is not None and name in given)
-    return Reversal(action=plan.action, target=plan.target, parameters=values) if values else None
+    return ReverseAction(action=plan.action, target=plan.target, parameters=values) if values else None
 
 
 ACTION = Action(

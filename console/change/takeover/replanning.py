@@ -26,7 +26,7 @@ COMMAND_SEPARATORS = {";", "\n", "\r"}
 def rebuild_plan(plugins: PluginInstances, cluster: str, action: str, target: str, given: PlanInput) -> Plan:
     """The plan for the state before the run, with the commands of this cluster file. Raises PlanError."""
     before = replace(given.snapshot, cluster=cluster)
-    check_balancers(plugins, before)
+    require_balancers_configured(plugins, before)
     plan = make_plan(plugins, before, action, target, given.parameters)
     if plan.blocking_checks:
         raise PlanError(describe_blocking_checks(plan.blocking_checks))
@@ -35,7 +35,7 @@ def rebuild_plan(plugins: PluginInstances, cluster: str, action: str, target: st
     return plan
 
 
-def check_balancers(plugins: PluginInstances, before: Snapshot) -> None:
+def require_balancers_configured(plugins: PluginInstances, before: Snapshot) -> None:
     """Raises PlanError if the run has used a load balancer that this console would leave out."""
     if unknown := [balancer.name for balancer in before.balancers if balancer.name not in plugins.balancers]:
         raise PlanError(f"your cluster file lacks {join_names(unknown)}")

@@ -6,21 +6,25 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from console.change.journal import RecordedRun, find_run
-from console.change.journal.open_runs import FIRST_RECORD_KINDS, read_run_id
-from console.change.model.action import Reversal
+from console.change.journal.open_runs import RUN_OPENING_RECORD_KINDS, read_run_id
+from console.change.model.action import ReverseAction
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.plan_storage import encode_plan
 from console.change.planning.planner import find_reversal
 from console.change.runbook.cluster_state import capture_state, list_regressions
 from console.change.runbook.progress import CHANGE_STARTED_EVENT, RunbookProgress, encode_reversal, list_runbook_runs
-from console.change.takeover.replanning import check_balancers, check_node_identities, rebuild_plan
-from console.change.takeover.runbooks import check_parameters, check_run_matches_stage, check_runbook_matches_local
+from console.change.takeover.replanning import check_node_identities, rebuild_plan, require_balancers_configured
+from console.change.takeover.runbooks import (
+    check_parameters_match_stage,
+    check_run_matches_stage,
+    check_runbook_matches_local,
+)
 from console.change.team.content import (
     SHARED_RECORD_PREFIXES,
     SharedRecord,
     SharedRunContent,
     decompress_json,
-    to_records,
+    to_journal_records,
 )
 from console.change.team.plan_input import PlanInput
 from console.cluster.base.immutable import Immutable
@@ -37,7 +41,7 @@ class ReplannedRun(Immutable):
     recorded_run: RecordedRun
     plan: Plan | None = None
     plan_input: PlanInput | None = None
-    problem: str = ""
+    planning_error: str = ""
     """Why there is no plan."""
 
     @property
@@ -55,8 +59,8 @@ class TakeoverReview:
         self.progress: RunbookProgress | None = None
         self.runs: dict[str, ReplannedRun] = {}
         self._content, self._plugins, self._snapshot = content, plugins, snapshot
-        self._records = to_records(content.records, snapshot.cluster)
-        self._reversals: dict[tuple[str, str], Reversal | None] = {}
+        self._records = to_journal_records(content.records, snapshot.cluster)
+        self._reversals: dict[tuple[str, str], ReverseAction | None] = {}
         if work.is_runbook:
             self._review_runbook(config_dir)
         elif (state := find_run(self._records, work.id)) and state.outcome not in FINAL_OUTCOMES:
@@ -93,7 +97,7 @@ class TakeoverReview:
             check_run_matches_stage(self.progress, key, state, self._reversals)
             run = self.runs[id] = self.runs.get(id) or self._replan(state, key)
             if run.plan_input:
-                check_balancers(self._plugins, run.plan_input.snapshot)
+                require_balancers_configured(self._plugins, run.plan_input.snapshot)
             reversal = find_reversal(run.plan, run.plan_input.snapshot) if run.plan and run.plan_input else None
             self._reversals.setdefault((key, target), reversal)
 
@@ -101,25 +105,30 @@ class TakeoverReview:
         try:
             given = decompress_json(self._content.plan_inputs.get(state.run_id, b""), PlanInput)
         except ValueError:
-            return ReplannedRun(state, problem="the state before it was not shared in a format that this version reads")
+            return ReplannedRun(
+                state, planning_error="the state before it was not shared in a format that this version reads"
+            )
         try:
             plan = rebuild_plan(self._plugins, self._snapshot.cluster, state.action, state.target, given)
             if state.outcome not in FINAL_OUTCOMES:
                 check_node_identities(plan, given.snapshot, self._snapshot)
                 if self.progress:
-                    check_parameters(self.progress, stage_key, plan)
+                    check_parameters_match_stage(self.progress, stage_key, plan)
         except PlanError as error:
-            return ReplannedRun(state, plan_input=given, problem=str(error))
+            return ReplannedRun(state, plan_input=given, planning_error=str(error))
         return ReplannedRun(state, plan, given)
 
     def _check_records(self) -> None:
         """Raises ValueError unless the records are those of the run in the summary, and of no other."""
-        starts = [read_run_id(record) for record in self._records if record.kind in FIRST_RECORD_KINDS]
+        starts = [read_run_id(record) for record in self._records if record.kind in RUN_OPENING_RECORD_KINDS]
         single = None if self.progress else self.runs[self.work.id].recorded_run
         subject = (
             f"{single.action} {single.target}" if single else f"runbook {self.progress and self.progress.runbook.name}"
         )
-        if sorted(starts) != sorted({self.work.id, *self.runs}) or subject.strip() != self.work.main_change.subject:
+        if (
+            sorted(starts) != sorted({self.work.id, *self.runs})
+            or subject.strip() != self.work.main_change.action_and_target
+        ):
             raise ValueError(ALTERED_DOCUMENT_MESSAGE)
         # The journal copies each id once. Without its end, a change could be resumed with a plan that was not checked.
         if len({record.hash for record in self._records}) != len(self._records):

@@ -5,17 +5,17 @@ from contextlib import suppress
 from pathlib import Path
 
 from console.change.journal import RecordedRun
-from console.change.model.action import Reversal
+from console.change.model.action import ReverseAction
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.batch import is_batch_runbook
 from console.change.runbook.format import TARGET_PARAMETER
 from console.change.runbook.library import find_runbooks
-from console.change.runbook.operator import Task
+from console.change.runbook.operator import StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import SELECTORS
-from console.change.runbook.stage_keys import find_position
+from console.change.runbook.stage_keys import find_stage_position
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import join_names
 
@@ -39,7 +39,7 @@ def check_runbook_matches_local(progress: RunbookProgress, config_dir: Path, sna
 
 
 def check_run_matches_stage(
-    progress: RunbookProgress, key: str, run: RecordedRun, reversals: Mapping[tuple[str, str], Reversal | None]
+    progress: RunbookProgress, key: str, run: RecordedRun, reversals: Mapping[tuple[str, str], ReverseAction | None]
 ) -> None:
     """Raises PlanError unless the stage with this key makes such a change, or rolls it back."""
     stage_key = key.removeprefix("back/").rpartition("/")[0] if key.startswith("back/") else key
@@ -52,21 +52,21 @@ def check_run_matches_stage(
         raise PlanError(f"stage {key} of the runbook does not run {run.action} {run.target}")
 
 
-def check_parameters(progress: RunbookProgress, key: str, plan: Plan) -> None:
+def check_parameters_match_stage(progress: RunbookProgress, key: str, plan: Plan) -> None:
     """Raises PlanError if the plan has other options than its stage."""
     task, action = _find_task(progress, key), find_action(plan.action)
     if task and action.parse_parameters(task.parameters) != action.parse_parameters(plan.parameters):
         raise PlanError(f"it has other options than stage {key} of the runbook")
 
 
-def _find_task(progress: RunbookProgress, key: str) -> Task | None:
-    position, target = find_position(progress.runbook, key), key.partition("/")[2].rpartition("/")[0]
+def _find_task(progress: RunbookProgress, key: str) -> StageTask | None:
+    position, target = find_stage_position(progress.runbook, key), key.partition("/")[2].rpartition("/")[0]
     if position is None:
         return None
     values = (
         {**progress.parameter_values, TARGET_PARAMETER: target} if position.parent_stage else progress.parameter_values
     )
-    return Task(key=key, stage=position.stage, target=target, values=values)
+    return StageTask(key=key, stage=position.stage, target=target, values=values)
 
 
 def _is_installed(runbook: Runbook, config_dir: Path) -> bool:

@@ -9,14 +9,14 @@ from typing import Any, Protocol
 from msgspec.structs import replace
 
 from console.change.journal import Journal, Record
-from console.change.journal.open_runs import FIRST_RECORD_KINDS, read_run_id
+from console.change.journal.open_runs import RUN_OPENING_RECORD_KINDS, read_run_id
 from console.change.journal.record import format_user_at_host
 from console.change.model.plan import PlanError
 from console.change.planning.plan_storage import encode_plan
 from console.change.planning.registry import find_action
 from console.change.runbook.progress import RUN_TAKEN_OVER_EVENT
 from console.change.takeover.review import TakeoverReview
-from console.change.team.content import SharedRunContent, decompress_json, to_records
+from console.change.team.content import SharedRunContent, decompress_json, to_journal_records
 from console.change.team.sharing import RunSharing
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
@@ -41,7 +41,7 @@ class TakeoverRefused(PlanError):
     """The run was not taken over, and nothing was changed in the cluster."""
 
 
-class TeamSession(Protocol):
+class TakeoverSession(Protocol):
     """The part of a session that a takeover uses."""
 
     @property
@@ -64,7 +64,7 @@ class Takeover(Immutable):
     sharing: RunSharing
 
     @classmethod
-    async def prepare(cls, session: TeamSession, work: SharedRun, config_dir: Path) -> "Takeover":
+    async def prepare(cls, session: TakeoverSession, work: SharedRun, config_dir: Path) -> "Takeover":
         """Read, check and plan the run; this changes nothing. Raises TakeoverRefused."""
         with _explain_errors(f"Cannot take over run {work.id}"):
             if (sharing := session.sharing) is None:
@@ -86,12 +86,12 @@ class Takeover(Immutable):
             review = await asyncio.to_thread(TakeoverReview, work, content, session.plugins, snapshot, config_dir)
             return cls(review, entry, sharing)
 
-    def check_plans(self) -> None:
+    def require_rebuilt_plan(self) -> None:
         """Raises TakeoverRefused if a single run can be neither resumed nor rolled back by this console."""
-        if (run := self.review.runs.get(self.review.work.id)) and run.problem:
+        if (run := self.review.runs.get(self.review.work.id)) and run.planning_error:
             raise TakeoverRefused(
-                f"Cannot plan run {run.recorded_run.run_id} again: {clean(run.problem, 1000)}. Correct that, or check "
-                f"{clean(run.recorded_run.target)} and close the run: "
+                f"Cannot plan run {run.recorded_run.run_id} again: {clean(run.planning_error, 1000)}. "
+                f"Correct that, or check {clean(run.recorded_run.target)} and close the run: "
                 f"`watchkeeper journal close {run.recorded_run.run_id}`"
             )
 
@@ -133,9 +133,9 @@ class Takeover(Immutable):
         """Raises ValueError if the document uses the id of another run or record of this journal."""
         review = self.review
         shared = {record.id: record for record in review.list_records()}
-        ids = {review.work.id, *review.runs, *(review.progress.run_ids.values() if review.progress else ())}
+        ids = {review.work.id, *review.runs, *(review.progress.action_run_ids.values() if review.progress else ())}
         own = [record for record in journal.read_records() if read_run_id(record) in ids]
-        if any(record.kind in FIRST_RECORD_KINDS and record.original_hash not in shared for record in own):
+        if any(record.kind in RUN_OPENING_RECORD_KINDS and record.original_hash not in shared for record in own):
             raise ValueError(ALTERED_DOCUMENT_MESSAGE)
         known = {record.original_hash: (record.kind, record.run_id, record.outcome) for record in own}
         if any(
@@ -167,10 +167,10 @@ async def read_shared_records(board: TeamBoard, id: str, cluster: str) -> list[R
     """The records of a shared run, only to be shown. Raises PlanError."""
     with _explain_errors(f"Cannot read run {id}"):
         _, _, content, _ = await _read_document(board, id)
-        return to_records(content.records, cluster)
+        return to_journal_records(content.records, cluster)
 
 
-async def _inspect_target(session: TeamSession, change: ChangeSummary) -> None:
+async def _inspect_target(session: TakeoverSession, change: ChangeSummary) -> None:
     """Read what only the plan of this change needs."""
     request = find_action(change.action).make_inspection_request(change.target)
     await session.poller.inspect(request)

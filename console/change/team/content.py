@@ -92,7 +92,7 @@ class SharedRunContent(Immutable):
     """A packed `PlanInput` for each run; none after the end."""
 
 
-def to_records(shared: Iterable[SharedRecord], cluster: str) -> list[Record]:
+def to_journal_records(shared: Iterable[SharedRecord], cluster: str) -> list[Record]:
     """The records as if they were the only ones of a journal."""
     return [
         make_record(seq, {**item.journal_fields, "cluster": cluster}, item.id) for seq, item in enumerate(shared, 1)

@@ -8,7 +8,7 @@ from pathlib import Path
 from console.change.journal import Journal, Record
 from console.change.journal.database import read_last_seq
 from console.change.journal.files import lock_folder, write_atomically
-from console.change.journal.open_runs import FIRST_RECORD_KINDS, find_run_records, read_run_id
+from console.change.journal.open_runs import RUN_OPENING_RECORD_KINDS, find_run_records, read_run_id
 from console.change.team.content import MAX_COMPRESSED_BYTES, SHARED_RECORD_PREFIXES, compress_json
 from console.cluster.text import parse_digits
 from console.ports.system.files import read_limited
@@ -33,13 +33,13 @@ class Outbox:
         last_seq = read_last_seq(journal.path)
         first_seq = last_seq if self._saved_seq is None else min(self._saved_seq, last_seq)
         self._seq = max(first_seq, last_seq - MAX_BACKLOG_RECORDS)
-        self._note_changes(journal.read_open_records())
+        self._note_changes(journal.read_unfinished_run_records())
         self.save_journal_position()
 
     def read_new_records(self) -> None:
         for record in self._journal.read_records(self._seq):
             if (id := read_run_id(record)) and self._is_shared(record):
-                if record.kind in FIRST_RECORD_KINDS:
+                if record.kind in RUN_OPENING_RECORD_KINDS:
                     self._records.setdefault(id, [])
                 elif record.detail.get("is_new_run"):  # saves a search of the whole journal
                     self._records.setdefault(str(record.detail.get("run")), [])
@@ -97,7 +97,7 @@ class Outbox:
 
     def _load(self, id: str) -> list[Record]:
         if id not in self._records:
-            records = [record for record in self._journal.read_open_records() if read_run_id(record) == id]
+            records = [record for record in self._journal.read_unfinished_run_records() if read_run_id(record) == id]
             records = records or find_run_records(self._journal.path, id)
             self._records[id] = [record for record in records if record.seq <= self._seq and self._is_shared(record)]
             self._note_changes(self._records[id])

@@ -23,7 +23,7 @@ from console.ports.config.clusterfile import ClusterFile
 from console.ports.protocols import Refused
 from console.ports.system.error import OperatorError
 from console.ports.system.tasks import cancel_and_wait
-from console.ports.team.board import WAIT_TIMEOUT_S, TeamBoard
+from console.ports.team.board import REFRESH_TIMEOUT_S, TeamBoard
 from console.ports.team.summaries import ClusterFileSummary, SharedRun
 
 SYNC_INTERVAL_S, IDLE_SYNC_INTERVAL_S = 1.0, 10.0
@@ -75,7 +75,7 @@ class RunSharing:
     def ttl_s(self) -> float:
         return self._get_file().table.safety.lease_ttl_s
 
-    async def sync(self, timeout_s: float = WAIT_TIMEOUT_S) -> None:
+    async def sync(self, timeout_s: float = REFRESH_TIMEOUT_S) -> None:
         """Share what is new; after the timeout that continues in the background. Never raises."""
         _, pending = await asyncio.wait([self._start_sync()], timeout=timeout_s)
         if pending and not self.problem:
@@ -96,7 +96,7 @@ class RunSharing:
         await self.share_run(run, insist=True)
 
     @asynccontextmanager
-    async def track_run(self, run: str) -> AsyncIterator[None]:
+    async def mark_as_running(self, run: str) -> AsyncIterator[None]:
         """Within this block, other consoles see the run as running."""
         self._running_ids.add(run)
         try:
@@ -213,7 +213,7 @@ class RunSharing:
         if (work.id, number) in self._noted_takeovers:
             return
         ids = {line.run for line in work.all_changes}
-        open_records = await asyncio.to_thread(self.journal.read_open_records)
+        open_records = await asyncio.to_thread(self.journal.read_unfinished_run_records)
         records = [record for record in open_records if (record.run_id or record.detail.get("runbook_run")) in ids]
         # Another console with this journal may just have taken it back.
         if not any(record.detail.get("takeover") == number + 1 for record in records):

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Sequence
 
 from console.change.journal import PastChange, Record, find_run, list_past_changes
-from console.change.journal.open_runs import FINAL_RUNBOOK_OUTCOMES, FIRST_RECORD_KINDS, read_run_id
+from console.change.journal.open_runs import FINAL_RUNBOOK_OUTCOMES, RUN_OPENING_RECORD_KINDS, read_run_id
 from console.change.journal.unfinished import list_unfinished_runs
 from console.change.team.content import TAKEN_OVER_BY_KEY, SharedRecord, SharedRunContent, compress_json
 from console.cluster.snapshot.activity import read_effect
@@ -19,7 +19,7 @@ def make_shared_run(
 ) -> tuple[SharedRun, bytes] | None:
     """Summary and content of a run; None if it has not started."""
     start = next(
-        (record for record in records if record.kind in FIRST_RECORD_KINDS and read_run_id(record) == id), None
+        (record for record in records if record.kind in RUN_OPENING_RECORD_KINDS and read_run_id(record) == id), None
     )
     if start is None:
         return None

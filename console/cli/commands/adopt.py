@@ -31,7 +31,7 @@ def adopt(member: str, domain: str, yes: bool) -> None:
         raise UsageError(f"Cannot adopt '{host}'; members missing in the cluster file: {', '.join(unlisted) or 'none'}")
     node = draft_node_table(file, "member", f"{name}{equals}{matches[0]}", domain)
     echo(node.toml_text.rstrip())
-    if problem := "this session is read-only" if settings.read_only else node.write_problem:
+    if problem := "this session is read-only" if settings.read_only else node.unwritable_file_reason:
         echo(f"{node.cluster_file_path} was not changed, because {problem}: add these lines to it", err=True)
         raise click.exceptions.Exit(3)
     if not yes and not (sys.stdin.isatty() and click.confirm(f"Add these lines to {node.cluster_file_path}", err=True)):

@@ -21,7 +21,7 @@ from console.cluster.snapshot import Load, Snapshot
 from console.ports.config.clusterfile import ClusterFile
 from console.recording.database import RecordingError
 from console.recording.location import find_recording_path
-from console.recording.peaks import PEAK_LOOKBACK_S, add_peaks, read_peaks
+from console.recording.peaks import PEAK_LOOKBACK_S, merge_recorded_peak_load, read_peaks
 from console.recording.reader import Recording
 
 
@@ -56,7 +56,7 @@ def advise(as_json: bool, users: int | None, seconds: float, period_s: float) ->
     file = get_settings().read_cluster_file()
     watched, sizing = run_blocking(_watch(file, seconds))
     recorded = _read_recorded_peaks(file, watched.at, period_s)
-    snapshot = add_peaks(watched, recorded)
+    snapshot = merge_recorded_peak_load(watched, recorded)
     proposals, measures = advice.advise(snapshot, sizing, users), measure_headroom(snapshot)
     if as_json:
         periods = {"watched_s": round(watched.load.window_s, 1), "recorded_s": round(recorded.window_s, 1)}

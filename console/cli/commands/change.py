@@ -40,17 +40,17 @@ from console.session import Session
 
 BASELINE_PERIOD_S = 21.0
 """How long the cluster is watched before a change, to compare with the time after it."""
-EXIT_CLUSTER_NEEDS_CHECK = 5
+EXIT_NEEDS_MANUAL_CHECK = 5
 EXIT_CODES = {
     Outcome.DONE: 0,
     Outcome.REFUSED: 3,
     Outcome.FAILED: 4,
-    Outcome.UNKNOWN: EXIT_CLUSTER_NEEDS_CHECK,
+    Outcome.UNKNOWN: EXIT_NEEDS_MANUAL_CHECK,
     Outcome.PARTIAL: 130,
 }
 
 
-DEADLINE_CHOICES = {
+STEP_TIMEOUT_CHOICES = {
     "wait": "wait for the remaining sessions, without a time limit",
     "extend": "wait for the same time again",
     "end-sessions": "end the remaining sessions",
@@ -120,9 +120,9 @@ def confirm_from_options(plan: Plan, reason: str, yes: bool, confirm: str | None
                 f"{plan.title}: refused: {clean(describe_blocking_checks(plan.blocking_checks), limit=4000)}", err=True
             )
             raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
-        options = plan.confirm_option if reason.strip() else f"{plan.confirm_option} and --reason TEXT"
+        options = plan.cli_confirm_option if reason.strip() else f"{plan.cli_confirm_option} and --reason TEXT"
         raise UsageError(f"Not confirmed: give {options}. This plan {plan.risk_description}")
-    if plan.hold_owner and plan.impact.grade is SafetyGrade.SAFE and not sys.stdin.isatty():
+    if plan.overridden_hold_owner and plan.impact.grade is SafetyGrade.SAFE and not sys.stdin.isatty():
         confirm = plan.target  # existing scripts rely on it; they get a warning
     return Confirmation(require_reason(reason), confirm)
 
@@ -165,7 +165,7 @@ def _make_plan_command(action: Action) -> click.Command:
         else:
             print_plan(new_plan)
             if not new_plan.blocking_checks:
-                echo(f"options for `run`: {new_plan.confirm_option} --reason TEXT")
+                echo(f"options for `run`: {new_plan.cli_confirm_option} --reason TEXT")
         if new_plan.blocking_checks:
             raise click.exceptions.Exit(3)
 
@@ -257,7 +257,7 @@ async def _prepare_plan(
     """The plan on fresh data. A new host is only watched afterwards if a run was started."""
     known, last_run = {*session.reloader.new_nodes}, session.run
     domain = str(values.pop("domain", "")) if action.new_node_role else ""
-    name = await session.prepare_target(action, target, domain, values)
+    name = await session.resolve_and_refresh_target(action, target, domain, values)
     try:
         yield session.make_plan(action.name, name, values)
     finally:
@@ -286,9 +286,12 @@ async def _run(
             await asyncio.sleep(BASELINE_PERIOD_S)
         started = session.start(plan, confirmation)
         exit_code = await follow_run(started, as_json)
-        if (node := plan.new_node) and node.write_problem and started.outcome is not Outcome.REFUSED:
-            lines = node.toml_text if started.outcome is Outcome.DONE else node.spare_toml_text
-            echo(f"{node.cluster_file_path} was not changed, because {node.write_problem}. Add:\n{lines}", err=True)
+        if (node := plan.new_node) and node.unwritable_file_reason and started.outcome is not Outcome.REFUSED:
+            lines = node.toml_text if started.outcome is Outcome.DONE else node.toml_text_as_spare
+            echo(
+                f"{node.cluster_file_path} was not changed, because {node.unwritable_file_reason}. Add:\n{lines}",
+                err=True,
+            )
         if watch_after_s and session.assess_last_change() is not None:
             await _watch_aftercare(session, started, as_json, watch_after_s)
         for copy in await session.sync_journal_copies():
@@ -319,7 +322,7 @@ async def follow_run(started: Run, as_json: bool) -> int:
     with stop_on_signals(started.stop):
         async for event in started.follow():
             await _handle_event(event, started, as_json)
-    return EXIT_CLUSTER_NEEDS_CHECK if started.stopped_by_guard else EXIT_CODES[await started.wait()]
+    return EXIT_NEEDS_MANUAL_CHECK if started.stopped_by_guard else EXIT_CODES[await started.wait()]
 
 
 async def _handle_event(event: Event, started: Run, as_json: bool) -> None:
@@ -329,14 +332,14 @@ async def _handle_event(event: Event, started: Run, as_json: bool) -> None:
         else:
             print_event(event)
     if event.choices:
-        started.answer(await ask_deadline_choice(event, as_json))
+        started.answer(await ask_step_timeout_choice(event, as_json))
 
 
-async def ask_deadline_choice(event: Event, as_json: bool) -> str:
+async def ask_step_timeout_choice(event: Event, as_json: bool) -> str:
     """The operator's choice; without a terminal, roll back."""
     if as_json or not sys.stdin.isatty():
         return "undo"
-    choices = {choice: DEADLINE_CHOICES.get(choice, choice) for choice in event.choices}
+    choices = {choice: STEP_TIMEOUT_CHOICES.get(choice, choice) for choice in event.choices}
     return await ask_operator(partial(ask_choice, "choose", choices, "wait"))
 
 

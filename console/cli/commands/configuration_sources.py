@@ -23,7 +23,7 @@ SHELL_PLUGIN = "ssh"
 ADDRESS_PATTERN = re.compile(r"((?:[\w.+-]+@)?(?:\[[\w.:%]+\]|[\w.-]+)(?::\d{1,5})?)(/.+)")
 
 
-class ConfigurationSource(Immutable, kw_only=True):
+class BalancerConfigSource(Immutable, kw_only=True):
     """One configuration file and its load balancer."""
 
     name: str
@@ -35,7 +35,7 @@ class ConfigurationSource(Immutable, kw_only=True):
     """`[user@]host[:port]`; empty: this machine."""
 
     @classmethod
-    def parse(cls, text: str, plugin: str, number: int) -> "ConfigurationSource":
+    def parse(cls, text: str, plugin: str, number: int) -> "BalancerConfigSource":
         """`[NAME=]FILE` or `[NAME=]ssh://[user@]host[:port]/FILE`. Raises UsageError."""
         name, remote, rest = text.partition(f"{SHELL_PLUGIN}://")
         if not remote:
@@ -54,9 +54,9 @@ class ConfigurationSource(Immutable, kw_only=True):
         return cls(name=name, plugin=plugin, host=parts[1], path=parts[2])
 
 
-def merge_sources(sources: Iterable[ConfigurationSource]) -> list[ConfigurationSource]:
+def merge_sources(sources: Iterable[BalancerConfigSource]) -> list[BalancerConfigSource]:
     """One source for each load balancer: a repeated name adds a file. Raises UsageError for files on two hosts."""
-    by_name: dict[str, ConfigurationSource] = {}
+    by_name: dict[str, BalancerConfigSource] = {}
     for source in sources:
         first = by_name.setdefault(source.name, source)
         if first is source:
@@ -69,11 +69,11 @@ def merge_sources(sources: Iterable[ConfigurationSource]) -> list[ConfigurationS
     return list(by_name.values())
 
 
-ParsedSource = tuple[ConfigurationSource, WrittenBalancer, BalancerHost | None]
+ParsedSource = tuple[BalancerConfigSource, WrittenBalancer, BalancerHost | None]
 """A source, its content, and its host unless that is this machine."""
 
 
-async def read_sources(sources: Sequence[ConfigurationSource], *, asks: bool = False) -> list[ParsedSource]:
+async def read_sources(sources: Sequence[BalancerConfigSource], *, asks: bool = False) -> list[ParsedSource]:
     """Read them in order, over one connection per host. Raises UsageError for the first that cannot be read."""
     results: list[ParsedSource] = []
     async with AsyncExitStack() as stack:
@@ -91,7 +91,7 @@ async def read_sources(sources: Sequence[ConfigurationSource], *, asks: bool = F
     return results
 
 
-async def _read_config(source: ConfigurationSource, files: Files) -> WrittenBalancer:
+async def _read_config(source: BalancerConfigSource, files: Files) -> WrittenBalancer:
     reader: type[ReadsBalancer] = get_settings().plugins.load(source.plugin, "config")
     try:
         if not source.extra_paths:
@@ -112,7 +112,7 @@ def _open_shells() -> Shells:
     return shells
 
 
-async def _connect(source: ConfigurationSource, shells: Shells, *, asks: bool) -> RemoteFiles:
+async def _connect(source: BalancerConfigSource, shells: Shells, *, asks: bool) -> RemoteFiles:
     """The files of a host. Raises UsageError if its key, or that of a jump host, is unknown, or the login fails."""
     address = source.host
     try:
@@ -129,7 +129,7 @@ async def _connect(source: ConfigurationSource, shells: Shells, *, asks: bool) -
     return RemoteFiles(source.host, address, shells.on(source.host))
 
 
-async def _check_host_key(source: ConfigurationSource, host: str, shells: TrustsHosts) -> None:
+async def _check_host_key(source: BalancerConfigSource, host: str, shells: TrustsHosts) -> None:
     """Raises UsageError for an unknown key: `hosts trust` cannot be used before there is a cluster file."""
     key = await shells.shown(host)
     if key.trust == "changed":

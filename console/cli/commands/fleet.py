@@ -36,7 +36,7 @@ def fleet(as_json: bool) -> None:
     clusters = run_blocking(load_fleet().read_all())
     for cluster in clusters:
         if as_json:
-            echo_json(make_fleet_document(cluster))
+            echo_json(make_cluster_status_document(cluster))
         else:
             echo(clean(_format_line(cluster), limit=1000))
     if not clusters:
@@ -45,7 +45,7 @@ def fleet(as_json: bool) -> None:
         raise click.exceptions.Exit(3)
 
 
-def make_fleet_document(cluster: ClusterStatus) -> dict[str, object]:
+def make_cluster_status_document(cluster: ClusterStatus) -> dict[str, object]:
     """One cluster of `fleet --json`."""
     snapshot, finding = cluster.snapshot, cluster.worst_finding
     return {
@@ -65,7 +65,9 @@ def _format_line(cluster: ClusterStatus) -> str:
     if cluster.snapshot is None:
         return f"{cluster.name}: cannot be read: {cluster.problem}"
     tolerance = f"tolerates the loss of: {cluster.snapshot.fault_tolerance.description}"
-    answers = "; ".join(f"{name} succeed: {answer.result}" for name, answer in cluster.snapshot.service.by_name.items())
+    answers = "; ".join(
+        f"{name} succeed: {answer.result}" for name, answer in cluster.snapshot.availability.by_name.items()
+    )
     finding = cluster.worst_finding
     worst = f"{finding.severity}: {finding.message}" if finding else "no findings"
     return f"{cluster.name} ({cluster.snapshot.environment or 'no environment'}): {tolerance}; {answers}; {worst}"

@@ -13,7 +13,7 @@ import click
 
 from console.cli.commands.configuration_sources import (
     SHELL_PLUGIN,
-    ConfigurationSource,
+    BalancerConfigSource,
     ParsedSource,
     merge_sources,
     read_sources,
@@ -162,7 +162,7 @@ def init(
     )
     if discover or (discover is None and asks and template.balancer_hosts):
         template = _discover(template, asks=asks)
-    template = replace(template, failure_domains=questions.parse_domains(template, domains))
+    template = replace(template, failure_domains=questions.parse_failure_domains(template, domains))
     if asks and template.inventories:
         template = questions.ask_for_missing_values(template)
     path = out or get_settings().config_dir / "clusters" / f"{name.replace('/', '-')}.toml"
@@ -253,7 +253,7 @@ def _ask_until_valid(prompt: str, parse: Callable[[str], ResultT]) -> ResultT | 
 
 
 def _read_balancers(plugin: str, paths: Sequence[str], offset: int, *, asks: bool = True) -> list[ParsedSource]:
-    sources = (ConfigurationSource.parse(path, plugin, number) for number, path in enumerate(paths, offset + 1))
+    sources = (BalancerConfigSource.parse(path, plugin, number) for number, path in enumerate(paths, offset + 1))
     return run_blocking(read_sources(merge_sources(sources), asks=asks))
 
 
@@ -284,7 +284,7 @@ def _write(path: Path, template: InitTemplate, force: bool) -> None:
     if path.exists() and not force and not (sys.stdin.isatty() and click.confirm(question, default=False, err=True)):
         raise UsageError(f"{path} exists; give --force to replace it, or --out with another file")
     if references := store_secrets(template, get_settings().config_dir / "secrets", path.stem):
-        text = render_template(replace(template, token_references=references))
+        text = render_template(replace(template, reference_by_secret=references))
     mode = 0o664 if path.absolute().is_relative_to(get_system_config_dir()) else 0o600
     try:
         path.parent.mkdir(parents=True, exist_ok=True)

@@ -11,8 +11,8 @@ from msgspec.structs import replace
 from console.change.engine.run import Confirmation
 from console.change.journal import (
     JOURNAL_FILE,
-    CopyState,
     Journal,
+    JournalCopyStatus,
     JournalError,
     PastChange,
     Record,
@@ -30,7 +30,7 @@ from console.cli.commands.team import (
     TAKE_OVER_OPTION,
     confirm_takeover,
     prepare_takeover,
-    print_unfinished_work,
+    print_unfinished_team_runs,
     show_team,
 )
 from console.cli.common.echo import echo, echo_encoded_json, echo_json
@@ -110,7 +110,7 @@ def unfinished(as_json: bool) -> None:
     Runbooks are not included: `runbook resume` lists those. The runs of other operators are named on stderr.
     """
     if not as_json:
-        print_unfinished_work()
+        print_unfinished_team_runs()
     store = _open()
     if store is None:
         return
@@ -120,7 +120,7 @@ def unfinished(as_json: bool) -> None:
                 echo_json(run)
             else:
                 echo(clean(run.summary, limit=1000))
-        if resumable := sum(run.is_resumable for run in list_runbook_runs(store.read_open_records())):
+        if resumable := sum(run.is_resumable for run in list_runbook_runs(store.read_unfinished_run_records())):
             runs, pronoun = pluralize(resumable, "runbook run"), inflect(resumable, "it", "them")
             echo(f"{runs} can be resumed; to list {pronoun}: `watchkeeper runbook resume`", err=True)
 
@@ -153,7 +153,7 @@ def sync_copies(as_json: bool) -> None:
         raise click.exceptions.Exit(4)
 
 
-async def _update_copies() -> tuple[CopyState, ...]:
+async def _update_copies() -> tuple[JournalCopyStatus, ...]:
     async with open_session(get_settings().read_cluster_file(), read_only=False) as session:
         if session.journal is None:
             raise JournalError(session.journal_problem)

@@ -24,7 +24,7 @@ from console.ports.inspection.raw import RawOutput
 from console.ports.protocols import LogRecord
 
 MAX_LINE_LENGTH = 4000
-EXIT_UNREADABLE = 5
+EXIT_READ_FAILED = 5
 
 
 @click.command()
@@ -50,7 +50,7 @@ def raw(node: str, as_json: bool) -> None:
                 echo(clean(f"{doc.title}: {doc.problem}", MAX_LINE_LENGTH), err=True)
             echo()
     if not any(doc.text for doc in output.documents):
-        raise click.exceptions.Exit(EXIT_UNREADABLE)
+        raise click.exceptions.Exit(EXIT_READ_FAILED)
 
 
 @click.command()
@@ -109,14 +109,14 @@ async def _print_log(
                 echo(clean(f"{node}: {log.problem}", MAX_LINE_LENGTH), err=True)
             if not follow:
                 if log.problem:
-                    raise click.exceptions.Exit(EXIT_UNREADABLE)
+                    raise click.exceptions.Exit(EXIT_READ_FAILED)
                 return
             await asyncio.sleep(FOLLOW_INTERVAL_S)
 
 
 def _list_notes(log: LogTail, follow: bool) -> list[str]:
     notes = [f"{log.node}: {log.note}"] if log.note else []
-    if log.hides_connection_lines:
+    if log.omits_client_connection_logs:
         return [*notes, "lines about connections are hidden; --connections shows them"]
     return notes if log.lines or follow else [*notes, "the log is empty"]
 

@@ -2,7 +2,7 @@
 
 import click
 
-from console.cli.commands.logs import EXIT_UNREADABLE
+from console.cli.commands.logs import EXIT_READ_FAILED
 from console.cli.commands.status import open_session, run_blocking
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_OPTION, get_settings, with_common_options
@@ -14,8 +14,8 @@ from console.presentation.rows import Section, make_note_row
 from console.presentation.running import (
     operations_to_json,
     present_backup_lock,
-    present_listing_problems,
     present_operation,
+    present_operation_list_warnings,
 )
 
 
@@ -36,7 +36,7 @@ def operations(member: str, as_json: bool) -> None:
         if any(running.operations for running in members):
             echo("To end one: watchkeeper run end-operation MEMBER --id ID")
     if any(running.problem for running in members):
-        raise click.exceptions.Exit(EXIT_UNREADABLE)
+        raise click.exceptions.Exit(EXIT_READ_FAILED)
 
 
 async def _read(file: ClusterFile, member: str) -> list[MemberOperations]:
@@ -46,5 +46,5 @@ async def _read(file: ClusterFile, member: str) -> list[MemberOperations]:
 
 def _make_section(running: MemberOperations) -> Section:
     rows = [present_backup_lock(running.member)] if running.backup_lock_id else []
-    rows += [*map(present_operation, running.operations), *present_listing_problems(running)]
+    rows += [*map(present_operation, running.operations), *present_operation_list_warnings(running)]
     return Section(running.member, rows or [make_note_row("no running operations")])

@@ -51,7 +51,7 @@ def run_plain_mode(file: ClusterFile, settings: Settings, root: click.Command, *
     Returns the worst exit code of a script, and 0 at a terminal.
     """
     if "FORCE_COLOR" not in os.environ:
-        tables.use_plain_lines()
+        tables.enable_plain_output()
     interactive = sys.stdin.isatty()
     signals = SignalHandler(sys.stdin.fileno() if interactive else None)
     background = BackgroundLoop(signals)
@@ -244,7 +244,7 @@ class PlainShell:
         kind = f" ({session.environment})" if session.environment not in ("", session.cluster) else ""
         yield f"{session.cluster}{kind} at {format_time(snapshot.at)}"
         yield f"tolerates the loss of: {snapshot.fault_tolerance.description}"
-        yield from (f"{name} succeed: {answer.describe()}" for name, answer in snapshot.service.by_name.items())
+        yield from (f"{name} succeed: {answer.describe()}" for name, answer in snapshot.availability.by_name.items())
         yield f"findings: {len(snapshot.findings)}"
         if session.read_only:
             yield f"read-only: {session.journal_problem}"
@@ -261,7 +261,7 @@ class PlainShell:
 
             def complete(text: str, state: int) -> str | None:
                 # readline would drop an exception from a signal
-                return self._signals.run_with_handler(partial(find_match, text, state), None)
+                return self._signals.run_with_interrupt_callback(partial(find_match, text, state), None)
 
             def find_match(text: str, state: int) -> str | None:
                 prefix = readline.get_line_buffer()[: readline.get_endidx()]

@@ -12,7 +12,7 @@ from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
 from console.change.runbook.conditions import CONDITIONS
 from console.change.runbook.execution import RunbookRun
-from console.cli.commands.runbook_run import OUTCOME_EXIT_CODES, TerminalOperator, follow_runbook
+from console.cli.commands.runbook_run import OUTCOME_EXIT_CODES, TerminalOperator, start_and_follow_runbook
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import UsageError, get_settings
 from console.cli.output.traffic import summarize_traffic
@@ -24,7 +24,7 @@ SIMULATED_APPROVER_NAME = "second-operator@rehearsal"
 TRAFFIC_REPORT_KEYS = ("requests", "failed", "acknowledged", "lost", "write_gap_max_since_reset_s")
 TRAFFIC_ERROR_KEY = "not known"
 """The key for the reason why there are no results."""
-FAULT_TIMEOUT_S = 60.0
+FAULT_EFFECT_TIMEOUT_S = 60.0
 """Timeout until the lab shows the failure that the runbook is for."""
 
 
@@ -77,7 +77,7 @@ async def _run(
         start = partial(RunbookRun.start, runbook=runbook, values=values, reason="a rehearsal")
         approver = asyncio.create_task(_approve_all(session))
         try:
-            return await follow_runbook(session, operator, start, as_json)
+            return await start_and_follow_runbook(session, operator, start, as_json)
         finally:
             approver.cancel()
 
@@ -92,11 +92,11 @@ async def _approve_all(session: Session) -> None:
 
 async def _wait_for_fault(runbook: Runbook, session: Session) -> None:
     """Wait until the lab shows the failure that the runbook is for. Raises UsageError."""
-    until, deadline_s = runbook.table.rehearsal.until, time.monotonic() + FAULT_TIMEOUT_S
+    until, deadline_s = runbook.table.rehearsal.until, time.monotonic() + FAULT_EFFECT_TIMEOUT_S
     while until and not (check := CONDITIONS[until](await session.refresh())).ok:
         if time.monotonic() > deadline_s:
             raise UsageError(
-                f"The lab did not reach the state that {runbook.name} needs within {FAULT_TIMEOUT_S:.0f} s: "
+                f"The lab did not reach the state that {runbook.name} needs within {FAULT_EFFECT_TIMEOUT_S:.0f} s: "
                 f"{check.name}: {check.actual}"
             )
         await asyncio.sleep(0.5)

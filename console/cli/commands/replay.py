@@ -97,17 +97,17 @@ def parse_replay_time(text: str, archive: Archive) -> datetime:
         player = Player(archive)
         end = player.seek(LATEST_ALLOWED_TIME).at
         past = parse_time(text, end, in_past=True)
-        return parse_time(text, end) if player.seek(past).note else past
+        return parse_time(text, end) if player.seek(past).seek_note else past
     return parse_time(text, datetime.now(UTC), in_past=True)
 
 
 def _print_moment(player: Player, moment: ReplayPosition, as_json: bool) -> None:
     recording, changes = player.archive.recording, player.read_recent_events(moment)
     # A search of the whole file takes seconds for a week, so it needs a reason.
-    is_suspect = moment.note or recording.find_damage(
+    is_suspect = moment.seek_note or recording.list_corruption_notes(
         moment.at - RECENT_EVENTS_WINDOW, moment.at + RECENT_EVENTS_WINDOW
     )
-    notes = list(filter(None, [moment.note, *recording.find_damage()])) if is_suspect else []
+    notes = list(filter(None, [moment.seek_note, *recording.list_corruption_notes()])) if is_suspect else []
     if as_json:
         details = {"notes": notes, "events": [change_to_json(*event) for event in changes]}
         echo_json({**status_to_json(moment.snapshot), "replay": details})

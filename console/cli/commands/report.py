@@ -13,7 +13,7 @@ from console.cli.common.settings import PATH_OPTION_TYPE, UsageError, get_settin
 from console.cluster.base.times import format_time
 from console.cluster.incidents.incident import Incident
 from console.cluster.incidents.timeline import build_timeline
-from console.replay.report import read_report
+from console.replay.report import build_incident_report
 from console.replay.report_formats import render_html, render_markdown
 
 INCIDENT_TIME_TOLERANCE = timedelta(minutes=2)
@@ -38,14 +38,14 @@ def report(path: Path | None, at: str | None, incident_id: str | None, as_html: 
     if file:
         rows, now = read_incidents(file, get_settings().state_dir), datetime.now(UTC)
     else:
-        rows = build_timeline(archive.recording.read_incidents(), archive.read_actions()[0])
+        rows = build_timeline(archive.recording.read_incidents(), archive.read_operator_actions()[0])
         last_frame = archive.recording.read_frame(LATEST_ALLOWED_TIME)
         now = last_frame.snapshot.at if last_frame else datetime.now(UTC)
     incidents = [row for row in rows if row.is_failure]
     if not incidents:
-        damage = [] if file else archive.recording.find_damage()
+        damage = [] if file else archive.recording.list_corruption_notes()
         raise UsageError(". ".join(["No incident is known, so there is no report", *damage]))
-    page = read_report(archive, _select_incident(incidents, wanted, incident_id), now)
+    page = build_incident_report(archive, _select_incident(incidents, wanted, incident_id), now)
     echo(render_html(page) if as_html else render_markdown(page), nl=False)
 
 

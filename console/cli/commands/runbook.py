@@ -9,12 +9,12 @@ from msgspec.structs import replace
 
 from console.change.journal import JOURNAL_FILE, Journal, Record
 from console.change.model.action import ParameterValue
-from console.change.planning.data_wait import find_unread_inspection
+from console.change.planning.data_wait import find_pending_inspection
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.approval import answer_approval
 from console.change.runbook.batch import make_batch_runbook
 from console.change.runbook.context import require_journal
-from console.change.runbook.dry_run import check_plans, combine_impacts, dry_run
+from console.change.runbook.dry_run import combine_impacts, dry_run, validate_stage_arguments
 from console.change.runbook.estimate import estimate_duration
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import find_runbooks, load_runbook
@@ -30,15 +30,15 @@ from console.cli.commands.runbook_run import (
     TerminalOperator,
     adapt_for_unattended_run,
     check_questions_answerable,
-    follow_runbook,
     follow_stages,
+    start_and_follow_runbook,
 )
 from console.cli.commands.status import open_session, read_snapshot, run_blocking
 from console.cli.commands.team import (
     TAKE_OVER_OPTION,
     confirm_takeover,
     prepare_takeover,
-    print_unfinished_work,
+    print_unfinished_team_runs,
     read_shared_run_records,
 )
 from console.cli.common.echo import echo, echo_json
@@ -152,7 +152,7 @@ def run(
     async def start(session: Session, operator: Operator) -> RunbookRun:
         book.check_node_names(values, session.snapshot)
         if not targets:  # else they are checked already
-            check_plans(book, values, session.snapshot, session.plan_on_snapshot)
+            validate_stage_arguments(book, values, session.snapshot, session.plan_on_snapshot)
         return await RunbookRun.start(session, operator, book, values, reason)
 
     operator = TerminalOperator(reason, confirm_plans=confirm is not None)
@@ -207,10 +207,10 @@ def resume(
 
 
 def _print_unfinished_runs(cluster: str) -> None:
-    print_unfinished_work()
+    print_unfinished_team_runs()
     if (get_settings().state_dir / JOURNAL_FILE).exists():
         with closing(Journal.open(get_settings().state_dir, cluster, read_only=True)) as journal:
-            for item in list_runbook_runs(journal.read_open_records()):
+            for item in list_runbook_runs(journal.read_unfinished_run_records()):
                 if not item.is_finished:
                     echo(item.summary)
 
@@ -287,7 +287,7 @@ def _execute(
 
     async def execute() -> RunbookRun:
         async with open_session(file, read_only=get_settings().read_only) as session:
-            return await follow_runbook(session, operator, start, as_json)
+            return await start_and_follow_runbook(session, operator, start, as_json)
 
     return OUTCOME_EXIT_CODES[run_blocking(execute()).progress.outcome]
 
@@ -304,7 +304,7 @@ async def _print_dry_run(book: Runbook, values: Mapping[str, ParameterValue], as
         stages = dry_run(book, values, snapshot, session.plan_on_snapshot)
         for index in range(len(stages)):  # some inspections depend on the parameters of their stage
             plan_so_far = stages[index].plan if index < len(stages) else None
-            if plan_so_far and (request := find_unread_inspection(plan_so_far, snapshot)):
+            if plan_so_far and (request := find_pending_inspection(plan_so_far, snapshot)):
                 await session.poller.inspect(request)
                 snapshot = replace(snapshot, inspections=session.snapshot.inspections)
                 stages = dry_run(book, values, snapshot, session.plan_on_snapshot)

@@ -20,7 +20,7 @@ from console.change.runbook.operator import (
     StageQuestion,
 )
 from console.change.team.checks import check_cluster_files_match
-from console.cli.commands.change import ask_choice, ask_deadline_choice, stop_on_signals
+from console.cli.commands.change import ask_choice, ask_step_timeout_choice, stop_on_signals
 from console.cli.commands.status import ask_operator
 from console.cli.common.echo import echo, echo_json, ignore_output_errors
 from console.cli.common.settings import UsageError
@@ -135,7 +135,7 @@ def check_questions_answerable(runbook: Runbook, file: ClusterFile, confirm: str
         raise UsageError(f"--confirm {confirm}: expected the cluster's name, {file.table.name}")
 
 
-async def follow_runbook(
+async def start_and_follow_runbook(
     session: Session,
     operator: TerminalOperator,
     start: Callable[[Session, Operator], Awaitable[RunbookRun]],
@@ -150,12 +150,18 @@ async def follow_stages(session: Session, operator: TerminalOperator, run: Runbo
     """Execute a run that was started or resumed, and print its progress."""
     for check in check_cluster_files_match(session.team, session.file.layout):  # with --confirm, no plan is shown
         echo(f"warning: {check.describe()}", err=True)
-    with stop_on_signals(run.stop), session.reloader.pause():
+    with stop_on_signals(run.stop), session.reloader.pause_reloading():
         async for event in run.execute():
             with ignore_output_errors():
                 _print_progress(event, run, as_json)
-            if event.run_event and event.run_event.choices and session.run and operator.is_interactive and not as_json:
-                session.run.answer(await ask_deadline_choice(event.run_event, as_json))
+            if (
+                event.action_event
+                and event.action_event.choices
+                and session.run
+                and operator.is_interactive
+                and not as_json
+            ):
+                session.run.answer(await ask_step_timeout_choice(event.action_event, as_json))
     return run
 
 
@@ -163,13 +169,13 @@ def _print_progress(event: RunbookEvent, run: RunbookRun, as_json: bool) -> None
     if as_json:
         fields: dict[str, object] = {"runbook_run": run.progress.id, "kind": event.kind, "says": event.message}
         fields["stage"] = event.task.key if event.task else ""
-        if event.run_event:
-            fields["event"] = event_to_json(event.run_event)
+        if event.action_event:
+            fields["event"] = event_to_json(event.action_event)
         if event.plan:
             fields["plan"] = plan_to_json(event.plan)
         echo_json(fields)
-    elif event.run_event:
-        print_event(event.run_event)
+    elif event.action_event:
+        print_event(event.action_event)
     elif check := event.check:
         print_labelled_values([present_check(check)], "  ")
     elif event.kind == "stage" and event.task:

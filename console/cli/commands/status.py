@@ -91,7 +91,7 @@ def check(as_json: bool) -> None:
     else:
         print_findings(findings, snapshot)
         print_service_status(snapshot)
-    if snapshot.service.is_failing or any(finding.severity is Severity.CRITICAL for finding in findings):
+    if snapshot.availability.is_failing or any(finding.severity is Severity.CRITICAL for finding in findings):
         raise click.exceptions.Exit(3)
 
 

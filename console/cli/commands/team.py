@@ -46,7 +46,7 @@ def show_team(run: str, as_json: bool) -> None:
     run_blocking(_print_steps(run, as_json) if run else _print_changes(as_json))
 
 
-def print_unfinished_work() -> None:
+def print_unfinished_team_runs() -> None:
     """Name the unfinished runs of other operators on stderr, if a cluster is selected."""
 
     async def print_work() -> None:
@@ -81,11 +81,11 @@ async def prepare_takeover(session: Session, run: str, *, is_runbook: bool, need
     try:
         takeover = await Takeover.prepare(session, work, get_settings().config_dir)
         if needs_plan:
-            takeover.check_plans()
+            takeover.require_rebuilt_plan()
     except TakeoverRefused as refusal:
         raise TakeoverError(str(refusal)) from None
     with redirect_stdout(sys.stderr):  # stdout may be JSON
-        echo(clean(f"{work.main_change.subject} belongs to {work.owner}"))
+        echo(clean(f"{work.main_change.action_and_target} belongs to {work.owner}"))
         print_sections(present_takeover(takeover.review))
     return takeover
 

@@ -23,7 +23,7 @@ from console.ports.system.error import OperatorError
 from console.presentation.incidents import (
     DATA_SOURCES_NOTE,
     EMPTY_TIMELINE_TEXT,
-    describe_history_problem,
+    describe_election_history_error,
     incident_to_json,
     present_events,
     present_incident,
@@ -95,7 +95,7 @@ async def _observe(file: ClusterFile, state_dir: Path, seconds: float | None) ->
     async with open_session(file, once=not seconds) as session:
         await session.refresh(*session.plugins.services)
         await session.poller.read_replica_set_history()
-        if problem := describe_history_problem(session.snapshot):
+        if problem := describe_election_history_error(session.snapshot):
             _warn(problem)
         tracker = session.recorder.tracker if session.recorder else _load_tracker(file, state_dir)
         if session.recorder:  # that of the plain prompt
@@ -108,8 +108,8 @@ async def _observe(file: ClusterFile, state_dir: Path, seconds: float | None) ->
             with suppress(TimeoutError):
                 async with asyncio.timeout(seconds):
                     await asyncio.gather(_follow(session, tracker), _tick(session, tracker))
-        if tracker.unobserved_reason:
-            _warn(f"The latest incidents may be missing: {tracker.unobserved_reason}.")
+        if tracker.monitoring_gap_reason:
+            _warn(f"The latest incidents may be missing: {tracker.monitoring_gap_reason}.")
         return tracker
 
 

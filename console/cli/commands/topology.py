@@ -10,10 +10,10 @@ from console.cli.common.settings import JSON_OPTION, get_settings, with_common_o
 from console.cli.output.tables import format_row
 from console.cluster.assessment.topology import (
     count_serving_and_total_servers,
-    describe_member_conflicts,
-    describe_server_conflicts,
+    describe_member_state_mismatch,
+    describe_server_state_mismatch,
     get_sync_source_name,
-    list_domains,
+    list_failure_domains,
     sort_by_domain,
 )
 from console.cluster.snapshot import AppServer, Snapshot
@@ -60,7 +60,7 @@ def make_topology_document(snapshot: Snapshot) -> dict[str, Any]:
                 "reason": server.reason,
                 "balancers": _describe_pools(server),
                 "database": server.database_health and str(server.database_health),
-                "differs": describe_server_conflicts(snapshot, server),
+                "differs": describe_server_state_mismatch(snapshot, server),
             }
             for server in sort_by_domain(snapshot.app_servers)
         ],
@@ -74,7 +74,7 @@ def make_topology_document(snapshot: Snapshot) -> dict[str, Any]:
                 "votes": member.votes,
                 "sync_source": get_sync_source_name(snapshot, member) or None,
                 "takes_writes": replica_set.primary is member,
-                "differs": describe_member_conflicts(snapshot, member),
+                "differs": describe_member_state_mismatch(snapshot, member),
             }
             for member in sort_by_domain(replica_set.members)
         ],
@@ -88,7 +88,7 @@ def make_topology_document(snapshot: Snapshot) -> dict[str, Any]:
                 "writes_go_on": domain.writes_survive,
                 "says": domain.summary,
             }
-            for domain in list_domains(snapshot)
+            for domain in list_failure_domains(snapshot)
         ],
     }
 
@@ -110,5 +110,5 @@ def print_topology(snapshot: Snapshot) -> None:
         sort_by_domain(snapshot.replica_set.members),
     )
     reports = [present_health_reports(snapshot, part) for tier in tiers for part in tier]
-    for title, rows in (*reports, *map(present_failure_domain, list_domains(snapshot))):
+    for title, rows in (*reports, *map(present_failure_domain, list_failure_domains(snapshot))):
         echo(clean(f"{title}: {'; '.join(map(format_row, rows))}", limit=4000))

@@ -45,7 +45,9 @@ class BackgroundLoop:
 
         future = asyncio.run_coroutine_threadsafe(run_in_context(), self._loop)
         future.add_done_callback(lambda _: self._calls.put(lambda: None))
-        self._signals.run_with_handler(partial(self._serve, future), lambda: self._calls.put(self._interrupt))
+        self._signals.run_with_interrupt_callback(
+            partial(self._serve, future), lambda: self._calls.put(self._interrupt)
+        )
         if future.cancelled():
             raise KeyboardInterrupt
         return future.result()

@@ -31,7 +31,7 @@ def echo_encoded_json(document: str) -> None:
     sys.stdout.buffer.flush()
 
 
-def discard_output() -> None:
+def redirect_stdout_to_devnull() -> None:
     """Replace a closed stdout, which would cause another error at exit."""
     os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
@@ -43,7 +43,7 @@ def ignore_output_errors() -> Iterator[None]:
         try:
             yield
         except BrokenPipeError:
-            discard_output()
+            redirect_stdout_to_devnull()
 
 
 def _escape(match: re.Match[str]) -> str:

@@ -94,7 +94,7 @@ class Settings:
         return find_clusters(self.config_dir)
 
     @property
-    def ambiguous_clusters(self) -> list[Path]:
+    def cluster_files_to_choose_from(self) -> list[Path]:
         """The cluster files, if there are several and none was selected; else empty."""
         selected = self.cluster or os.environ.get("WATCHKEEPER_CLUSTER")
         known = list(self.find_clusters().values())

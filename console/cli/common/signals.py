@@ -25,8 +25,9 @@ class _Interrupt(KeyboardInterrupt):
 
 
 class SignalHandler:
-    """Handles signals only while the main thread is in `run_interruptible` or `run_with_handler`; elsewhere they wait.
+    """Handles signals only while the main thread is in `run_interruptible` or `run_with_interrupt_callback`.
 
+    Elsewhere they wait.
     Therefore no exception reaches code between two commands, which could not answer it.
     """
 
@@ -67,7 +68,7 @@ class SignalHandler:
     def run_interruptible(self, work: Callable[[], ResultT]) -> ResultT:
         """Call `work`. Raises KeyboardInterrupt at Ctrl-C, and SignalExit at SIGTERM and SIGHUP."""
         try:
-            return self.run_with_handler(work, _raise_interrupt)
+            return self.run_with_interrupt_callback(work, _raise_interrupt)
         except SystemError as error:
             # If another signal arrives while input() ends with the exception of the first, CPython raises this instead.
             first: BaseException = error
@@ -75,7 +76,7 @@ class SignalHandler:
                 first = first.__cause__
             raise first from None
 
-    def run_with_handler(self, work: Callable[[], ResultT], interrupt: Callable[[], None] | None) -> ResultT:
+    def run_with_interrupt_callback(self, work: Callable[[], ResultT], interrupt: Callable[[], None] | None) -> ResultT:
         """Call `work`, and `interrupt` at each Ctrl-C meanwhile; None defers all signals. Raises SignalExit."""
         outer = self._interrupt
         try:

@@ -40,7 +40,7 @@ is_plain_output = False
 """Print each table row as one line of text: for screen readers, serial consoles and scripts."""
 
 
-def use_plain_lines() -> None:
+def enable_plain_output() -> None:
     """Switch to plain lines, without columns and colors."""
     global stdout, is_plain_output
     stdout, is_plain_output = Console(highlight=False, color_system=None, width=1_000_000), True
@@ -67,7 +67,7 @@ def print_snapshot(snapshot: Snapshot) -> None:
 def print_service_status(snapshot: Snapshot) -> None:
     """Print the verdict, and both answers with their evidence."""
     print_line(make_text(f"verdict: {assess_cluster(snapshot).condition}", "bold"))
-    print_labelled_values(present_availability(snapshot.service))
+    print_labelled_values(present_availability(snapshot.availability))
 
 
 def print_tier(snapshot: Snapshot, tier: str, pattern: str = "") -> None:

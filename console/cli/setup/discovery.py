@@ -18,7 +18,7 @@ from console.ports.protocols.written import ReadsReplicaSetThroughTunnel
 from console.ports.system.resolver import open_connection
 
 CONNECT_TIMEOUT_S, TUNNEL_TIMEOUT_S = 2.0, 10.0
-MAX_TESTED_SERVERS = 3
+MAX_SERVERS_PROBED_FOR_TUNNEL = 3
 
 
 async def discover_cluster(template: InitTemplate, *, asks: bool) -> InitTemplate:
@@ -71,7 +71,7 @@ async def _find_members(template: InitTemplate) -> InitTemplate:
 async def _needs_tunnel(template: InitTemplate) -> bool:
     """Whether an application server answers only through SSH."""
     async with _open_shells(template, tunnel=True) as context:
-        for server in template.servers[:MAX_TESTED_SERVERS]:
+        for server in template.servers[:MAX_SERVERS_PROBED_FOR_TUNNEL]:
             address = server.address, server.check.port or server.port or DEFAULT_PORT
             if not await _can_connect(*address, Context(name="direct")) and await _can_connect(*address, context):
                 return True

@@ -48,7 +48,7 @@ class HostInventoryReader:
             zip((node.name for node in nodes), await asyncio.gather(*map(self._read_node, nodes)), strict=True)
         )
         for node in nodes:
-            if asks and not found[node.name].has_node_address and isinstance(self._shells, TrustsHosts):
+            if asks and not found[node.name].host_owns_node_address and isinstance(self._shells, TrustsHosts):
                 try:
                     await confirm_host_key(self._shells, self._list_names(node)[0])
                 except ShellError:
@@ -69,9 +69,9 @@ class HostInventoryReader:
             try:
                 async with self._slots:
                     found = await self._reader.read(node, self._programs.get(node.name, ""), self._shells.on(name))
-                if found.has_node_address or await self._connects_to(name, node.address):
+                if found.host_owns_node_address or await self._connects_to(name, node.address):
                     ssh = {"ssh": name} if name != node.name else {}
-                    return replace(found, has_node_address=True, settings={**ssh, **found.settings})
+                    return replace(found, host_owns_node_address=True, settings={**ssh, **found.settings})
                 problems.append(f"`ssh {name}` leads to a host without the address {node.address}")
                 fallback = "" if name == fallback else fallback
             except ShellError as error:

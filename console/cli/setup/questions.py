@@ -58,7 +58,7 @@ def parse_login(use: str, text: str) -> Login:
     raise UsageError(f"--{use}-user: expected NAME=FILE, with an existing file that contains the password")
 
 
-def parse_domains(template: InitTemplate, options: Sequence[str]) -> dict[str, str]:
+def parse_failure_domains(template: InitTemplate, options: Sequence[str]) -> dict[str, str]:
     """`NODE[,NODE…]=DOMAIN`. Raises UsageError."""
     names, domains = [node.name for node in template.nodes], {}
     for option in options:

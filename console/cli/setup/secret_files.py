@@ -17,7 +17,7 @@ ENV_VAR_PATTERN = re.compile(r"\$\{?(\w+)\}?")
 def store_secrets(template: InitTemplate, folder: Path, cluster: str) -> dict[str, SecretReference]:
     """The reference for each secret that was found or typed. Raises UsageError."""
     references: dict[str, SecretReference] = {}
-    for number, token in enumerate(template.health_check_tokens, 1):
+    for number, token in enumerate(template.secrets_in_health_paths, 1):
         stored = store_token(token, number, folder, cluster)
         references[token] = (
             make_file_reference(Path(stored["file"])) if template.inventories and "file" in stored else stored

@@ -25,7 +25,7 @@ def suggest_using_spare_node(action: str, names: Iterable[str]) -> str:
     return next((f"{action} {name}" for name in names), "")
 
 
-def suggest_investigation(names: Iterable[str]) -> str:
+def suggest_checking_unknown_nodes(names: Iterable[str]) -> str:
     """Nothing is recommended for a node that may be up."""
     return f"Check {join_names(names)} first: the state is unknown."
 

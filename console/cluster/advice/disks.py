@@ -59,7 +59,7 @@ def describe_growth(member: Member, growth: DiskGrowth) -> str:
 
 
 def _find_growth(snapshot: Snapshot, member: Member) -> DiskGrowth | None:
-    return next((growth for growth in snapshot.load.disks if growth.member == member.name), None)
+    return next((growth for growth in snapshot.load.disk_growth_rates if growth.member == member.name), None)
 
 
 def _needs_space(member: Member, growth: DiskGrowth | None) -> bool:

@@ -7,7 +7,7 @@ from console.cluster.advice.advice import (
     WRITE_SCALING_NOTE,
     Advice,
     format_count_as_word,
-    suggest_investigation,
+    suggest_checking_unknown_nodes,
     suggest_using_spare_node,
 )
 from console.cluster.analysis.candidates import MAX_CAUGHT_UP_LAG_S
@@ -32,7 +32,7 @@ def advise_on_members(snapshot: Snapshot) -> Iterator[Advice]:
     if down := [m.name for m in missing if m.name not in unknown]:
         yield Advice(name, f"Bring {join_names(down)} back before you add anything.", reasons=(reason,))
     if unknown:
-        yield Advice(name, suggest_investigation(unknown), reasons=(reason,))
+        yield Advice(name, suggest_checking_unknown_nodes(unknown), reasons=(reason,))
     action = suggest_using_spare_node("add-secondary", (spare.name for spare in snapshot.spare_members))
     if total < MIN_MEMBERS:
         message = f"Add {format_count_as_word(MIN_MEMBERS - total, 'data-bearing member')} in other failure domains."

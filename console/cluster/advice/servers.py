@@ -6,7 +6,7 @@ from console.cluster.advice.advice import (
     SCALE_OUT_REASON,
     Advice,
     format_count_as_word,
-    suggest_investigation,
+    suggest_checking_unknown_nodes,
     suggest_using_spare_node,
 )
 from console.cluster.advice.headroom import (
@@ -74,7 +74,7 @@ def _advise_on_idle_servers(snapshot: Snapshot, total: int) -> Iterator[Advice]:
     if down := [s.name for s in idle if s.name not in unknown]:
         yield Advice(ADVICE_SUBJECT, f"Bring {join_names(down)} back into service.", reasons=reasons)
     if unknown:
-        yield Advice(ADVICE_SUBJECT, suggest_investigation(unknown), reasons=reasons)
+        yield Advice(ADVICE_SUBJECT, suggest_checking_unknown_nodes(unknown), reasons=reasons)
 
 
 def _advise_on_cpu(snapshot: Snapshot) -> Iterator[Advice]:

@@ -2,7 +2,11 @@
 
 from msgspec.structs import replace
 
-from console.cluster.analysis.reachability import can_reach_voters, list_unreachable_peers, list_write_receivers
+from console.cluster.analysis.reachability import (
+    can_reach_voters,
+    list_members_receiving_writes,
+    list_unreachable_peers,
+)
 from console.cluster.base.freshness import MAX_OBSERVATION_AGE_S, describe_age, is_fresh
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
@@ -69,7 +73,11 @@ def predict_primary(replica_set: ReplicaSet) -> Member | None:
     if primary and can_reach_voters(replica_set, primary):
         return primary
     electable = list_electable_members(replica_set)
-    return min(electable, key=lambda m: (len(list_write_receivers(replica_set, m)), rank_for_election(m)), default=None)
+    return min(
+        electable,
+        key=lambda m: (len(list_members_receiving_writes(replica_set, m)), rank_for_election(m)),
+        default=None,
+    )
 
 
 def can_become_primary(member: Member) -> bool:
@@ -85,7 +93,7 @@ def is_caught_up(member: Member) -> bool:
 
 def list_up_to_date_members(replica_set: ReplicaSet) -> list[Member]:
     """Members that can acknowledge a majority write at once: seen recently, with the newest writes."""
-    copies = list_write_receivers(replica_set, replica_set.primary)
+    copies = list_members_receiving_writes(replica_set, replica_set.primary)
     return [m for m in copies if m.acknowledges and is_fresh(m.age_s) and is_caught_up(m)]
 
 

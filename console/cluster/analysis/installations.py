@@ -10,7 +10,7 @@ from console.cluster.text import join_names, pluralize
 MAX_LISTED_SERVERS = 3
 
 
-class Difference(Immutable, kw_only=True):
+class InstallationDifference(Immutable, kw_only=True):
     """An item of one server that differs from that of the servers in service."""
 
     node: str
@@ -21,7 +21,7 @@ class Difference(Immutable, kw_only=True):
     """No server is in service and no value is the most frequent, so any of them may be the right one."""
 
 
-def list_differences(snapshot: Snapshot) -> list[Difference]:
+def list_differences(snapshot: Snapshot) -> list[InstallationDifference]:
     """The right value is that of most servers in service, then of most in a pool; in a tie, all sides differ."""
     variants: defaultdict[str, dict[str, tuple[ComparedItem, list[str]]]] = defaultdict(dict)
     for installation in snapshot.installations:
@@ -46,12 +46,13 @@ def list_differences(snapshot: Snapshot) -> list[Difference]:
                 text = _describe_difference(item, reference, others)
                 undecided = rank(names) == rank(others) and ready.isdisjoint(others)
                 differences += [
-                    Difference(node=n, item=item, description=text, is_expected_value_unknown=undecided) for n in names
+                    InstallationDifference(node=n, item=item, description=text, is_expected_value_unknown=undecided)
+                    for n in names
                 ]
     return differences
 
 
-def list_servers_with_item(snapshot: Snapshot, item: ComparedItem) -> list[str]:
+def list_servers_reporting_item(snapshot: Snapshot, item: ComparedItem) -> list[str]:
     """The servers on which this item was read."""
     return [i.node for i in snapshot.installations if any(o.value and o.title == item.title for o in i.items)]
 

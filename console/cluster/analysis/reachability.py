@@ -56,7 +56,7 @@ def can_reach_voters(replica_set: ReplicaSet, candidate: Member) -> bool:
     return sum((candidate.name, voter) not in broken for voter in voters) >= min(replica_set.majority, len(voters))
 
 
-def list_write_receivers(replica_set: ReplicaSet, primary: Member | None) -> list[Member]:
+def list_members_receiving_writes(replica_set: ReplicaSet, primary: Member | None) -> list[Member]:
     """The members that get a write of this Primary at once, itself included; without one, all that apply writes."""
     if primary and primary.backup_lock:
         return []

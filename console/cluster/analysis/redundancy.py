@@ -7,7 +7,7 @@ from msgspec.structs import asdict, replace
 
 from console.cluster.analysis.candidates import list_electable_members, predict_primary
 from console.cluster.analysis.capacity import PeakLoad, estimate_peak_load
-from console.cluster.analysis.reachability import find_broken_links, list_write_receivers
+from console.cluster.analysis.reachability import find_broken_links, list_members_receiving_writes
 from console.cluster.analysis.serving import ServerEntry, count_serving_by_backend, group_by_backend, is_serving
 from console.cluster.analysis.write_concern import (
     count_write_majority,
@@ -66,10 +66,10 @@ class Redundancy(Quorum, kw_only=True, tag="Standing"):
 
     servers_up: int = field(name="serving")
     """Serving application servers, in the backend that has fewest."""
-    capacity_ratio: float = field(name="capacity")
+    serving_weight_fraction: float = field(name="capacity")
     """Share of the configured weight that serves, in the backend that has least; 1.0 is all of it."""
     peak_load: PeakLoad = field(name="burden")
-    regular_server_count: int = field(name="app_servers")
+    non_backup_server_count: int = field(name="app_servers")
     """Regular application servers in that backend, serving or not."""
     weakest_backend: str = field(default="", name="backend")
     """Its name, where the backends have different servers."""
@@ -97,9 +97,9 @@ def measure_redundancy(snapshot: Snapshot) -> Redundancy:
     return Redundancy(
         **asdict(measure_quorum(snapshot.replica_set)),
         servers_up=count_serving_servers(snapshot),
-        capacity_ratio=min(map(_compute_capacity, pools.values()), default=0.0),
+        serving_weight_fraction=min(map(_compute_capacity, pools.values()), default=0.0),
         peak_load=estimate_peak_load(snapshot),
-        regular_server_count=len(servers.get(scarcest) or [s for s in snapshot.app_servers if not _is_backup(s)]),
+        non_backup_server_count=len(servers.get(scarcest) or [s for s in snapshot.app_servers if not _is_backup(s)]),
         weakest_backend="" if all(names == servers[scarcest] for names in servers.values()) else scarcest[1],
         backup_server_count=sum(_is_backup(server) and server.is_serving for server in snapshot.app_servers),
         are_servers_known=bool(pools) or all(balancer.health is Health.DOWN for balancer in snapshot.balancers),
@@ -129,7 +129,7 @@ def count_serving_servers(snapshot: Snapshot, without: str = "") -> int:
 
 def _count_quorum(replica_set: ReplicaSet) -> Quorum:
     primary = predict_primary(replica_set)
-    copies = list_write_receivers(replica_set, primary)
+    copies = list_members_receiving_writes(replica_set, primary)
     margin, write_majority = measure_write_concern_margin(replica_set, copies), count_write_majority(replica_set)
     votes_up, data_voters_up = replica_set.voters_up, sum(member.voting for member in copies)
     electable = len(list_electable_members(replica_set))
@@ -155,7 +155,7 @@ def _is_acknowledged(replica_set: ReplicaSet) -> bool | None:
     primary = replica_set.primary
     if primary is None or not replica_set.is_known:
         return None
-    margin = measure_write_concern_margin(replica_set, list_write_receivers(replica_set, primary))
+    margin = measure_write_concern_margin(replica_set, list_members_receiving_writes(replica_set, primary))
     if margin and margin.tolerated_losses >= 0:
         return True
     return False if explain_unmet_concern(replica_set) else None

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from console.cluster.base.freshness import is_not_read_yet
 from console.cluster.base.identity_cache import cache_by_identity
-from console.cluster.snapshot import AppServer, Health, PoolMember, Snapshot, get_state_key
+from console.cluster.snapshot import AppServer, Health, PoolMember, Snapshot, get_pool_state_key
 
 ServerEntry = tuple[AppServer, PoolMember]
 """A server, and its entry in one backend of one load balancer."""
@@ -48,7 +48,7 @@ def group_by_state(servers: tuple[AppServer, ...]) -> Sequence[Sequence[AppServe
     """The servers in groups of the same state and failure domain."""
     groups: dict[object, list[AppServer]] = {}
     for server in servers:
-        key = server.health, is_not_read_yet(server), server.domain, get_state_key(server.entries)
+        key = server.health, is_not_read_yet(server), server.domain, get_pool_state_key(server.entries)
         groups.setdefault(key, []).append(server)
     return tuple(groups.values())
 

@@ -19,7 +19,7 @@ class VirtualAddress(Immutable):
         return [host.node for host in self.hosts if self.address in host.held_addresses]
 
     @property
-    def are_readings_consistent(self) -> bool:
+    def are_hosts_read_since_change(self) -> bool:
         """The hosts were read after the last change on any of them, so their states existed at the same time."""
         known = [host for host in self.hosts if host.is_known]
         oldest_s = max((host.age_s or 0.0 for host in known), default=0.0)
@@ -33,7 +33,7 @@ class VirtualAddress(Immutable):
         return [host for host in self.hosts if host.node != without and host.can_hold_address(self.address)]
 
 
-def find_failover(snapshot: Snapshot, name: str) -> FailoverStatus | None:
+def find_failover_status(snapshot: Snapshot, name: str) -> FailoverStatus | None:
     balancer = snapshot.find_balancer(name)
     return balancer.failover if balancer else None
 
@@ -51,7 +51,7 @@ def list_lost_addresses(snapshot: Snapshot) -> list[VirtualAddress]:
     """Those that no host has; not one that is probably a mistake in the cluster file, or on a host that is not read."""
 
     def is_lost(shared: VirtualAddress) -> bool:
-        if shared.holders or not shared.are_readings_consistent or not all(host.is_known for host in shared.hosts):
+        if shared.holders or not shared.are_hosts_read_since_change or not all(host.is_known for host in shared.hosts):
             return False
         if any(host.routers and host.is_running and not host.find_router(shared.address) for host in shared.hosts):
             return False
@@ -68,7 +68,7 @@ def list_holders_with_balancer_down(snapshot: Snapshot) -> list[FailoverStatus]:
     return [host for host in down if host and host.held_addresses]
 
 
-def is_balancer_withdrawn(snapshot: Snapshot, name: str) -> bool:
+def is_balancer_out_of_vip_rotation(snapshot: Snapshot, name: str) -> bool:
     """No client of a virtual address reaches this load balancer."""
-    failover = find_failover(snapshot, name)
-    return failover is not None and failover.is_withdrawn
+    failover = find_failover_status(snapshot, name)
+    return failover is not None and failover.is_stopped_and_disabled

@@ -171,12 +171,12 @@ def _describe_servers(after: Redundancy) -> str:
     if not after.servers_up:
         left = f"only {backups} would be left" if backups else "service stops"
         none = inflect(
-            after.regular_server_count,
+            after.non_backup_server_count,
             "no application server",
-            f"none of {after.regular_server_count} application servers",
+            f"none of {after.non_backup_server_count} application servers",
         )
         return f"{none} stays in service{where}: {left}"
-    left = f"{after.servers_up} of {after.regular_server_count} application servers" + (
+    left = f"{after.servers_up} of {after.non_backup_server_count} application servers" + (
         f" and {backups}" if backups else ""
     )
     verb = inflect(after.servers_up + after.backup_server_count, "stays", "stay")

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from msgspec.structs import replace
 
 from console.cluster.analysis.absence import is_unreachable_by_all
-from console.cluster.analysis.reachability import list_write_receivers
+from console.cluster.analysis.reachability import list_members_receiving_writes
 from console.cluster.base.immutable import Immutable
 from console.cluster.configuration import MemberConfigs
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet
@@ -76,7 +76,7 @@ def explain_unmet_concern(replica_set: ReplicaSet) -> str:
     if primary.backup_lock:
         return f"{primary.name} is locked for a backup"
     best_case = replace(replica_set, members=tuple(map(_assume_working, replica_set.members)))
-    copies = list_write_receivers(best_case, primary)
+    copies = list_members_receiving_writes(best_case, primary)
     margin = measure_write_concern_margin(best_case, copies)
     if margin is None or margin.tolerated_losses >= 0:
         return ""
@@ -85,7 +85,7 @@ def explain_unmet_concern(replica_set: ReplicaSet) -> str:
     return f"{causes}; {margin.description}" if causes else margin.description
 
 
-def derive_implicit_default(members: Iterable[Member | MemberConfig]) -> str:
+def derive_implicit_write_concern(members: Iterable[Member | MemberConfig]) -> str:
     """`w: "majority"`, or `w: 1` where arbiters could elect a Primary that no majority of the data can follow."""
     return "w: 1" if _defaults_to_one(members) else 'w: "majority"'
 
@@ -99,8 +99,8 @@ def find_write_concern_change(
         return None
     # A member whose vote does not count yet keeps that mark in a new configuration, unless it is forced.
     joining = {member.address for member in replica_set.members if member.newly_added and not forced}
-    old = derive_implicit_default(member for member in replica_set.members if member.configured)
-    new = derive_implicit_default(member for member in after if member.address not in joining)
+    old = derive_implicit_write_concern(member for member in replica_set.members if member.configured)
+    new = derive_implicit_write_concern(member for member in after if member.address not in joining)
     return None if old == new else (old, new)
 
 

@@ -43,7 +43,7 @@ class FailureDomain(Immutable, kw_only=True):
         return all(known) if known else None
 
 
-def list_domains(snapshot: Snapshot) -> tuple[FailureDomain, ...]:
+def list_failure_domains(snapshot: Snapshot) -> tuple[FailureDomain, ...]:
     """Every failure domain by name; last, everything that has none."""
     balancers = _group_by_domain(snapshot.balancers)
     servers, members = _group_by_domain(snapshot.app_servers), _group_by_domain(snapshot.replica_set.members)
@@ -77,7 +77,7 @@ def get_sync_source_name(snapshot: Snapshot, member: Member) -> str:
     return snapshot.get_member_name(member.sync_source) if member.sync_source else ""
 
 
-def describe_server_conflicts(snapshot: Snapshot, server: AppServer) -> str:
+def describe_server_state_mismatch(snapshot: Snapshot, server: AppServer) -> str:
     """How reports on a server differ: load balancers, its own health, its database; empty if they agree."""
     conflicts = []
     if differing := list_conflicting_pool_members(server):
@@ -95,7 +95,7 @@ def describe_server_conflicts(snapshot: Snapshot, server: AppServer) -> str:
     return "; ".join(conflicts)
 
 
-def describe_member_conflicts(snapshot: Snapshot, member: Member) -> str:
+def describe_member_state_mismatch(snapshot: Snapshot, member: Member) -> str:
     """How reports on a member differ: its peers, and which Primary it reports; empty if they agree."""
     conflicts = [
         f"{peer} sees {_describe_peer_view(view)}, {_describe_own_view(member)}"
@@ -126,7 +126,7 @@ def _assess_domain(
     left, now = count_serving_servers(snapshot, without=name), count_serving_servers(snapshot)
     before = measure_quorum(snapshot.replica_set)
     after = measure_quorum(simulate_member_absence(snapshot.replica_set, set(members)))
-    failing = snapshot.service.requests.result is SuccessState.NO
+    failing = snapshot.availability.requests.result is SuccessState.NO
     service = left > 0 if now and not failing else None
     writes = after.can_write if before.can_write else None
     stopped = False in (snapshot.replica_set.has_primary, before.can_acknowledge_writes) and not before.can_write

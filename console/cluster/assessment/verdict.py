@@ -56,7 +56,7 @@ def assess_cluster(snapshot: Snapshot) -> Verdict:
     if not (servers or replica_set.members or snapshot.balancers or snapshot.nodes):
         return Verdict(Condition.UNKNOWN, "the cluster file defines nothing to watch")
     worst = next(filter(affects_verdict, snapshot.findings), None)
-    failures = (answer.evidence for answer in snapshot.service.by_name.values() if answer.is_failing)
+    failures = (answer.evidence for answer in snapshot.availability.by_name.values() if answer.is_failing)
     message = worst.message if worst else next(failures, "")
     if outage := _find_outage(snapshot, worst):
         return Verdict(outage, message)
@@ -79,9 +79,9 @@ def _find_outage(snapshot: Snapshot, worst: Finding | None) -> Condition | None:
         return Condition.NO_PRIMARY
     if worst and (worst.code, worst.severity) == ("quorum-lost", Severity.CRITICAL):
         return Condition.NO_MAJORITY
-    if snapshot.service.requests.result is SuccessState.NO:
+    if snapshot.availability.requests.result is SuccessState.NO:
         return Condition.NOT_SERVING
-    return Condition.CRITICAL if snapshot.service.is_failing else None
+    return Condition.CRITICAL if snapshot.availability.is_failing else None
 
 
 def _find_unread_tier(snapshot: Snapshot) -> str:
@@ -101,7 +101,7 @@ def _judge_without_servers(snapshot: Snapshot) -> Condition:
     parts: tuple[AppServer | Balancer, ...] = (*snapshot.app_servers, *snapshot.balancers)
     if any(part.health is Health.UNKNOWN for part in parts):
         return Condition.UNKNOWN
-    return Condition.CRITICAL if snapshot.service.requests.result is SuccessState.YES else Condition.NOT_SERVING
+    return Condition.CRITICAL if snapshot.availability.requests.result is SuccessState.YES else Condition.NOT_SERVING
 
 
 def _judge_without_findings(snapshot: Snapshot) -> Verdict:

@@ -19,7 +19,7 @@ RENEW_CERTIFICATE_HINT = "renew the certificate, and reload the load balancers"
     step="check what answers at {subject}",
     advice="without an answer, check DNS, the virtual address and firewalls; after errors, read the servers' logs",
 )
-def detect_failing_address(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_failing_http_probe(snapshot: Snapshot) -> Iterator[Finding]:
     """A probe fails. A warning for the address of one load balancer while that of the site works."""
     for probe in list_failing_probes(snapshot):
         if probe.failure is not ProbeFailure.EXPIRED:
@@ -30,7 +30,7 @@ def detect_failing_address(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "probe-blocked",
-    warning=FindingRank.CONSOLE + 5,
+    warning=FindingRank.CONSOLE_IMPAIRED + 5,
     step="check the network from here to {subject}",
     is_based_on_timeouts=True,
 )

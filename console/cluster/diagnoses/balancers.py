@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from console.cluster.base.freshness import get_reason, is_not_read_yet
 from console.cluster.diagnoses.finding import FindingRank, make_critical, make_info, make_warning, register_diagnosis
 from console.cluster.diagnoses.steps import suggest_start
-from console.cluster.service.requests import has_failing_address
+from console.cluster.service.requests import has_failing_client_probe
 from console.cluster.snapshot import Finding, Health, Snapshot
 
 DOCS_SECTION_TITLE = "Load balancers"
@@ -24,7 +24,7 @@ def detect_balancer_down(snapshot: Snapshot) -> Iterator[Finding]:
     none_up = not any(balancer.health is Health.UP for balancer in snapshot.balancers)
     for balancer in snapshot.balancers:
         if balancer.health is Health.DOWN:
-            report = make_critical if none_up or has_failing_address(balancer.name, snapshot) else make_warning
+            report = make_critical if none_up or has_failing_client_probe(balancer.name, snapshot) else make_warning
             yield report(balancer.name, f"{balancer.name} is down: {get_reason(balancer)}.")
 
 

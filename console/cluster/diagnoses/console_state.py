@@ -50,7 +50,7 @@ def detect_console_offline(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "tunnel-lost",
-    warning=FindingRank.CONSOLE + 4,
+    warning=FindingRank.CONSOLE_IMPAIRED + 4,
     step="test SSH with `watchkeeper config test`",
     is_based_on_timeouts=True,
 )
@@ -87,7 +87,7 @@ def detect_nodes_not_read_yet(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "cluster-file-changed",
-    warning=FindingRank.CONSOLE + 20,
+    warning=FindingRank.CONSOLE_IMPAIRED + 20,
     step="finish the running change, or restart this console",
     advice="it is used when the change or runbook has ended; a new `name` needs a restart",
     scope=DiagnosisScope.ON_DEMAND,
@@ -99,7 +99,7 @@ def report_cluster_file_changed(cluster: str, path: Path, until: str) -> Iterato
 
 @register_diagnosis(
     "cluster-file-invalid",
-    warning=FindingRank.CONSOLE + 21,
+    warning=FindingRank.CONSOLE_IMPAIRED + 21,
     step="correct the cluster file",
     scope=DiagnosisScope.ON_DEMAND,
 )
@@ -112,19 +112,19 @@ def report_cluster_file_invalid(cluster: str, problem: str) -> Iterator[Finding]
 
 @register_diagnosis(
     "not-recording",
-    warning=FindingRank.CONSOLE + 30,
+    warning=FindingRank.CONSOLE_IMPAIRED + 30,
     step="check the disk of the recording",
     advice="follow the message; recording continues by itself",
     scope=DiagnosisScope.ON_DEMAND,
 )
-def report_not_recording(cluster: str, problem: str) -> Iterator[Finding]:
+def report_recording_failure(cluster: str, problem: str) -> Iterator[Finding]:
     """This console cannot write its recording. Everything else works."""
     yield make_warning(cluster, f"{problem}.")
 
 
 @register_diagnosis(
     "journal-copy-behind",
-    warning=FindingRank.CONSOLE + 10,
+    warning=FindingRank.CONSOLE_IMPAIRED + 10,
     step="check the receiver of {subject}",
     advice="check its receiver; it catches up by itself",
     scope=DiagnosisScope.ON_DEMAND,

@@ -25,9 +25,9 @@ class FindingRank(IntEnum):
     """Redundancy is lost: hosts, then what runs on them, then what that means for the cluster."""
     FUTURE_RISK = 4000
     """A later event will do harm. Findings from this rank on do not change the verdict."""
-    CONSOLE = 5000
+    CONSOLE_IMPAIRED = 5000
     """This console works with limits."""
-    DEPLOYMENT = 6000
+    NOT_FAULT_TOLERANT = 6000
     """The deployment is not fault-tolerant."""
     WAITING = 7000
     """An operator waits, or has to finish something."""

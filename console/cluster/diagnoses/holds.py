@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from console.cluster.analysis.virtual_addresses import is_balancer_withdrawn
+from console.cluster.analysis.virtual_addresses import is_balancer_out_of_vip_rotation
 from console.cluster.base.times import format_time
 from console.cluster.diagnoses.finding import FindingRank, make_critical, make_info, make_warning, register_diagnosis
 from console.cluster.diagnoses.pools import join_backend_names
@@ -39,7 +39,9 @@ def detect_violated_hold(snapshot: Snapshot) -> Iterator[Finding]:
         return  # a change is running: the hold is updated after the state
     for hold in snapshot.holds:
         server = snapshot.find_app_server(hold.target)
-        entries = [e for e in server.entries if not is_balancer_withdrawn(snapshot, e.balancer)] if server else []
+        entries = (
+            [e for e in server.entries if not is_balancer_out_of_vip_rotation(snapshot, e.balancer)] if server else []
+        )
         # drain-lost reports what a reload reset while this console was running.
         ready = [e for e in entries if e.known and e.admin is Admin.READY and not e.lost]
         if ready:

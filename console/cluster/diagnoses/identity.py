@@ -10,7 +10,7 @@ DOCS_SECTION_TITLE = "Nodes"
 
 @register_diagnosis(
     "node-unclear",
-    warning=FindingRank.CONSOLE + 30,
+    warning=FindingRank.CONSOLE_IMPAIRED + 30,
     step="correct the address or names of {subject} in the cluster file",
     advice="correct `address` and `port` in the cluster file, or add the names it has there as `also`",
 )
@@ -27,7 +27,7 @@ def detect_unidentified_node(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "member-name-wrong",
-    warning=FindingRank.CONSOLE + 40,
+    warning=FindingRank.CONSOLE_IMPAIRED + 40,
     step="correct the address of {subject} in DNS",
     advice="correct DNS or `/etc/hosts` on the members, or its `host` in the configuration",
 )

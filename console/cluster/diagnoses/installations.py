@@ -49,7 +49,7 @@ def detect_file_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     step="check [application], and run `watchkeeper config roles`",
     scope=DiagnosisScope.REQUIREMENT,
 )
-def detect_unchecked_files(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_unreadable_files(snapshot: Snapshot) -> Iterator[Finding]:
     """A file that must be equal on all servers cannot be read."""
     readable = {item.title for installation in snapshot.installations for item in installation.items if item.value}
     servers: dict[tuple[str, str], list[str]] = {}
@@ -57,7 +57,7 @@ def detect_unchecked_files(snapshot: Snapshot) -> Iterator[Finding]:
         if installation.reason:
             servers.setdefault(("installation", installation.reason), []).append(installation.node)
         for item in installation.items:
-            if item.problem and (not item.is_default_path_missing or item.title in readable):
-                servers.setdefault((item.title, item.problem), []).append(installation.node)
+            if item.read_error and (not item.is_default_path_missing or item.title in readable):
+                servers.setdefault((item.title, item.read_error), []).append(installation.node)
     for (title, problem), names in servers.items():
         yield make_info(names[0], f"The {title} was not checked on {join_server_names(names)}: {problem}.")

@@ -7,7 +7,7 @@ from console.cluster.diagnoses.finding import FindingRank, make_critical, make_i
 from console.cluster.diagnoses.progress import describe_sync_progress, is_syncing
 from console.cluster.diagnoses.replica_set import find_peers_that_reach_member
 from console.cluster.diagnoses.steps import suggest_login_fix, suggest_resync, suggest_start
-from console.cluster.service.writes import measure_stall_duration_s, needs_majority, refuses_connections
+from console.cluster.service.writes import default_writes_need_majority, measure_stall_duration_s, refuses_connections
 from console.cluster.snapshot import Finding, Health, Member, MemberState, Snapshot
 from console.cluster.text import format_grouped_by_value, inflect, join_names
 
@@ -38,7 +38,7 @@ def detect_member_down(snapshot: Snapshot) -> Iterator[Finding]:
     Critical while writes wait for a secondary that still copies from it.
     """
     replica_set = snapshot.replica_set
-    blocked = measure_stall_duration_s(replica_set) and needs_majority(replica_set)
+    blocked = measure_stall_duration_s(replica_set) and default_writes_need_majority(replica_set)
     for member in _list_diagnosable(snapshot):
         outside = snapshot.replica_set.is_known and not member.configured
         if member.health is Health.DOWN and not outside and not find_peers_that_reach_member(snapshot, member):

@@ -48,7 +48,7 @@ def detect_nearly_full_disk(snapshot: Snapshot) -> Iterator[Finding]:
     """More than 90 % of the root disk is used, or of the file system of a member's data directory."""
     # A node has the fuller one of its disks; a member need not be a node.
     owners: dict[str, Member | Node] = {member.name: member for member in snapshot.replica_set.members}
-    owners |= {node.name: node for node in snapshot.nodes if not node.reports_data_disk}
+    owners |= {node.name: node for node in snapshot.nodes if not node.disk_usage_is_for_data_dir}
     for name, owner in owners.items():
         used, total = owner.disk_used_bytes, owner.disk_bytes
         if not used or not total or (percent := 100 * used / total) <= DISK_LIMIT_PERCENT:
@@ -92,7 +92,7 @@ def detect_oversized_cache(snapshot: Snapshot) -> Iterator[Finding]:
         yield make_warning(node.name, message)
 
 
-@register_diagnosis("looks-alike", warning=FindingRank.CONSOLE + 50, step="rename {subject}")
+@register_diagnosis("looks-alike", warning=FindingRank.CONSOLE_IMPAIRED + 50, step="rename {subject}")
 def detect_confusable_name(snapshot: Snapshot) -> Iterator[Finding]:
     """A name has unusual characters and may be mistaken for another."""
     tiers = (snapshot.app_servers, snapshot.balancers, snapshot.replica_set.members, snapshot.nodes)

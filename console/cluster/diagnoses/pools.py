@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Iterator
 
-from console.cluster.analysis.virtual_addresses import is_balancer_withdrawn
+from console.cluster.analysis.virtual_addresses import is_balancer_out_of_vip_rotation
 from console.cluster.diagnoses.finding import (
     DiagnosisScope,
     FindingRank,
@@ -30,7 +30,7 @@ def detect_drain_lost_on_reload(snapshot: Snapshot) -> Iterator[Finding]:
         lost = [
             entry
             for entry in server.known_pool_entries
-            if entry.lost and not is_balancer_withdrawn(snapshot, entry.balancer)
+            if entry.lost and not is_balancer_out_of_vip_rotation(snapshot, entry.balancer)
         ]
         if lost:
             was_maint = any(entry.lost is Admin.MAINT for entry in lost)
@@ -54,7 +54,7 @@ def detect_membership_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
         for backend in sorted({entry.backend for entry in server.known_pool_entries}):
             present = {entry.balancer for entry in server.known_pool_entries if entry.backend == backend}
             listed = {entry.balancer for entry in server.entries if entry.backend == backend}
-            if absent := {b.name for b in answering if backend in b.backends} - listed:
+            if absent := {b.name for b in answering if backend in b.backend_names} - listed:
                 text = f"{server.name} is in {backend} on {join_names(present)}, but not on {join_names(absent)}."
                 yield make_warning(server.name, text, f"add-server {server.name}")
 

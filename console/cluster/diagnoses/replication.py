@@ -6,7 +6,7 @@ from console.cluster.analysis.reachability import describe_broken_links, describ
 from console.cluster.analysis.redundancy import measure_quorum
 from console.cluster.analysis.write_concern import explain_unmet_concern
 from console.cluster.diagnoses.finding import FindingRank, NextStep, make_critical, make_warning, register_diagnosis
-from console.cluster.diagnoses.steps import suggest_starting_any_node, suggest_unlock
+from console.cluster.diagnoses.steps import suggest_releasing_backup_lock, suggest_starting_any_node
 from console.cluster.snapshot import Finding, Snapshot
 
 DOCS_SECTION_TITLE = "Replica set"
@@ -15,7 +15,7 @@ DOCS_SECTION_TITLE = "Replica set"
 def _suggest_restoring_member(_: Finding, snapshot: Snapshot) -> NextStep | None:
     """Start a stopped member with data, or unlock a locked one."""
     members = [member for member in snapshot.replica_set.members if member.configured and member.data_bearing]
-    unlock = (suggest_unlock(member.name) for member in members if member.backup_lock)
+    unlock = (suggest_releasing_backup_lock(member.name) for member in members if member.backup_lock)
     return suggest_starting_any_node(snapshot, [member.name for member in members if not member.up]) or next(
         unlock, None
     )

@@ -12,9 +12,9 @@ from console.cluster.diagnoses.steps import (
     suggest_restoring_server,
     suggest_start,
 )
-from console.cluster.service.requests import affects_clients, has_failing_address
+from console.cluster.service.requests import affects_clients, has_failing_client_probe
 from console.cluster.snapshot import Admin, Balancer, Fault, Finding, Health, PoolMember, Route, Snapshot, Traffic
-from console.cluster.snapshot.service import NEARLY_FULL_RATIO
+from console.cluster.snapshot.service import CONNECTION_WARNING_RATIO
 from console.cluster.text import inflect, join_names, pluralize
 
 DOCS_SECTION_TITLE = "Requests"
@@ -120,7 +120,7 @@ def detect_closed_frontend(snapshot: Snapshot) -> Iterator[Finding]:
     for balancer in snapshot.balancers:
         if names := [frontend.name for frontend in balancer.facts.frontends if frontend.closed]:
             all_refuse = not any(other.accepts_clients for other in snapshot.balancers)
-            harmful = all_refuse or has_failing_address(balancer.name, snapshot)
+            harmful = all_refuse or has_failing_client_probe(balancer.name, snapshot)
             commands = "; ".join(f"enable frontend {name}" for name in names)
             message = (
                 f"{balancer.name} refuses clients on the disabled {inflect(len(names), 'frontend', 'frontends')} "
@@ -151,7 +151,7 @@ def detect_nearly_full_frontend(snapshot: Snapshot) -> Iterator[Finding]:
             if (
                 route.limit
                 and not route.is_blocking_clients
-                and (route.sessions or 0) >= NEARLY_FULL_RATIO * route.limit
+                and (route.sessions or 0) >= CONNECTION_WARNING_RATIO * route.limit
             ):
                 message = f"Frontend {route.name} on {balancer.name} uses {route.sessions} of {route.limit} connections"
                 yield make_warning(balancer.name, f"{message}. {RAISE_SESSION_LIMIT_HINT}")

@@ -30,7 +30,7 @@ def check_requirements(snapshot: Snapshot) -> tuple[Finding, ...]:
 
 @register_diagnosis(
     "requires-app-servers",
-    warning=FindingRank.DEPLOYMENT + 30,
+    warning=FindingRank.NOT_FAULT_TOLERANT + 30,
     step="add an application server",
     preferred_steps=(suggest_adding_server,),
     scope=DiagnosisScope.REQUIREMENT,
@@ -46,7 +46,7 @@ def detect_too_few_servers(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "requires-balancers",
-    warning=FindingRank.DEPLOYMENT + 40,
+    warning=FindingRank.NOT_FAULT_TOLERANT + 40,
     step="add a load balancer",
     scope=DiagnosisScope.REQUIREMENT,
 )
@@ -60,7 +60,7 @@ def detect_too_few_balancers(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "requires-members",
-    warning=FindingRank.DEPLOYMENT + 20,
+    warning=FindingRank.NOT_FAULT_TOLERANT + 20,
     step="add a member",
     preferred_steps=(suggest_adding_member,),
     scope=DiagnosisScope.REQUIREMENT,
@@ -75,7 +75,7 @@ def detect_too_few_members(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "requires-odd-votes",
-    warning=FindingRank.DEPLOYMENT + 70,
+    warning=FindingRank.NOT_FAULT_TOLERANT + 70,
     step="add a member, or remove one",
     scope=DiagnosisScope.REQUIREMENT,
 )
@@ -89,7 +89,7 @@ def detect_even_voter_count(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "requires-no-arbiter",
-    warning=FindingRank.DEPLOYMENT + 10,
+    warning=FindingRank.NOT_FAULT_TOLERANT + 10,
     step="replace {subject} with a full member",
     scope=DiagnosisScope.REQUIREMENT,
 )
@@ -103,7 +103,7 @@ def detect_arbiter(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "requires-domains",
-    warning=FindingRank.DEPLOYMENT + 100,
+    warning=FindingRank.NOT_FAULT_TOLERANT + 100,
     step="add `domain` to the nodes in the cluster file",
     scope=DiagnosisScope.REQUIREMENT,
 )
@@ -118,7 +118,7 @@ def detect_missing_failure_domains(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "requires-separate-domains",
-    warning=FindingRank.DEPLOYMENT + 60,
+    warning=FindingRank.NOT_FAULT_TOLERANT + 60,
     step="move nodes to other failure domains",
     scope=DiagnosisScope.REQUIREMENT,
 )
@@ -136,7 +136,7 @@ def detect_shared_failure_domain(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "requires-domain-loss",
-    warning=FindingRank.DEPLOYMENT + 50,
+    warning=FindingRank.NOT_FAULT_TOLERANT + 50,
     step="move a member out of {subject}",
     scope=DiagnosisScope.REQUIREMENT,
 )
@@ -155,7 +155,7 @@ def detect_critical_failure_domain(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "requires-health-check",
-    warning=FindingRank.DEPLOYMENT + 80,
+    warning=FindingRank.NOT_FAULT_TOLERANT + 80,
     step="add a health check for {subject} to the load balancer",
     scope=DiagnosisScope.REQUIREMENT,
 )
@@ -169,12 +169,12 @@ def detect_server_without_health_check(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "requires-check-of-body",
-    warning=FindingRank.DEPLOYMENT + 90,
+    warning=FindingRank.NOT_FAULT_TOLERANT + 90,
     info=FindingRank.NOTICE + 110,
     step="let the health check of {subject} test the body",
     scope=DiagnosisScope.REQUIREMENT,
 )
-def detect_status_only_check(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_check_ignoring_body(snapshot: Snapshot) -> Iterator[Finding]:
     """A health check that tests the body: the status may be 200 even if the database does not answer.
 
     Info: it is unknown whether it does.

@@ -79,7 +79,11 @@ def suggest_resize(finding: Finding, snapshot: Snapshot) -> NextStep | None:
 def suggest_larger_disk(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     """Resize the subject, if its full disk is one that can be enlarged."""
     node = snapshot.find_node(finding.subject)
-    return suggest_action("resize", node.name) if node and node.has_disk_config and node.reports_data_disk else None
+    return (
+        suggest_action("resize", node.name)
+        if node and node.has_disk_config and node.disk_usage_is_for_data_dir
+        else None
+    )
 
 
 def suggest_resync(finding: Finding, snapshot: Snapshot) -> NextStep | None:
@@ -88,7 +92,7 @@ def suggest_resync(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     return suggest_action("resync", node.name) if node and node.has_service else None
 
 
-def suggest_unlock(member: str) -> NextStep:
+def suggest_releasing_backup_lock(member: str) -> NextStep:
     return NextStep(label=f"release-backup-lock {member} after the backup", action="release-backup-lock", target=member)
 
 
@@ -107,7 +111,7 @@ def suggest_starting_any_node(snapshot: Snapshot, names: Iterable[str]) -> NextS
         node = snapshot.find_node(name)
         if node is None or not node.has_service:
             continue
-        if node.service_state in (ServiceState.STOPPED, ServiceState.PARTIAL) and not node.service_denial_reason:
+        if node.service_state in (ServiceState.STOPPED, ServiceState.PARTIAL) and not node.start_stop_denial_reason:
             return suggest_action("start", name)
         if node.service_state_age_s is None and _is_failing(snapshot, name):
             unread.append(name)

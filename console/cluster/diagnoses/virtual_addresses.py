@@ -43,7 +43,7 @@ def detect_unassigned_address(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_address_on_several_hosts(snapshot: Snapshot) -> Iterator[Finding]:
     """Several hosts have the same virtual address."""
     for shared in list_virtual_addresses(snapshot):
-        if len(shared.holders) > 1 and shared.are_readings_consistent:
+        if len(shared.holders) > 1 and shared.are_hosts_read_since_change:
             text = f"{join_names(shared.holders)} have {shared.address} at the same time: connections can break."
             if crashed := next((h for h in shared.hosts if h.node in shared.holders and not h.is_running), None):
                 yield make_critical(shared.address, f"{text} {crashed.title} has exited.", f"start {crashed.node}")
@@ -102,7 +102,7 @@ def detect_failover_misconfiguration(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "failover-unknown",
-    warning=FindingRank.CONSOLE + 15,
+    warning=FindingRank.CONSOLE_IMPAIRED + 15,
     step="run `watchkeeper config test`",
     is_based_on_timeouts=True,
 )

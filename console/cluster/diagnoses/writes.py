@@ -7,8 +7,8 @@ from console.cluster.analysis.redundancy import measure_quorum
 from console.cluster.base.duration import format_rounded_duration
 from console.cluster.base.times import format_time
 from console.cluster.diagnoses.finding import FindingRank, make_critical, make_info, make_warning, register_diagnosis
-from console.cluster.diagnoses.steps import suggest_unlock
-from console.cluster.service.writes import measure_stall_duration_s, needs_majority
+from console.cluster.diagnoses.steps import suggest_releasing_backup_lock
+from console.cluster.service.writes import default_writes_need_majority, measure_stall_duration_s
 from console.cluster.snapshot import Finding, Health, Rollback, Snapshot
 from console.cluster.text import join_names, pluralize
 
@@ -23,7 +23,7 @@ ROLLBACK_WARNING_PERIOD, ROLLBACK_INFO_PERIOD = timedelta(hours=1), timedelta(da
     info=FindingRank.WAITING + 45,
     step="after the backup, run `release-backup-lock {subject}`",
     advice="after the backup, run `release-backup-lock MEMBER`",
-    preferred_steps=(lambda finding, _: suggest_unlock(finding.subject),),
+    preferred_steps=(lambda finding, _: suggest_releasing_backup_lock(finding.subject),),
 )
 def detect_backup_lock(snapshot: Snapshot) -> Iterator[Finding]:
     """A member is locked with `db.fsyncLock()`. Critical if writes wait for it; info for a member without a vote."""
@@ -56,7 +56,7 @@ def detect_stalled_writes(snapshot: Snapshot) -> Iterator[Finding]:
         return
     causes = "; ".join(_list_causes(snapshot))
     prefix = f"{causes}. " if causes else ""
-    if needs_majority(replica_set):
+    if default_writes_need_majority(replica_set):
         message = (
             f"Writes are not acknowledged: they have waited {format_rounded_duration(wait_s)} for the secondaries."
         )
@@ -117,7 +117,7 @@ def detect_rolled_back_writes(snapshot: Snapshot) -> Iterator[Finding]:
         age = snapshot.at - rollback.at
         if rollback.is_time_known and age > ROLLBACK_INFO_PERIOD:
             continue
-        protected = needs_majority(snapshot.replica_set)
+        protected = default_writes_need_majority(snapshot.replica_set)
         loss = (
             "Acknowledged writes are lost only if their client chose a write concern below the default."
             if protected

@@ -39,7 +39,7 @@ class Change(Immutable, kw_only=True):
     """Of a new Primary: seconds without one before, where that was seen."""
     stopped_by: str = ""
     """Of a planned stop: the action that stops the node, and who runs it."""
-    run_target: str = field(default="", name="target")
+    action_target: str = field(default="", name="target")
     """Of a run of another console: the node that it changes."""
 
 
@@ -52,7 +52,7 @@ class ChangeTracker:
     def detect_changes(self, snapshot: Snapshot) -> tuple[Change, ...]:
         """The changes since the last snapshot; while this console is disturbed, nodes keep their last state."""
         before, self._last = self._last, snapshot
-        if before and not snapshot.service.is_failing and is_console_impaired(snapshot):
+        if before and not snapshot.availability.is_failing and is_console_impaired(snapshot):
             findings = {(finding.code, finding.subject): finding for finding in (*before.findings, *snapshot.findings)}
             self._last = replace(before, findings=tuple(findings.values()))
         elif before and (hidden := _list_hidden_findings(before, snapshot)):
@@ -101,7 +101,7 @@ def _diff_all(before: Snapshot, after: Snapshot) -> Iterable[Change]:
 def _mark_planned(change: Change, lease: Lease, activity: Activity) -> Change:
     """A stop is planned if the change that is running stops this node: `db2: stopped by resize (ann@bastion1)`."""
     if change.kind == "lease" and change.subject == lease.run:
-        return replace(change, run_target=activity.target)
+        return replace(change, action_target=activity.target)
     name = change.subject.rpartition("/")[2]
     is_loss = change.after in FAILURE_STATES_BY_EVENT_KIND.get(change.kind, ())
     if not activity.effect.stops_service or name != activity.target or not is_loss:

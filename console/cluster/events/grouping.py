@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from console.cluster.events.kinds import (
     KINDS_BY_PRIORITY,
-    LONG_LIVED_EVENT_KINDS,
+    KINDS_GROUPED_AT_ANY_AGE,
     SERVING_STATES,
     SIDE_EFFECT_EVENT_KINDS,
 )
@@ -66,7 +66,7 @@ class EventLog:
         symptom, simultaneous = _is_symptom(change), None
         for index, (began, last, parts) in enumerate(self._events):
             age_s = (at - began).total_seconds()
-            if age_s > SIDE_EFFECT_WINDOW_S and change.kind not in LONG_LIVED_EVENT_KINDS:
+            if age_s > SIDE_EFFECT_WINDOW_S and change.kind not in KINDS_GROUPED_AT_ANY_AGE:
                 break
             if _resolves_finding(parts, change):
                 first = summarize_changes(parts)
@@ -95,7 +95,7 @@ def group_changes(at: datetime, changes: "Iterable[Change]") -> "tuple[Change, .
 
 
 def _get_node_name(change: "Change") -> str:
-    return change.run_target or change.subject.rpartition("/")[2]
+    return change.action_target or change.subject.rpartition("/")[2]
 
 
 def _has_same_direction(parts: "tuple[Change, ...]", change: "Change") -> bool:

@@ -8,7 +8,7 @@ Of a member: `state`. Of the set: `primary`, `term`, `config`. Of another consol
 `tolerates` (its subject is `app_servers` or `members`) and `finding` (before or after is its code).
 """
 
-LONG_LIVED_EVENT_KINDS = ("hold", "finding", "lease")
+KINDS_GROUPED_AT_ANY_AGE = ("hold", "finding", "lease")
 """Kinds that may belong to an event of any age."""
 KINDS_BY_PRIORITY = (
     "added",

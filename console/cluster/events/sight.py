@@ -46,6 +46,6 @@ def _is_unreadable(part: ClusterComponent | None, code: str) -> bool:
                 code in HOST_FINDING_CODES
                 and part.has_shell
                 and part.health is not Health.UP
-                and not part.reports_data_disk
+                and not part.disk_usage_is_for_data_dir
             )
     return False

@@ -20,7 +20,7 @@ class MemberDirectory(Immutable, kw_only=True):
 
     nodes: Mapping[str, NodeLine] = field(default_factory=dict)
     """The node of each member; members that could not be matched are missing."""
-    member_by_connection: Mapping[str, str] = field(default_factory=dict)
+    member_by_connection_address: Mapping[str, str] = field(default_factory=dict)
     """The member behind each connection's address; other processes are missing."""
     identity_problems: Mapping[str, str] = field(default_factory=dict)
     """By name of node: why its member is unknown."""
@@ -46,12 +46,12 @@ def make_member_directory(
     for member, matched_node in member_nodes.items():
         members.setdefault(matched_node.name, member)
     for view in views:  # a member that never answered, and has another name in the configuration
-        node = None if view.address in connections else nodes.find(view.address)
+        node = None if view.address in connections else nodes.find_by_address(view.address)
         if node and node.name in members:
             connections[view.address] = members[node.name]
     return MemberDirectory(
         nodes=member_nodes,
-        member_by_connection=connections,
+        member_by_connection_address=connections,
         identity_problems=_find_identity_problems(nodes, config, views, connections, member_nodes),
         addresses_by_alias=names,
     )
@@ -77,11 +77,11 @@ def _match_nodes(
 ) -> dict[str, NodeLine]:
     opened_for: defaultdict[str, dict[str, NodeLine]] = defaultdict(dict)
     for view in views:
-        node = nodes.find(view.address)
+        node = nodes.find_by_address(view.address)
         if node and (member := connections.get(view.address)):
             opened_for[member][node.name] = node
     member_nodes = {member: next(iter(group.values())) for member, group in opened_for.items()}
-    for find in (nodes.find, nodes.find_by_short_name):
+    for find in (nodes.find_by_address, nodes.find_by_short_name):
         taken = {node.name for group in (*opened_for.values(), member_nodes) for node in group.values()}
         guesses: defaultdict[str, list[tuple[str, NodeLine]]] = defaultdict(list)
         for entry in config:
@@ -102,14 +102,16 @@ def _find_identity_problems(
     problems: dict[str, str] = {}
     nodes_by_member: defaultdict[str, list[str]] = defaultdict(list)
     for view in views:
-        if (node := nodes.find(view.address)) and (member := connections.get(view.address)):
+        if (node := nodes.find_by_address(view.address)) and (member := connections.get(view.address)):
             nodes_by_member[member] += [node.name] * (node.name not in nodes_by_member[member])
     for member, names in nodes_by_member.items():
         if len(names) > 1:
             problem = f"{' and '.join(names)} are the same process, {member}"
             problems |= dict.fromkeys(names, f"{problem}. Correct `address` in their [[nodes]] tables")
     unmatched = [entry.address for entry in config if entry.address not in member_nodes]
-    answered = {node.name for view in views if view.itself.health is Health.UP and (node := nodes.find(view.address))}
+    answered = {
+        node.name for view in views if view.itself.health is Health.UP and (node := nodes.find_by_address(view.address))
+    }
     could_be = f"it could be {' or '.join(unmatched)} in the replica set's configuration"
     message = f"{could_be}. If so, add {suggest_alias_setting(unmatched)} to its [[nodes]] table"
     matched = {node.name for node in member_nodes.values()} | problems.keys() | answered

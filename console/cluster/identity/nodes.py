@@ -14,7 +14,7 @@ _Endpoint = tuple[NodeLine, int | None]
 class NodeIndex:
     """Some nodes of the cluster file, found by every known way to write them."""
 
-    find: Callable[[str], NodeLine | None]
+    find_by_address: Callable[[str], NodeLine | None]
     """The node at `host` or `host:port`; None where it is none of them, or could be several."""
     get_canonical_host: Callable[[str], str]
     """A key that is the same for all known names of an address's host."""
@@ -32,7 +32,7 @@ class NodeIndex:
             for name in (node.name, *node.also):
                 self._by_name[normalize_host(name)][node.name] = node
         # Each snapshot asks for the same addresses: one for each server on each load balancer.
-        self.find = lru_cache(HOST_CACHE_SIZE)(self._find)
+        self.find_by_address = lru_cache(HOST_CACHE_SIZE)(self._find)
         self.get_canonical_host = lru_cache(HOST_CACHE_SIZE)(self._identify_host)
 
     def __iter__(self) -> Iterator[NodeLine]:
@@ -46,7 +46,7 @@ class NodeIndex:
 
     def find_by_host(self, address: str) -> NodeLine | None:
         """The only node on the host of an address, whatever its port is."""
-        return self.find(split(address)[0])
+        return self.find_by_address(split(address)[0])
 
     def find_by_short_name(self, address: str) -> NodeLine | None:
         """The node whose name is `db1` where the address says `db1.corp.example`, or the other way round."""

@@ -34,7 +34,7 @@ def match_pool_members(nodes: NodeIndex, entries: Iterable[PoolMember]) -> Match
     for entry in entries:
         group = matched.get(entry.address)
         if group is None:
-            node = nodes.find(entry.address) or nodes.find_by_host(entry.address) if entry.address else None
+            node = nodes.find_by_address(entry.address) or nodes.find_by_host(entry.address) if entry.address else None
             if node is None:
                 unmatched[entry.server].append(entry)
                 continue

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 
-from console.cluster.incidents.incident import CauseLevel, Incident, Problem, ServiceName
+from console.cluster.incidents.incident import CauseLayer, Incident, Problem, ServiceName
 from console.cluster.incidents.problems import UNCERTAIN_PROBLEM_CODES
 from console.cluster.snapshot import Snapshot, SuccessState
 
@@ -15,7 +15,7 @@ MAX_CONSEQUENCE_DELAY = timedelta(seconds=30)
 """A consequence can be noticed this long after its cause: an election or a timeout may lie between them."""
 
 
-def find_incident(problem: Problem, incidents: Iterable[Incident], snapshot: Snapshot) -> Incident | None:
+def find_related_incident(problem: Problem, incidents: Iterable[Incident], snapshot: Snapshot) -> Incident | None:
     """The incident that explains the problem, or that it explains; None if it is a separate fault."""
     related = [incident for incident in incidents if _is_related(problem, incident, snapshot)]
     return max(related, key=lambda incident: _rate(incident, snapshot.at), default=None)
@@ -24,35 +24,35 @@ def find_incident(problem: Problem, incidents: Iterable[Incident], snapshot: Sna
 def _rate(incident: Incident, now: datetime) -> tuple[bool, bool, bool, datetime]:
     """A fault that still lasts, then a recent one, then one that is not of an application server, which does least."""
     active = [p for p in incident.problems if p.ended_at is None and p.code not in UNCERTAIN_PROBLEM_CODES]
-    is_shared = any(problem.tier != "app" and problem.level < CauseLevel.APPLICATION for problem in active)
+    is_shared = any(problem.tier != "app" and problem.cause_layer < CauseLayer.APPLICATION for problem in active)
     return bool(active), now - incident.started_at <= MAX_CONSEQUENCE_DELAY, is_shared, incident.started_at
 
 
 def _is_related(problem: Problem, incident: Incident, snapshot: Snapshot) -> bool:
-    level = min(other.level for other in incident.problems)
-    causes = [other for other in incident.problems if other.level is level]
-    if problem.level < level:
+    level = min(other.cause_layer for other in incident.problems)
+    causes = [other for other in incident.problems if other.cause_layer is level]
+    if problem.cause_layer < level:
         return _explains(problem, incident, level, snapshot)
-    if problem.level in (CauseLevel.NODE, CauseLevel.APPLICATION) and any(
+    if problem.cause_layer in (CauseLayer.NODE, CauseLayer.APPLICATION) and any(
         _failed_together(problem, other) for other in causes
     ):
         return True
-    if problem.level is CauseLevel.NODE:
+    if problem.cause_layer is CauseLayer.NODE:
         return False
     now = snapshot.at
-    tiers = {cause.tier for cause in incident.problems if cause.level <= max(level, CauseLevel.REPLICA_SET)}
+    tiers = {cause.tier for cause in incident.problems if cause.cause_layer <= max(level, CauseLayer.REPLICA_SET)}
     is_recent = any(now - (other.ended_at or other.started_at) <= MAX_CONSEQUENCE_DELAY for other in incident.problems)
-    if problem.level is CauseLevel.REPLICA_SET:
+    if problem.cause_layer is CauseLayer.REPLICA_SET:
         return "replica_set" in tiers and (is_recent or _is_interrupted(incident, "writes", now))
     if _is_interrupted(incident, "writes", now) or ("replica_set" in tiers and is_recent and _lacks_writes(snapshot)):
         return True
-    if problem.level is CauseLevel.APPLICATION or tiers == {"replica_set"}:
+    if problem.cause_layer is CauseLayer.APPLICATION or tiers == {"replica_set"}:
         return False
     is_failing = any(cause.code == "server-failing" and cause.ended_at is None for cause in causes)
     return is_recent or is_failing or _is_interrupted(incident, "requests", now)
 
 
-def _explains(problem: Problem, incident: Incident, level: CauseLevel, snapshot: Snapshot) -> bool:
+def _explains(problem: Problem, incident: Incident, level: CauseLayer, snapshot: Snapshot) -> bool:
     """Whether the problem is the cause of an incident of which only consequences are known."""
     noticed_at = min(other.started_at for other in incident.problems)
     if snapshot.at - noticed_at > MAX_CAUSE_DETECTION_DELAY:
@@ -61,13 +61,13 @@ def _explains(problem: Problem, incident: Incident, level: CauseLevel, snapshot:
     if problem.tier == "replica_set":
         primary, written_at = snapshot.replica_set.primary, snapshot.replica_set.facts.last_acknowledged_at
         stops_writes = _lacks_writes(snapshot) or (primary is not None and primary.name == problem.subject)
-        return level is CauseLevel.REPLICA_SET or (stops_writes and (written_at <= noticed_at if written_at else lasts))
-    causes = (other for other in incident.problems if other.level is level)
-    return lasts and (level is CauseLevel.REQUESTS or any(_failed_together(problem, cause) for cause in causes))
+        return level is CauseLayer.REPLICA_SET or (stops_writes and (written_at <= noticed_at if written_at else lasts))
+    causes = (other for other in incident.problems if other.cause_layer is level)
+    return lasts and (level is CauseLayer.REQUESTS or any(_failed_together(problem, cause) for cause in causes))
 
 
 def _failed_together(problem: Problem, other: Problem) -> bool:
-    if other.ended_at is not None and CauseLevel.NODE in (problem.level, other.level):
+    if other.ended_at is not None and CauseLayer.NODE in (problem.cause_layer, other.cause_layer):
         return False
     is_near = problem.tier == other.tier or (bool(problem.domain) and problem.domain == other.domain)
     return problem.subject == other.subject or (
@@ -82,7 +82,7 @@ def _is_interrupted(incident: Incident, service: ServiceName, now: datetime) -> 
 
 def _lacks_writes(snapshot: Snapshot) -> bool:
     """The other members can miss the Primary while this console's last reading of it is still good."""
-    writes, primary = snapshot.service.writes, snapshot.replica_set.primary
+    writes, primary = snapshot.availability.writes, snapshot.replica_set.primary
     if primary is None or writes.needs_more_readings or writes.result in (SuccessState.NO, SuccessState.PARTLY):
         return True
     return any(f.subject == primary.name and f.code in UNCERTAIN_PROBLEM_CODES for f in snapshot.findings)

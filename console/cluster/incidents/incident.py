@@ -28,7 +28,7 @@ class Interruption(Immutable, kw_only=True):
     started_at: datetime
     ended_at: datetime | None = None
     """None while it lasts."""
-    is_measured: bool = False
+    is_duration_measured: bool = field(default=False, name="is_measured")
     """Both ends come from real requests or writes; otherwise they are estimated from states."""
     is_partial: bool = False
     """For most of the time, some of them succeeded."""
@@ -70,7 +70,7 @@ class OperatorAction(Immutable, kw_only=True):
         return f"{self.title} by {self.operator}{outcome}{reason}"
 
 
-class CauseLevel(IntEnum):
+class CauseLayer(IntEnum):
     """How far a problem is from a cause: it may follow from one of a lower level."""
 
     NODE = 0
@@ -86,7 +86,7 @@ class Problem(Immutable, kw_only=True):
 
     code: str
     """Usually that of a finding."""
-    level: CauseLevel
+    cause_layer: CauseLayer = field(name="level")
     tier: str
     subject: str
     message_template: str = field(name="wording")
@@ -99,7 +99,7 @@ class Problem(Immutable, kw_only=True):
     @property
     def key(self) -> tuple[str, str]:
         """The findings on one node are one problem, which becomes clearer with time."""
-        return self.tier if self.level in (CauseLevel.NODE, CauseLevel.APPLICATION) else self.code, self.subject
+        return self.tier if self.cause_layer in (CauseLayer.NODE, CauseLayer.APPLICATION) else self.code, self.subject
 
 
 class Cause(Immutable, kw_only=True):
@@ -199,7 +199,7 @@ def describe_interruptions(*parts: Interruption) -> str:
     if any(part.ended_at is None for part in parts):
         return f"{subject} are failing"
     verb = "stopped" if subject == "writes" else "failed"
-    is_measured = all(part.is_measured for part in parts)
+    is_measured = all(part.is_duration_measured for part in parts)
     bound = "at least " if any(part.is_duration_lower_bound for part in parts) else "" if is_measured else "about "
     length = format_incident_duration(sum(part.duration_s or 0.0 for part in parts), is_exact=is_measured)
     periods = f" in {len(parts)} periods" if len(parts) > 1 else ""

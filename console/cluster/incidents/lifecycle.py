@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 from msgspec.structs import replace
 
 from console.cluster.incidents.attribution import MAX_CAUSE_DETECTION_DELAY
-from console.cluster.incidents.incident import Cause, CauseLevel, Incident, Problem
+from console.cluster.incidents.incident import Cause, CauseLayer, Incident, Problem
 from console.cluster.incidents.problems import UNCERTAIN_PROBLEM_CODES, rank_problem
 from console.cluster.snapshot import Snapshot
 
@@ -32,7 +32,7 @@ def is_recurrence(problem: Problem, incident: Incident) -> bool:
     return is_cause and any(known.key == problem.key for known in incident.problems)
 
 
-def is_uncertain(incident: Incident) -> bool:
+def is_based_only_on_timeouts(incident: Incident) -> bool:
     """Whether missing answers or heartbeats explain all of it."""
     return all(
         problem.code in (*UNCERTAIN_PROBLEM_CODES, "quorum-lost", "members-cut-off") for problem in incident.problems
@@ -42,9 +42,9 @@ def is_uncertain(incident: Incident) -> bool:
 def is_confirmed(incident: Incident, now: datetime) -> bool:
     """Whether it is a failure, and not a late answer or an orderly election."""
     longest = max(abs((problem.ended_at or now) - problem.started_at) for problem in incident.problems)
-    if incident.is_reconstructed or not (incident.is_start_known or is_uncertain(incident)):
+    if incident.is_reconstructed or not (incident.is_start_known or is_based_only_on_timeouts(incident)):
         return True
-    if is_uncertain(incident):
+    if is_based_only_on_timeouts(incident):
         return longest >= MIN_UNRESPONSIVE_TIME
     if all(problem.code in ELECTION_PROBLEM_CODES for problem in incident.problems):
         return any(
@@ -58,14 +58,14 @@ def find_end_time(incident: Incident, snapshot: Snapshot) -> datetime | None:
     ends = [problem.ended_at for problem in incident.problems if problem.ended_at]
     if len(ends) < len(incident.problems) or any(part.ended_at is None for part in incident.interruptions):
         return None
-    awaits_cause = all(problem.level >= CauseLevel.APPLICATION for problem in incident.problems)
+    awaits_cause = all(problem.cause_layer >= CauseLayer.APPLICATION for problem in incident.problems)
     if (
         awaits_cause
         and abs(snapshot.at - min(problem.started_at for problem in incident.problems)) < MAX_CAUSE_DETECTION_DELAY
     ):
         return None
     ends += (part.ended_at for part in incident.interruptions if part.ended_at)
-    awaits_first_write = bool(incident.elections) and snapshot.service.writes.needs_more_readings
+    awaits_first_write = bool(incident.elections) and snapshot.availability.writes.needs_more_readings
     if abs(snapshot.at - max(ends)) < QUIET_TIME_BEFORE_CLOSING * (3 if awaits_first_write else 1):
         return None
     return max(*ends, incident.started_at)

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 
 from msgspec.structs import replace
 
-from console.cluster.incidents.incident import Cause, CauseLevel, Consequence, Incident, PrimaryElection, Problem
+from console.cluster.incidents.incident import Cause, CauseLayer, Consequence, Incident, PrimaryElection, Problem
 from console.cluster.incidents.problems import INTERRUPTION_PROBLEM_CODES, UNCERTAIN_PROBLEM_CODES, rank_problem
 from console.cluster.text import join_names
 
@@ -63,9 +63,9 @@ def _is_worth_listing(problem: Problem) -> bool:
 def _select_causes(problems: Iterable[Problem]) -> list[Problem]:
     ranked = sorted(problems, key=rank_problem)
     best = ranked[0]
-    if best.level not in (CauseLevel.NODE, CauseLevel.APPLICATION):
+    if best.cause_layer not in (CauseLayer.NODE, CauseLayer.APPLICATION):
         return [problem for problem in ranked if problem.code == best.code]
-    peers = [problem for problem in ranked if problem.level is best.level]
+    peers = [problem for problem in ranked if problem.cause_layer is best.cause_layer]
     certain = [problem for problem in peers if problem.code not in UNCERTAIN_PROBLEM_CODES] or peers
     return sorted({problem.subject: problem for problem in reversed(certain)}.values(), key=rank_problem)
 

@@ -30,7 +30,7 @@ class ObservationTracker:
             if not self._gap_reason:
                 self._suspension = snapshot.at - timedelta(seconds=suspended_s), snapshot.at
             obstacle = "this console was suspended"
-        elif is_console_impaired(snapshot) and not snapshot.service.is_failing:
+        elif is_console_impaired(snapshot) and not snapshot.availability.is_failing:
             obstacle, self._suspension = "this console got too little CPU time", None
         elif is_console_offline(snapshot):
             obstacle, self._suspension = "no node answered this console", None
@@ -56,7 +56,9 @@ class ObservationTracker:
         return UnobservedPeriod(started_at=max(start, before), ended_at=max(end, before), reason=reason)
 
 
-def make_unobserved_event(gap: UnobservedPeriod, former: tuple[str, int | None] | None, snapshot: Snapshot) -> Incident:
+def make_monitoring_gap_incident(
+    gap: UnobservedPeriod, former: tuple[str, int | None] | None, snapshot: Snapshot
+) -> Incident:
     """The row of the timeline for an unobserved period; `former` is the Primary before it, with its term."""
     text = f"Not observed for {format_incident_duration(gap.duration_s)}"
     if former and (primary := snapshot.replica_set.primary):

@@ -9,54 +9,54 @@ from msgspec.structs import replace
 from console.cluster.base.reason import ReasonCode, classify
 from console.cluster.events.kinds import SERVING_STATES
 from console.cluster.events.sight import index_components, is_finding_source_unreadable
-from console.cluster.incidents.incident import CauseLevel, Problem
+from console.cluster.incidents.incident import CauseLayer, Problem
 from console.cluster.snapshot import AppServer, Finding, Health, Member, Severity, Snapshot
 
 
 class _ProblemType(NamedTuple):
-    level: CauseLevel
+    level: CauseLayer
     tier: str
     wording: str
     needs_critical: bool = False
 
 
 PROBLEM_TYPES = {
-    "host-down": _ProblemType(CauseLevel.NODE, "node", "the host of {} failed"),
-    "backup-lock": _ProblemType(CauseLevel.NODE, "replica_set", "a backup locked {}", needs_critical=True),
-    "certificate-expired": _ProblemType(CauseLevel.NODE, "replica_set", "the certificate of {} expired"),
-    "connections-used-up": _ProblemType(CauseLevel.NODE, "replica_set", "{} ran out of connections"),
-    "member-down": _ProblemType(CauseLevel.NODE, "replica_set", "{} failed"),
-    "member-too-stale": _ProblemType(CauseLevel.NODE, "replica_set", "{} fell too far behind"),
-    "member-silent": _ProblemType(CauseLevel.NODE, "replica_set", "{} stopped answering"),
-    "member-unknown": _ProblemType(CauseLevel.NODE, "replica_set", "{} did not answer"),
-    "member-unreachable": _ProblemType(CauseLevel.NODE, "replica_set", "{} did not answer this console"),
-    "balancer-down": _ProblemType(CauseLevel.NODE, "balancer", "{} failed"),
-    "address-without-holder": _ProblemType(CauseLevel.NODE, "balancer", "no host had the address {}"),
-    "address-with-two-holders": _ProblemType(CauseLevel.NODE, "balancer", "several hosts had the address {}"),
-    "frontend-closed": _ProblemType(CauseLevel.NODE, "balancer", "{} refused clients"),
-    "frontend-full": _ProblemType(CauseLevel.NODE, "balancer", "{} ran out of connections"),
-    "frontend-certificate-expired": _ProblemType(CauseLevel.NODE, "balancer", "the certificate of {} expired"),
-    "balancer-unknown": _ProblemType(CauseLevel.NODE, "balancer", "{} did not answer"),
-    "server-exited": _ProblemType(CauseLevel.NODE, "app", "{} failed"),
-    "service-restarted": _ProblemType(CauseLevel.NODE, "node", "{} exited and restarted automatically"),
-    "members-cut-off": _ProblemType(CauseLevel.REPLICA_SET, "replica_set", "members could not reach each other"),
-    "quorum-lost": _ProblemType(CauseLevel.REPLICA_SET, "replica_set", "majority lost", needs_critical=True),
-    "write-concern-unmet": _ProblemType(CauseLevel.REPLICA_SET, "replica_set", "too few members for the write concern"),
-    "writes-stalled": _ProblemType(CauseLevel.REPLICA_SET, "replica_set", "replication stalled", needs_critical=True),
-    "no-primary": _ProblemType(CauseLevel.REPLICA_SET, "replica_set", "no Primary"),
-    "write-probe-failing": _ProblemType(CauseLevel.REPLICA_SET, "replica_set", "{} did not acknowledge writes"),
-    "writes-interrupted": _ProblemType(CauseLevel.REPLICA_SET, "replica_set", "the Primary was unavailable"),
-    "server-down": _ProblemType(CauseLevel.APPLICATION, "app", "{} failed the health check"),
-    "server-failing": _ProblemType(CauseLevel.APPLICATION, "app", "{} failed requests"),
-    "server-unknown": _ProblemType(CauseLevel.APPLICATION, "app", "{} did not answer"),
-    "all-balancers-down": _ProblemType(CauseLevel.REQUESTS, "balancer", "all load balancers down"),
-    "no-serving-server": _ProblemType(CauseLevel.REQUESTS, "app", "no server in service in {}"),
-    "only-backup-serving": _ProblemType(CauseLevel.REQUESTS, "app", "only backup servers in service in {}"),
-    "pool-saturated": _ProblemType(CauseLevel.REQUESTS, "app", "overload in {}", needs_critical=True),
-    "requests-failing": _ProblemType(CauseLevel.REQUESTS, "app", "errors in {}"),
-    "address-failing": _ProblemType(CauseLevel.REQUESTS, "balancer", "probes of {} failed", needs_critical=True),
-    "requests-interrupted": _ProblemType(CauseLevel.REQUESTS, "cluster", "unknown cause"),
-    "requests-stopped": _ProblemType(CauseLevel.REQUESTS, "cluster", "unknown cause"),
+    "host-down": _ProblemType(CauseLayer.NODE, "node", "the host of {} failed"),
+    "backup-lock": _ProblemType(CauseLayer.NODE, "replica_set", "a backup locked {}", needs_critical=True),
+    "certificate-expired": _ProblemType(CauseLayer.NODE, "replica_set", "the certificate of {} expired"),
+    "connections-used-up": _ProblemType(CauseLayer.NODE, "replica_set", "{} ran out of connections"),
+    "member-down": _ProblemType(CauseLayer.NODE, "replica_set", "{} failed"),
+    "member-too-stale": _ProblemType(CauseLayer.NODE, "replica_set", "{} fell too far behind"),
+    "member-silent": _ProblemType(CauseLayer.NODE, "replica_set", "{} stopped answering"),
+    "member-unknown": _ProblemType(CauseLayer.NODE, "replica_set", "{} did not answer"),
+    "member-unreachable": _ProblemType(CauseLayer.NODE, "replica_set", "{} did not answer this console"),
+    "balancer-down": _ProblemType(CauseLayer.NODE, "balancer", "{} failed"),
+    "address-without-holder": _ProblemType(CauseLayer.NODE, "balancer", "no host had the address {}"),
+    "address-with-two-holders": _ProblemType(CauseLayer.NODE, "balancer", "several hosts had the address {}"),
+    "frontend-closed": _ProblemType(CauseLayer.NODE, "balancer", "{} refused clients"),
+    "frontend-full": _ProblemType(CauseLayer.NODE, "balancer", "{} ran out of connections"),
+    "frontend-certificate-expired": _ProblemType(CauseLayer.NODE, "balancer", "the certificate of {} expired"),
+    "balancer-unknown": _ProblemType(CauseLayer.NODE, "balancer", "{} did not answer"),
+    "server-exited": _ProblemType(CauseLayer.NODE, "app", "{} failed"),
+    "service-restarted": _ProblemType(CauseLayer.NODE, "node", "{} exited and restarted automatically"),
+    "members-cut-off": _ProblemType(CauseLayer.REPLICA_SET, "replica_set", "members could not reach each other"),
+    "quorum-lost": _ProblemType(CauseLayer.REPLICA_SET, "replica_set", "majority lost", needs_critical=True),
+    "write-concern-unmet": _ProblemType(CauseLayer.REPLICA_SET, "replica_set", "too few members for the write concern"),
+    "writes-stalled": _ProblemType(CauseLayer.REPLICA_SET, "replica_set", "replication stalled", needs_critical=True),
+    "no-primary": _ProblemType(CauseLayer.REPLICA_SET, "replica_set", "no Primary"),
+    "write-probe-failing": _ProblemType(CauseLayer.REPLICA_SET, "replica_set", "{} did not acknowledge writes"),
+    "writes-interrupted": _ProblemType(CauseLayer.REPLICA_SET, "replica_set", "the Primary was unavailable"),
+    "server-down": _ProblemType(CauseLayer.APPLICATION, "app", "{} failed the health check"),
+    "server-failing": _ProblemType(CauseLayer.APPLICATION, "app", "{} failed requests"),
+    "server-unknown": _ProblemType(CauseLayer.APPLICATION, "app", "{} did not answer"),
+    "all-balancers-down": _ProblemType(CauseLayer.REQUESTS, "balancer", "all load balancers down"),
+    "no-serving-server": _ProblemType(CauseLayer.REQUESTS, "app", "no server in service in {}"),
+    "only-backup-serving": _ProblemType(CauseLayer.REQUESTS, "app", "only backup servers in service in {}"),
+    "pool-saturated": _ProblemType(CauseLayer.REQUESTS, "app", "overload in {}", needs_critical=True),
+    "requests-failing": _ProblemType(CauseLayer.REQUESTS, "app", "errors in {}"),
+    "address-failing": _ProblemType(CauseLayer.REQUESTS, "balancer", "probes of {} failed", needs_critical=True),
+    "requests-interrupted": _ProblemType(CauseLayer.REQUESTS, "cluster", "unknown cause"),
+    "requests-stopped": _ProblemType(CauseLayer.REQUESTS, "cluster", "unknown cause"),
 }
 """By code; the better explanation comes first."""
 UNCERTAIN_PROBLEM_CODES = (
@@ -74,13 +74,19 @@ _RANKS = {code: rank for rank, code in enumerate(PROBLEM_TYPES)}
 
 def rank_problem(problem: Problem) -> tuple[int, int]:
     """The best explanation has the lowest rank."""
-    return problem.level, _RANKS.get(problem.code, len(_RANKS))
+    return problem.cause_layer, _RANKS.get(problem.code, len(_RANKS))
 
 
 def make_problem(code: str, subject: str, at: datetime, evidence: str = "") -> Problem:
     level, tier, wording, _ = PROBLEM_TYPES[code]
     return Problem(
-        code=code, level=level, tier=tier, subject=subject, message_template=wording, evidence=evidence, started_at=at
+        code=code,
+        cause_layer=level,
+        tier=tier,
+        subject=subject,
+        message_template=wording,
+        evidence=evidence,
+        started_at=at,
     )
 
 
@@ -114,7 +120,7 @@ def is_problem_resolved(problem: Problem, snapshot: Snapshot) -> bool:
     if problem.code in INTERRUPTION_PROBLEM_CODES:
         return True
     part = index_components(snapshot).get((problem.tier, problem.subject))
-    if isinstance(part, Member) and problem.level is CauseLevel.NODE:
+    if isinstance(part, Member) and problem.cause_layer is CauseLayer.NODE:
         return not part.configured or (part.health is Health.UP and part.state in SERVING_STATES)
     if isinstance(part, AppServer) and problem.code != "server-failing":
         return part.health is Health.UP

@@ -30,7 +30,9 @@ class IncidentReconstructor:
         if self._recalled_at and started_at - self._recalled_at > RECONSTRUCTION_INTERVAL:
             self._unobserved_from = started_at
 
-    def list_updates(self, snapshot: Snapshot, since: datetime, *known: Mapping[str, Incident]) -> list[Incident]:
+    def list_new_or_completed_incidents(
+        self, snapshot: Snapshot, since: datetime, *known: Mapping[str, Incident]
+    ) -> list[Incident]:
         """New and completed incidents; the cluster has been observed without a gap `since` then."""
         now, history = snapshot.at, snapshot.replica_set.history
         if history is None and snapshot.replica_set.members and now - since < ELECTION_HISTORY_TIMEOUT:

@@ -32,7 +32,7 @@ CLUSTER_STARTUP_WINDOW = timedelta(minutes=1)
 """What starts within this time after the oldest process is the start of the cluster."""
 FIRST_HEALTH_CHECK_WINDOW_S = 2
 """A server that fails the first check of a load balancer was down before."""
-MIN_DOWNTIME_AT_START_S = 10
+MIN_REPORTED_STARTUP_DOWNTIME_S = 10
 """Such a server is still reported if it needed this long to return."""
 MAX_TIME_WITHOUT_WRITES = timedelta(seconds=25)
 """A longer time without any write is an outage also in a set without clients."""
@@ -133,7 +133,9 @@ def _recall_server(server: AppServer, snapshot: Snapshot) -> Iterator[Problem]:
         return
     is_down = entry.check is Health.DOWN
     length_s = 0 if is_down else entry.downtime_s / entry.failures
-    margin_s = -FIRST_HEALTH_CHECK_WINDOW_S if length_s < MIN_DOWNTIME_AT_START_S else FIRST_HEALTH_CHECK_WINDOW_S
+    margin_s = (
+        -FIRST_HEALTH_CHECK_WINDOW_S if length_s < MIN_REPORTED_STARTUP_DOWNTIME_S else FIRST_HEALTH_CHECK_WINDOW_S
+    )
     max_age_s = min(MAX_INCIDENT_AGE_S, (balancer.uptime_s or MAX_INCIDENT_AGE_S) + margin_s)
     if not 0 <= entry.changed_s + length_s < max_age_s:
         return

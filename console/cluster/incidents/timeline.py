@@ -11,7 +11,7 @@ from console.cluster.incidents.incident import Cause, Incident, OperatorAction
 from console.cluster.incidents.naming import make_incident_id
 from console.cluster.incidents.planned import GRACE_PERIOD_AFTER_CHANGE
 
-UNFINISHED_CHANGE_WINDOW = timedelta(minutes=10)
+UNFINISHED_ACTION_EFFECT_WINDOW = timedelta(minutes=10)
 """How long a change without an end in the journal explains events."""
 CLOCK_TOLERANCE = timedelta(seconds=2)
 """Servers remember times in whole seconds."""
@@ -33,7 +33,9 @@ class _Run:
         self.activity = first.activity
         self.target = (first.activity and first.activity.target) or first.subject
         self.has_effects = first.outcome not in ("refused", "recorded", "CORRUPT")
-        self._delay = UNFINISHED_CHANGE_WINDOW if first.outcome in ("", "interrupted") else GRACE_PERIOD_AFTER_CHANGE
+        self._delay = (
+            UNFINISHED_ACTION_EFFECT_WINDOW if first.outcome in ("", "interrupted") else GRACE_PERIOD_AFTER_CHANGE
+        )
         self.entries = list(records)
         self.effects: list[Incident] = []
 

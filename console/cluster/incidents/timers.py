@@ -18,7 +18,7 @@ MAX_UNOBSERVED_TIME_S = 30.0
 """Failures before and after a longer unobserved period are separate interruptions."""
 MAX_TIME_BETWEEN_READINGS = timedelta(seconds=4)
 """An end that lies between two readings further apart is an estimate."""
-MAX_RECENT_WRITE_AGE = timedelta(seconds=1.5)
+BUSY_SET_MAX_LAST_WRITE_AGE = timedelta(seconds=1.5)
 """If the newest write is no older, clients write often enough to serve as a probe."""
 MEMBER_FAILURE_CODES = ("member-down", "member-silent")
 
@@ -62,10 +62,10 @@ class OutageTimer:
         if self._is_failing(snapshot):
             if latest is None or not (self.is_running or self._is_relapse(now)):
                 latest = self._start(now)
-            is_partial = snapshot.service.by_name[self.service].result is SuccessState.PARTLY
+            is_partial = snapshot.availability.by_name[self.service].result is SuccessState.PARTLY
             self._complete_s += max(0.001, (now - self._failing_at).total_seconds()) * (-1 if is_partial else 1)
             self._failing_at = now
-            self.latest = replace(latest, ended_at=None, is_measured=False, is_partial=self._complete_s < 0)
+            self.latest = replace(latest, ended_at=None, is_duration_measured=False, is_partial=self._complete_s < 0)
         elif self._is_visible(snapshot):
             self._working_at = now
             if latest and self.is_running:
@@ -109,16 +109,16 @@ class RequestOutageTimer(OutageTimer):
         self._previous_end: datetime | None = None
 
     def _is_failing(self, snapshot: Snapshot) -> bool:
-        return snapshot.service.requests.result in self._results
+        return snapshot.availability.requests.result in self._results
 
     def _is_visible(self, snapshot: Snapshot) -> bool:
-        if snapshot.service.requests.result is not SuccessState.NOT_MEASURED:
+        if snapshot.availability.requests.result is not SuccessState.NOT_MEASURED:
             return True
-        is_first_reading = self._working_at is None and snapshot.service.requests.needs_more_readings
+        is_first_reading = self._working_at is None and snapshot.availability.requests.needs_more_readings
         return not is_first_reading and any(balancer.health is Health.UP for balancer in snapshot.balancers)
 
     def _apply_evidence(self, interruption: Interruption, snapshot: Snapshot) -> Interruption:
-        periods = list(filter(self._is_related, snapshot.service.request_failures))
+        periods = list(filter(self._is_related, snapshot.availability.request_failures))
         if not periods or interruption.is_duration_lower_bound:
             return interruption
         if snapshot.at - self._noticed_at <= DETECTION_DELAY:
@@ -132,16 +132,18 @@ class RequestOutageTimer(OutageTimer):
             return interruption
         after, before = _narrow_end(ends)
         is_exact = before - after <= MAX_TIME_BETWEEN_READINGS and snapshot.at - before <= DETECTION_DELAY
-        is_measured = self._is_start_measured and is_exact and any(period.is_measured for period in periods)
+        is_measured = (
+            self._is_start_measured and is_exact and any(period.has_observed_request_failures for period in periods)
+        )
         if after <= interruption.started_at:  # too short for the readings
             return replace(interruption, ended_at=max(before, interruption.started_at))
-        return replace(interruption, ended_at=_round(after + (before - after) / 2), is_measured=is_measured)
+        return replace(interruption, ended_at=_round(after + (before - after) / 2), is_duration_measured=is_measured)
 
     def _is_related(self, period: FailurePeriod) -> bool:
         """A few errors may be counted long before they are too many."""
         delay = (
             timedelta(seconds=MAX_WINDOW_S)
-            if period.is_measured and SuccessState.PARTLY in self._results
+            if period.has_observed_request_failures and SuccessState.PARTLY in self._results
             else DETECTION_DELAY
         )
         earliest = max(self._noticed_at - delay, self._previous_end or self._noticed_at - delay)
@@ -202,13 +204,13 @@ class WriteOutageTimer(OutageTimer):
         self._note_success(snapshot)
 
     def _note_success(self, snapshot: Snapshot) -> None:
-        answer, facts = snapshot.service.writes, snapshot.replica_set.facts
+        answer, facts = snapshot.availability.writes, snapshot.replica_set.facts
         if self.is_running:
             self._is_recovery_proved = False
         elif answer.result is SuccessState.YES:
             read_at = snapshot.at - timedelta(seconds=answer.age_s or 0.0)
             written_at = facts.last_acknowledged_at
-            is_busy = written_at is not None and read_at - written_at <= MAX_RECENT_WRITE_AGE
+            is_busy = written_at is not None and read_at - written_at <= BUSY_SET_MAX_LAST_WRITE_AGE
             self._has_writer = is_busy or bool(facts.write_probe and facts.write_probe.latency_ms is not None)
             self._succeeded_at = written_at if is_busy else read_at
             self._is_recovery_proved = True
@@ -223,8 +225,8 @@ class WriteOutageTimer(OutageTimer):
 
     def _is_failing(self, snapshot: Snapshot) -> bool:
         """Members report a lost Primary for some more seconds, in which the answer is still open."""
-        if snapshot.service.writes.is_failing or snapshot.replica_set.primary or self._primary is None:
-            return snapshot.service.writes.is_failing
+        if snapshot.availability.writes.is_failing or snapshot.replica_set.primary or self._primary is None:
+            return snapshot.availability.writes.is_failing
         return any(f.code in MEMBER_FAILURE_CODES and f.subject == self._primary[0] for f in snapshot.findings)
 
     def _is_visible(self, snapshot: Snapshot) -> bool:
@@ -237,12 +239,15 @@ class WriteOutageTimer(OutageTimer):
             interruption = self._time_start(interruption, snapshot)
         if interruption.ended_at is None:
             return interruption
-        facts, answer = snapshot.replica_set.facts, snapshot.service.writes
+        facts, answer = snapshot.replica_set.facts, snapshot.availability.writes
         end, earliest = facts.writable_since, max(interruption.started_at, self._failing_at - DETECTION_DELAY)
         if end and earliest <= end <= self._failing_at + timedelta(seconds=MAX_UNOBSERVED_TIME_S):
             is_minimum = interruption.is_duration_lower_bound and not self._is_start_measured
             return replace(
-                interruption, ended_at=end, is_measured=self._is_start_measured, is_duration_lower_bound=is_minimum
+                interruption,
+                ended_at=end,
+                is_duration_measured=self._is_start_measured,
+                is_duration_lower_bound=is_minimum,
             )
         if self._is_recovery_proved or interruption.is_duration_lower_bound or answer.result is not SuccessState.YES:
             return interruption
@@ -250,7 +255,7 @@ class WriteOutageTimer(OutageTimer):
         is_probed = facts.write_probe is not None and facts.write_probe.latency_ms is not None
         if end <= self._noticed_at:  # a result from before the failure
             return interruption
-        return replace(interruption, ended_at=end, is_measured=self._is_start_measured and is_probed)
+        return replace(interruption, ended_at=end, is_duration_measured=self._is_start_measured and is_probed)
 
     def _time_start(self, interruption: Interruption, snapshot: Snapshot) -> Interruption:
         former = snapshot.find_member(self._primary[0]) if self._primary else None

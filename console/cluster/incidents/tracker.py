@@ -10,10 +10,10 @@ from msgspec.structs import replace
 from console.cluster.events.changes import ChangeTracker
 from console.cluster.events.timeline_entry import TimelineEntry, to_timeline_entry
 from console.cluster.incidents import lifecycle
-from console.cluster.incidents.attribution import MAX_CONSEQUENCE_DELAY, find_incident
-from console.cluster.incidents.incident import CauseLevel, Incident, PrimaryElection, Problem, UnobservedPeriod
+from console.cluster.incidents.attribution import MAX_CONSEQUENCE_DELAY, find_related_incident
+from console.cluster.incidents.incident import CauseLayer, Incident, PrimaryElection, Problem, UnobservedPeriod
 from console.cluster.incidents.naming import derive_cause_and_consequences, start_incident
-from console.cluster.incidents.observation import ObservationTracker, make_unobserved_event
+from console.cluster.incidents.observation import ObservationTracker, make_monitoring_gap_incident
 from console.cluster.incidents.planned import PlannedStopTracker, find_running_action
 from console.cluster.incidents.problems import is_problem_resolved, list_problems, make_problem, rank_problem
 from console.cluster.incidents.recall import IncidentReconstructor
@@ -61,7 +61,7 @@ class IncidentTracker:
         return tuple(sorted(self._reported.values(), key=lambda incident: incident.started_at, reverse=True))
 
     @property
-    def unobserved_reason(self) -> str:
+    def monitoring_gap_reason(self) -> str:
         """Why the cluster is not observed at present; empty if it is."""
         return self._observation.obstacle
 
@@ -80,7 +80,7 @@ class IncidentTracker:
         self._copy_interruptions()
         self._note_primary(snapshot, is_observed=gap is None)
         self._note_events(snapshot)
-        for incident in self._recall.list_updates(snapshot, since, self._reported, self._open):
+        for incident in self._recall.list_new_or_completed_incidents(snapshot, since, self._reported, self._open):
             if incident.id in self._open:
                 self._open[incident.id] = incident
             else:
@@ -112,11 +112,14 @@ class IncidentTracker:
             timer.skip_unobserved_period(gap, snapshot)
         self._copy_interruptions()
         for incident in list(self._open.values()):
-            if incident.id not in self._reported and lifecycle.is_uncertain(incident):
+            if incident.id not in self._reported and lifecycle.is_based_only_on_timeouts(incident):
                 del self._open[incident.id]  # the first signs of this console's own trouble
             elif is_long and any(problem.ended_at is None for problem in incident.problems):
                 self._append(incident.id, "unobserved_periods", gap)
-        return [*self._review(snapshot), *([make_unobserved_event(gap, self._primary, snapshot)] if is_long else [])]
+        return [
+            *self._review(snapshot),
+            *([make_monitoring_gap_incident(gap, self._primary, snapshot)] if is_long else []),
+        ]
 
     def _forget_planned(self, planned: set[str]) -> None:
         """The lease of another console may be read a moment after the stop that it explains."""
@@ -133,20 +136,22 @@ class IncidentTracker:
             if timer.count != count:
                 self._slots.pop(code, None)
             if timer.is_running or timer.count != count:
-                answer = snapshot.service.by_name[timer.service]
+                answer = snapshot.availability.by_name[timer.service]
                 yield make_problem(code, snapshot.cluster, snapshot.at, answer.evidence if answer.is_failing else "")
 
     def _update_problems(self, problems: Sequence[Problem], snapshot: Snapshot) -> None:
         current = {problem.key: problem for problem in sorted(problems, key=rank_problem, reverse=True)}
         for incident in list(self._open.values()):
             kept = []
-            has_other_cause = any(problem.level < CauseLevel.APPLICATION for problem in incident.problems)
+            has_other_cause = any(problem.cause_layer < CauseLayer.APPLICATION for problem in incident.problems)
             for known in incident.problems:
                 now = current.get(known.key)
-                if now is None or (known.ended_at and known.level is not CauseLevel.NODE):
+                if now is None or (known.ended_at and known.cause_layer is not CauseLayer.NODE):
                     has_ended = known.ended_at is None and is_problem_resolved(known, snapshot)
                     kept.append(replace(known, ended_at=snapshot.at) if has_ended else known)
-                elif now.level >= known.level or not has_other_cause:  # otherwise it was no consequence after all
+                elif (
+                    now.cause_layer >= known.cause_layer or not has_other_cause
+                ):  # otherwise it was no consequence after all
                     kept.append(lifecycle.update_problem(known, current.pop(known.key)))
             self._change(incident.id, problems=tuple(kept))
         subjects = {problem.subject for incident in self._open.values() for problem in incident.problems}
@@ -162,7 +167,7 @@ class IncidentTracker:
         """The same new problem of one or many nodes."""
         problem = group[0]
         relapsed = (i for i in self._open.values() if lifecycle.is_recurrence(problem, i))
-        if incident := next(relapsed, None) or find_incident(problem, self._open.values(), snapshot):
+        if incident := next(relapsed, None) or find_related_incident(problem, self._open.values(), snapshot):
             problems = {known.key: known for known in incident.problems}
             problems |= {new.key: lifecycle.update_problem(problems.get(new.key, new), new) for new in group}
             self._change(incident.id, problems=tuple(problems.values()))

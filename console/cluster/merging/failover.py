@@ -11,7 +11,7 @@ from console.cluster.snapshot import Balancer
 from console.cluster.snapshot.failover import FailoverStatus
 
 
-def add_time_since_change(view: FailoverStatus, before: FailoverStatus, elapsed_s: float) -> FailoverStatus:
+def add_address_change_age(view: FailoverStatus, before: FailoverStatus, elapsed_s: float) -> FailoverStatus:
     """The view, with the time since its addresses changed; `before` was read `elapsed_s` earlier."""
     if (view.held_addresses, view.is_known) != (before.held_addresses, before.is_known):
         return replace(view, address_change_age_s=0.0)

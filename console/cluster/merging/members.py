@@ -52,7 +52,7 @@ class _Reports:
         self.own: defaultdict[str, list[_Witness]] = defaultdict(list)
         """By the member's address in the configuration: each connection to it."""
         for witness in witnesses:
-            if member := roster.member_by_connection.get(witness.view.address):
+            if member := roster.member_by_connection_address.get(witness.view.address):
                 self.own[member].append(witness)
         self.by_peers: defaultdict[str, list[tuple[_Witness, PeerView]]] = defaultdict(list)
         """By the member's address: how each member that answers sees it."""
@@ -150,15 +150,15 @@ def _is_set_known(config: Sequence[MemberConfig], roster: MemberDirectory, witne
     """Every voting member was read once, and a configuration was read, or all report that they have none."""
     voters = {entry.address for entry in config if entry.votes and not entry.newly_added}
     for witness in witnesses:
-        matters = not config or roster.member_by_connection.get(witness.view.address) in voters
+        matters = not config or roster.member_by_connection_address.get(witness.view.address) in voters
         if matters and not witness.view.asked and (witness.is_up or witness.aged.age_s is None):
             return False
     return bool(config) or (bool(witnesses) and all(w.is_up and not w.view.set_name for w in witnesses))
 
 
 def _find_name(nodes: NodeIndex, roster: MemberDirectory, view: MemberView) -> str:
-    member = roster.member_by_connection.get(view.address)
-    node = roster.nodes.get(member) if member else nodes.find(view.address)
+    member = roster.member_by_connection_address.get(view.address)
+    node = roster.nodes.get(member) if member else nodes.find_by_address(view.address)
     return node.name if node else member or view.itself.address
 
 
@@ -169,10 +169,10 @@ def _list_other_members(
     shown = {node.name for node in roster.nodes.values()} | {node.name for node in nodes if node.spare}
     members = []
     for witness in witnesses:
-        node = nodes.find(witness.view.address)
+        node = nodes.find_by_address(witness.view.address)
         # An address that does not answer and is no node may be another name of a listed member.
         stray = has_config and not witness.is_up and node is None
-        if witness.view.address not in roster.member_by_connection and witness.name not in shown and not stray:
+        if witness.view.address not in roster.member_by_connection_address and witness.name not in shown and not stray:
             shown.add(witness.name)
             members.append(_merge_other_member(witness, node, has_config=has_config))
     for node in nodes:

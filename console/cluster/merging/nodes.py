@@ -55,7 +55,9 @@ def add_data_disk_usage(nodes: Sequence[Node], members: Sequence[Member]) -> tup
     """The nodes, each with the fuller one of its root disk and the disk of its member's data."""
     measured = {member.name: member for member in members if member.disk_bytes}
     return tuple(
-        replace(node, disk_bytes=member.disk_bytes, disk_used_bytes=member.disk_used_bytes, reports_data_disk=True)
+        replace(
+            node, disk_bytes=member.disk_bytes, disk_used_bytes=member.disk_used_bytes, disk_usage_is_for_data_dir=True
+        )
         if (member := measured.get(node.name)) and _compute_disk_usage(member) >= _compute_disk_usage(node)
         else node
         for node in nodes
@@ -133,7 +135,7 @@ def _with_service(node: Node, seen: Observation[ServiceView] | None, now_s: floa
         node,
         service_state=state,
         service_state_reason=seen.view.reason,
-        service_denial_reason=seen.view.forbidden,
+        start_stop_denial_reason=seen.view.forbidden,
         stop_timeout_s=seen.view.stop_s,
         service_restarting=seen.view.restarting,
         automatic_restart=seen.view.automatic_restart,

@@ -12,7 +12,7 @@ from console.cluster.history.samples import History, Sample
 from console.cluster.identity import NodeIndex, ResolvedHosts, match_pool_members
 from console.cluster.layout import Layout
 from console.cluster.merging.elections import ElectionCounter, PrimaryGapTimer
-from console.cluster.merging.failover import add_failover_state, add_time_since_change
+from console.cluster.merging.failover import add_address_change_age, add_failover_state
 from console.cluster.merging.members import add_stopped_service_reasons, merge_replica_set, merge_spare_members
 from console.cluster.merging.nodes import NodeMerger, add_data_disk_usage
 from console.cluster.merging.pool_reads import PoolReadMerger
@@ -104,11 +104,11 @@ class ObservationStore:
         if isinstance(view, Probe):
             self._request_failures.add_probe_result(view, at_s)
         if before and isinstance(before.view, FailoverStatus) and isinstance(view, FailoverStatus):
-            view = add_time_since_change(view, before.view, at_s - before.at_s)
+            view = add_address_change_age(view, before.view, at_s - before.at_s)
         if isinstance(view, HealthView):
             view = self._stability.assess_health(view, at_s)
         if isinstance(view, MemberView):
-            view = self._uptimes.limit_uptimes(view, at_s)
+            view = self._uptimes.cap_peer_uptimes_after_restart(view, at_s)
             self._elections.record(view.itself.term, at_s)
             self._handovers.record(view, at_s)
         stored = _carry_over(before.view, view) if before else view
@@ -124,7 +124,7 @@ class ObservationStore:
     def switch_layout(self, first_read: "ObservationStore") -> None:
         """Continue with the layout and the sources of another store; history and rates are kept."""
         unchanged = {node.name for node in {*self.layout.nodes} & {*first_read.layout.nodes}}
-        self._latest.replace_sources(first_read._latest, unchanged)
+        self._latest.merge_after_layout_change(first_read._latest, unchanged)
         self.layout, self._nodes, self._servers = first_read.layout, NodeMerger(), AppServerMerger()
 
     def set_console_state(self, state: ConsoleState) -> None:
@@ -146,10 +146,10 @@ class ObservationStore:
     def make_snapshot(self, now_s: float, at: datetime) -> Snapshot:
         """The snapshot at a second of the monotonic clock; `at` is the same time of day."""
         snapshot = self._merge(now_s, at)
-        service = replace(snapshot.service, request_failures=self._request_failures.list_recent(now_s, at))
-        return replace(snapshot, service=service, load=self._history.compute_load(snapshot))
+        service = replace(snapshot.availability, request_failures=self._request_failures.list_recent(now_s, at))
+        return replace(snapshot, availability=service, load=self._history.compute_load(snapshot))
 
-    def forget_lost_admin_states(self, keys: Collection[PoolMemberKey]) -> None:
+    def forget_states_lost_on_reload(self, keys: Collection[PoolMemberKey]) -> None:
         """Forget the states that these entries lost in a reload, because an operator has set them again."""
         self._lost_states = {key: admin for key, admin in self._lost_states.items() if key not in keys}
 
@@ -162,7 +162,7 @@ class ObservationStore:
         """A state that was lost in a reload is no longer wanted once any operator has ended its hold."""
         for name in {hold.target for hold in before.holds} - {hold.target for hold in after.holds}:
             if server := self._get_recent_snapshot(now_s).find_app_server(name):
-                self.forget_lost_admin_states([get_pool_member_key(entry) for entry in server.entries])
+                self.forget_states_lost_on_reload([get_pool_member_key(entry) for entry in server.entries])
 
     def _get_recent_snapshot(self, now_s: float) -> Snapshot:
         made_s, snapshot = self._newest or (now_s, None)
@@ -248,7 +248,7 @@ def _index_nodes(layout: Layout, role: str, resolved: ResolvedHosts) -> NodeInde
 
 def assess_snapshot(snapshot: Snapshot) -> Snapshot:
     """The same snapshot with both answers on service, its findings and tolerated losses."""
-    snapshot = replace(snapshot, service=_judge_service(snapshot))
+    snapshot = replace(snapshot, availability=_judge_service(snapshot))
     return replace(snapshot, fault_tolerance=measure_fault_tolerance(snapshot), findings=diagnose(snapshot))
 
 

@@ -8,7 +8,7 @@ from console.cluster.snapshot import Health, PoolMember
 from console.cluster.text import sanitize
 from console.cluster.views import BalancerView
 
-MAX_RATE_UPDATES_PER_S = 100
+MAX_SERVERS_METERED_PER_S = 100
 """Entries of one load balancer whose counters are evaluated per second; in larger ones, the rates are older."""
 
 
@@ -37,7 +37,7 @@ class PoolReadMerger:
 
     def _can_skip_metering(self, before: BalancerView, view: BalancerView, at_s: float) -> bool:
         """Whether the counters of this process were evaluated a short time ago."""
-        due_s = self._metered_at_s.get(view.balancer, 0.0) + len(view.servers) / MAX_RATE_UPDATES_PER_S
+        due_s = self._metered_at_s.get(view.balancer, 0.0) + len(view.servers) / MAX_SERVERS_METERED_PER_S
         same_process = before.health is view.health is Health.UP and before.process_id == view.process_id
         # Which servers cause the faults of a backend must be known at once.
         faulty = any(backend.fault or backend.saturated for backend in before.facts.backends)

@@ -183,7 +183,7 @@ def _merge_balancer(
         reloads=reloads,
         writable=writable if up else None,
         read_only_reason=reason if up else "",
-        backends=view.backends,
+        backend_names=view.backends,
         pools=view.pools,
         facts=view.facts if up else BalancerFacts(),
         age_s=aged.age_s,

@@ -40,7 +40,7 @@ class UptimeCorrector:
         """By address, the process that answered the latest read; None if none did."""
         self._returned_s: dict[str, float] = {}
 
-    def limit_uptimes(self, view: MemberView, at_s: float) -> MemberView:
+    def cap_peer_uptimes_after_restart(self, view: MemberView, at_s: float) -> MemberView:
         """The view at a second of the monotonic clock, with no peer seen for longer than the member is back."""
         if not view.asked:
             return view

@@ -8,7 +8,7 @@ from console.cluster.snapshot.past import FailurePeriod
 from console.cluster.views import BalancerView
 
 MIN_FAILURE_RATIO = min(share for _, share in FAILURE_THRESHOLDS)
-MIN_RECOVERY_S, MIN_COUNTER_RECOVERY_S = 3.0, 8.0
+MIN_RECOVERY_S, MIN_ERROR_COUNTER_QUIET_TIME_S = 3.0, 8.0
 """Failures that return sooner continue their period. Requests that time out are counted in bursts."""
 RETENTION_S = 40.0
 """With little traffic, the answer on requests follows the last error only after half a minute."""
@@ -30,7 +30,7 @@ class _Readings:
 
     def add_failure(self, at_s: float, counted_since_s: float | None = None) -> None:
         """A probe fails at one moment; a counter shows failures at any time since its previous reading."""
-        recovery_s = MIN_COUNTER_RECOVERY_S if counted_since_s else MIN_RECOVERY_S
+        recovery_s = MIN_ERROR_COUNTER_QUIET_TIME_S if counted_since_s else MIN_RECOVERY_S
         if self.start is None or (self.end and at_s - self.end[1] > recovery_s):
             after_s = counted_since_s or self._succeeded_s
             self.start = None if after_s is None else (min(after_s, at_s), at_s)
@@ -81,7 +81,9 @@ class FailurePeriodTracker:
 
         return tuple(
             FailurePeriod(
-                start_bounds=convert(r.start), end_bounds=r.end and convert(r.end), is_measured=key[0] != "state"
+                start_bounds=convert(r.start),
+                end_bounds=r.end and convert(r.end),
+                has_observed_request_failures=key[0] != "state",
             )
             for key, r in self._sources.items()
             if r.start and now_s - (r.end or r.start)[1] <= RETENTION_S

@@ -17,7 +17,7 @@ FAILURE_THRESHOLDS = ((3, 0.2), (5, 0.05), (10, 0.02))
 MIN_UNANSWERED_REQUESTS, STALLED_AFTER_S = 3, 4.0
 SATURATED_AFTER_S = 2.0
 LOW_TRAFFIC_WINDOW_S = 3.0
-"""How long a first judgement waits for MIN_REQUESTS, if there have been errors at any time."""
+"""How long a first judgement waits for MIN_REQUESTS_PER_WINDOW, if there have been errors at any time."""
 
 RATE_FIELD_DEFAULTS: dict[str, Any] = {
     "requests_s": None,

@@ -6,7 +6,7 @@ from msgspec.structs import replace
 
 from console.cluster.analysis.serving import count_serving_by_backend, group_by_backend, group_by_state
 from console.cluster.analysis.virtual_addresses import (
-    is_balancer_withdrawn,
+    is_balancer_out_of_vip_rotation,
     list_holders_with_balancer_down,
     list_lost_addresses,
     list_virtual_addresses,
@@ -139,7 +139,7 @@ def _find_success(snapshot: Snapshot) -> Availability:
     """Yes with the strongest evidence, or why there is none."""
     probed = {probe.balancer for probe in snapshot.probes if probe.result is SuccessState.YES}
     unseen = {b.name for b in snapshot.balancers if b.health is not Health.UP or not b.accepts_clients} - probed
-    unseen = {name for name in unseen if not is_balancer_withdrawn(snapshot, name)}
+    unseen = {name for name in unseen if not is_balancer_out_of_vip_rotation(snapshot, name)}
     if unseen and "" not in probed:
         unread = any(map(is_not_read_yet, snapshot.balancers))
         return Availability(
@@ -195,11 +195,15 @@ def list_failing_probes(snapshot: Snapshot) -> list[Probe]:
 def list_failing_client_probes(snapshot: Snapshot) -> list[Probe]:
     """The failing probes that clients depend on: with a working address of the site, not those of load balancers."""
     site_answers = any(not probe.balancer and probe.result is SuccessState.YES for probe in snapshot.probes)
-    failing = (probe for probe in list_failing_probes(snapshot) if not is_balancer_withdrawn(snapshot, probe.balancer))
+    failing = (
+        probe
+        for probe in list_failing_probes(snapshot)
+        if not is_balancer_out_of_vip_rotation(snapshot, probe.balancer)
+    )
     return [probe for probe in failing if not (probe.balancer and site_answers)]
 
 
-def has_failing_address(balancer: str, snapshot: Snapshot) -> bool:
+def has_failing_client_probe(balancer: str, snapshot: Snapshot) -> bool:
     """Whether an address fails that may lead to this load balancer."""
     return any(probe.balancer in ("", balancer) for probe in list_failing_client_probes(snapshot))
 

@@ -35,7 +35,7 @@ def measure_stall_duration_s(replica_set: ReplicaSet) -> float:
     return wait_s if replica_set.primary and wait_s >= STALLED_AFTER_S else 0.0
 
 
-def needs_majority(replica_set: ReplicaSet) -> bool:
+def default_writes_need_majority(replica_set: ReplicaSet) -> bool:
     """Whether the default write concern is known to need a majority of the voting members."""
     w = replica_set.write_concern.w if replica_set.write_concern else None
     without_vote = sum(member.configured and not member.voting for member in replica_set.members)
@@ -74,7 +74,7 @@ def _find_failures(snapshot: Snapshot) -> Iterator[Availability]:
         yield Availability(result=SuccessState.NO, evidence=f"{primary.name} is locked for a backup")
     if measure_quorum(replica_set).can_acknowledge_writes is False:
         yield Availability(result=SuccessState.NO, evidence=explain_unmet_concern(replica_set))
-    if (wait_s := measure_stall_duration_s(replica_set)) and needs_majority(replica_set):
+    if (wait_s := measure_stall_duration_s(replica_set)) and default_writes_need_majority(replica_set):
         result = SuccessState.PARTLY if facts.is_commit_point_advancing else SuccessState.NO
         yield Availability(
             result=result, evidence=f"writes have waited {format_rounded_duration(wait_s)} for the secondaries"

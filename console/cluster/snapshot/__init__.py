@@ -4,7 +4,7 @@ Ages and other values that change all the time are not compared, so equal snapsh
 """
 
 from console.cluster.snapshot.cluster import Approval, Bar, FaultTolerance, Finding, Hold, Lease, SetChange, Snapshot
-from console.cluster.snapshot.entries import ServerPoolEntries, get_state_key, reuse_unchanged_entries
+from console.cluster.snapshot.entries import ServerPoolEntries, get_pool_state_key, reuse_unchanged_entries
 from console.cluster.snapshot.node import Node, Size
 from console.cluster.snapshot.pools import AppServer, Backend, Balancer, PoolMember, WrittenLine, sum_sessions
 from console.cluster.snapshot.replica_set import (
@@ -69,7 +69,7 @@ __all__ = [
     "WriteConcern",
     "WriteProbe",
     "WrittenLine",
-    "get_state_key",
+    "get_pool_state_key",
     "reuse_unchanged_entries",
     "sum_sessions",
 ]

@@ -160,7 +160,7 @@ class Snapshot(Immutable, kw_only=True):
     replica_set: ReplicaSet = field(default_factory=ReplicaSet)
     nodes: tuple[Node, ...] = ()
     fault_tolerance: FaultTolerance = field(default=FaultTolerance(), name="tolerance")
-    service: ServiceAvailability = ServiceAvailability()
+    availability: ServiceAvailability = field(default=ServiceAvailability(), name="service")
     probes: tuple[Probe, ...] = ()
     console_state: ConsoleState = field(default=ConsoleState(), name="console")
     findings: tuple[Finding, ...] = ()

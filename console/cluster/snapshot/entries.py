@@ -34,7 +34,7 @@ def reuse_unchanged_entries(before: tuple[PoolMember, ...], entries: Sequence[Po
     return after
 
 
-def get_state_key(entries: Sequence[PoolMember]) -> object:
+def get_pool_state_key(entries: Sequence[PoolMember]) -> object:
     """The same object for entries that differ only in the server's name and address, and in numbers."""
     return entries.state_key if isinstance(entries, ServerPoolEntries) else ServerPoolEntries(entries).state_key
 

@@ -14,7 +14,7 @@ class VirtualRouter(Immutable, kw_only=True):
     router_id: int
     """Equal on all hosts that share the addresses."""
     priority: int
-    is_eligible: bool = True
+    can_become_master: bool = field(default=True, name="is_eligible")
     """It holds the addresses or would take them; False after a failed check."""
     preempts: bool = True
     """It takes the addresses from a running host with a lower priority."""
@@ -54,7 +54,7 @@ class FailoverStatus(Immutable, kw_only=True):
         return self.state is ServiceState.RUNNING
 
     @property
-    def is_withdrawn(self) -> bool:
+    def is_stopped_and_disabled(self) -> bool:
         """The host has no address and takes none, not even after a reboot."""
         return self.state is ServiceState.STOPPED and not self.starts_at_boot and not self.held_addresses
 
@@ -68,7 +68,7 @@ class FailoverStatus(Immutable, kw_only=True):
 
     def can_hold_address(self, address: str) -> bool:
         router = self.find_router(address)
-        return router is not None and router.is_eligible
+        return router is not None and router.can_become_master
 
     @property
     def role(self) -> str:

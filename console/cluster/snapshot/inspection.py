@@ -45,7 +45,7 @@ class DataDirectory(Immutable):
 
     path: str
     """Without symbolic links."""
-    identity: str
+    directory_id: str = field(name="identity")
     """Differs for the same path on another host or file system."""
 
 
@@ -65,7 +65,7 @@ class DataDirectoryInfo(Immutable, kw_only=True):
     old_data_state: OldDataState = field(default=OldDataState.NONE, name="old_data")
     old_data_path: str = field(name="old_path")
     old_data_bytes: int = field(name="old_bytes", default=0)
-    moved_at_s: int = 0
+    old_data_moved_epoch_s: int = field(default=0, name="moved_at_s")
     """When the old data was moved, in seconds since 1970."""
     free_bytes: Uncompared[int]
     primary_data_bytes: Uncompared[int | None] = field(name="source_bytes", default=None)
@@ -96,7 +96,7 @@ class CacheFacts(Immutable, kw_only=True):
     """Empty if its configuration file was not read."""
     configured_bytes: int | None = field(default=None, name="stored_bytes")
     """The size in that file; None if it has none."""
-    problem: str = ""
+    resize_problem: str = field(default="", name="problem")
     """Why it cannot be changed, or not permanently."""
 
 

@@ -22,7 +22,7 @@ class ComparedItem(Immutable, kw_only=True):
     path: str
     value: str = ""
     """The version, or a label that is equal for equal files within one console; empty if it was not read."""
-    problem: str = ""
+    read_error: str = field(default="", name="problem")
     """Why it was not read."""
     is_default_path_missing: bool = field(default=False, name="is_optional")
     """It does not exist, and its path is only a default."""

@@ -41,7 +41,7 @@ class Node(Immutable, kw_only=True):
     memory_used_bytes: Uncompared[int | None] = None
     disk_bytes: int | None = None
     disk_used_bytes: Uncompared[int | None] = None
-    reports_data_disk: Uncompared[bool] = field(default=False, name="is_data_disk")
+    disk_usage_is_for_data_dir: Uncompared[bool] = field(default=False, name="is_data_disk")
     """The disk is that of its member's data directory, because the root disk is less full or unknown."""
     load1: Uncompared[float | None] = None
     cpus_used: Uncompared[float | None] = None
@@ -62,7 +62,7 @@ class Node(Immutable, kw_only=True):
     """The cluster file configures its service."""
     service_state: ServiceState = field(default=ServiceState.UNKNOWN, name="service")
     service_state_reason: str = field(name="service_reason", default="")
-    service_denial_reason: str = ""
+    start_stop_denial_reason: str = field(default="", name="service_denial_reason")
     """Why the user may not start and stop it."""
     stop_timeout_s: float | None = None
     """The longest that a stop may take, where its service manager has such a limit."""

@@ -12,7 +12,7 @@ class FailurePeriod(Immutable, kw_only=True):
 
     start_bounds: tuple[datetime, datetime] = field(name="start")
     end_bounds: tuple[datetime, datetime] | None = field(default=None, name="end")
-    is_measured: bool = True
+    has_observed_request_failures: bool = field(default=True, name="is_measured")
     """False if it shows only that a load balancer was down."""
 
 
@@ -48,7 +48,7 @@ class ReplicaSetHistory(Immutable, kw_only=True):
     elections: tuple[PastElection, ...] = ()
     """The oldest first."""
     members: tuple[MemberHistory, ...] = ()
-    problem: str = ""
+    incomplete_reason: str = field(default="", name="problem")
     """Why elections may be missing."""
 
 

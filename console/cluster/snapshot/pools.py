@@ -224,7 +224,7 @@ class Balancer(Immutable, kw_only=True):
     writable: bool | None = None
     """This console's connection may make changes; None if unknown."""
     read_only_reason: str = ""
-    backends: tuple[str, ...] = ()
+    backend_names: tuple[str, ...] = field(default=(), name="backends")
     pools: tuple[Backend, ...] = ()
     """The same backends, and how servers join them."""
     facts: BalancerFacts = BalancerFacts()

@@ -6,7 +6,7 @@ from msgspec import field
 
 from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.snapshot.past import ReplicaSetHistory
-from console.cluster.snapshot.service import NEARLY_FULL_RATIO
+from console.cluster.snapshot.service import CONNECTION_WARNING_RATIO
 from console.cluster.snapshot.states import Health, MemberState
 
 
@@ -44,7 +44,7 @@ class Connections(Immutable, kw_only=True):
     @classmethod
     def from_usage(cls, used: int, limit: int, *, rejects: bool = False) -> "Connections":
         """Compute the level from the numbers; a client needs two connections, one of them to monitor the member."""
-        is_near_limit = used >= NEARLY_FULL_RATIO * limit
+        is_near_limit = used >= CONNECTION_WARNING_RATIO * limit
         is_exhausted = is_near_limit and (rejects or limit - used < 2)
         return cls(used=used, limit=limit, is_near_limit=is_near_limit, is_exhausted=is_exhausted)
 

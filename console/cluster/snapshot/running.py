@@ -21,7 +21,7 @@ class RunningOperation(Immutable, kw_only=True):
     """Its fields and operators, with `?` for each value; empty in a snapshot."""
     waits_for_lock: bool = False
     may_write: bool = False
-    protection_reason: str = field(name="protection", default="")
+    kill_refusal_reason: str = field(name="protection", default="")
     """Why it must not be ended; empty if it may."""
 
 

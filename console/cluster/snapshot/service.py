@@ -8,7 +8,7 @@ from msgspec import field
 from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.snapshot.past import FailurePeriod
 
-NEARLY_FULL_RATIO = 0.8
+CONNECTION_WARNING_RATIO = 0.8
 """The share of a connection limit from which there is a warning."""
 CERT_WARNING_PERIOD = timedelta(days=14)
 """The automatic renewal of a certificate usually begins 30 days before its end, so it has failed by then."""

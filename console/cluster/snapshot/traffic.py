@@ -145,7 +145,7 @@ class Load(Immutable, kw_only=True):
     peak_sessions: int | None = None
     """The highest number at once, read every few seconds; None if it was never known."""
     servers: tuple[ServerLoad, ...] = ()
-    disks: tuple[DiskGrowth, ...] = ()
+    disk_growth_rates: tuple[DiskGrowth, ...] = field(default=(), name="disks")
     """Only for advice, from a recording."""
 
     @property

@@ -16,7 +16,7 @@ from console.ports.config.tables import NodeTable, RolesTable
 from console.ports.plugins import Context, PluginError, PluginLoader
 from console.ports.secrets import Secret, resolve_secret
 from console.ports.system.error import OperatorError
-from console.ports.system.files import describe_world_writable, read_limited
+from console.ports.system.files import describe_world_writable_risk, read_limited
 from console.ports.system.query_secrets import find_query_secrets
 from console.ports.toml.decode import InvalidValueError, decode_table
 from console.ports.toml.textfile import decode_text, parse_toml
@@ -116,7 +116,7 @@ class ClusterFile:
     def read(cls, path: Path, plugins: PluginLoader) -> "ClusterFile":
         """Read and validate everything that can be validated without connecting. Raises ClusterFileError."""
         try:
-            if insecure := describe_world_writable(path):
+            if insecure := describe_world_writable_risk(path):
                 raise ClusterFileError(f"{path} names commands to execute, but {insecure}")
             text = decode_text(read_limited(path, MAX_FILE_BYTES))
         except OSError as error:

@@ -27,11 +27,11 @@ class NewNode(Immutable, kw_only=True):
     toml_text: str = field(name="lines")
     """Its `[[nodes]]` table once it has joined the cluster."""
     cluster_file_path: str = field(name="path")
-    write_problem: str = ""
+    unwritable_file_reason: str = field(default="", name="write_problem")
     """Why this user cannot change the file; empty if they can."""
 
     @property
-    def spare_toml_text(self) -> str:
+    def toml_text_as_spare(self) -> str:
         """Its table until then."""
         return f"{self.toml_text}spare = true\n"
 
@@ -76,7 +76,7 @@ def _remove_spare_setting(text: str, node: NewNode) -> str:
     import tomlkit
 
     newline = "\r\n" if "\r\n" in text else "\n"
-    old, new = (lines.replace("\n", newline) for lines in (node.spare_toml_text, node.toml_text))
+    old, new = (lines.replace("\n", newline) for lines in (node.toml_text_as_spare, node.toml_text))
     if old in text:  # tomlkit would move the table to those of the other nodes
         return text.replace(old, new)
     document: Any = tomlkit.parse(text)
@@ -85,7 +85,7 @@ def _remove_spare_setting(text: str, node: NewNode) -> str:
     return tomlkit.dumps(document)
 
 
-def find_write_problem(path: Path) -> str:
+def find_unwritable_reason(path: Path) -> str:
     """Why this user cannot replace the file; empty if they can."""
     file = path.resolve()
     if not file.is_file() or not os.access(file, os.W_OK):
@@ -97,7 +97,7 @@ def save_node(node: NewNode, *, spare: bool = False) -> None:
     """Add the node to the file as it is now, or remove its `spare` there. Raises ClusterFileError."""
     path = Path(node.cluster_file_path).resolve()
     try:
-        if problem := find_write_problem(path):
+        if problem := find_unwritable_reason(path):
             raise ValueError(problem)
         folder = os.open(path.parent, os.O_RDONLY)
         try:
@@ -130,7 +130,7 @@ def _add_to_file(path: Path, node: NewNode, *, spare: bool) -> None:
     text = (
         _remove_spare_setting(text, node)
         if is_spare
-        else append_node(text, node.spare_toml_text if spare else node.toml_text)
+        else append_node(text, node.toml_text_as_spare if spare else node.toml_text)
     )
     _replace_file(path, mark + text.encode(encoding, "surrogateescape"))
 

@@ -13,10 +13,10 @@ from console.ports.protocols.written import WrittenServer
 class Machine(Immutable):
     """One node, with one or more ports."""
 
-    server: WrittenServer
+    balancer_server_entry: WrittenServer
     """Its name and address, and the port and settings of its health check."""
     other_ports: tuple[int, ...] = ()
-    matches_any_port: bool = False
+    is_identified_by_address_only: bool = False
     """It has several ports and no other node has its address, so it is written without a port."""
 
 

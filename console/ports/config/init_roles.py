@@ -7,7 +7,7 @@ from typing import Any
 from console.ports.config.tables import NodeSettings
 
 
-def find_role_settings(nodes: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
+def find_majority_settings(nodes: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
     """The values that most of these nodes have. A node cannot unset `port`, so all must have one."""
     shared = {}
     for key in NodeSettings.__struct_fields__:

@@ -59,8 +59,8 @@ class InitTemplate:
     """Empty: the path of a load balancer's check, or only a TCP connection."""
     plugin_by_health_path: Mapping[str, str] = field(default_factory=dict)
     """Plugins with a setting `token`, by the end of the path that they check."""
-    token_references: Mapping[str, SecretReference] = field(default_factory=dict)
-    """Where each of `health_check_tokens`, and each typed secret, is stored."""
+    reference_by_secret: Mapping[str, SecretReference] = field(default_factory=dict)
+    """Where each of `secrets_in_health_paths`, and each typed secret, is stored."""
     probe_urls: Sequence[str] = ()
     """The URLs that the operator has given."""
     has_write_probe: bool = False
@@ -79,7 +79,12 @@ class InitTemplate:
         hosts = self.balancer_hosts.items()
         balancers = [NodeLine(name=name, address=host.address, roles=("balancer",)) for name, host in hosts]
         others = [
-            NodeLine(name=name, address=machine.server.address, roles=roles, port=machine.server.port)
+            NodeLine(
+                name=name,
+                address=machine.balancer_server_entry.address,
+                roles=roles,
+                port=machine.balancer_server_entry.port,
+            )
             for name, roles, machine in list_nodes(self)
         ]
         return *balancers, *others
@@ -92,8 +97,8 @@ class InitTemplate:
             if host.ssh_destination != name:
                 settings[name]["ssh"] = host.ssh_destination
         for name, _, machine in list_nodes(self):
-            if machine.server.port is not None and not machine.matches_any_port:
-                settings[name]["port"] = machine.server.port
+            if machine.balancer_server_entry.port is not None and not machine.is_identified_by_address_only:
+                settings[name]["port"] = machine.balancer_server_entry.port
         for name, found in self.inventories.items():
             settings[name].update(found.settings)
             if found.failover_settings and (addresses := list(found.virtual_addresses) or self.virtual_addresses):
@@ -112,7 +117,7 @@ class InitTemplate:
 
     def get_secret_reference(self, secret: SecretReference | Secret) -> SecretReference:
         """Where a secret is stored; empty until a typed one has been stored."""
-        return self.token_references.get(secret.reveal(), {}) if isinstance(secret, Secret) else secret
+        return self.reference_by_secret.get(secret.reveal(), {}) if isinstance(secret, Secret) else secret
 
     @cached_property
     def servers(self) -> tuple[WrittenServer, ...]:
@@ -133,15 +138,15 @@ class InitTemplate:
         return tuple(group_servers(self.servers))
 
     @property
-    def health_check_tokens(self) -> tuple[str, ...]:
+    def secrets_in_health_paths(self) -> tuple[str, ...]:
         """The secrets in the paths of the health checks, each once."""
-        requests = (_split_request(machine.server, self) for machine in self.machines)
+        requests = (_split_request(machine.balancer_server_entry, self) for machine in self.machines)
         return tuple(dict.fromkeys(token for _, _, secrets in requests for token in secrets.values()))
 
     @cached_property
     def shared_health_check(self) -> Mapping[str, TomlValue]:
         """The settings that most health checks have."""
-        tables = [_make_health_table(machine.server, self) for machine in self.machines]
+        tables = [_make_health_table(machine.balancer_server_entry, self) for machine in self.machines]
         counts = Counter(map(str, tables))
         return max(tables, key=lambda table: counts[str(table)])
 
@@ -217,7 +222,7 @@ def _make_health_table(server: WrittenServer, template: InitTemplate) -> dict[st
     if check.host:
         settings["host"] = check.host
     default = {"env": "WK_HEALTH_TOKEN"}
-    references = {name: template.token_references.get(token, default) for name, token in secrets.items()}
+    references = {name: template.reference_by_secret.get(token, default) for name, token in secrets.items()}
     if template.health_token:
         return {**settings, "token": template.get_secret_reference(template.health_token)}
     if plugin != "http":
@@ -233,11 +238,11 @@ def _make_health_table(server: WrittenServer, template: InitTemplate) -> dict[st
 
 def find_health_overrides(machine: Machine, template: InitTemplate) -> dict[str, TomlValue]:
     """The `health` of a server whose check is not the shared one."""
-    server = machine.server
+    server = machine.balancer_server_entry
     own, shared = _make_health_table(server, template), dict(template.shared_health_check)
     port: dict[str, TomlValue] = {}
     check_port = server.check.port or server.port
-    if check_port and (machine.matches_any_port or check_port != server.port):
+    if check_port and (machine.is_identified_by_address_only or check_port != server.port):
         port = {"port": check_port}
     if own["plugin"] != shared["plugin"] or shared.keys() - own.keys():
         return {**own, **port}
@@ -250,7 +255,7 @@ def list_nodes(template: InitTemplate) -> Iterator[tuple[str, tuple[str, ...], M
     """Each host once: servers by their names in the load balancers, members by their host names."""
     taken = {name: 1 for name, _, _ in template.balancers}
     for machine in template.machines:
-        yield make_unique_name(machine.server.name, taken), ("app",), machine
+        yield make_unique_name(machine.balancer_server_entry.name, taken), ("app",), machine
     for member in template.replica_set[1].members if template.replica_set else ():
         yield make_unique_name(member.name, taken), ("member",), Machine(member)
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 
 from console.cluster.identity.address import join_address
 from console.ports.config.init_machines import Machine
-from console.ports.config.init_roles import find_role_settings, subtract_role_settings
+from console.ports.config.init_roles import find_majority_settings, subtract_role_settings
 from console.ports.config.init_template import (
     LOOPBACK_HOSTS,
     WILDCARD_HOSTS,
@@ -76,7 +76,7 @@ def _render_operator(template: InitTemplate) -> Iterator[str]:
 def _render_nodes(template: InitTemplate) -> Iterator[str]:
     settings, shared = template.node_settings, {}
     for roles in dict.fromkeys(node.roles for node in template.nodes if template.inventories):
-        shared[roles] = find_role_settings([settings[node.name] for node in template.nodes if node.roles == roles])
+        shared[roles] = find_majority_settings([settings[node.name] for node in template.nodes if node.roles == roles])
         if shared[roles]:
             yield f"\n[roles.{roles[0]}]"
             yield from _render_pairs(shared[roles])
@@ -98,8 +98,8 @@ def _render_nodes(template: InitTemplate) -> Iterator[str]:
 
 
 def _render_ports(machine: Machine) -> Iterator[str]:
-    server = machine.server
-    if machine.matches_any_port:
+    server = machine.balancer_server_entry
+    if machine.is_identified_by_address_only:
         ports = ", ".join(str(port) for port in (server.port, *machine.other_ports) if port)
         yield f"# No `port`: changes apply to all pool entries with this address ({ports})."
     elif machine.other_ports:

@@ -9,7 +9,7 @@ from console.ports.config.clusterfile import ClusterFile
 from console.ports.connections.balancers import make_probe_tests, make_server_and_balancer_tests
 from console.ports.connections.file import (
     ClusterLoader,
-    JournalCheck,
+    JournalCheckFunction,
     check_journal_writable,
     check_secret,
     check_state_dir,
@@ -17,8 +17,13 @@ from console.ports.connections.file import (
 )
 from console.ports.connections.hosts import make_host_tests
 from console.ports.connections.replica_set import make_replica_set_tests
-from console.ports.connections.row import ConnectionTester, ConnectionTestResult, ConnectionTestStatus, PendingTests
-from console.ports.connections.tunnel import propose_tunnel
+from console.ports.connections.row import (
+    ConnectionTestCoroutine,
+    ConnectionTester,
+    ConnectionTestResult,
+    ConnectionTestStatus,
+)
+from console.ports.connections.tunnel import suggest_tunnel_if_unreachable
 from console.ports.instances import PluginInstances
 from console.ports.plugins import PluginLoader
 from console.ports.system.resolver import Resolver
@@ -31,7 +36,7 @@ LOAD_TIMEOUT_S = 60.0
 
 
 async def run_connection_test(
-    path: Path, plugins: PluginLoader, state_dir: Path, check_journal: JournalCheck | None = None
+    path: Path, plugins: PluginLoader, state_dir: Path, check_journal: JournalCheckFunction | None = None
 ) -> AsyncGenerator[ConnectionTestResult]:
     """Yield every row when its test begins and when it ends.
 
@@ -56,7 +61,7 @@ async def run_connection_test(
 
 
 async def _run_tests(
-    runner: ConnectionTester, loader: ClusterLoader, state_dir: Path, check_journal: JournalCheck | None
+    runner: ConnectionTester, loader: ClusterLoader, state_dir: Path, check_journal: JournalCheckFunction | None
 ) -> None:
     await runner.run("cluster file", "valid", loader.load_file)
     directory = await runner.run("journal", "directory", partial(check_state_dir, state_dir))
@@ -88,12 +93,14 @@ async def _run_tests(
         async with asyncio.TaskGroup() as group:
             for test in tests:
                 group.create_task(test)
-        await propose_tunnel(runner, loader.file, plugins, _make_service_tests)
+        await suggest_tunnel_if_unreachable(runner, loader.file, plugins, _make_service_tests)
     finally:
         await plugins.close()
 
 
-def _make_service_tests(runner: ConnectionTester, file: ClusterFile, plugins: PluginInstances) -> list[PendingTests]:
+def _make_service_tests(
+    runner: ConnectionTester, file: ClusterFile, plugins: PluginInstances
+) -> list[ConnectionTestCoroutine]:
     return [
         *make_server_and_balancer_tests(runner, file, plugins),
         *make_probe_tests(runner, plugins),

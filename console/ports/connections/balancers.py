@@ -10,7 +10,13 @@ from console.cluster.layout import NodeLine
 from console.cluster.snapshot import Health, ProbeFailure
 from console.cluster.views import BalancerView
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.connections.row import DEFAULT_FIX_HINT, CheckFailed, CheckSkipped, ConnectionTester, PendingTests
+from console.ports.connections.row import (
+    DEFAULT_FIX_HINT,
+    CheckFailed,
+    CheckSkipped,
+    ConnectionTestCoroutine,
+    ConnectionTester,
+)
 from console.ports.instances import PluginInstances
 from console.ports.prober import Prober
 from console.ports.protocols import BalancerPort, JournalCopy, NotKept, ReadsBack
@@ -28,7 +34,7 @@ UNREACHABLE_FIX = (
 
 def make_server_and_balancer_tests(
     runner: ConnectionTester, file: ClusterFile, plugins: PluginInstances
-) -> list[PendingTests]:
+) -> list[ConnectionTestCoroutine]:
     """One test for each server, load balancer and copy."""
     apps, views = NodeIndex(file.layout.role("app")), list[BalancerView]()
     servers, copies = [node for node in apps if not node.spare], plugins.journal_copies.items()
@@ -120,7 +126,7 @@ async def _check_copy(port: JournalCopy) -> str:
     return "can be read back"
 
 
-def make_probe_tests(runner: ConnectionTester, plugins: PluginInstances) -> list[PendingTests]:
+def make_probe_tests(runner: ConnectionTester, plugins: PluginInstances) -> list[ConnectionTestCoroutine]:
     return [runner.run(prober.empty_result.name, "probe", partial(_check_probe, prober)) for prober in plugins.probers]
 
 

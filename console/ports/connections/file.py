@@ -17,7 +17,7 @@ from console.ports.system.error import OperatorError
 
 MIN_FREE_BYTES = 64 * 2**20
 """Free space that the journal should have."""
-JournalCheck = Callable[[Path], str]
+JournalCheckFunction = Callable[[Path], str]
 """Tests the journal of a state directory, and returns the text of a success. Raises OperatorError."""
 
 
@@ -95,7 +95,7 @@ async def check_state_dir(state_dir: Path) -> str:
     return f"{state_dir} is writable"
 
 
-async def check_journal_writable(check: JournalCheck, state_dir: Path) -> str:
+async def check_journal_writable(check: JournalCheckFunction, state_dir: Path) -> str:
     """Test whether the journal accepts records. Raises CheckFailed."""
     try:
         return await asyncio.to_thread(check, state_dir)

@@ -12,9 +12,9 @@ from console.ports.connections.row import (
     CheckFailed,
     CheckSkipped,
     ConnectionCheck,
+    ConnectionTestCoroutine,
     ConnectionTester,
     ConnectionTestStatus,
-    PendingTests,
 )
 from console.ports.inspection.hosts import HostList, find_missing_rights, list_hosts, measure_round_trip_ms
 from console.ports.instances import PluginInstances
@@ -25,7 +25,7 @@ MAX_CLOCK_SKEW_S = 3.0
 """Clocks further apart make logs hard to compare and leases unreliable."""
 
 
-async def make_host_tests(runner: ConnectionTester, plugins: PluginInstances) -> list[PendingTests]:
+async def make_host_tests(runner: ConnectionTester, plugins: PluginInstances) -> list[ConnectionTestCoroutine]:
     """One test for each host, jump hosts included."""
     if plugins.shells is None:
         return []

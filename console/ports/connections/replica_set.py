@@ -13,9 +13,9 @@ from console.ports.connections.hosts import make_network_tests
 from console.ports.connections.row import (
     CheckFailed,
     CheckSkipped,
+    ConnectionTestCoroutine,
     ConnectionTester,
     ConnectionTestStatus,
-    PendingTests,
 )
 from console.ports.instances import PluginInstances
 from console.ports.protocols import KeepsLease, ProvidesTunnel, ReplicaSetPort, Right, TellsRights
@@ -23,13 +23,15 @@ from console.ports.protocols import KeepsLease, ProvidesTunnel, ReplicaSetPort, 
 REPLICA_SET_SUBJECT = "replica set"
 
 
-def make_replica_set_tests(runner: ConnectionTester, file: ClusterFile, plugins: PluginInstances) -> list[PendingTests]:
+def make_replica_set_tests(
+    runner: ConnectionTester, file: ClusterFile, plugins: PluginInstances
+) -> list[ConnectionTestCoroutine]:
     """One test for all members, because one read covers them; none if the file has no replica set."""
     if plugins.replica_set is None:
         return []
     is_direct = not (isinstance(plugins.shells, ProvidesTunnel) and plugins.shells.tunnel)
     nodes = NodeIndex(file.layout.role("member"))
-    tests: list[PendingTests] = [_test_set(runner, plugins.replica_set, nodes, is_direct)]
+    tests: list[ConnectionTestCoroutine] = [_test_set(runner, plugins.replica_set, nodes, is_direct)]
     if isinstance(plugins.replica_set, KeepsLease) and file.table.safety.lease:
         tests.append(runner.run(REPLICA_SET_SUBJECT, "lease", partial(_check_lease, plugins.replica_set)))
     return tests
@@ -66,7 +68,7 @@ async def _check_majority(port: ReplicaSetPort, views: list[MemberView]) -> str:
 async def _test_member(
     runner: ConnectionTester, view: MemberView, nodes: NodeIndex, set_name: str, is_direct: bool
 ) -> None:
-    node = nodes.find(view.address) or nodes.find(view.itself.address)
+    node = nodes.find_by_address(view.address) or nodes.find_by_address(view.itself.address)
     name = node.name if node else view.address
     host, port = split(view.address)
     if is_direct and view.itself.health is not Health.UP and port is not None:

@@ -80,7 +80,7 @@ class CheckSkipped(Exception):
 
 ConnectionCheck = Callable[[], Awaitable[str]]
 """Returns the text of a success. Raises CheckFailed or CheckSkipped."""
-PendingTests = Coroutine[Any, Any, object]
+ConnectionTestCoroutine = Coroutine[Any, Any, object]
 """All tests of one row subject; never raises."""
 
 

@@ -14,21 +14,21 @@ from console.ports.connections.row import (
     TEST_TIMEOUT_S,
     CheckFailed,
     CheckSkipped,
+    ConnectionTestCoroutine,
     ConnectionTester,
     ConnectionTestResult,
     ConnectionTestStatus,
-    PendingTests,
 )
 from console.ports.instances import PluginInstances
 from console.ports.protocols import ProvidesTunnel
 
 NETWORK_ERROR_CODES = (ReasonCode.NO_ANSWER, ReasonCode.CONNECTION_REFUSED, ReasonCode.UNRESOLVED_NAME)
 MAX_LISTED_NAMES = 8
-NO_SHELL_TEXT = "not tested: if this machine may only use SSH, add a [shell] table with `tunnel = true`"
-ServiceTestFactory = Callable[[ConnectionTester, ClusterFile, PluginInstances], list[PendingTests]]
+TUNNEL_NEEDS_SHELL_MESSAGE = "not tested: if this machine may only use SSH, add a [shell] table with `tunnel = true`"
+ServiceTestFactory = Callable[[ConnectionTester, ClusterFile, PluginInstances], list[ConnectionTestCoroutine]]
 
 
-async def propose_tunnel(
+async def suggest_tunnel_if_unreachable(
     runner: ConnectionTester, file: ClusterFile, plugins: PluginInstances, make_tests: ServiceTestFactory
 ) -> None:
     """Add a row if services were not reached directly; their tests are repeated through the tunnel."""
@@ -42,7 +42,10 @@ async def propose_tunnel(
     if plugins.shells is None and ReasonCode.NO_ANSWER in unreached.values():
         runner.emit(
             ConnectionTestResult(
-                subject="network", test="tunnel", status=ConnectionTestStatus.SKIPPED, message=NO_SHELL_TEXT
+                subject="network",
+                test="tunnel",
+                status=ConnectionTestStatus.SKIPPED,
+                message=TUNNEL_NEEDS_SHELL_MESSAGE,
             )
         )
     elif unreached and isinstance(plugins.shells, ProvidesTunnel) and plugins.shells.tunnel is None:

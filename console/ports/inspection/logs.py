@@ -37,7 +37,7 @@ class LogTail(Immutable, kw_only=True):
     """Why it cannot be read, with the fix; empty if it was read."""
     note: str = ""
     """What is missing in the lines, with the fix."""
-    hides_connection_lines: bool | None = None
+    omits_client_connection_logs: bool | None = None
     """Whether routine lines about clients were left out; None for a log that has none."""
 
 
@@ -57,7 +57,7 @@ async def read_log(
         async with asyncio.timeout(READ_TIMEOUT_S):
             members = plugins.replica_set if isinstance(plugins.replica_set, FindsMemberLogs) else None
             if members and (found := await members.read_member_log(node, service, lines, connections=connections)):
-                log = replace(log, command=found.command, note=found.note, hides_connection_lines=not connections)
+                log = replace(log, command=found.command, note=found.note, omits_client_connection_logs=not connections)
                 text = "\n".join(found.lines)
             elif service:
                 text = await service.log(lines)

@@ -17,7 +17,7 @@ class Capability(Immutable):
     ports: tuple[str, ...]
     action_description: str
     """Completes "Cannot …" in a refusal."""
-    refusal_field_name: str
+    unsupported_reason_field: str
     """The field of `Backend` in which a plugin may also give a reason; new capabilities have none."""
 
 

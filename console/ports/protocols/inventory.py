@@ -14,7 +14,7 @@ from console.ports.protocols.host import Shell
 class Inventory(Immutable, kw_only=True):
     """What was found for one node."""
 
-    has_node_address: bool = False
+    host_owns_node_address: bool = False
     """The host has the address of the node on one of its interfaces."""
     settings: Mapping[str, Any] = field(default_factory=dict)
     """For its `[[nodes]]` table."""

@@ -17,7 +17,7 @@ class InspectsMembers(Protocol):
 
 @register_capability("resync", "replica_set", task="move the data of members")
 @runtime_checkable
-class MovesData(Protocol):
+class MovesDataDirectory(Protocol):
     """A replica set whose members' files can be moved. Each change can be repeated, and refuses another directory."""
 
     async def move_data(self, member: str, directory: DataDirectory, *, back: bool) -> None:

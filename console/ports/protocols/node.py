@@ -81,7 +81,7 @@ class FailoverPort(Protocol):
 class ReloadsService(Protocol):
     """A service that can load its configuration without closing connections."""
 
-    async def check_reload(self) -> None:
+    async def require_reload_permission(self) -> None:
         """Test whether the user may reload it, without doing so. Raises Refused with the fix."""
 
     async def reload(self) -> None:

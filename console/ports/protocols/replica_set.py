@@ -55,7 +55,7 @@ class ProbesWrites(Protocol):
 class ProbesWritesOnDemand(Protocol):
     """A replica set plugin whose write probe can measure a step-down or a drill."""
 
-    async def write_once(self) -> bool:
+    async def send_probe_write(self) -> bool:
         """Send one test write, and return whether it was acknowledged; False without a started probe. Never raises."""
 
 

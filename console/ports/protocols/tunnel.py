@@ -17,7 +17,7 @@ class TunnelError(OSError):
 class Tunnel(Protocol):
     """Opens TCP connections from a host of the site. The caller adds TLS, with the name of the service."""
 
-    def guard_connection(self, host: str, port: int) -> AbstractAsyncContextManager[None]:
+    def detect_tunnel_failure(self, host: str, port: int) -> AbstractAsyncContextManager[None]:
         """Return a block for one exchange with an address; it begins after the login, so put the deadline inside.
 
         Raises TunnelError, in place of any error of the block, if the tunnel was lost or silent.

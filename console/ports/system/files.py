@@ -14,7 +14,7 @@ def read_limited(path: Path, limit_bytes: int) -> bytes:
     return raw
 
 
-def describe_world_writable(path: Path) -> str:
+def describe_world_writable_risk(path: Path) -> str:
     """Why every user of this machine can change a file, and how to prevent it; empty if they cannot.
 
     Raises OSError.

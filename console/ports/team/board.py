@@ -27,11 +27,11 @@ from console.ports.team.summaries import (
 )
 
 RUN_DOCUMENT_KEYS = tuple(f"run/{number}" for number in range(200))
-FILE_SUMMARY_KEYS = tuple(f"file/{number}" for number in range(50))
+CLUSTER_FILE_DOCUMENT_KEYS = tuple(f"file/{number}" for number in range(50))
 MAX_FILE_SUMMARY_AGE_S = 14 * 86400.0
 """A cluster file that was not used for this time is no longer compared."""
 UNSUPPORTED_REASON = "the lease is turned off, or the plugin of the replica set cannot store shared runs"
-WAIT_TIMEOUT_S = 5.0
+REFRESH_TIMEOUT_S = 5.0
 FULL_READ_INTERVAL_S = 300.0
 INCREMENTAL_READ_OVERLAP_S = 15.0
 """Between full reads, only new writes are read; a write is visible only after a majority has it."""
@@ -133,7 +133,9 @@ class TeamBoard:
                 self.problem = str(error) or type(error).__name__
                 raise
             entries = {
-                d.key: _make_entry(d) for d in documents if d.key in RUN_DOCUMENT_KEYS or d.key in FILE_SUMMARY_KEYS
+                d.key: _make_entry(d)
+                for d in documents
+                if d.key in RUN_DOCUMENT_KEYS or d.key in CLUSTER_FILE_DOCUMENT_KEYS
             }
             if self._read_s > float("-inf") and (ready := _collect_ready_runs(entries)):
                 for _, server in ready - _collect_ready_runs(self._entries):
@@ -148,9 +150,9 @@ class TeamBoard:
             return
         if self._refresh_task is None or self._refresh_task.done():
             self._refresh_task = asyncio.create_task(self._try_read())
-        _, pending = await asyncio.wait([self._refresh_task], timeout=WAIT_TIMEOUT_S)
+        _, pending = await asyncio.wait([self._refresh_task], timeout=REFRESH_TIMEOUT_S)
         if pending:
-            self.problem = f"no answer within {WAIT_TIMEOUT_S:g} s"
+            self.problem = f"no answer within {REFRESH_TIMEOUT_S:g} s"
 
     async def write(
         self, summary: DocumentSummary, previous: BoardEntry | None, content: bytes | None = None
@@ -202,7 +204,7 @@ class TeamBoard:
             is_needed = isinstance(old, SharedRun) and (old.is_unfinished or old.former_journal_ids)
             return 3 if is_needed else 2, entry.written_at_s
 
-        key = min(RUN_DOCUMENT_KEYS if isinstance(summary, SharedRun) else FILE_SUMMARY_KEYS, key=rank)
+        key = min(RUN_DOCUMENT_KEYS if isinstance(summary, SharedRun) else CLUSTER_FILE_DOCUMENT_KEYS, key=rank)
         return key, self._entries[key].revision if key in self._entries else 0
 
 

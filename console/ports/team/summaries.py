@@ -39,7 +39,7 @@ class ChangeSummary(Immutable, kw_only=True):
         return datetime.fromtimestamp(self.started_at_s, UTC)
 
     @property
-    def subject(self) -> str:
+    def action_and_target(self) -> str:
         return f"{self.action} {self.target}".strip()
 
     def supersedes(self, stopped: "ChangeSummary") -> bool:
@@ -88,7 +88,8 @@ class SharedRun(Immutable, kw_only=True, tag="work"):
     @property
     def summary(self) -> str:
         state = f"{self.state} at {self.progress_text}" if self.is_unfinished else self.main_change.outcome
-        return f"run {self.id}: {self.main_change.subject} by {self.owner} (reason: {self.main_change.reason}), {state}"
+        change = self.main_change
+        return f"run {self.id}: {change.action_and_target} by {self.owner} (reason: {change.reason}), {state}"
 
     @property
     def resume_command(self) -> str:

@@ -12,7 +12,7 @@ from console.cluster.base.bytesize import ByteSize
 from console.cluster.base.duration import Duration
 from console.cluster.text import format_name_suggestion
 
-PARSER_BY_SUFFIX: Mapping[str, tuple[Callable[[str], int | float], str]] = {
+PARSER_AND_HINT_BY_KEY_SUFFIX: Mapping[str, tuple[Callable[[str], int | float], str]] = {
     "_s": (lambda text: float(Duration(text)), duration.DURATION_FORMAT_HINT),
     "_bytes": (lambda text: int(ByteSize(text)), bytesize.SIZE_FORMAT_HINT),
 }
@@ -82,7 +82,7 @@ def _match_choice(raw: str, names: Sequence[str], path: str) -> str:
 
 
 def _parse_number(raw: str, path: str, key: str) -> str | int | float:
-    for suffix, (parse, expected) in PARSER_BY_SUFFIX.items():
+    for suffix, (parse, expected) in PARSER_AND_HINT_BY_KEY_SUFFIX.items():
         if key.endswith(suffix):
             try:
                 return parse(raw)

@@ -36,7 +36,7 @@ QUOTED_STRING_PATTERN = re.compile(r""""[^"]*"?|'[^']*'?""")
 """For a text whose escapes were removed; the closing quote may be missing."""
 NO_BREAK_SPACES = "\u00a0\u2007\u202f"
 """Spaces that look like any other."""
-REPLACEMENT_HINTS = {
+REPLACEMENT_HINT_BY_CHARACTER = {
     **dict.fromkeys("\u201c\u201d\u201e\u201f\u2033", 'the typographic quote {} by "'),
     **dict.fromkeys("\u2018\u2019\u201a\u201b\u2032", "the typographic quote {} by '"),
     **dict.fromkeys(NO_BREAK_SPACES, "the no-break space by a space"),
@@ -136,4 +136,6 @@ def _make_hint(text: str, error: str) -> str:
 
 def suggest_replacement(text: str) -> str:
     """What to replace in a text with a character that word processors and web pages put there; empty: none has one."""
-    return next((f"replace {hint.format(char)}" for char, hint in REPLACEMENT_HINTS.items() if char in text), "")
+    return next(
+        (f"replace {hint.format(char)}" for char, hint in REPLACEMENT_HINT_BY_CHARACTER.items() if char in text), ""
+    )

@@ -29,7 +29,7 @@ class FailoverSources:
         ]
 
     @property
-    def is_changing(self) -> bool:
+    def is_any_node_being_changed(self) -> bool:
         return any(map(self._activity.is_changing_node, self._ports))
 
     def request_full_reads(self, nodes: Collection[str]) -> list[PolledSource]:
@@ -40,6 +40,10 @@ class FailoverSources:
         return self.sources
 
     async def _read(self, node: str) -> FailoverStatus:
-        thorough = node in self._requested or self.is_changing or any(map(self._activity.is_planning, self._ports))
+        thorough = (
+            node in self._requested
+            or self.is_any_node_being_changed
+            or any(map(self._activity.is_planning, self._ports))
+        )
         self._requested.discard(node)
         return await self._ports[node].look(thorough=thorough)

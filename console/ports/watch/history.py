@@ -39,7 +39,7 @@ class HistoryReader:
         while self._plugin:
             await asyncio.sleep(READ_DELAY_S)
             self._is_due.clear()
-            problem = (await self.read()).problem
+            problem = (await self.read()).incomplete_reason
             with suppress(TimeoutError):
                 async with asyncio.timeout(retry_delay_s if problem else None):
                     await self._is_due.wait()
@@ -51,8 +51,8 @@ class HistoryReader:
             async with asyncio.timeout(READ_TIMEOUT_S):
                 history = await self._plugin.read_history() if self._plugin else ReplicaSetHistory()
         except TimeoutError:
-            history = ReplicaSetHistory(problem=f"reading them took more than {READ_TIMEOUT_S:g} s")
+            history = ReplicaSetHistory(incomplete_reason=f"reading them took more than {READ_TIMEOUT_S:g} s")
         except Exception as error:  # noqa: BLE001 - a plugin may raise anything; it must not end the watch
-            history = ReplicaSetHistory(problem=hide_secrets(f"the plugin failed: {describe_error(error)}"))
+            history = ReplicaSetHistory(incomplete_reason=hide_secrets(f"the plugin failed: {describe_error(error)}"))
         self._store(history)
         return history

@@ -30,7 +30,7 @@ from console.ports.watch.starvation import TICK_INTERVAL_S, StallDetector
 
 PUBLISH_INTERVAL_S = 0.05
 """Changes within this time are published together."""
-PUBLISH_PAUSE_TO_CPU_RATIO, MAX_PUBLISH_PAUSE_S = 100, 1.0
+PUBLISH_PAUSE_S_PER_CPU_S, MAX_PUBLISH_PAUSE_S = 100, 1.0
 """After a snapshot, the pause lasts this many times as long as the work for it, at most MAX_PUBLISH_PAUSE_S."""
 METRICS_INTERVAL_S, IDLE_METRICS_INTERVAL_S = 1.0, 5.0
 """Changes of numbers such as sessions and lag are published this often, and so are changes that come with age."""
@@ -154,7 +154,7 @@ class Poller:
     def forget_state_lost_on_reload(self, server: str) -> None:
         """Forget the state that this server lost in a reload, because an operator has set it again."""
         app = self.snapshot().find_app_server(server)
-        self._store.forget_lost_admin_states([get_pool_member_key(entry) for entry in app.entries] if app else [])
+        self._store.forget_states_lost_on_reload([get_pool_member_key(entry) for entry in app.entries] if app else [])
 
     async def follow(self) -> AsyncGenerator[Snapshot]:
         """Yield the present snapshot, then each different one; at most one in PUBLISH_INTERVAL_S.
@@ -175,8 +175,8 @@ class Poller:
             revision, newest = self._revision, self.snapshot()
             if any(finding.severity is Severity.CRITICAL for finding in newest.findings):
                 self._activity.record_activity()
-            if self._requests_fail != newest.service.requests.is_failing:
-                self._requests_fail = newest.service.requests.is_failing
+            if self._requests_fail != newest.availability.requests.is_failing:
+                self._requests_fail = newest.availability.requests.is_failing
                 self._reschedule()
             self._refresh_health(self._checks.update(newest))
             self._refresh_services(_collect_health(last), _collect_health(newest))
@@ -185,7 +185,7 @@ class Poller:
                 yield newest
                 pause_s = max(
                     PUBLISH_INTERVAL_S,
-                    min(MAX_PUBLISH_PAUSE_S, PUBLISH_PAUSE_TO_CPU_RATIO * (time.thread_time() - start_s)),
+                    min(MAX_PUBLISH_PAUSE_S, PUBLISH_PAUSE_S_PER_CPU_S * (time.thread_time() - start_s)),
                 )
 
     async def refresh(self, *, background: bool = True, nodes: Collection[str] = ()) -> Snapshot:
@@ -195,14 +195,16 @@ class Poller:
         """
         due = [s for s in self._sources if (s.node in nodes if s.node else background or not s.background)]
         # Files change rarely, and runbooks refresh twice a second.
-        due = [s for s in due if not s.installation_node_name or s.installation_node_name in nodes or s.last_read_s < 0]
+        due = [
+            s for s in due if not s.installation_reader_node or s.installation_reader_node in nodes or s.last_read_s < 0
+        ]
         sources = self._sources
         snapshot = await self._read([*due, *self._failover.request_full_reads(nodes)])
         return snapshot if sources is self._sources else await self.refresh(background=background, nodes=nodes)
 
     async def read_installations(self) -> None:
         """Read the files of all application servers again."""
-        await self._read([source for source in self._sources if source.installation_node_name])
+        await self._read([source for source in self._sources if source.installation_reader_node])
 
     async def inspect(self, *requests: InspectionRequest | None) -> None:
         """Read these inspections now; before them the members, whose addresses they need."""
@@ -216,7 +218,9 @@ class Poller:
         snapshot = await self.refresh(nodes=nodes)
         self._first_read_s = self._first_read_s or time.monotonic()
         repeated = [s for s in self._sources if s in self._probes or not (s.background or s.node)]
-        while snapshot.service.needs_more_readings and time.monotonic() < self._first_read_s + RATE_SAMPLE_TIMEOUT_S:
+        while (
+            snapshot.availability.needs_more_readings and time.monotonic() < self._first_read_s + RATE_SAMPLE_TIMEOUT_S
+        ):
             await asyncio.sleep(read_s + RATE_SAMPLE_INTERVAL_S - time.monotonic())
             read_s = time.monotonic()
             snapshot = await self._read(repeated)
@@ -243,7 +247,7 @@ class Poller:
         self._activated.set()
         if is_new:
             for source in self._sources:
-                if node and source.installation_node_name == node:
+                if node and source.installation_reader_node == node:
                     source.request_read()
             self._reschedule()
 
@@ -259,7 +263,7 @@ class Poller:
         """How often a source is read at present."""
         activity, pace = self._activity, source.pace
         changed = activity.is_changing_node(source.node or source.server)
-        if source in self._failover.sources and self._failover.is_changing:
+        if source in self._failover.sources and self._failover.is_any_node_being_changed:
             return CHANGED_NODE_POLL_INTERVAL_S
         if source.node:
             fast_s = CHANGED_NODE_POLL_INTERVAL_S if changed else pace.min_interval_s
@@ -267,7 +271,11 @@ class Poller:
         if activity.is_change_running and not source.background and (changed or not source.server):
             return min(pace.min_interval_s, FAST_POLL_INTERVAL_S)
         if self._requests_fail and source.phase is not None:  # to time the end of the interruption
-            return pace.min_interval_s if source.reads_counters else max(MIN_PROBE_INTERVAL_S, pace.min_interval_s / 2)
+            return (
+                pace.min_interval_s
+                if source.provides_balancer_counters
+                else max(MIN_PROBE_INTERVAL_S, pace.min_interval_s / 2)
+            )
         uncovered = source.server and not self._checks.is_checked_by_balancer(source.server)
         if activity.is_changing_or_planning or uncovered or (source in self._probes and not self._has_counters()):
             return pace.min_interval_s

@@ -36,7 +36,7 @@ MIN_SPARE_POLL_INTERVAL_S, MAX_SPARE_POLL_INTERVAL_S = 2.0, 30.0
 
 BACKGROUND_READ_DELAY_S = 5.0
 """Without a request: logins to hosts need more CPU time than everything else, and would delay the other tiers."""
-MIN_PAUSE_FRACTION = 0.1
+MIN_PAUSE_TO_INTERVAL_RATIO = 0.1
 READ_TIMEOUT_S = 30.0
 """A read that takes longer is cancelled; plugins have their own, shorter deadlines."""
 
@@ -72,11 +72,11 @@ class PolledSource:
         self._woken = asyncio.Event()
 
     @property
-    def reads_counters(self) -> bool:
+    def provides_balancer_counters(self) -> bool:
         return isinstance(self._unknown, BalancerView) and not self.background
 
     @property
-    def installation_node_name(self) -> str:
+    def installation_reader_node(self) -> str:
         """The server whose files it reads; empty for other sources."""
         return self._unknown.node if isinstance(self._unknown, Installation) else ""
 
@@ -126,7 +126,7 @@ class PolledSource:
         since_s, jitter = time.monotonic(), random.uniform(0.9, 1.1)
 
         def get_due_s(length_s: float) -> float:
-            share = jitter if phase is None else MIN_PAUSE_FRACTION + (phase - since_s / length_s) % 1
+            share = jitter if phase is None else MIN_PAUSE_TO_INTERVAL_RATIO + (phase - since_s / length_s) % 1
             return since_s + length_s * share
 
         while not self._requested and (left_s := get_due_s(interval_s()) - time.monotonic()) > 0:
@@ -161,7 +161,7 @@ def make_probe_source(prober: Prober, interval_s: float, has_counters: Callable[
 
 def stagger_reads(sources: list[PolledSource], probes: list[PolledSource]) -> None:
     """Let load balancers and probes take turns: the same number of reads then shows more exactly when requests fail."""
-    balancers, origin = [source for source in sources if source.reads_counters], random.random()
+    balancers, origin = [source for source in sources if source.provides_balancer_counters], random.random()
     for group, offset in ((balancers, 0.0), (probes, 0.5)) if probes else ():
         for index, source in enumerate(group):
             source.phase = origin + index / len(group) + offset / max(len(balancers), len(probes))

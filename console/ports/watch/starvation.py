@@ -14,7 +14,7 @@ SCHEDSTAT_PATH = Path("/proc/self/schedstat")
 """Linux: nanoseconds on a CPU, nanoseconds spent waiting for one, and a count."""
 TICK_INTERVAL_S = 1.0
 MIN_SUSPENSION_S = 3.0
-STARVED_WAIT_SHARE, STARVED_WAIT_TO_RUN_RATIO = 0.5, 10
+STARVATION_CPU_WAIT_FRACTION, STARVED_WAIT_TO_RUN_RATIO = 0.5, 10
 """It is starved if it waits for a CPU for this share of a tick, and this many times as long as it runs."""
 STARVED_NOTICE_DURATION_S, SUSPENDED_NOTICE_DURATION_S = 10.0, 3.0
 """How long each state lasts: until the reads that it disturbed have been repeated."""
@@ -43,7 +43,7 @@ class StallDetector:
             elapsed_s, waited_s, worked_s = (now - then for now, then in zip(self._last, before, strict=True))
             if self._waits:
                 self._waits.append(self._last[1])
-            if waited_s > max(STARVED_WAIT_SHARE * elapsed_s, STARVED_WAIT_TO_RUN_RATIO * worked_s):
+            if waited_s > max(STARVATION_CPU_WAIT_FRACTION * elapsed_s, STARVED_WAIT_TO_RUN_RATIO * worked_s):
                 self._starved_until_s = now_s + STARVED_NOTICE_DURATION_S
             if elapsed_s - TICK_INTERVAL_S - waited_s - worked_s >= MIN_SUSPENSION_S:
                 self._gap_s, self._suspended_until_s = elapsed_s, now_s + SUSPENDED_NOTICE_DURATION_S

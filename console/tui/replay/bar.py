@@ -10,7 +10,7 @@ from console.tui.feed import SnapshotFeed
 from console.tui.keymap import Keymap
 from console.tui.replay.feed import ReplayFeed
 from console.tui.screens.verdict import CELL_BY_CLUSTER_CONDITION
-from console.tui.widgets.styled_text import ALERT_STYLE, KEY_STYLE, MUTED_STYLE, WARNING_STYLE, Cell, draw_line
+from console.tui.widgets.styled_text import ALERT_STYLE, KEY_HINT_STYLE, MUTED_STYLE, WARNING_STYLE, Cell, draw_line
 
 COMMANDS_BY_LABEL = {
     "live": ("live",),
@@ -30,7 +30,10 @@ def draw_replay_bar(
     cells: list[Cell] = []
     for label, names in COMMANDS_BY_LABEL.items():
         if has_live or label != "live":
-            cells += [Cell(f" {' '.join(keys[f'replay.{name}'] for name in names)} ", KEY_STYLE), Cell(f"{label} ")]
+            cells += [
+                Cell(f" {' '.join(keys[f'replay.{name}'] for name in names)} ", KEY_HINT_STYLE),
+                Cell(f"{label} "),
+            ]
     if live_feed.verdict is not None:  # an operator who studies the past must notice a new failure
         cells[2:2] = [CELL_BY_CLUSTER_CONDITION[live_feed.verdict.condition], Cell("  ")]
     badge = [Cell(" REPLAY ", ALERT_STYLE), Cell(" DAMAGED (e)  " if feed.damage else " ", WARNING_STYLE)]
@@ -42,8 +45,8 @@ def draw_replay_bar(
 
 
 def _describe_moment(feed: ReplayFeed) -> Cell:
-    if feed.moment.note:
-        return Cell(feed.moment.note, WARNING_STYLE)
+    if feed.moment.seek_note:
+        return Cell(feed.moment.seek_note, WARNING_STYLE)
     if not feed.events.changes:
         return Cell("no event in the hour before", MUTED_STYLE)
     newest = feed.events.changes[0][0]

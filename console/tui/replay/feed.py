@@ -12,7 +12,7 @@ from console.cluster.events.timeline_entry import to_timeline_entry
 from console.cluster.history.samples import Sample, make_sample
 from console.cluster.incidents.tracker import IncidentTracker
 from console.ports.system.error import OperatorError
-from console.replay.archive import limit_damage_notes
+from console.replay.archive import limit_corruption_notes
 from console.replay.player import Player, ReplayPosition
 from console.tui.feed import MAX_EVENTS, UNAVAILABLE_IN_REPLAY_MESSAGE, SnapshotFeed
 
@@ -36,7 +36,7 @@ class ReplayFeed(SnapshotFeed):
     def chart_samples(self) -> tuple[Sample, ...]:
         return self.charts.combine_samples([make_sample(self.moment.snapshot, self.moment.at.timestamp())])
 
-    async def move(self, find: Callable[[Player, ReplayPosition], ReplayPosition]) -> None:
+    async def move_position(self, find: Callable[[Player, ReplayPosition], ReplayPosition]) -> None:
         """Show the moment that is found from the current one. Raises RecordingError."""
         self.moment, self.events = await asyncio.to_thread(self._read_moment, find)
         self.snapshot = self.newest_snapshot = self.moment.snapshot
@@ -44,16 +44,16 @@ class ReplayFeed(SnapshotFeed):
         self.refresh()
 
     async def load_charts(self) -> None:
-        await self.move(lambda _, current: current)
+        await self.move_position(lambda _, current: current)
 
-    async def load_actions_and_damage(self) -> None:
+    async def load_timeline_and_read_errors(self) -> None:
         """Read what does not depend on the moment; the search for damage reads the whole file."""
         try:
-            self.recorded_actions, self.damage = await asyncio.to_thread(self.player.archive.read_actions)
+            self.recorded_actions, self.damage = await asyncio.to_thread(self.player.archive.read_operator_actions)
             self.tracker = await asyncio.to_thread(self._read_incidents)
             self.refresh()
-            self.damage = limit_damage_notes(
-                self.damage + await asyncio.to_thread(self.player.archive.recording.find_damage)
+            self.damage = limit_corruption_notes(
+                self.damage + await asyncio.to_thread(self.player.archive.recording.list_corruption_notes)
             )
         except OperatorError as error:
             self.damage = [str(error)]

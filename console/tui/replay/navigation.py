@@ -61,7 +61,7 @@ class ReplayApp(NavigationApp):
         """Show the dashboard at the time of a row, unless that time was not recorded."""
         with self._show_errors():
             player, moment = await self._find_moment(message.at, later=True)
-            if moment.note:
+            if moment.seek_note:
                 nearest = format_time(moment.at, now=message.at)
                 raise OperatorError(f"{format_time(message.at)} is not in the recording; a snapshot of {nearest} is")
             await self._show_moment(player, moment)
@@ -143,7 +143,7 @@ class ReplayApp(NavigationApp):
 
     async def _begin_replay(self, replay: "ReplayFeed") -> None:
         async def report_damage() -> None:
-            await replay.load_actions_and_damage()
+            await replay.load_timeline_and_read_errors()
             if replay.damage and replay is self.replay:
                 self.show_notice(". ".join(replay.damage), "warning")
 
@@ -153,7 +153,7 @@ class ReplayApp(NavigationApp):
     async def _move(self, find: "Callable[[Player, ReplayPosition], ReplayPosition]") -> None:
         if self.replay is not None:
             with self._show_errors():
-                await self.replay.move(find)
+                await self.replay.move_position(find)
             self.redraw_key_bar()
 
     def _export(self, arguments: list[str]) -> list[str]:

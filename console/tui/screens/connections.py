@@ -18,7 +18,7 @@ from console.tui.feed import SnapshotFeed
 from console.tui.list_view import ListView
 from console.tui.screens.text import TextScreen
 from console.tui.screens.title import compose_header
-from console.tui.screens.verdict import LiveLine
+from console.tui.screens.verdict import AutoRefreshLine
 from console.tui.widgets.common import redraw_text_blocks
 from console.tui.widgets.styled_text import (
     BOLD,
@@ -74,7 +74,7 @@ class ConnectionsScreen(ListView[ConnectionTestResult]):
     def compose(self) -> ComposeResult:
         """The progress, the rows, and the complete text of the selected one."""
         yield from compose_header(self._feed, "Connections")
-        yield LiveLine(self._feed, self._draw_status, "standing")
+        yield AutoRefreshLine(self._feed, self._draw_status, "standing")
         yield from self.compose_list()
 
     def on_mount(self) -> None:

@@ -101,7 +101,7 @@ class FindingsScreen(ListView[Finding]):
         self.on_table_cursor_moved()
 
     def _draw_service(self, width: int) -> list[Content]:
-        return draw_rows(present_availability(self._feed.snapshot.service), width) if self._feed.snapshot else []
+        return draw_rows(present_availability(self._feed.snapshot.availability), width) if self._feed.snapshot else []
 
     def draw_item(self, item: Finding, width: int) -> list[Content]:
         """Its complete message, and its next step."""

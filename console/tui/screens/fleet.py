@@ -105,7 +105,7 @@ class FleetScreen(ListView[ClusterStatus]):
             return [*lines, draw_paragraph(Cell("  ■ ", DOWN_STYLE), clean(state.problem, limit=1000), width)]
         if state.snapshot is None:
             return [*lines, draw_line(Cell("  loading…", CHANGING_STYLE))]
-        lines += draw_rows(present_availability(state.snapshot.service), width)
+        lines += draw_rows(present_availability(state.snapshot.availability), width)
         lines += draw_rows([present_finding(finding) for finding in state.snapshot.findings[:3]], width)
         return lines if state.snapshot.findings else [*lines, draw_line(Cell("  ● no findings", UP_STYLE))]
 
@@ -120,7 +120,7 @@ def _make_cells(state: ClusterStatus, current: str) -> tuple[Cell, ...]:
         return name, none, status, none, none, seen, Cell(clean(state.problem), DOWN_STYLE)
     tolerance, primary = snapshot.fault_tolerance, snapshot.replica_set.primary
     status = CELL_BY_SEVERITY[state.worst_finding.severity] if state.worst_finding else Cell("● ok", UP_STYLE)
-    status = CELL_BY_SEVERITY[Severity.CRITICAL] if snapshot.service.is_failing else status
+    status = CELL_BY_SEVERITY[Severity.CRITICAL] if snapshot.availability.is_failing else status
     may_lose = Cell(
         tolerance.short_description, UP_STYLE if tolerance.app_servers and tolerance.members else DOWN_STYLE
     )

@@ -28,7 +28,7 @@ from console.tui.feed import SnapshotFeed
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.confirm import ConfirmDialog
 from console.tui.screens.runbooks.library import RunbooksScreen
-from console.tui.screens.takeover import TakeoverDialog
+from console.tui.screens.takeover import RunTakeoverDialog
 from console.tui.screens.text import QuestionDialog
 from console.tui.screens.title import compose_header
 from console.tui.view import View
@@ -62,7 +62,7 @@ STEP_STATE_CELLS = {
     StepState.NOT_APPLIED: Cell("○ not applied", WARNING_STYLE),
     StepState.INDETERMINATE: Cell("? unknown", UNKNOWN_STYLE),
 }
-TEAM_CHECK_INTERVAL_S = 1.0
+SHARED_RUNS_POLL_INTERVAL_S = 1.0
 MAX_LISTED_CHANGES = 4
 UnfinishedRun = RecordedRun | RunbookProgress | SharedRun
 RecoveryChoice = Literal["resume", "undo", "close"]
@@ -100,7 +100,7 @@ class InterruptedRunsScreen(View[Run | None]):
     def on_mount(self) -> None:
         """Read the journal and remove the notification about interrupted runs."""
         self.app.clear_notifications()
-        self.set_interval(TEAM_CHECK_INTERVAL_S, self._follow_team)
+        self.set_interval(SHARED_RUNS_POLL_INTERVAL_S, self._follow_team)
         self._read_journal()
 
     def on_table_cursor_moved(self) -> None:
@@ -183,8 +183,8 @@ class InterruptedRunsScreen(View[Run | None]):
         try:
             takeover = await Takeover.prepare(session, work, self._config_dir)
             if choice != "close":
-                takeover.check_plans()
-            dialog = TakeoverDialog(takeover.review, RECOVERY_TEXTS[choice][0].lower(), session.cluster)
+                takeover.require_rebuilt_plan()
+            dialog = RunTakeoverDialog(takeover.review, RECOVERY_TEXTS[choice][0].lower(), session.cluster)
             if (confirmation := await self.app.push_screen_wait(dialog)) is None:
                 return
             await asyncio.shield(takeover.complete(confirmation.reason))  # also if this screen is closed
@@ -279,7 +279,7 @@ def _draw_shared_work(work: SharedRun, width: int) -> list[Content]:
 def _make_cells(change: UnfinishedRun) -> tuple[Cell, ...]:
     if isinstance(change, SharedRun):
         started, state = format_time(change.main_change.at, zone=False), f"{change.state} at {change.progress_text}"
-        subject, style = clean(change.main_change.subject), CHANGING_STYLE if change.is_running else ""
+        subject, style = clean(change.main_change.action_and_target), CHANGING_STYLE if change.is_running else ""
         return (
             Cell(change.id),
             Cell(subject, "bold"),

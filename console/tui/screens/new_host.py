@@ -109,7 +109,9 @@ class NewHostDialog(HostDialog):
         return [draw_paragraph(Cell(label, MUTED_STYLE), hint, width, MUTED_STYLE) for label, hint in hints.items()]
 
     async def _submit(self) -> str:
-        name = await self._session.prepare_target(self._action, self._values["host"], self._values["domain"])
+        name = await self._session.resolve_and_refresh_target(
+            self._action, self._values["host"], self._values["domain"]
+        )
         self._session.make_plan(self._action.name, name)  # a wrong host is reported while it can be corrected
         return name
 
@@ -134,10 +136,10 @@ class AdoptMemberDialog(HostDialog):
         except OperatorError as error:
             return [draw_paragraph(Cell("■ ", DOWN_STYLE), str(error), width, DOWN_STYLE)]
         lines = [draw_paragraph((), text, width) for text in node.toml_text.splitlines()]
-        if node.write_problem:
+        if node.unwritable_file_reason:
             lines.append(
                 draw_paragraph(
-                    Cell("■ ", DOWN_STYLE), f"Ask the file's owner: {node.write_problem}.", width, DOWN_STYLE
+                    Cell("■ ", DOWN_STYLE), f"Ask the file's owner: {node.unwritable_file_reason}.", width, DOWN_STYLE
                 )
             )
         return lines

@@ -13,8 +13,8 @@ from console.ports.system.error import OperatorError
 from console.presentation.running import (
     format_running_time,
     present_backup_lock,
-    present_listing_problems,
     present_operation,
+    present_operation_list_warnings,
 )
 from console.tui.commands import make_bindings
 from console.tui.feed import SnapshotFeed
@@ -132,7 +132,9 @@ class OperationsScreen(ListView[OperationRow]):
         empty_text = "no running operations of clients" if answered else "no member can be read"
         self.query_one(Table).show(TableData(TITLE, summary, COLUMNS, rows, empty_text))
         missing = [
-            row._replace(label=running.member) for running in members for row in present_listing_problems(running)
+            row._replace(label=running.member)
+            for running in members
+            for row in present_operation_list_warnings(running)
         ]
         self.query_one("#evidence", TextBlock).show(lambda width: draw_rows(missing, width) or [Content("")])
         self.on_table_cursor_moved()

@@ -11,16 +11,15 @@ from console.tui.widgets.common import TextBlock
 from console.tui.widgets.rows import draw_sections
 
 
-class TakeoverDialog(ConfirmDialog):
+class RunTakeoverDialog(ConfirmDialog):
     """The name of the cluster must be typed."""
 
     AUTO_FOCUS = "#why"
 
     def __init__(self, review: TakeoverReview, verb: str, cluster: str) -> None:
         work = review.work
-        question = (
-            f"Take over {work.main_change.subject} from {work.owner}? Make sure that they have stopped working on it."
-        )
+        change = work.main_change.action_and_target
+        question = f"Take over {change} from {work.owner}? Make sure that they have stopped working on it."
         super().__init__(question, f"Take over and {verb}", cluster)
         self._review = review
 

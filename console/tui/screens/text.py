@@ -17,7 +17,7 @@ from console.tui.feed import SnapshotFeed
 from console.tui.keymap import Keymap
 from console.tui.view import View
 from console.tui.widgets.common import DrawFunction, KeyBar, TextBlock, redraw_text_blocks
-from console.tui.widgets.styled_text import KEY_STYLE, MUTED_STYLE, Cell, draw_heading, draw_line, draw_paragraph
+from console.tui.widgets.styled_text import KEY_HINT_STYLE, MUTED_STYLE, Cell, draw_heading, draw_line, draw_paragraph
 from console.tui.widgets.table import CHANGED_ROW_SYMBOL, CURSOR_SYMBOL, MARKED_ROW_SYMBOL
 
 MIN_TERMINAL_SIZE = (60, 15)
@@ -113,7 +113,7 @@ class TooSmallScreen(ModalScreen[None]):
 
     def on_resize(self, event: Resize) -> None:
         """Close when the terminal is large enough."""
-        if not is_large_enough(event.size):
+        if not is_terminal_large_enough(event.size):
             self.query_one(TextBlock).redraw_text()
         elif not self._dismissed:
             self._dismissed = True  # the next resize may arrive before this screen is closed
@@ -172,7 +172,7 @@ class QuestionDialog(ModalScreen[bool]):
         self.dismiss(False)
 
 
-def is_large_enough(size: Size) -> bool:
+def is_terminal_large_enough(size: Size) -> bool:
     return size.width >= MIN_TERMINAL_SIZE[0] and size.height >= MIN_TERMINAL_SIZE[1]
 
 
@@ -183,7 +183,7 @@ def draw_help(width: int, keymap: Keymap) -> list[Content]:
     for scope, title in SCREEN_TITLES.items():
         lines.append(draw_heading(title, width))
         for keys, command in keymap.list_commands(scope):
-            prefix = Cell(f"  {keys:<12}", KEY_STYLE), Cell(f"{command.title:<16}", "bold")
+            prefix = Cell(f"  {keys:<12}", KEY_HINT_STYLE), Cell(f"{command.title:<16}", "bold")
             lines.append(draw_paragraph(prefix, command.help, width))
         lines.append(Content(""))
     return lines

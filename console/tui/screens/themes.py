@@ -23,7 +23,7 @@ from console.tui.widgets.common import TextBlock
 from console.tui.widgets.styled_text import (
     BOLD,
     CHANGING_STYLE,
-    KEY_STYLE,
+    KEY_HINT_STYLE,
     MUTED_STYLE,
     WARNING_STYLE,
     Cell,
@@ -109,7 +109,11 @@ class ThemesScreen(View[None]):
             "pools": _add_gaps(pools),
             "members": _add_gaps(members),
             "findings": [*_add_gaps([*severity, format_environment("production")]), format_environment("test")],
-            "text": [Cell("► changing  ", CHANGING_STYLE), Cell("warning  ", WARNING_STYLE), Cell("a key", KEY_STYLE)],
+            "text": [
+                Cell("► changing  ", CHANGING_STYLE),
+                Cell("warning  ", WARNING_STYLE),
+                Cell("a key", KEY_HINT_STYLE),
+            ],
         }
         rows = [[Cell(f"  {label:<10}", MUTED_STYLE), *cells] for label, cells in examples.items()]
         return [draw_heading("PREVIEW", width), *(part for row in rows for part in _wrap_cells(row, width))]

@@ -20,7 +20,7 @@ from console.cluster.text import pluralize
 from console.presentation.incidents import (
     DATA_SOURCES_NOTE,
     EMPTY_TIMELINE_TEXT,
-    describe_history_problem,
+    describe_election_history_error,
     present_events,
     present_incident,
 )
@@ -111,12 +111,12 @@ class TimelineScreen(ListView[Incident]):
         return super().check_action(action, parameters)
 
     async def action_report(self) -> None:
-        from console.replay.report import read_report
+        from console.replay.report import build_incident_report
         from console.tui.screens.report import ReportScreen
 
         if incident := self.selected_item:
             report = await asyncio.to_thread(
-                read_report, self._feed.require_archive(), incident, self._feed.newest_snapshot_time
+                build_incident_report, self._feed.require_archive(), incident, self._feed.newest_snapshot_time
             )
             self.app.push_screen(ReportScreen(self._feed, report, self._folder))
 
@@ -182,13 +182,15 @@ class TimelineScreen(ListView[Incident]):
     def _draw_period(self, width: int) -> list[Content]:
         tracker = self._feed.tracker
         obstacle = (
-            f"Not observed at present: {tracker.unobserved_reason}." if tracker and tracker.unobserved_reason else ""
+            f"Not observed at present: {tracker.monitoring_gap_reason}."
+            if tracker and tracker.monitoring_gap_reason
+            else ""
         )
         sources = (
             DATA_SOURCES_NOTE if self._feed.snapshot else "Not connected yet: only changes from the journal are shown."
         )
         problems = filter(
-            None, (self._problem, *self._feed.damage, obstacle, describe_history_problem(self._feed.snapshot))
+            None, (self._problem, *self._feed.damage, obstacle, describe_election_history_error(self._feed.snapshot))
         )
         warnings = (draw_paragraph(Cell(" ▲ ", WARNING_STYLE), problem, width, WARNING_STYLE) for problem in problems)
         return [draw_paragraph(Cell(" ", MUTED_STYLE), sources, width, MUTED_STYLE), *warnings]

@@ -7,13 +7,13 @@ from console.cluster.base.times import format_time
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import clean
 from console.tui.feed import SnapshotFeed
-from console.tui.screens.verdict import LiveLine, VerdictLine
-from console.tui.widgets.styled_text import ALERT_STYLE, KEY_STYLE, Cell, draw_line
+from console.tui.screens.verdict import AutoRefreshLine, VerdictLine
+from console.tui.widgets.styled_text import ALERT_STYLE, KEY_HINT_STYLE, Cell, draw_line
 
 
 def compose_header(feed: SnapshotFeed, title: str, run: str = "") -> ComposeResult:
     """Both lines, for a title that does not change."""
-    yield LiveLine(feed, lambda width: draw_title(title, feed, width, run), "title")
+    yield AutoRefreshLine(feed, lambda width: draw_title(title, feed, width, run), "title")
     yield VerdictLine(feed)
 
 
@@ -40,4 +40,4 @@ def format_environment(name: str, cluster: str = "") -> Cell:
     production = name.lower().startswith(("prod", "live"))
     if name == cluster and not production:
         return Cell("")
-    return Cell(f" {name.upper()} " if production else name, ALERT_STYLE if production else KEY_STYLE)
+    return Cell(f" {name.upper()} " if production else name, ALERT_STYLE if production else KEY_HINT_STYLE)

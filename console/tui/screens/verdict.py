@@ -36,7 +36,7 @@ OUTAGE_CONDITIONS = (Condition.NOT_SERVING, Condition.NO_PRIMARY, Condition.NO_M
 """Clients are affected now: the time is shown in seconds."""
 
 
-def format_condition(feed: SnapshotFeed) -> Cell:
+def format_cluster_condition(feed: SnapshotFeed) -> Cell:
     """The state and for how long: `■ NO PRIMARY for 8 s`."""
     if feed.verdict is None or feed.snapshot is None:
         return Cell("")
@@ -48,7 +48,7 @@ def format_condition(feed: SnapshotFeed) -> Cell:
     return Cell(f"{cell.text} for {duration}", cell.style)
 
 
-class LiveLine(TextBlock):
+class AutoRefreshLine(TextBlock):
     """One line that is drawn again with each snapshot."""
 
     def __init__(self, feed: SnapshotFeed, draw: Callable[[int], Content], id: str) -> None:
@@ -59,7 +59,7 @@ class LiveLine(TextBlock):
         self._feed.change_signal.subscribe(self, lambda _: self.redraw_text())
 
 
-class VerdictLine(LiveLine):
+class VerdictLine(AutoRefreshLine):
     """The second line of every screen of a cluster."""
 
     def __init__(self, feed: SnapshotFeed) -> None:
@@ -72,9 +72,10 @@ def draw_verdict(feed: SnapshotFeed, width: int) -> Content:
         return draw_line(Cell(" connecting…", CHANGING_STYLE))
     condition, reason = feed.verdict.condition, feed.verdict.message
     if condition is Condition.READING:
-        return _join([format_condition(feed), Cell(reason)])
+        return _join([format_cluster_condition(feed), Cell(reason)])
     detailed, brief = (
-        [format_condition(feed), *_describe_service(feed.newest_snapshot.service, figures)] for figures in (True, False)
+        [format_cluster_condition(feed), *_describe_service(feed.newest_snapshot.availability, figures)]
+        for figures in (True, False)
     )
     losses = [Cell(text, MUTED_STYLE) for text in _describe_losses(feed.newest_snapshot.fault_tolerance)]
     choices = [[*detailed, Cell(reason), losses[0]]]

@@ -28,7 +28,7 @@ class CellStyle(NamedTuple):
     background: str
 
     @property
-    def is_visible_on_blank(self) -> bool:
+    def is_visible_on_space_char(self) -> bool:
         """Whether the style is visible on a blank, apart from the background."""
         return any(number in self.attributes for number in "479")
 
@@ -133,7 +133,9 @@ def _move_cursor(cursor: Position | None, target: Position) -> str:
 @lru_cache(4096)
 def _is_same_blank(style: CellStyle, new_style: CellStyle) -> bool:
     """Whether a blank looks the same in both styles: usually only its background is visible."""
-    return style.background == new_style.background and not (style.is_visible_on_blank or new_style.is_visible_on_blank)
+    return style.background == new_style.background and not (
+        style.is_visible_on_space_char or new_style.is_visible_on_space_char
+    )
 
 
 def _switch_style(style: CellStyle, new_style: CellStyle) -> str:

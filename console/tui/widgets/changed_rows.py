@@ -8,7 +8,7 @@ from console.tui.widgets.table_data import Column, Row
 HIGHLIGHT_DURATION_S = 5.0
 
 
-class RecentChanges:
+class RecentlyChangedRows:
     """The changed rows by key, each until its time is over."""
 
     def __init__(self) -> None:
@@ -27,7 +27,7 @@ class RecentChanges:
                 self._expiry_s[row.key] = get_time() + HIGHLIGHT_DURATION_S
 
     @property
-    def next_expiry_s(self) -> float | None:
+    def time_to_next_expiry_s(self) -> float | None:
         """The time until the first of them is over; None if there is none."""
         return max(0.0, min(self._expiry_s.values()) - get_time()) if self._expiry_s else None
 

@@ -30,7 +30,7 @@ def draw_chart(series: Series, now_s: float, width: int, height: int, braille: b
     `braille` selects braille, with two columns and four lines in each character, instead of blocks.
     """
     top = _find_axis_max(series)
-    ranges = compute_column_ranges(
+    ranges = compute_min_max_per_column(
         series.points, now_s, (width - AXIS_LABEL_WIDTH - 1) * (2 if braille else 1), series.span_s
     )
     rows = (_plot_braille if braille else _plot_blocks)(ranges, top, height)
@@ -49,7 +49,7 @@ def draw_trend(
     """
     columns = width * (2 if braille else 1)
     now_s = _align_time(now_s, series.span_s / columns)
-    extremes = compute_column_ranges(series.points, now_s, columns, series.span_s)
+    extremes = compute_min_max_per_column(series.points, now_s, columns, series.span_s)
     ranges = [None if span is None else (0.0, span[1]) for span in extremes]
     values = series.known_values
     rows = (_plot_braille if braille else _plot_blocks)(ranges, _find_axis_max(series), height)
@@ -65,7 +65,7 @@ def draw_trend(
 
 def draw_sparkline(series: Series, now_s: float, width: int) -> str:
     """The span of the series in one line; a space is a gap."""
-    ranges = compute_column_ranges(series.points, _align_time(now_s, series.span_s / width), width, series.span_s)
+    ranges = compute_min_max_per_column(series.points, _align_time(now_s, series.span_s / width), width, series.span_s)
     top, levels = _find_axis_max(series), len(SPARKLINE_BLOCKS)
     return "".join(" " if span is None else SPARKLINE_BLOCKS[_to_level(span[1], top, levels)] for span in ranges)
 
@@ -106,7 +106,7 @@ def _align_time(now_s: float, column_s: float) -> float:
     return ceil(ceil(now_s / SCROLL_INTERVAL_S) * SCROLL_INTERVAL_S / column_s) * column_s
 
 
-def compute_column_ranges(
+def compute_min_max_per_column(
     points: Sequence[DataPoint], now_s: float, columns: int, span_s: float = RETENTION_S
 ) -> list[ValueRange]:
     """The lowest and highest value in each column, for the last `span_s` seconds.

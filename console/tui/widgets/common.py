@@ -25,7 +25,7 @@ from console.tui.keymap import get_keymap
 from console.tui.widgets.styled_text import (
     CHANGING_STYLE,
     DOWN_STYLE,
-    KEY_STYLE,
+    KEY_HINT_STYLE,
     WARNING_STYLE,
     Cell,
     draw_line,
@@ -36,7 +36,7 @@ from console.tui.widgets.text_field import TextField
 PROMPT_KEYS = (("enter", "accept"), ("tab", "complete"), ("esc", "cancel"))
 DrawFunction = Callable[[int], Sequence[Content]]
 """Returns the lines for a width."""
-SCREEN_TO_NOTICE_HEIGHT_RATIO = 4
+NOTICE_MAX_HEIGHT_DIVISOR = 4
 """Notices take at most one of so many parts of the height: findings and the selected row stay visible."""
 NOTICE_PREFIXES = {
     "information": Cell(" ► ", CHANGING_STYLE),
@@ -179,7 +179,7 @@ class KeyBar(TextBlock):
         """The notices, then the bar of a replay or the tour."""
         height = self.app.size.height
         tour: TourInstructionSource | None = getattr(self.app, "tour", None)
-        notices = draw_notices(self.app._notifications, width, height // SCREEN_TO_NOTICE_HEIGHT_RATIO)
+        notices = draw_notices(self.app._notifications, width, height // NOTICE_MAX_HEIGHT_DIVISOR)
         draw_replay_bar: DrawFunction = getattr(self.app, "draw_replay_bar", lambda _: ())
         if replay_bar := draw_replay_bar(width):
             return [*notices, *replay_bar]
@@ -188,7 +188,9 @@ class KeyBar(TextBlock):
     def _draw_keys(self, width: int) -> list[Content]:
         if isinstance(self.screen.focused, Prompt):
             self._click_areas = []
-            hints = [cell for key, label in PROMPT_KEYS for cell in (Cell(f" {key} ", KEY_STYLE), Cell(f"{label} "))]
+            hints = [
+                cell for key, label in PROMPT_KEYS for cell in (Cell(f" {key} ", KEY_HINT_STYLE), Cell(f"{label} "))
+            ]
             return [*self._draw_notices(width), draw_line(*hints)]
         keymap = get_keymap(self.app)
         typing = isinstance(self.screen.focused, Input)
@@ -207,7 +209,7 @@ class KeyBar(TextBlock):
         for key, command in shown:
             length = len(key) + len(command.title) + 3
             self._click_areas.append((x, x + length, command))
-            cells += [Cell(f" {key} ", KEY_STYLE), Cell(f"{command.title} ")]
+            cells += [Cell(f" {key} ", KEY_HINT_STYLE), Cell(f"{command.title} ")]
             x += length
         return [*self._draw_notices(width), draw_line(*cells)]
 

@@ -29,7 +29,7 @@ class Line(Immutable):
     text: str
     style: str = ""
     severity: str = ""
-    truncate: bool = False
+    truncates_instead_of_wrapping: bool = False
     """It takes one row: what does not fit is only shown without wrapping."""
 
 
@@ -149,7 +149,11 @@ class Pager(ScrollView, can_focus=True):
     def _split_line(self, line: Line, room: int) -> list[str]:
         if not self.wrap_lines or cell_len(line.text) <= room:
             return [line.text]
-        return [f"{chop_cells(line.text, room - 1)[0]}…"] if line.truncate else wrap_line(line.text, room)
+        return (
+            [f"{chop_cells(line.text, room - 1)[0]}…"]
+            if line.truncates_instead_of_wrapping
+            else wrap_line(line.text, room)
+        )
 
     def _get_top_line(self) -> int:
         row = self.scroll_offset.y

@@ -25,7 +25,7 @@ UP_STYLE, DOWN_STYLE, UNKNOWN_STYLE, CHANGING_STYLE, INACTIVE_STYLE = (
     "$changing",
     "$off",
 )
-KEY_STYLE = "$primary bold"
+KEY_HINT_STYLE = "$primary bold"
 MUTED_STYLE, BOLD, ALERT_STYLE, WARNING_STYLE = "$quiet", "bold", "$on-loud on $loud bold", "$warning"
 
 

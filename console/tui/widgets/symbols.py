@@ -21,7 +21,7 @@ from console.tui.widgets.styled_text import (
     Cell,
 )
 
-SEVERITY_SYMBOLS = {
+SYMBOL_BY_STATUS_LEVEL = {
     StatusLevel.PLAIN: Cell(" "),
     StatusLevel.QUIET: Cell("·", MUTED_STYLE),
     StatusLevel.INFO: Cell("·", INACTIVE_STYLE),
@@ -41,7 +41,7 @@ MEMBER_STATE_SYMBOLS: dict[str, Cell] = {
 
 def format_status(status: Status) -> Cell:
     """The word with the symbol and the colour of its severity."""
-    symbol = MEMBER_STATE_SYMBOLS.get(status.label, SEVERITY_SYMBOLS[status.severity])
+    symbol = MEMBER_STATE_SYMBOLS.get(status.label, SYMBOL_BY_STATUS_LEVEL[status.severity])
     return Cell(f"{symbol.text} {status.label}", symbol.style)
 
 
@@ -101,5 +101,5 @@ def format_outcome(outcome: str) -> Cell:
 def format_server_state(admin: Admin, check: Health) -> Cell:
     """The state of a server on a load balancer, for a narrow column."""
     level = classify_pool_member(admin, check)
-    style = "" if level is StatusLevel.OK else SEVERITY_SYMBOLS[level].style
+    style = "" if level is StatusLevel.OK else SYMBOL_BY_STATUS_LEVEL[level].style
     return Cell(f"{admin} {'?' if check is Health.UNKNOWN else check}", style)

@@ -18,7 +18,7 @@ from textual.timer import Timer
 from console.cluster.base.row_filter import find_pattern_error, make_matcher
 from console.cluster.text import clean
 from console.tui.commands import make_bindings
-from console.tui.widgets.changed_rows import RecentChanges
+from console.tui.widgets.changed_rows import RecentlyChangedRows
 from console.tui.widgets.columns import ColumnLayout
 from console.tui.widgets.panel import has_frame
 from console.tui.widgets.styled_text import Cell, draw_line
@@ -56,7 +56,7 @@ class Table(ScrollView, can_focus=True):
         """Whether changed rows are marked for a moment; this is for tables of nodes, not of events."""
         self._data = TableData("", Cell(""), (), (), "loading…")
         self._rows: Sequence[Row] = ()
-        self._changed = RecentChanges()
+        self._changed = RecentlyChangedRows()
         self._highlight_timer: Timer | None = None
         """The timer that removes the next mark."""
         self._framed = False
@@ -162,7 +162,7 @@ class Table(ScrollView, can_focus=True):
 
     def _start_highlight_timer(self) -> None:
         """Start the timer that removes the next mark, unless it runs."""
-        delay_s = self._changed.next_expiry_s
+        delay_s = self._changed.time_to_next_expiry_s
         if delay_s is not None and self._highlight_timer is None:
             self._highlight_timer = self.set_timer(delay_s, self._expire_highlights)
 

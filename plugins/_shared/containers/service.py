@@ -47,7 +47,7 @@ class ContainerSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True
 class ContainerService:
     """Starts and stops one container."""
 
-    program = ""
+    engine_command = ""
     multi_value_setting = "container"
 
     class Settings(ContainerSettings, kw_only=True, forbid_unknown_fields=True):
@@ -72,7 +72,7 @@ class ContainerService:
     async def look(self) -> ServiceView:
         node = self._commands.node
         try:
-            container = await inspect_container(self._commands, self.program, self._name)
+            container = await inspect_container(self._commands, self.engine_command, self._name)
             state = container["State"]
             own_stop_s = (container.get("Config") or {}).get("StopTimeout") or 0
             self._stop_s = max(self._settings.stop_s, own_stop_s)
@@ -82,7 +82,7 @@ class ContainerService:
         except ReadError as problem:
             return ServiceView(node=node, state=ServiceState.UNKNOWN, reason=str(problem))
         except MALFORMED as problem:
-            reason = f"unexpected output of {self.program} inspect: {problem}"
+            reason = f"unexpected output of {self.engine_command} inspect: {problem}"
             return ServiceView(node=node, state=ServiceState.UNKNOWN, reason=reason)
         return ServiceView(
             node=node,
@@ -98,10 +98,10 @@ class ContainerService:
         if verb == "stop":
             deadline_s = max(self._settings.deadline_s, self._stop_s + TIMEOUT_MARGIN_S)
             commands = CommandRunner(self._context, deadline_s, sudo=self._settings.sudo)
-        await commands.run_change(self._make_allowed_argv(verb))
+        await commands.run_modifying_command(self._make_allowed_argv(verb))
 
     def command(self, verb: Verb) -> str:
-        return self._commands.format(self._make_allowed_argv(verb))
+        return self._commands.format_command(self._make_allowed_argv(verb))
 
     async def log(self, lines: int) -> str:
         """The last lines of stdout and stderr, by time. Raises ShellError with the fix."""
@@ -112,12 +112,12 @@ class ContainerService:
         return "\n".join(sorted(merged, key=lambda line: line.partition(" ")[0])[-lines:])
 
     def log_command(self, lines: int) -> str:
-        return self._commands.format(self._make_log_argv(lines))
+        return self._commands.format_command(self._make_log_argv(lines))
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
         await self.look()  # reads how long it may take to stop
         log = SudoCommand.with_number_wildcards(self._make_log_argv(100))
-        reads = [SudoCommand(make_inspect_argv(self.program, self._name)), log]
+        reads = [SudoCommand(make_inspect_argv(self.engine_command, self._name)), log]
         verbs: tuple[Verb, ...] = () if use is Use.READ_ONLY else ("stop", "start")
         return await self._commands.list_permissions([*reads, *(SudoCommand(self._make_argv(verb)) for verb in verbs)])
 
@@ -133,18 +133,18 @@ class ContainerService:
 
     @property
     def _legacy_stop_argv(self) -> list[str]:
-        return [self.program, "stop", *LEGACY_STOP_OPTIONS, self._name]
+        return [self.engine_command, "stop", *LEGACY_STOP_OPTIONS, self._name]
 
     def _make_allowed_argv(self, verb: Verb) -> list[str]:
         return self._legacy_stop_argv if verb == "stop" and self._uses_legacy_rule else self._make_argv(verb)
 
     def _make_log_argv(self, lines: int) -> list[str]:
-        return [self.program, "logs", "--timestamps", "--tail", str(lines), self._name]
+        return [self.engine_command, "logs", "--timestamps", "--tail", str(lines), self._name]
 
     def _make_argv(self, verb: Verb) -> list[str]:
         # `-t`, because docker 28 renamed the long option and podman did not.
         limit = ["-t", str(self._stop_s)] if verb == "stop" else []
-        return [self.program, verb, *limit, self._name]
+        return [self.engine_command, verb, *limit, self._name]
 
 
 def _check_auto_remove(container: Mapping[str, Any]) -> str:

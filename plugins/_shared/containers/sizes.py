@@ -5,9 +5,9 @@ from typing import Any
 
 from console.api import MALFORMED, Context, Permission, Refused, Size, SizeView, Use
 from plugins._shared.containers.service import ContainerSettings, inspect_container, make_inspect_argv
-from plugins._shared.host.cgroups import CgroupMeter, Usage, find_cgroup, get_effective_size, read_host_size
+from plugins._shared.host.cgroups import CgroupMeter, CgroupUsage, find_cgroup, get_effective_size, read_host_size
 from plugins._shared.host.node_commands import CommandRunner, ReadError
-from plugins._shared.host.sizes import make_example_size, reject_config_fields
+from plugins._shared.host.sizes import make_example_size, reject_config_only_fields
 from plugins._shared.host.sudo import SudoCommand, escape_regex
 
 NANOCPUS_PER_CPU = 1_000_000_000
@@ -20,7 +20,7 @@ UNLIMITED_SWAP = -1
 class ContainerResizer:
     """Reads and changes the memory and the CPUs of one container."""
 
-    program = ""
+    engine_command = ""
     update_options: tuple[str, ...] = ("--memory", "--memory-swap", "--cpus", "--cpu-quota")
     """Every option of `update` that a new size may need."""
 
@@ -42,38 +42,38 @@ class ContainerResizer:
         """The limits of a running container, or those for the next start of a stopped one."""
         node, live = self._commands.node, self._settings.live
         try:
-            container = await inspect_container(self._commands, self.program, self._name)
+            container = await inspect_container(self._commands, self.engine_command, self._name)
             self._limits = container["HostConfig"]
             host_size = await read_host_size(self._commands)
             if container["State"].get("Status") == "running":
                 cgroup = await find_cgroup(self._commands, int(container["State"].get("Pid") or 0))
                 usage = await self._meter.read(cgroup)
             else:
-                usage = Usage(_parse_limits(self._limits), used_memory_bytes=0)
+                usage = CgroupUsage(_parse_limits(self._limits), used_memory_bytes=0)
             size = get_effective_size(usage.limits, host_size)
             forbidden = await self._check_engine() or await self._commands.find_sudo_problem([self._make_argv(size)])
         except ReadError as problem:
             return SizeView(node=node, size=None, reason=str(problem), live=live)
         except MALFORMED as problem:
-            reason = f"unexpected output of {self.program} inspect: {problem}"
+            reason = f"unexpected output of {self.engine_command} inspect: {problem}"
             return SizeView(node=node, size=None, reason=reason, live=live)
         return usage.to_view(node, host_size, live=live, forbidden=forbidden)
 
     async def resize(self, size: Size) -> None:
         try:
             refusal = await self._check_engine()
-            self._limits = (await inspect_container(self._commands, self.program, self._name))["HostConfig"]
+            self._limits = (await inspect_container(self._commands, self.engine_command, self._name))["HostConfig"]
         except ReadError as problem:
             raise Refused(f"{self._commands.node}: {problem}; nothing was changed") from None
         if refusal:
             raise Refused(f"{self._commands.node}: {refusal}")
-        await self._commands.run_change(self._make_argv(size))
+        await self._commands.run_modifying_command(self._make_argv(size))
 
     def resize_command(self, size: Size) -> str:
-        return self._commands.format(self._make_argv(size))
+        return self._commands.format_command(self._make_argv(size))
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
-        commands = [SudoCommand(make_inspect_argv(self.program, self._name))]
+        commands = [SudoCommand(make_inspect_argv(self.engine_command, self._name))]
         if use is Use.ADMINISTRATOR:
             size = make_example_size((await self.look()).size)
             values = f"( ({'|'.join(self.update_options)}) [0-9.,-]+)+"
@@ -85,8 +85,8 @@ class ContainerResizer:
         return ""
 
     def _make_argv(self, size: Size) -> list[str]:
-        reject_config_fields(size, self._commands.node, "a container")
-        argv = [self.program, "update", *self._repeat_limits(size)]
+        reject_config_only_fields(size, self._commands.node, "a container")
+        argv = [self.engine_command, "update", *self._repeat_limits(size)]
         if size.memory_bytes is not None:
             # Both in one call: the engine refuses memory above the current limit of memory and swap.
             argv += ["--memory", str(size.memory_bytes), "--memory-swap", str(self._get_swap_bytes(size.memory_bytes))]

@@ -7,7 +7,7 @@ from console.api import Layer, LayerKind
 LVM_REPORT_OPTIONS = ("--reportformat", "json", "--units", "b", "--nosuffix", "-o")
 
 
-def make_read_argv(layer: Layer) -> list[str]:
+def make_read_size_argv(layer: Layer) -> list[str]:
     """Empty for a disk, whose size every user can read."""
     return {
         LayerKind.DISK: [],

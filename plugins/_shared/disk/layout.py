@@ -17,8 +17,8 @@ SAFE_PATH_PATTERN = re.compile(r"/[\w./@+-]*", re.ASCII)
 BlockDevice = Mapping[str, Any]
 
 
-def parse_layout(path: str, mounts: str, devices: str, *, grows_only_lvm: bool) -> DiskFacts:
-    """Each layer has the size of its device. With `grows_only_lvm`, anything may be below the logical volume."""
+def parse_layout(path: str, mounts: str, devices: str, *, skips_layers_below_lvm: bool) -> DiskFacts:
+    """Each layer has the size of its device. With `skips_layers_below_lvm`, anything may be below the volume."""
     mount = json.loads(mounts)["filesystems"][-1]  # a later mount hides an earlier one
     if mount["fstype"] not in FILE_SYSTEMS:
         raise Refused(f"{path} is on {clean(mount['fstype'])}, and only XFS and ext4 can be enlarged: do it by hand")
@@ -28,10 +28,10 @@ def parse_layout(path: str, mounts: str, devices: str, *, grows_only_lvm: bool) 
     if not stacks:
         raise Refused(f"lsblk does not show the device of {path}: enlarge it where that device is visible")
     top = stacks[0][-1]
-    layers = [] if grows_only_lvm else _list_lower_layers(path, stacks)
+    layers = [] if skips_layers_below_lvm else _list_lower_layers(path, stacks)
     if top["type"] == "lvm":
         layers.append(_make_layer(LayerKind.LOGICAL_VOLUME, top))
-    elif grows_only_lvm:
+    elif skips_layers_below_lvm:
         raise Refused(f"{path} is not on a logical volume: choose another plugin in the `disk` table")
     layers.append(LayerSize(Layer(FILE_SYSTEMS[mount["fstype"]], mount["target"], top["name"]), int(top["size"])))
     for found in layers:

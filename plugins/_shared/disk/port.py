@@ -9,15 +9,17 @@ from msgspec.structs import replace
 from console import api
 from plugins._shared.host.node_commands import CommandRunner, ReadError
 from plugins._shared.host.sudo import SudoCommand, escape_regex
-from plugins._shared.inventory.mongod import find_service
+from plugins._shared.inventory.mongod import find_mongod_service
 from plugins._shared.inventory.services import list_containers, list_units
 
-from .commands import make_grow_argvs, make_read_argv
+from .commands import make_grow_argvs, make_read_size_argv
 from .layout import FIND_MOUNT_COMMAND, LIST_DEVICES_COMMAND, list_disks_of_size, parse_layout
 from .measurements import PARSER_BY_LAYER_KIND
 
 COMMAND_TIMEOUT_S = 100.0
-MISSING_PROGRAMS_SCRIPT = 'PATH=$PATH:/usr/sbin:/sbin; for name; do command -v "$name" >/dev/null || echo "$name"; done'
+LIST_MISSING_PROGRAMS_SCRIPT = (
+    'PATH=$PATH:/usr/sbin:/sbin; for name; do command -v "$name" >/dev/null || echo "$name"; done'
+)
 PLACEHOLDER_SIZE_BYTES = 2**40
 """The size in commands that only ask sudo for permission."""
 
@@ -41,7 +43,7 @@ class Volume(Protocol):
 class NodeDisk:
     """The storage below the data directory of one node; without a volume, only free space is used."""
 
-    grows_only_lvm = False
+    skips_layers_below_lvm = False
 
     def __init__(self, context: api.Context, volume: Volume | None, *, sudo: bool, device: str = "") -> None:
         self._commands = CommandRunner(context, COMMAND_TIMEOUT_S, sudo=sudo)
@@ -59,7 +61,7 @@ class NodeDisk:
             if self._volume is None:
                 task = (
                     "add space to its volume group"
-                    if self.grows_only_lvm
+                    if self.skips_layers_below_lvm
                     else "enlarge it, or set `grow` in its `disk` table,"
                 )
                 lowest = replace(lowest, max_bytes=lowest.size_bytes + lowest.free_bytes, limit_reason=f"{task} first")
@@ -83,14 +85,16 @@ class NodeDisk:
         has_grown = layer.kind is api.LayerKind.DISK and await self._grow_volume(layer, size_bytes)
         for position, argv in enumerate(make_grow_argvs(layer, size_bytes)):
             try:
-                await self._commands.run_change(
+                await self._commands.run_modifying_command(
                     argv, statuses=(0, 1) if argv[0] == "growpart" else (0,)
                 )  # 1: no change
             except api.Refused as refusal:
                 raise (api.Unclear if has_grown or position else api.Refused)(str(refusal)) from None
 
     def grow_command(self, layer: api.Layer, size_bytes: int) -> str:
-        lines = [f"{self._node.name}: {self._commands.format(argv)}" for argv in make_grow_argvs(layer, size_bytes)]
+        lines = [
+            f"{self._node.name}: {self._commands.format_command(argv)}" for argv in make_grow_argvs(layer, size_bytes)
+        ]
         if layer.kind is api.LayerKind.DISK and self._volume:
             lines = [*lines, self._volume.format_command(size_bytes), *lines]
         return "\n".join(lines)
@@ -110,7 +114,7 @@ class NodeDisk:
     async def _grow_volume(self, disk: api.Layer, size_bytes: int) -> bool:
         """Enlarge it if it is still smaller, after the kernel has read its size again; returns whether it was."""
         for argv in make_grow_argvs(disk, size_bytes):
-            await self._commands.run_change(argv)
+            await self._commands.run_modifying_command(argv)
         facts = await self.read_layers()
         if self._volume is None or max(facts.layers[0].size_bytes, facts.hypervisor_disk_bytes or 0) >= size_bytes:
             return False
@@ -123,7 +127,7 @@ class NodeDisk:
             return self._node.data_path
         shell = self._commands.shell
         services = [*await list_units(shell), *(await list_containers(shell))[0]]
-        if path := (await find_service(shell, services, self._node.port))[1].get("data_path"):
+        if path := (await find_mongod_service(shell, services, self._node.port))[1].get("data_path"):
             return path
         raise api.Refused("its data directory was not found: set `data_path` of the node")
 
@@ -133,19 +137,22 @@ class NodeDisk:
             fix = "set `data_path` to a directory on the same file system that this user can reach"
             raise api.Refused(f"findmnt does not find {path}: {fix}")
         return parse_layout(
-            path, mounts, await self._commands.read(LIST_DEVICES_COMMAND), grows_only_lvm=self.grows_only_lvm
+            path,
+            mounts,
+            await self._commands.read(LIST_DEVICES_COMMAND),
+            skips_layers_below_lvm=self.skips_layers_below_lvm,
         )
 
     async def _require_commands(self, facts: api.DiskFacts) -> None:
         """Every layer can be enlarged, before the first one is."""
         argvs = _list_argvs(facts)
         programs = sorted({argv[0] for argv in argvs})
-        if missing := await self._commands.read(["sh", "-c", MISSING_PROGRAMS_SCRIPT, "sh", *programs]):
+        if missing := await self._commands.read(["sh", "-c", LIST_MISSING_PROGRAMS_SCRIPT, "sh", *programs]):
             raise api.Refused(f"install {api.clean(api.join_names(missing.split()))} on {self._commands.host}")
         await require_sudo(self._commands, argvs)
 
     async def _measure(self, found: api.LayerSize) -> api.LayerSize:
-        if not (argv := make_read_argv(found.layer)):
+        if not (argv := make_read_size_argv(found.layer)):
             return found
         return PARSER_BY_LAYER_KIND[found.layer.kind](
             found, await self._commands.read(self._commands.make_full_argv(argv))
@@ -189,6 +196,7 @@ def make_sudo_rule_for_any_size(argv: list[str]) -> SudoCommand:
 
 def _list_argvs(facts: api.DiskFacts) -> list[list[str]]:
     groups = (
-        (make_read_argv(found.layer), *make_grow_argvs(found.layer, PLACEHOLDER_SIZE_BYTES)) for found in facts.layers
+        (make_read_size_argv(found.layer), *make_grow_argvs(found.layer, PLACEHOLDER_SIZE_BYTES))
+        for found in facts.layers
     )
     return [argv for group in groups for argv in group if argv]

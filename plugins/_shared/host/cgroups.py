@@ -46,7 +46,7 @@ async def find_cgroup(commands: CommandRunner, process_id: int) -> str:
     raise ReadError(f"cannot find the cgroup of process {process_id} on {commands.host_label}")
 
 
-class Usage(Immutable):
+class CgroupUsage(Immutable):
     """Limits and usage of a service."""
 
     limits: Size
@@ -96,7 +96,7 @@ class CgroupMeter:
         self._commands = commands
         self._cpu = CpuMeter()
 
-    async def read(self, cgroup: str) -> Usage:
+    async def read(self, cgroup: str) -> CgroupUsage:
         """Limits and usage, read with one command. Raises ReadError."""
         group = PurePosixPath(cgroup.strip("/"))
         parents = [parent for parent in group.parents if parent.name]
@@ -109,7 +109,7 @@ class CgroupMeter:
             limits = [_parse_limits(_select_values(level, contents)) for level in (group, *parents)]
             values, uptime_s = _select_values(group, contents), float(contents.get(UPTIME_FILE, "0").split()[0])
             cpus = self._cpu.measure(cgroup, uptime_s, _parse_cpu_s(values))
-            return Usage(_find_lowest(limits), _parse_memory_bytes(values), cpus)
+            return CgroupUsage(_find_lowest(limits), _parse_memory_bytes(values), cpus)
         except MALFORMED as problem:
             raise ReadError(f"cannot read the limits of {cgroup} on {self._commands.host_label}: {problem}") from None
 

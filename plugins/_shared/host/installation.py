@@ -80,14 +80,14 @@ class LinuxInstallation:
             output = await self._read(self._make_argv(kind, path))
         except ReadError as problem:
             is_optional = isinstance(problem, MissingFileError) and path in self._settings.optional_files
-            return api.ComparedItem(kind=kind, path=shown, problem=str(problem), is_default_path_missing=is_optional)
+            return api.ComparedItem(kind=kind, path=shown, read_error=str(problem), is_default_path_missing=is_optional)
         if kind is api.ComparedItemKind.VERSION and (match := re.match(VERSION_PATTERN, output)):
             return api.ComparedItem(kind=kind, path=shown, value=match[0])
         if match := DIGEST_PATTERN.match(output):
             label = hmac.digest(DIGEST_HMAC_KEY, match[1].encode(), "sha256").hex()[:16]
             return api.ComparedItem(kind=kind, path=shown, value=label)
         missing = "version number" if kind is api.ComparedItemKind.VERSION else "digest"
-        return api.ComparedItem(kind=kind, path=shown, problem=f"no {missing} was found")
+        return api.ComparedItem(kind=kind, path=shown, read_error=f"no {missing} was found")
 
     async def _detect_tasks(self) -> bool | None:
         settings = self._settings

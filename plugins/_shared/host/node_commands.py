@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from console.api import Completed, Context, Permission, Refused, Shell, ShellError, Unclear, describe_timeout
 from plugins._shared.host import sudo
-from plugins._shared.host.output import get_message
+from plugins._shared.host.output import get_first_output_line
 from plugins._shared.host.sudo import SUDO_PREFIX, SudoCommand, with_sudo
 
 TIMEOUT_MARGIN_S = 2.0
@@ -62,7 +62,7 @@ class CommandRunner:
             raise ShellError(f"{self.host_label}: {await self._describe_failure(argv, result)}")
         return result
 
-    async def run_change(self, argv: Sequence[str], *, statuses: Sequence[int] = (0,)) -> str:
+    async def run_modifying_command(self, argv: Sequence[str], *, statuses: Sequence[int] = (0,)) -> str:
         """Run a command that changes something, and return what it prints. Raises Refused or Unclear."""
         full_argv = self.make_full_argv(argv)
         try:
@@ -80,7 +80,7 @@ class CommandRunner:
         """The command with `sudo -n` if it is configured."""
         return list(with_sudo(argv, sudo=self._sudo))
 
-    def format(self, argv: Sequence[str]) -> str:
+    def format_command(self, argv: Sequence[str]) -> str:
         """The command as typed into a shell."""
         return shlex.join(self.make_full_argv(argv))
 
@@ -148,7 +148,7 @@ class CommandRunner:
 
     async def _describe_failure(self, argv: Sequence[str], result: Completed) -> str:
         """The error of a failed command, with the fix if it is known."""
-        message = get_message(result) or f"exit status {result.status}"
+        message = get_first_output_line(result) or f"exit status {result.status}"
         uses_sudo = tuple(argv[: len(SUDO_PREFIX)]) == SUDO_PREFIX
         if sudo.DENIAL_PATTERN.search(result.stderr):
             return await self._describe_denial(argv[len(SUDO_PREFIX) :] if uses_sudo else argv)

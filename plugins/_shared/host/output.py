@@ -54,6 +54,6 @@ def get_first_line(text: str) -> str:
     return clean(next((line.strip() for line in text.splitlines() if line.strip()), ""), MAX_EXCERPT_LENGTH)
 
 
-def get_message(result: Completed) -> str:
+def get_first_output_line(result: Completed) -> str:
     """What a command reports: the first line on stderr, otherwise on stdout."""
     return get_first_line(result.stderr) or get_first_line(result.stdout)

@@ -6,7 +6,7 @@ GIB = 2**30
 CONFIG_ONLY_FIELDS = {"cache_bytes": "cache", "workers": "workers"}
 
 
-def reject_config_fields(size: Size, node: str, kind: str) -> None:
+def reject_config_only_fields(size: Size, node: str, kind: str) -> None:
     """Raises Refused for values that a `kind` (a unit, a container) does not have."""
     for field, label in CONFIG_ONLY_FIELDS.items():
         if getattr(size, field) is not None:

@@ -114,7 +114,7 @@ class SudoEnvironment(Immutable):
     program_path: str
     """The full path of the program."""
 
-    def format_line(self, arguments: Sequence[str], pattern: str = "", run_as: str = "root") -> str:
+    def format_sudoers_line(self, arguments: Sequence[str], pattern: str = "", run_as: str = "root") -> str:
         """The line for sudoers; `pattern` is a regular expression for all arguments that will be needed."""
         user = self.user.replace("\\", "\\\\")
         quoted_user = user if UNQUOTED_USER_PATTERN.fullmatch(user) else f'"{self.user}"'
@@ -138,7 +138,7 @@ class SudoCommand(Immutable):
     """A command that runs with sudo."""
 
     argv: Sequence[str]
-    pattern: str = ""
+    arguments_regex: str = ""
     """A regular expression for its arguments, if they vary; `argv` is then an example."""
     run_as: str = "root"
 
@@ -162,7 +162,7 @@ async def list_sudo_permissions(
     permissions = []
     try:
         for command in commands:
-            line = await make_sudoers_line(run, command.argv, command.pattern, command.run_as)
+            line = await make_sudoers_line(run, command.argv, command.arguments_regex, command.run_as)
             missing = "" if line else f"{command.argv[0]} or sudo is not installed on {host}"
             for_group = line and "%{group}" + line[line.index(" ALL=(") :]
             permissions.append(Permission(where=where, text=line, problem=missing, unix_group_template=for_group))
@@ -174,7 +174,7 @@ async def list_sudo_permissions(
 async def make_sudoers_line(run: CommandExecutor, argv: Sequence[str], pattern: str = "", run_as: str = "root") -> str:
     """The line to add for a command; empty if the host does not answer. Raises the errors of `run`."""
     lines = (await run(["sh", "-c", SUDO_ENVIRONMENT_SCRIPT, "sh", argv[0]])).stdout.splitlines()
-    return SudoEnvironment(*lines).format_line(argv[1:], pattern, run_as) if len(lines) == 3 else ""
+    return SudoEnvironment(*lines).format_sudoers_line(argv[1:], pattern, run_as) if len(lines) == 3 else ""
 
 
 def format_sudoers_rule(argv: Sequence[str]) -> str:

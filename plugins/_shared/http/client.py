@@ -15,7 +15,7 @@ from .settings import (
     ClientSettings,
     RequestError,
     Response,
-    guard_tunnelled_request,
+    fail_request_on_tunnel_loss,
     make_tls_context,
     to_request_error,
 )
@@ -67,7 +67,7 @@ class Client:
         except (httpx.InvalidURL, ValueError):
             raise RequestError(f"invalid URL {url.partition('?')[0]}", Health.UNKNOWN, sent=False) from None
         port = request.url.port or (443 if request.url.scheme == "https" else 80)
-        async with guard_tunnelled_request(self._tunnel, request.url.host, port):
+        async with fail_request_on_tunnel_loss(self._tunnel, request.url.host, port):
             return await self._send(request, read_body)
 
     async def _send(self, request: httpx.Request, read_body: bool) -> Response:

@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 import msgspec
 
 from console.api import Health, Immutable, Reason, ReasonCode, Secret, Tunnel, TunnelError
-from plugins._shared.tunnel import guard_tunnel
+from plugins._shared.tunnel import fail_on_tunnel_loss
 
 MAX_BODY_BYTES = 64 * 1024
 REASON_BY_HTTP_STATUS = {401: ReasonCode.HTTP_DENIED, 403: ReasonCode.HTTP_DENIED, 404: ReasonCode.HTTP_NOT_FOUND}
@@ -101,11 +101,11 @@ def make_tls_context(scheme: str, ca_file: str) -> ssl.SSLContext:
 
 
 @asynccontextmanager
-async def guard_tunnelled_request(tunnel: Tunnel | None, host: str, port: int) -> AsyncIterator[None]:
-    """As `Tunnel.guard_connection`, but raises RequestError."""
+async def fail_request_on_tunnel_loss(tunnel: Tunnel | None, host: str, port: int) -> AsyncIterator[None]:
+    """As `Tunnel.detect_tunnel_failure`, but raises RequestError."""
     has_started = False
     try:
-        async with guard_tunnel(tunnel, host, port):
+        async with fail_on_tunnel_loss(tunnel, host, port):
             has_started = True
             yield
     except TunnelError as error:

@@ -8,7 +8,7 @@ from console import api
 
 from . import mongod, passwork
 from .addresses import find_failover_service, find_virtual_addresses, has_address
-from .services import Service, find_service_on_port, list_containers, list_units, read_output
+from .services import Service, find_service_on_port, list_containers, list_units, read_command_stdout
 
 WEB_PROGRAM_PATTERNS = (r"php[\d.-]*(php-)?fpm[\d.]*|php", r"nginx|apache2|httpd|apachectl")
 """In the order in which they are started."""
@@ -23,7 +23,7 @@ class InventoryReader:
         units, (containers, notes) = await list_units(shell), await list_containers(shell)
         candidates, paths = [*units, *containers], dict[str, str]()
         if "member" in node.roles:
-            services, paths = await mongod.find_service(shell, candidates, node.port)
+            services, paths = await mongod.find_mongod_service(shell, candidates, node.port)
         elif "balancer" in node.roles:
             services = [service for service in candidates if service.matches_program(re.escape(program))]
             services = services if len(services) == 1 else []
@@ -32,7 +32,7 @@ class InventoryReader:
         notes = [] if services else [*notes, "no unit or container was identified: set `service` to stop and start it"]
         application = await passwork.find_installation(shell, services) if "app" in node.roles else {}
         return api.Inventory(
-            has_node_address=await has_address(shell, node.address),
+            host_owns_node_address=await has_address(shell, node.address),
             settings={**_make_settings(services, is_member="member" in node.roles), **paths},
             services=tuple(service.name for service in services),
             size=await _read_size(shell, services[0].limits if services else api.Size()),
@@ -72,7 +72,9 @@ def _make_settings(services: Sequence[Service], *, is_member: bool) -> dict[str,
 
 
 async def _read_size(shell: api.Shell, limits: api.Size) -> api.Size:
-    host = re.match(r"(\d{1,6})\s+MemTotal:\s+(\d{1,15})", await read_output(shell, "sh", "-c", CPU_AND_MEMORY_SCRIPT))
+    host = re.match(
+        r"(\d{1,6})\s+MemTotal:\s+(\d{1,15})", await read_command_stdout(shell, "sh", "-c", CPU_AND_MEMORY_SCRIPT)
+    )
     if host is None:
         return limits
     return api.Size(cpus=limits.cpus or int(host[1]), memory_bytes=limits.memory_bytes or int(host[2]) * 1024)

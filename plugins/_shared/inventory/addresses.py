@@ -6,7 +6,7 @@ from ipaddress import ip_address
 
 from console import api
 
-from .services import Service, read_output
+from .services import Service, read_command_stdout
 
 LIST_ADDRESSES_SCRIPT = 'PATH="$PATH:/usr/sbin:/sbin" ip -o address show'
 KEEPALIVED_SCRIPT = (
@@ -18,8 +18,8 @@ KEEPALIVED_SCRIPT = (
 
 async def has_address(shell: api.Shell, address: str) -> bool:
     """Whether the host itself has this name or address."""
-    own = re.findall(r"inet6? ([^\s/]+)", await read_output(shell, "sh", "-c", LIST_ADDRESSES_SCRIPT))
-    resolved = (await read_output(shell, "getent", "ahosts", address)).split()
+    own = re.findall(r"inet6? ([^\s/]+)", await read_command_stdout(shell, "sh", "-c", LIST_ADDRESSES_SCRIPT))
+    resolved = (await read_command_stdout(shell, "getent", "ahosts", address)).split()
     return any(ip in own or ip.startswith("127.") for ip in (address, *resolved))
 
 
@@ -33,9 +33,9 @@ async def find_virtual_addresses(shell: api.Shell, units: Sequence[Service], own
     """From keepalived's configuration; if only root can read that, the additional addresses that the host has now."""
     if not any(unit.matches_program("keepalived") for unit in units):
         return ()
-    found = re.findall(r"[{;]\s*([\da-fA-F.:]+)", await read_output(shell, "sh", "-c", KEEPALIVED_SCRIPT))
+    found = re.findall(r"[{;]\s*([\da-fA-F.:]+)", await read_command_stdout(shell, "sh", "-c", KEEPALIVED_SCRIPT))
     if not found:
-        interfaces = await read_output(shell, "sh", "-c", LIST_ADDRESSES_SCRIPT)
+        interfaces = await read_command_stdout(shell, "sh", "-c", LIST_ADDRESSES_SCRIPT)
         found = re.findall(r"inet ([\d.]+)/(?:32 |.* secondary )", interfaces)
     return tuple(address for address in found if address != own_address and _is_ip(address))
 

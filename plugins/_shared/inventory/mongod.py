@@ -5,13 +5,13 @@ from collections.abc import Sequence
 from console import api
 from plugins._shared.mongod_options import DEFAULT_CONFIG_PATH, parse_arguments, parse_config
 
-from .services import Service, read_output
+from .services import Service, read_command_stdout
 
 PROGRAM_NAME_PATTERN = r"mongo|mongod|mongodb|psmdb|percona-server-mongodb|mongodb-(community|enterprise)-server"
 DEFAULT_PORT, DEFAULT_DATA_PATH = 27017, "/data/db"
 
 
-async def find_service(
+async def find_mongod_service(
     shell: api.Shell, services: Sequence[Service], port: int | None
 ) -> tuple[list[Service], dict[str, str]]:
     """The one mongod with this port, and the settings for its paths; nothing if it could be several."""
@@ -30,12 +30,14 @@ async def find_service(
 
 async def _read_options(shell: api.Shell, service: Service) -> dict[str, str]:
     """From the command line and the configuration file; without defaults if that file cannot be read."""
-    running = await read_output(shell, "cat", f"/proc/{service.process_id}/cmdline") if service.process_id else ""
+    running = (
+        await read_command_stdout(shell, "cat", f"/proc/{service.process_id}/cmdline") if service.process_id else ""
+    )
     arguments = running.split("\0") if running else service.arguments
     options = parse_arguments(arguments)
     defaults = {"--port": str(DEFAULT_PORT), "--dbpath": DEFAULT_DATA_PATH}
     path = options.get("--config") or (DEFAULT_CONFIG_PATH if "$OPTIONS" in arguments else "")
     if not path:
         return options if service.plugin == "systemd" else defaults | options
-    config = parse_config(await read_output(shell, "cat", "--", service.to_host_path(path)))
+    config = parse_config(await read_command_stdout(shell, "cat", "--", service.to_host_path(path)))
     return options if config is None else defaults | config | options

@@ -46,14 +46,14 @@ class Service(api.Immutable, kw_only=True):
         return path if self.plugin == "systemd" and path.startswith("/") else ""
 
 
-async def read_output(shell: api.Shell, *argv: str) -> str:
+async def read_command_stdout(shell: api.Shell, *argv: str) -> str:
     """What a command prints, with any exit status. Raises ShellError."""
     return (await shell.run(argv)).stdout
 
 
 async def list_units(shell: api.Shell) -> list[Service]:
     """Those that run, or that are started with the host."""
-    text = await read_output(shell, "systemctl", "show", "--all", f"--property={UNIT_PROPERTIES}", "*.service")
+    text = await read_command_stdout(shell, "systemctl", "show", "--all", f"--property={UNIT_PROPERTIES}", "*.service")
     units = (dict(line.partition("=")[::2] for line in block.splitlines()) for block in text.split("\n\n"))
     in_use = (unit for unit in units if unit.get("ActiveState") == "active" or unit.get("UnitFileState") == "enabled")
     return sorted(map(_parse_unit, in_use), key=lambda unit: unit.name)
@@ -85,7 +85,9 @@ async def list_containers(shell: api.Shell) -> tuple[list[Service], list[str]]:
             notes.append(f"`{engine} ps` fails for this user, so containers are unknown")
         if listed.status or not listed.stdout.strip():
             continue
-        text = await read_output(shell, engine, "inspect", "--format", CONTAINER_INSPECT_FORMAT, *listed.stdout.split())
+        text = await read_command_stdout(
+            shell, engine, "inspect", "--format", CONTAINER_INSPECT_FORMAT, *listed.stdout.split()
+        )
         try:
             containers |= {found.name: found for found in (_parse_container(engine, row) for row in text.splitlines())}
         except api.MALFORMED:
@@ -109,7 +111,7 @@ def _parse_container(engine: str, line: str) -> Service:
 
 async def find_service_on_port(shell: api.Shell, services: Sequence[Service], port: int | None) -> Service | None:
     """The one service that has this port: by its published ports, or by the control group or user of the socket."""
-    sockets = await read_output(shell, "ss", "-Hltne", f"sport = :{port}") if port else ""
+    sockets = await read_command_stdout(shell, "ss", "-Hltne", f"sport = :{port}") if port else ""
     units = set(re.findall(r"cgroup:\S*/(\S+\.service)\s", sockets))
     units = {unit for unit in units if not re.search("docker|containerd|podman", unit)}  # they forward for containers
     users = set(re.findall(r"uid:([1-9]\d*)", sockets))

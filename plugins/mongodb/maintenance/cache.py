@@ -16,7 +16,7 @@ CACHE_SETTING, CACHE_FLAG = f"{WIREDTIGER_CONFIG_SECTION}.cacheSizeGB", "--wired
 
 async def inspect_cache(access: MemberAccess, member: str) -> api.CacheFacts:
     """Raises Refused."""
-    from .config_text import read_setting, write_setting
+    from .config_text import read_setting, replace_setting
 
     process = await access.read_process(member)
     if not (status := process.status.get("wiredTiger", {}).get("cache")):
@@ -29,14 +29,14 @@ async def inspect_cache(access: MemberAccess, member: str) -> api.CacheFacts:
     try:
         file = await open_cache_config_file(access, member, process)
         text = await file.read()
-        write_setting(text, CACHE_SETTING, 1)  # refuses a layout that cannot be edited
+        replace_setting(text, CACHE_SETTING, 1)  # refuses a layout that cannot be edited
         stored_gib = read_setting(text, CACHE_SETTING)
         stored_bytes = int(stored_gib * 1024) * MIB if stored_gib else None  # as mongod rounds it
         facts = replace(facts, config_path=file.path, configured_bytes=stored_bytes)
         await access.require_privilege(member, "setParameter")
-        return replace(facts, problem=await file.find_write_problem())
+        return replace(facts, resize_problem=await file.find_write_problem())
     except api.Refused as problem:
-        return replace(facts, problem=str(problem))
+        return replace(facts, resize_problem=str(problem))
 
 
 async def open_cache_config_file(access: MemberAccess, member: str, process: MongodProcess) -> TextFile:

@@ -19,7 +19,7 @@ def read_setting(text: str, name: str) -> float | None:
         raise Refused(f"{name} is not a number") from None
 
 
-def write_setting(text: str, name: str, value: float | None) -> str:
+def replace_setting(text: str, name: str, value: float | None) -> str:
     """The text with this value; None removes the setting. Raises Refused if anything else would change."""
     if read_setting(text, name) == value:
         return text

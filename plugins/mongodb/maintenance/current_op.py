@@ -77,7 +77,7 @@ def parse_operation(entry: Document, process: str) -> api.RunningOperation:
         query=format_query(command),
         waits_for_lock=bool(entry.get("waitingForLock")),
         may_write="transaction" in entry or not _is_read(name, command),
-        protection_reason=_find_protection(name),
+        kill_refusal_reason=_find_protection(name),
     )
 
 

@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Literal
 
 from console import api
-from plugins._shared.host.output import get_message
+from plugins._shared.host.output import get_first_output_line
 
 from .host import MemberHost, format_script
 from .process import MongodProcess
@@ -18,13 +18,15 @@ CHANGE_TIMEOUT_S = 600.0
 DirectoryOperation = Literal["move_aside", "move_back", "delete"]
 
 
-async def read_directory(host: MemberHost, path: str, process: MongodProcess | None = None) -> api.DataDirectoryInfo:
+async def inspect_data_directory(
+    host: MemberHost, path: str, process: MongodProcess | None = None
+) -> api.DataDirectoryInfo:
     """The state of a data directory; with `process`, only if that uses it and it can be moved. Raises Refused."""
     user = {"pid": process.pid, "hostname": process.hostname} if process else {}
     script = _make_script(task="identify" if process else "report", path=path, **user)
     result = await host.run(await host.make_script_command(path), script)
     if result.status:
-        raise api.Refused(f"{host.name}: {get_message(result)}")
+        raise api.Refused(f"{host.name}: {get_first_output_line(result)}")
     real_path, identity, state, *numbers = result.stdout.splitlines()[-1].split()
     old_kib, moved_at_s, free_blocks, block_bytes = map(int, numbers)
     return api.DataDirectoryInfo(
@@ -32,7 +34,7 @@ async def read_directory(host: MemberHost, path: str, process: MongodProcess | N
         old_data_state=api.OldDataState[state],
         old_data_path=f"{real_path}/{OLD_DATA_DIR_NAME}",
         old_data_bytes=old_kib * 1024,
-        moved_at_s=moved_at_s,
+        old_data_moved_epoch_s=moved_at_s,
         free_bytes=free_blocks * block_bytes,
     )
 
@@ -42,14 +44,14 @@ async def run_directory_operation(
 ) -> None:
     """Raises Refused or Unclear."""
     command = await host.make_script_command(directory.path)
-    script = _make_script(task=task, path=directory.path, identity=directory.identity, moved_at=moved_at_s)
+    script = _make_script(task=task, path=directory.path, identity=directory.directory_id, moved_at=moved_at_s)
     try:
         result = await host.shell.run(command, timeout_s=CHANGE_TIMEOUT_S, stdin=script.encode())
     except api.ShellError as problem:
         raise api.Unclear(str(problem)) from None
     if result.status:
         error = api.Refused if result.status == REFUSED_EXIT_STATUS else api.Unclear
-        raise error(f"{host.name}: {get_message(result) or f'exit status {result.status}'}")
+        raise error(f"{host.name}: {get_first_output_line(result) or f'exit status {result.status}'}")
 
 
 def _make_script(**variables: object) -> str:

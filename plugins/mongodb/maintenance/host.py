@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 from console import api
 from plugins._shared.host import sudo
-from plugins._shared.host.output import get_message
+from plugins._shared.host.output import get_first_output_line
 from plugins._shared.host.textfile import TextFile
 
 from .process import MongodProcess
@@ -76,17 +76,17 @@ class MemberHost:
         needs_sudo = bool((await self.run(("sh", "-c", CHECK_WRITABLE_SCRIPT, "sh", path))).status)
         return TextFile(self.node, self.shell, path, needs_sudo, has_secrets=True)
 
-    async def find_owner_for_sudo(self, path: str) -> str:
+    async def find_sudo_user_for_path(self, path: str) -> str:
         """The owner of a path as sudo names it; empty if the SSH user is that owner, or root."""
         result = await self.run(("sh", "-c", FILE_OWNER_SCRIPT, "sh", path))
         if result.status:
-            raise api.Refused(f"{self.name}: {get_message(result)}")
+            raise api.Refused(f"{self.name}: {get_first_output_line(result)}")
         own_id, owner_id, owner = result.stdout.splitlines()[-3:]
         return "" if own_id in ("0", owner_id) else owner
 
     async def make_script_command(self, path: str) -> tuple[str, ...]:
         """The command that runs the script in its input as the owner of this path."""
-        if not (owner := await self.find_owner_for_sudo(path)):
+        if not (owner := await self.find_sudo_user_for_path(path)):
             return SHELL_STDIN_COMMAND
         allowed = await self.run((*sudo.SUDO_PREFIX, "-l", "-u", owner, *SHELL_STDIN_COMMAND))
         rules = await self.run(sudo.LIST_RULES_COMMAND)

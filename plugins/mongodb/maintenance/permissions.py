@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from console import api
 from plugins._shared.host import sudo
-from plugins._shared.host.output import get_message
+from plugins._shared.host.output import get_first_output_line
 
 from .host import SHELL_STDIN_COMMAND, MemberHost
 
@@ -65,7 +65,7 @@ async def list_host_permissions(context: api.Context) -> list[api.Permission]:
     return [permission for group in groups for permission in group]
 
 
-async def list_process_permissions(host: MemberHost, process_path: str, config_path: str) -> list[api.Permission]:
+async def list_mongod_sudo_permissions(host: MemberHost, process_path: str, config_path: str) -> list[api.Permission]:
     """The rules for the mongod with this folder in /proc, without those that would give root access."""
     permissions = await _make_permissions(host, SHELL_SUDO_RULES, _list_shell_commands(host, process_path))
     if config_path:
@@ -85,7 +85,7 @@ async def _list_permissions(host: MemberHost) -> list[api.Permission]:
     for process in processes:
         config = CONFIG_OPTION_PATTERN.search(process)
         path = (host.config_path or config[1]) if config else ""
-        permissions += await list_process_permissions(host, process.partition(" ")[0], path)
+        permissions += await list_mongod_sudo_permissions(host, process.partition(" ")[0], path)
     return permissions
 
 
@@ -98,13 +98,13 @@ async def _list_config_commands(host: MemberHost, process_path: str, path: str) 
     if commands := await (await host.open_file(path)).list_sudo_commands():
         await _find_unprivileged_owner(host, process_path)  # the file decides which files mongod overwrites
         if (result := await host.run(("sh", "-c", CHECK_CONFIG_FILE_SCRIPT, "sh", path))).status:
-            raise api.Refused(get_message(result))
+            raise api.Refused(get_first_output_line(result))
     return commands
 
 
 async def _find_unprivileged_owner(host: MemberHost, process_path: str) -> str:
     """The user of a process; empty if it needs no sudo. Raises Refused if that user is root, or can become root."""
-    owner = await host.find_owner_for_sudo(process_path)
+    owner = await host.find_sudo_user_for_path(process_path)
     groups = (
         ROOT_EQUIVALENT_GROUPS.intersection((await host.run(("id", "-Gn", "--", owner))).stdout.split())
         if owner

@@ -11,14 +11,14 @@ from plugins.mongodb.configuration import Document
 
 from .access import MemberAccess, format_command
 from .cache import CACHE_SETTING, GIB, inspect_cache, make_cache_command, open_cache_config_file
-from .data_directory import OLD_DATA_DIR_NAME, read_directory, run_directory_operation
+from .data_directory import OLD_DATA_DIR_NAME, inspect_data_directory, run_directory_operation
 from .process import MongodProcess, read_process
 from .running import RunningOperationsMixin
 
 MIB = 2**20
 RETENTION_SETTING, RETENTION_FLAG = "storage.oplogMinRetentionHours", "--oplogMinRetentionHours"
 PRIMARY_READ_TIMEOUT_S = 3.0
-MIN_VERSION_WITH_CONFIRM_OPTION = 7
+MIN_VERSION_WITH_FCV_CONFIRM = 7
 ROTATE_CERTIFICATES_COMMAND = {"rotateCertificates": 1}
 
 
@@ -111,10 +111,10 @@ class MaintenanceMixin(RunningOperationsMixin):
     async def _inspect_data(self, member: str, known_path: str) -> api.DataDirectoryInfo:
         host = self._access.get_host(member)
         if known_path:
-            facts = await read_directory(host, known_path)
+            facts = await inspect_data_directory(host, known_path)
         else:
             process = await self._access.read_process(member)
-            facts = await read_directory(host, await host.find_data_path(process), process)
+            facts = await inspect_data_directory(host, await host.find_data_path(process), process)
         timeout_s = PRIMARY_READ_TIMEOUT_S if known_path else None  # a rollback must not depend on the Primary
         with suppress(api.Refused, TimeoutError):  # the size stays unknown, which the plan reports
             async with asyncio.timeout(timeout_s), self._access.open_monitoring_client("") as primary:
@@ -124,7 +124,7 @@ class MaintenanceMixin(RunningOperationsMixin):
         return facts
 
     async def _inspect_oplog(self, member: str) -> api.OplogInfo:
-        from .config_text import read_setting, write_setting
+        from .config_text import read_setting, replace_setting
 
         await self._access.require_privilege(member, "replSetResizeOplog")
         async with self._access.open_monitoring_client(member) as client:
@@ -137,7 +137,7 @@ class MaintenanceMixin(RunningOperationsMixin):
         try:
             file = await self._open_retention_file(member, process)
             text = await file.read()
-            write_setting(text, RETENTION_SETTING, 1)  # refuses a layout that cannot be edited
+            replace_setting(text, RETENTION_SETTING, 1)  # refuses a layout that cannot be edited
             facts = replace(
                 facts, config_path=file.path, configured_retention_hours=read_setting(text, RETENTION_SETTING)
             )
@@ -169,10 +169,10 @@ class MaintenanceMixin(RunningOperationsMixin):
 
 
 async def _store_setting(file: TextFile, name: str, value: float | None) -> None:
-    from .config_text import write_setting
+    from .config_text import replace_setting
 
     before = await file.read()
-    if (after := write_setting(before, name, value)) != before:
+    if (after := replace_setting(before, name, value)) != before:
         await file.replace(before, after)
 
 
@@ -182,5 +182,5 @@ def _make_resize_command(size_bytes: int | None, hours: float | None) -> Documen
 
 
 def _make_compatibility_command(series: str) -> Document:
-    needs_confirm = int(series.partition(".")[0]) >= MIN_VERSION_WITH_CONFIRM_OPTION
+    needs_confirm = int(series.partition(".")[0]) >= MIN_VERSION_WITH_FCV_CONFIRM
     return {"setFeatureCompatibilityVersion": series, **({"confirm": True} if needs_confirm else {})}

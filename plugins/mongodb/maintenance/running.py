@@ -22,8 +22,8 @@ class RunningOperationsMixin:
 
     async def end_operation(self, member: str, operation: str) -> None:
         process, found = await self._find_operation(member, operation)
-        if found and found.protection_reason:
-            raise api.Refused(found.protection_reason)
+        if found and found.kill_refusal_reason:
+            raise api.Refused(found.kill_refusal_reason)
         if found:
             await self._access.send(member, {"killOp": 1, "op": parse_operation_number(operation)}, process=process)
 

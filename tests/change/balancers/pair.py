@@ -42,7 +42,7 @@ class Clients(list[str]):
         super().append(command)
 
     def list_problems(self) -> list[str]:
-        holders = self._world.vrrp_election.find_holders()
+        holders = self._world.vrrp_election.elect_master_hosts()
         if not holders or not all(map(self._world.is_up, holders)):
             self._problems.append(f"outage after {self[-1:]}")
         elif any(self._world.balancers[name].admin_states["web", "app2"] is Admin.READY for name in holders):

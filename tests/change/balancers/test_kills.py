@@ -23,7 +23,7 @@ def make_world(case: str) -> World:
     world.vrrp_election.configure(preempts="nopreempt" not in case)
     for balancer in world.balancers.values():
         balancer.admin_states |= dict.fromkeys((("app", "app2"), ("web", "app2")), Admin.MAINT)
-        balancer.config_refusal = "read-only" * ("read-only" in case)
+        balancer.config_read_only_reason = "read-only" * ("read-only" in case)
     if case == "start":
         world.stopped_nodes, world.vrrp_election.stopped_hosts = {"lb1"}, {"lb1"}
         world.kill("lb1")
@@ -32,7 +32,9 @@ def make_world(case: str) -> World:
 
 def describe_state(world: World) -> object:
     pools = [(b.admin_states, b.config_lines) for name, b in world.balancers.items() if world.is_up(name)]
-    return deepcopy((pools, world.stopped_nodes, world.vrrp_election.stopped_hosts, world.vrrp_election.find_holders()))
+    return deepcopy(
+        (pools, world.stopped_nodes, world.vrrp_election.stopped_hosts, world.vrrp_election.elect_master_hosts())
+    )
 
 
 @pytest.mark.parametrize(

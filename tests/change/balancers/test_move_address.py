@@ -41,7 +41,7 @@ CASE = ActionCase(
 @pytest.mark.parametrize(
     ("fault", "expected"),
     [
-        (configure("lb2", is_eligible=False), "on lb2: fault"),
+        (configure("lb2", can_become_master=False), "on lb2: fault"),
         (lambda world: world.vrrp_election.stopped_hosts.add("lb2"), "run `start lb2` first"),
         (lambda world: world.kill("lb2"), "lb2 can serve the clients: no, down"),
         (lambda world: world.balancers["lb1"].admin_states.update({("web", "app2"): Admin.MAINT}), "`maint app2`"),
@@ -77,12 +77,12 @@ async def test_the_next_step_ends_the_outage(tmp_path: Path, fault: Fault) -> No
         fault(world)
         await asyncio.sleep(8)
         snapshot = session.snapshot
-        assert snapshot.service.requests.result is SuccessState.NO
+        assert snapshot.availability.requests.result is SuccessState.NO
         assert snapshot.findings[0].code in ("address-holder-down", "address-without-holder")
         step = suggest_next_step(snapshot.findings[0], snapshot)
         await run_action(session, step.action, step.target)
-        assert world.is_up(*world.vrrp_election.find_holders())
-        assert not session.snapshot.service.requests.is_failing
+        assert world.is_up(*world.vrrp_election.elect_master_hosts())
+        assert not session.snapshot.availability.requests.is_failing
 
 
 @pytest.mark.parametrize(
@@ -92,7 +92,7 @@ async def test_the_next_step_ends_the_outage(tmp_path: Path, fault: Fault) -> No
         (configure(check_weights=(51,)), ""),
         (configure(preempts=False), ""),
         (split, "lb1 and lb2 have 192.0.2.100 at the same time"),
-        (configure("lb2", is_eligible=False), "lb2 cannot take over"),
+        (configure("lb2", can_become_master=False), "lb2 cannot take over"),
         (configure(check_weights=()), "lb1 and lb2 keep it if the load balancer stops"),
         (configure(check_weights=(-100,), preempts=False), "no effect with nopreempt"),
         (configure(check_weights=(2,)), "falls only to 150, not below 102"),

@@ -21,7 +21,7 @@ CASE = ActionCase((Example("lb1"),), (), KILLED_IN_MEMORY)
 async def test_a_drained_server_gets_no_client(tmp_path: Path, target: str, refusal: str, moves: bool) -> None:
     async with open_pair(tmp_path) as (session, world):
         await run_action(session, "drain", "app2")
-        world.balancers[target].config_refusal = refusal
+        world.balancers[target].config_read_only_reason = refusal
         clients, lines = Clients(world), dict(world.balancers[target].config_lines)
         await run_action(session, "reload", target)
         assert (clients.list_problems(), world.get_admin_states("app2")) == ([], {Admin.DRAIN})
@@ -32,7 +32,7 @@ async def test_a_drained_server_gets_no_client(tmp_path: Path, target: str, refu
 async def test_a_moment_that_cannot_be_avoided_needs_a_typed_confirmation(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         await run_action(session, "maint", "app2")
-        world.balancers["lb1"].config_refusal = "read-only"
+        world.balancers["lb1"].config_read_only_reason = "read-only"
         plan = await make_plan(session, "reload", "lb1")
         assert (plan.text_to_type, plan.impact.summary[:23]) == ("lb1", "requests can reach app2")
         await complete(session, plan)

@@ -6,7 +6,7 @@ import pytest
 
 from console.change.model.events import Outcome
 from console.change.runbook import Runbook, RunbookError
-from console.change.runbook.dry_run import check_plans, dry_run
+from console.change.runbook.dry_run import dry_run, validate_stage_arguments
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import BUNDLED_DIR
 from console.cluster.snapshot import Admin, Severity
@@ -34,7 +34,11 @@ async def test_a_new_console_gives_it_what_changed_during_its_stop(tmp_path: Pat
         await run_action(session, "start", "lb1")
         first, second = world.balancers.values()
         assert (first.admin_states, first.weights) == (second.admin_states, second.weights)
-        assert (clients.list_problems(), world.vrrp_election.holder, session.snapshot.find_planned_stop("lb1")) == (
+        assert (
+            clients.list_problems(),
+            world.vrrp_election.master_host,
+            session.snapshot.find_planned_stop("lb1"),
+        ) == (
             [],
             "lb1",
             None,
@@ -78,7 +82,7 @@ async def test_a_host_that_does_not_hear_the_holder_is_withdrawn_again(tmp_path:
         await run_action(session, "stop", "lb2")
         world.vrrp_election.is_partitioned = True
         assert await start_confirmed(session, await make_plan(session, "start", "lb2")).wait() is Outcome.FAILED
-        assert world.vrrp_election.find_holders() == ["lb1"]
+        assert world.vrrp_election.elect_master_hosts() == ["lb1"]
 
 
 @pytest.mark.parametrize("name", ["rolling-patch", "rolling-restart"])
@@ -102,6 +106,6 @@ async def test_without_failover_the_runbook_is_refused_before_its_first_stage(tm
     runbook = Runbook.read(BUNDLED_DIR / "rolling-patch.toml")
     async with memory_session(tmp_path) as (session, _):
         with pytest.raises(RunbookError, match="`failover`"):
-            check_plans(
+            validate_stage_arguments(
                 runbook, runbook.resolve_values({"balancers": "all"}), session.snapshot, session.plan_on_snapshot
             )

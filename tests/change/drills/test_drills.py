@@ -28,14 +28,14 @@ class ScriptedProbe:
     async def look(self) -> ProbeReply:
         return ProbeReply(failure=None if self._succeeds() else ProbeFailure.ERROR)
 
-    async def write_once(self) -> bool:
+    async def send_probe_write(self) -> bool:
         return self._succeeds()
 
 
 def add_probes(session: Session, succeeds: Callable[[], bool]) -> None:
     probe = ScriptedProbe(succeeds)
     session.plugins = replace(session.plugins, probers=(Prober("shop", "", probe),))
-    vars(session.plugins.replica_set)["write_once"] = probe.write_once
+    vars(session.plugins.replica_set)["send_probe_write"] = probe.send_probe_write
 
 
 async def run_drill(session: Session, name: str = "failover-drill", **values: str) -> str:

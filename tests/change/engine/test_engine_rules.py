@@ -28,7 +28,7 @@ from console.change.model.events import EventKind, Outcome
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, PlannedHold, Step
 from console.change.model.proof import ProofResult
-from console.change.nodes.operations import ControlService
+from console.change.nodes.operations import StartOrStopService
 from console.cluster.snapshot import Admin, ServiceState, SetChange
 from console.cluster.snapshot.activity import Effect
 from plugins.memory.lease import LeaseStore, MemoryLease
@@ -38,7 +38,7 @@ from tests.cluster.pictures import draining, with_node, with_pools, with_spares
 
 YES = Confirmation("a test")
 START_S = 1000.0
-START, STOP = ControlService("app2", "start"), ControlService("app2", "stop")
+START, STOP = StartOrStopService("app2", "start"), StartOrStopService("app2", "stop")
 
 
 @cache
@@ -462,7 +462,7 @@ async def test_a_lease_is_renewed_after_a_quarter_and_trusted_for_nine_tenths_of
 async def test_an_earlier_change_of_the_set_does_not_acknowledge_a_new_one(rig: Rig) -> None:
     lease = await rig.lease(60)
     assert await lease.read_loss_reason("step-down db1") == ""
-    rig.stored.applies_unanswered_changes = False
+    rig.stored.writes_take_effect = False
     assert "not acknowledged" in await lease.read_loss_reason("step-down db2")
 
 

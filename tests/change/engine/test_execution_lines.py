@@ -126,7 +126,7 @@ async def test_where_a_configuration_cannot_be_written_the_plan_is_refused_with_
     tmp_path: Path, action: str, target: str, given: dict[str, Any]
 ) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.balancers["lb2"].config_refusal = "this user may not write there"
+        world.balancers["lb2"].config_read_only_reason = "this user may not write there"
         await session.refresh()
         plan = session.make_plan(action, target, given)
         assert {check.name for check in plan.blocking_checks} == {

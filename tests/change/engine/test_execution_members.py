@@ -139,7 +139,7 @@ async def test_a_lost_answer_is_judged_by_what_is_seen(
 
 async def test_a_refused_reconfiguration_changes_nothing_and_is_no_unknown(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.reconfig_refusal = "another reconfiguration is in progress; try again when it has finished"
+        world.reconfig_refusal_reason = "another reconfiguration is in progress; try again when it has finished"
         run = start(session, "set-priority", "db2", priority=0.5)
         assert await finished(run) is Outcome.FAILED
         assert last(run).startswith("another reconfiguration is in progress")

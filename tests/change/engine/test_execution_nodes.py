@@ -79,7 +79,7 @@ async def test_who_is_needed_by_then_is_not_stopped(tmp_path: Path) -> None:
 
 async def test_a_slow_stop_has_the_time_of_its_step(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.service_delay_s = OPERATION_TIMEOUT_S + 1
+        world.service_start_stop_delay_s = OPERATION_TIMEOUT_S + 1
         outcome, run = await carried_out(session, "restart", "db2")
         assert outcome is Outcome.DONE, run.events[-1].message
         assert EventKind.UNKNOWN not in [event.kind for event in run.events]

@@ -206,7 +206,7 @@ async def test_a_server_that_fails_requests_is_stopped_at_once_and_gone_again(tm
 async def test_a_server_that_answers_much_slower_than_the_others_is_gone_again(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         run = await change(session, "add-server", "app4", {"hold": 1})
-        await at(run, "make app4 ready", lambda: world.latency_ms.update(app4=100.0))
+        await at(run, "make app4 ready", lambda: world.check_latency_ms.update(app4=100.0))
         assert await finished(run) is Outcome.FAILED
         assert "app4 answers in 100 ms; the limit from the other servers is 59 ms" in last(run)
         assert world.get_pool_entries("app4") == set()

@@ -52,7 +52,7 @@ async def test_a_colleague_sees_a_stop_and_must_type_to_end_it(
         assert suggest_next_step(finding, snapshot).label.startswith("wait until ")
         assert "disk swap" in present_node(snapshot, "node", target)[0].rows[0].value
         plan = bob.make_plan("start", target)
-        assert (plan.text_to_type, plan.has_warnings) == (target, True)
+        assert (plan.text_to_type, plan.is_safe_with_warnings) == (target, True)
         assert await bob.start(plan, Confirmation("not typed")).wait() is Outcome.REFUSED
         await run(bob, "start", target)
         assert not (await ann.refresh()).holds
@@ -77,9 +77,9 @@ async def test_a_stop_during_a_hold_keeps_both_reasons(tmp_path: Path, set_opera
         set_operator("Bob")
         await run(session, "stop", "app2")
         assert "kernel; stopped by " in session.snapshot.holds[0].describe()
-        assert not session.make_plan("start", "app2").hold_owner
+        assert not session.make_plan("start", "app2").overridden_hold_owner
         set_operator("Ann")
-        assert "Bob" in session.make_plan("start", "app2").hold_owner
+        assert "Bob" in session.make_plan("start", "app2").overridden_hold_owner
         await run(session, "start", "app2")
         assert session.snapshot.holds == before
 

@@ -32,7 +32,7 @@ async def test_another_instance_in_the_same_backend_is_a_note(tmp_path: Path) ->
     async with memory_session(tmp_path) as (session, _):
         plan = session.plan_on_snapshot(with_server(session.snapshot, "app3", address="app2:8081"), "drain", "app2", {})
     assert plan.notes[-1].startswith("app3 (")
-    assert not plan.has_warnings
+    assert not plan.is_safe_with_warnings
 
 
 async def test_nothing_is_added_if_no_other_node_serves_at_the_address(tmp_path: Path) -> None:

@@ -34,7 +34,7 @@ async def send_traffic(session: Session, world: World, fails: Callable[[str], bo
     task = asyncio.create_task(send())
     try:
         async for snapshot in session.follow():
-            if snapshot.service.requests.result is not SuccessState.NOT_MEASURED and snapshot.load.requests_per_s:
+            if snapshot.availability.requests.result is not SuccessState.NOT_MEASURED and snapshot.load.requests_per_s:
                 break
         yield
     finally:
@@ -63,7 +63,7 @@ async def test_errors_after_the_drain_stop_a_restart_which_can_be_rolled_back(tm
 
 async def test_errors_from_before_the_run_do_not_stop_it(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world), send_traffic(session, world, lambda name: name == "app2"):
-        assert session.snapshot.service.requests.is_failing
+        assert session.snapshot.availability.requests.is_failing
         assert await session.start(session.make_plan("maint", "app2"), YES).wait() is Outcome.DONE
 
 
@@ -123,13 +123,13 @@ async def test_an_interruption_is_tolerated_until_service_has_recovered(
         guard, snapshot = ServiceGuard(run, session.poller), session.snapshot
     reports = []
     with patch("time.monotonic", return_value=0) as clock:
-        guard.expect_interruption()
+        guard.tolerate_brief_outage()
         for second, state in enumerate(seconds):
             clock.return_value = second
             service = ServiceAvailability(
                 requests=Availability(result=SuccessState.NO if state == "x" else SuccessState.YES)
             )
-            if guard.find_regression(replace(snapshot, service=service)):
+            if guard.find_regression(replace(snapshot, availability=service)):
                 reports.append(second)
     assert min(reports, default=None) == reported_at
 

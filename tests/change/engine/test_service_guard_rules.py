@@ -27,7 +27,7 @@ def make_snapshot(requests: str = "yes", writes: str = "yes", *, pending: bool =
         requests=Availability(result=SuccessState(requests), needs_more_readings=pending),
         writes=Availability(result=SuccessState(writes)),
     )
-    return replace(CALM, service=service, load=replace(CALM.load, requests_per_s=rate))
+    return replace(CALM, availability=service, load=replace(CALM.load, requests_per_s=rate))
 
 
 WORKING, NO_REQUESTS, NO_WRITES = make_snapshot(), make_snapshot("no"), make_snapshot(writes="no")
@@ -100,7 +100,7 @@ async def test_the_wait_after_a_step(command: str, step: int, after: Snapshot, h
 async def test_an_announced_interruption_ends_with_a_stable_recovery(history: str, harmed: bool) -> None:
     snapshots = {"w": WORKING, "f": NO_WRITES, "p": make_snapshot(pending=True)}  # working, failing, pending
     guard = make_guard("step-down db1", 1, WORKING, WORKING)
-    guard.expect_interruption()
+    guard.tolerate_brief_outage()
     for letter in history:
         assert guard.find_regression(snapshots[letter]) == ""
         await asyncio.sleep(0.6 * FAULT_CONFIRMATION_S)

@@ -19,7 +19,7 @@ from console.change.model.events import EventKind, Outcome
 from console.change.model.operation import Wait
 from console.change.model.plan import Step
 from console.change.model.proof import ProofResult
-from console.change.nodes.operations import ControlService
+from console.change.nodes.operations import StartOrStopService
 from console.change.nodes.proofs import ServerHealthy
 from console.change.pools.operations import BackendServer, SetWeights
 from console.change.pools.proofs import HasWeight
@@ -31,7 +31,7 @@ from tests.change.memory_session import memory_session
 ENTRY = BackendServer("lb1", "app", "app2")
 NEVER, ALWAYS = HasWeight(((ENTRY, 7),)), ServerHealthy("app1")
 UNSUPPORTED = SetWeights(((BackendServer("lb9", "app", "app2"), 1),))
-START, STOP = ControlService("app2", "start"), ControlService("app2", "stop")
+START, STOP = StartOrStopService("app2", "start"), StartOrStopService("app2", "stop")
 
 
 def make_step(old: int = 100, new: int = 50, **changes: Any) -> Step:
@@ -239,7 +239,7 @@ async def test_a_service_that_the_run_stops_has_not_failed(engine: Engine) -> No
 
 @pytest.mark.parametrize(("undo", "sessions", "waits"), [(STOP, 3, True), (STOP, 0, False), (START, 3, False)])
 async def test_a_rollback_waits_for_requests_before_a_stop_but_not_for_ever(
-    engine: Engine, undo: ControlService, sessions: int, waits: bool
+    engine: Engine, undo: StartOrStopService, sessions: int, waits: bool
 ) -> None:
     drain, wait = engine.session.make_plan("drain", "app2", {"deadline": 3}).steps
     await drain.op.apply(engine.session.plugins)

@@ -92,9 +92,15 @@ def test_interrupted_work_of_a_release_is_found(tmp_path: Path, release: str) ->
         add_finished(journal)
         assert journal.list_unfinished_runs() == list_unfinished_runs(journal.read_records()) != []
         expected = [
-            (run.summary, run.run_ids) for run in list_runbook_runs(journal.read_records()) if not run.is_finished
+            (run.summary, run.action_run_ids)
+            for run in list_runbook_runs(journal.read_records())
+            if not run.is_finished
         ]
-        assert [(run.summary, run.run_ids) for run in list_runbook_runs(journal.read_open_records())] == expected != []
+        assert (
+            [(run.summary, run.action_run_ids) for run in list_runbook_runs(journal.read_unfinished_run_records())]
+            == expected
+            != []
+        )
         assert verify_chain(journal.path).ok
 
 
@@ -106,7 +112,7 @@ def test_a_stopped_run_that_was_replaced_is_found_again_when_it_is_resumed(journ
     for kind in ("plan.confirmed", "plan.finished"):
         journal.append_blocking(kind, run="later", action="ready", target="app1")
     add_finished(journal)
-    assert journal.read_open_records() == []
+    assert journal.read_unfinished_run_records() == []
     assert find_confirmed_plan(journal.read_run("old"), "old") == "stored"
     journal.append_blocking("plan.resumed", run="old")
     add_finished(journal)
@@ -121,14 +127,14 @@ def test_a_runbook_is_found_until_it_is_done_with_an_older_run_that_it_resumed(j
     journal.append_blocking("plan.finished", run="old")
     journal.append_blocking("runbook.finished", detail={"runbook_run": "book", "outcome": "stopped"})
     add_finished(journal)
-    [run] = list_runbook_runs(journal.read_open_records())
+    [run] = list_runbook_runs(journal.read_unfinished_run_records())
     assert [record.kind for record in read_change_records(journal, run)] == [
         "plan.confirmed",
         "plan.resumed",
         "plan.finished",
     ]
     journal.append_blocking("runbook.finished", detail={"runbook_run": "book", "outcome": "done"})
-    assert journal.read_open_records() == []
+    assert journal.read_unfinished_run_records() == []
     assert read_progress(journal, "book").is_finished
 
 

@@ -7,7 +7,7 @@ from click.testing import CliRunner
 
 from console.change.maintenance.versions import check_upgrade_path
 from console.change.runbook.library import BUNDLED_DIR, find_runbooks, load_runbook
-from console.change.runbook.operator import Task
+from console.change.runbook.operator import StageTask
 from console.cli.root import root
 from tests.change.maintenance.planning import set_versions
 from tests.change.memory_session import memory_session
@@ -44,7 +44,7 @@ async def test_a_forgotten_package_stops_it_and_a_new_run_does_the_rest(tmp_path
         set_versions(world, "7.0", "7.0.34")
         packages, questions = ["8.0.23", "7.0.34", "8.0.23", "8.0.23"], []
 
-        def answer(task: Task) -> bool:
+        def answer(task: StageTask) -> bool:
             if task.stage.manual:
                 assert world.stopped_nodes == {task.target}
                 world.files[task.target].version = packages.pop(0)

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from console.change.members.configuration_proofs import HasConfiguration, MemberSynced
+from console.change.members.configuration_proofs import HasReplicaSetConfig, MemberSynced
 from console.change.members.operations import Reconfigure
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, PlanError
@@ -48,7 +48,7 @@ def test_it_is_added_without_a_vote_and_gets_it_after_the_initial_sync() -> None
     assert isinstance(counted.op, Reconfigure)
     assert (counted.op.before, counted.op.term) == (joined.op.after, None)
     assert (counted.op.after[-1].votes, counted.op.after[-1].priority) == (1, 1.0)
-    assert isinstance(counted.proof, HasConfiguration)
+    assert isinstance(counted.proof, HasReplicaSetConfig)
     assert counted.proof.required_voter == "10.0.2.14:27017"
 
 
@@ -57,7 +57,7 @@ def test_each_reconfiguration_is_rolled_back_without_touching_changes_by_others(
     for step in (joined, counted):
         assert isinstance(step.op, Reconfigure)
         assert step.undo == Reconfigure(step.op.after, step.op.before, best_effort=True)
-        assert isinstance(step.undo_proof, HasConfiguration)
+        assert isinstance(step.undo_proof, HasReplicaSetConfig)
         assert step.undo_proof.compared_addresses == ("10.0.2.14:27017",)
 
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from console.change.members.election_proofs import CanHandOver, HasNewPrimary
+from console.change.members.election_proofs import HasNewPrimary, PrimaryCanStepDown
 from console.change.members.operations import StepDown
 from console.change.members.step_down import PARAMETERS
 from console.change.model.plan import Plan, PlanError
@@ -39,7 +39,11 @@ def test_the_primary_is_the_default_target() -> None:
     [step] = made.steps
     db1, db2, db3 = (m.address for m in calm().replica_set.members)
     assert step.op == StepDown(
-        address=db1, step_down_period_s=60, catch_up_timeout_s=10, term=7, sync_sources=((db2, db1), (db3, db2))
+        address=db1,
+        step_down_period_s=60,
+        catch_up_timeout_s=10,
+        term=7,
+        sync_source_overrides=((db2, db1), (db3, db2)),
     )
     assert step.undo is None
     assert step.undo_note
@@ -49,7 +53,7 @@ def test_the_primary_is_the_default_target() -> None:
 def follow(snapshot: Snapshot) -> tuple[tuple[str, str], ...]:
     op = plan(snapshot).steps[0].op
     assert isinstance(op, StepDown)
-    return op.sync_sources
+    return op.sync_source_overrides
 
 
 def test_the_others_replicate_from_the_successor_before_it_takes_over() -> None:
@@ -143,7 +147,7 @@ def test_a_temporary_lag_is_checked_again_before_the_command_instead_of_refusing
     }
     assert made.hash == plan(calm()).hash
     expects = made.steps[0].precondition
-    assert expects == CanHandOver()
+    assert expects == PrimaryCanStepDown()
     assert expects.evaluate(calm(), MAX_OBSERVATION_AGE_S).is_satisfied
     assert "db2: lag 19.0 s, needs at most 10 s" in expects.evaluate(idle, MAX_OBSERVATION_AGE_S).message
     beside = with_member(calm(), "db3", state=MemberState.RECOVERING)

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from console.change.members.election_proofs import CanHandOver, HasNewPrimary
+from console.change.members.election_proofs import HasNewPrimary, PrimaryCanStepDown
 from console.change.members.operations import Reconfigure, StepDown
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
@@ -38,7 +38,7 @@ def test_the_others_replicate_from_the_chosen_member_before_it_takes_over() -> N
     handed = plan(calm()).steps[1]
     assert isinstance(handed.op, StepDown)
     db1, db2, db3 = (member.address for member in calm().replica_set.members)
-    assert handed.op.sync_sources == ((db3, db1), (db2, db3))
+    assert handed.op.sync_source_overrides == ((db3, db1), (db2, db3))
 
 
 def test_a_member_with_the_highest_priority_needs_no_change() -> None:
@@ -57,10 +57,10 @@ def test_a_temporary_lag_of_the_chosen_member_is_checked_again_before_the_step_d
     made = plan(with_member(calm(), "db3", lag_s=12.0))
     assert not made.blocking_checks
     assert made.hash == plan(calm()).hash
-    assert made.steps[1].precondition == CanHandOver("db3")
+    assert made.steps[1].precondition == PrimaryCanStepDown("db3")
     assert (
         "db3 cannot take over (db3: lag 12.0 s"
-        in CanHandOver("db3").evaluate(with_member(calm(), "db3", lag_s=12.0), MAX_OBSERVATION_AGE_S).message
+        in PrimaryCanStepDown("db3").evaluate(with_member(calm(), "db3", lag_s=12.0), MAX_OBSERVATION_AGE_S).message
     )
 
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from console.change.nodes.failed_start import ExitDetector, read_log_tail
+from console.change.nodes.failed_start import ServiceExitDetector, read_log_tail
 from console.cluster.snapshot import Node, ServiceState
 from console.ports.instances import PluginInstances
 from plugins.mongodb.log import parse_log_line
@@ -32,7 +32,7 @@ def test_an_exit_needs_evidence_from_after_the_start(
     results = []
     with monkeypatch.context() as patch:
         patch.setattr(time, "monotonic", lambda: 0.0)
-        detector = ExitDetector("db1", confirmed=confirmed)
+        detector = ServiceExitDetector("db1", confirmed=confirmed)
         patch.setattr(time, "monotonic", lambda: 10.0)
         for at_s, word in reads.items():
             restarting = word == "restarting"

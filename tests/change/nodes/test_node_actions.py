@@ -10,7 +10,7 @@ import rfc8785
 from console.change.members.operations import StepDown
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, PlanError
-from console.change.nodes.operations import ControlService, Resize
+from console.change.nodes.operations import Resize, StartOrStopService
 from console.change.nodes.proofs import HasServiceState, MemberCanStop
 from console.change.planning.plan_storage import decode_plan, encode_plan
 from console.change.planning.registry import find_action
@@ -44,7 +44,15 @@ def kinds(made: Plan) -> list[type]:
 def test_a_server_is_drained_and_in_maintenance_while_it_restarts() -> None:
     made = plan(calm(), "restart", "app2")
     assert not made.blocking_checks
-    assert kinds(made) == [SetAdminState, Wait, SetAdminState, Wait, ControlService, ControlService, SetAdminState]
+    assert kinds(made) == [
+        SetAdminState,
+        Wait,
+        SetAdminState,
+        Wait,
+        StartOrStopService,
+        StartOrStopService,
+        SetAdminState,
+    ]
     out, back = made.steps[2].op, made.steps[-1].op
     assert isinstance(out, SetAdminState)
     assert isinstance(back, SetAdminState)
@@ -68,8 +76,8 @@ def test_a_node_whose_role_in_the_cluster_is_unknown_is_refused(action: str) -> 
 def test_a_server_that_was_out_of_service_stays_out() -> None:
     assert kinds(plan(with_pools(calm(), "app2", admin=Admin.MAINT), "restart", "app2")) == [
         Wait,
-        ControlService,
-        ControlService,
+        StartOrStopService,
+        StartOrStopService,
     ]
     back = plan(with_pools(calm(), "app2", admin=Admin.DRAIN), "restart", "app2").steps[-1].op
     assert isinstance(back, SetAdminState)
@@ -79,19 +87,19 @@ def test_a_server_that_was_out_of_service_stays_out() -> None:
 def test_a_secondary_is_stopped_resized_started_and_its_size_is_read_inside_it() -> None:
     made = plan(calm(), "resize", "db2", memory="8GiB", cpus=4)
     assert not made.blocking_checks
-    assert kinds(made) == [ControlService, Resize, ControlService, Wait]
+    assert kinds(made) == [StartOrStopService, Resize, StartOrStopService, Wait]
     resized = made.steps[1].op
     assert isinstance(resized, Resize)
     assert resized.size == Size(cpus=4.0, memory_bytes=8 * GIB, cache_bytes=compute_default_cache_bytes(8 * GIB))
     assert made.steps[1].undo == Resize("db2", Size(cpus=8.0, memory_bytes=16 * GIB, cache_bytes=7 * GIB))
-    assert made.steps[0].undo == ControlService("db2", "start")
+    assert made.steps[0].undo == StartOrStopService("db2", "start")
     assert made.steps[3].proof.description == "size read inside db2: 4 cpus, 8 GiB of memory, 3.5 GiB of cache"
 
 
 def test_the_primary_steps_down_before_it_is_stopped() -> None:
     made = plan(calm(), "resize", "db1", memory="8GiB")
     assert not made.blocking_checks
-    assert kinds(made) == [StepDown, ControlService, Resize, ControlService, Wait]
+    assert kinds(made) == [StepDown, StartOrStopService, Resize, StartOrStopService, Wait]
     assert any("is likely to become Primary" in note for note in made.notes)
 
 
@@ -183,7 +191,7 @@ def hung(*, sees: Health = Health.DOWN) -> Snapshot:
 def test_a_member_that_answers_nobody_can_be_restarted() -> None:
     made = plan(hung(), "restart", "db2")
     assert not made.blocking_checks
-    assert kinds(made) == [ControlService, ControlService]
+    assert kinds(made) == [StartOrStopService, StartOrStopService]
     assert MemberCanStop("db2").evaluate(hung(), MAX_OBSERVATION_AGE_S).is_satisfied
 
 
@@ -299,7 +307,7 @@ def test_an_unknown_cluster_refuses_a_restart() -> None:
 def test_a_spare_is_restarted_without_other_steps() -> None:
     spare = with_node(calm(), "app3", is_spare=True)
     spare = replace(spare, app_servers=spare.app_servers[:2])
-    assert kinds(plan(spare, "restart", "app3")) == [ControlService, ControlService]
+    assert kinds(plan(spare, "restart", "app3")) == [StartOrStopService, StartOrStopService]
 
 
 @pytest.mark.parametrize(

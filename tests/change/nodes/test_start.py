@@ -7,7 +7,7 @@ import pytest
 
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan
-from console.change.nodes.operations import ControlService
+from console.change.nodes.operations import StartOrStopService
 from console.change.nodes.proofs import MemberRejoined
 from console.change.planning.registry import find_action
 from console.cluster.analysis.whatif import SafetyGrade
@@ -55,8 +55,8 @@ def plan(snapshot: Snapshot, target: str, **given: Any) -> Plan:
 def test_every_kind_of_node_is_started_and_must_work_again(target: str, works: str) -> None:
     made = plan(stopped(target), target)
     assert not made.blocking_checks
-    assert [step.op for step in made.steps] == [ControlService(target, "start"), Wait()]
-    assert made.steps[0].undo == ControlService(target, "stop")
+    assert [step.op for step in made.steps] == [StartOrStopService(target, "start"), Wait()]
+    assert made.steps[0].undo == StartOrStopService(target, "stop")
     assert made.steps[1].proof.description == works
     assert made.text_to_type is None
 
@@ -65,7 +65,7 @@ def test_every_kind_of_node_is_started_and_must_work_again(target: str, works: s
     ("snapshot", "says"),
     [
         (
-            stopped("db2", service_denial_reason="no sudo"),
+            stopped("db2", start_stop_denial_reason="no sudo"),
             "permission to start and stop the service of db2: no sudo / yes",
         ),
         (with_member(stopped("db2"), "db2", health=Health.UP), "another process answers at 10.0.2.12:27017: yes"),

@@ -9,10 +9,10 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.members import step_down_to
-from console.change.members.candidate import check_candidate
+from console.change.members.candidate import check_spare_can_join
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
-from console.change.sizes.checks import check_size
+from console.change.sizes.checks import check_resize_allowed
 from console.cluster.snapshot import Admin, Health, MemberState, ServiceState, Size, Snapshot
 from tests.cluster.pictures import (
     GIB,
@@ -150,7 +150,7 @@ LIMITS = [
         "arbiter",
         {True: "ok", False: "warning"},
     ),
-    ("stop db2", "permission to start", NODE, "service_denial_reason", NO_TEXT),
+    ("stop db2", "permission to start", NODE, "start_stop_denial_reason", NO_TEXT),
     ("stop db2", "member or pool server", NODE, "identity_problem", NO_TEXT),
     ("stop db2", "service of", NODE, "has_service", REQUIRED),
     ("start db2", "service of", NODE, "has_service", REQUIRED),
@@ -202,13 +202,13 @@ def test_one_value_decides_one_check(
     ],
 )
 def test_the_limits_of_memory_and_cache(size: Size, allowed: bool) -> None:
-    assert all(check.ok for check in check_size(CALM.find_node("db2"), size)) is allowed
+    assert all(check.ok for check in check_resize_allowed(CALM.find_node("db2"), size)) is allowed
 
 
 @pytest.mark.parametrize(("members", "voters", "result"), [(49, 6, "ok"), (50, 6, "failed"), (49, 7, "failed")])
 def test_the_largest_set(members: int, voters: int, result: str) -> None:
     replica_set = SET(members=(CALM.find_member("db2"),) * members, votes=voters).replica_set
-    assert judge(check_candidate(replica_set, CALM.spare_members[0], 1), "size of") == result
+    assert judge(check_spare_can_join(replica_set, CALM.spare_members[0], 1), "size of") == result
 
 
 def test_only_a_member_that_certainly_acknowledges_nothing_may_leave_an_unmet_default() -> None:
@@ -269,14 +269,14 @@ def test_the_targets_and_values_that_are_offered() -> None:
     assert find_action("force-reconfigure").list_targets(with_member(minority, "db2", arbiter=True)) == ("db4",)
     assert find_action("force-reconfigure").list_targets(leaderless) == ()
     assert [
-        find_action("start").repairs_target(NODE(service_state=state), "db2")
+        find_action("start").would_repair_target(NODE(service_state=state), "db2")
         for state in (ServiceState.STOPPED, ServiceState.RUNNING)
     ] == [True, False]
 
 
 def test_a_cache_can_be_set_where_the_memory_is_unknown() -> None:
     node = replace(CALM.find_node("db2"), size=Size(cache_bytes=GIB))
-    assert {check.result for check in check_size(node, Size(cache_bytes=2 * GIB))} == {"ok"}
+    assert {check.result for check in check_resize_allowed(node, Size(cache_bytes=2 * GIB))} == {"ok"}
 
 
 @pytest.mark.parametrize(
@@ -331,7 +331,8 @@ def test_a_plan_is_bound_to_the_state_of_the_set(command: str, changed: Snapshot
 )
 def test_only_members_that_acknowledge_writes_follow_the_successor(change: dict[str, Any]) -> None:
     assert [
-        len(make_plan(snapshot, "step-down db1").steps[0].op.sync_sources) for snapshot in (CALM, DB3(**change))
+        len(make_plan(snapshot, "step-down db1").steps[0].op.sync_source_overrides)
+        for snapshot in (CALM, DB3(**change))
     ] == [
         2,
         0,
@@ -356,7 +357,7 @@ def test_a_drained_server_needs_a_replacement_only_for_its_sticky_clients(change
 
 
 def test_connections_are_not_proved_without_any_member() -> None:
-    assert judge(check_candidate(SET(members=()).replica_set, CALM.spare_members[0], 1), "connections") == "failed"
+    assert judge(check_spare_can_join(SET(members=()).replica_set, CALM.spare_members[0], 1), "connections") == "failed"
 
 
 def test_a_hold_is_noted_only_in_plans_that_change_its_server() -> None:

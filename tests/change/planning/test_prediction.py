@@ -1,7 +1,7 @@
 """The prediction of a rollback; tests/change/test_actions.py compares that of each plan with its result."""
 
 from console.change.model.plan import Step
-from console.change.nodes.operations import ControlService
+from console.change.nodes.operations import StartOrStopService
 from console.change.nodes.proofs import HasServiceState
 from console.change.planning.prediction import predict_rollback_outage
 from console.cluster.snapshot import Health, MemberState, ServiceState
@@ -11,9 +11,9 @@ from tests.cluster.pictures import calm, with_member
 def test_a_rollback_that_would_stop_writes_is_named() -> None:
     started = Step(
         description="start the service of db2",
-        op=ControlService("db2", "start"),
+        op=StartOrStopService("db2", "start"),
         proof=HasServiceState("db2", ServiceState.RUNNING),
-        undo=ControlService("db2", "stop"),
+        undo=StartOrStopService("db2", "stop"),
     )
     assert predict_rollback_outage(calm(), [started]) == ""
     lost = with_member(calm(), "db3", health=Health.DOWN, state=MemberState.DOWN)

@@ -125,7 +125,7 @@ def test_notes_of_a_load_balancer_are_shown_with_their_backends() -> None:
 def test_one_more_server_is_safe() -> None:
     impact = added().impact
     assert (impact.grade, impact.before.servers_up, impact.after.servers_up) == (SafetyGrade.SAFE, 3, 4)
-    assert impact.after.regular_server_count == 4
+    assert impact.after.non_backup_server_count == 4
 
 
 @pytest.mark.parametrize("health", [Health.DOWN, Health.UNKNOWN])

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from console.change.planning.registry import find_action
-from console.change.pools.reload import list_state_notes
+from console.change.pools.reload import list_admin_state_reset_notes
 from console.cluster.snapshot import Admin, Backend, Snapshot, WrittenLine
 from tests.cluster.pictures import calm, with_balancer, with_pools
 
@@ -56,4 +56,4 @@ def test_a_weight_whose_configured_value_is_unknown_is_reset_too() -> None:
 
 def test_a_server_in_no_pool_has_no_note() -> None:
     server = calm().app_servers[0]
-    assert list_state_notes(calm(), type(server)(name="app9", address=""), Admin.MAINT, {}) == ()
+    assert list_admin_state_reset_notes(calm(), type(server)(name="app9", address=""), Admin.MAINT, {}) == ()

@@ -7,7 +7,7 @@ from console.change.engine.run import Confirmation
 from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.operator import CONTINUE_CHOICE, Answer, RunbookEvent, StageQuestion, Task
+from console.change.runbook.operator import CONTINUE_CHOICE, Answer, RunbookEvent, StageQuestion, StageTask
 from console.session import Session
 
 
@@ -16,7 +16,7 @@ class Says:
 
     def __init__(
         self,
-        at: Callable[[Task], str | bool] = lambda task: True,
+        at: Callable[[StageTask], str | bool] = lambda task: True,
         solved: Callable[[StageQuestion], Answer] = lambda asks: Answer(choice="stop"),
     ) -> None:
         self._at = at

@@ -3,14 +3,14 @@
 from console.change.model.action import ParameterValue
 from console.change.planning.registry import find_action
 from console.change.runbook.batch import make_batch_runbook
-from console.change.runbook.operator import Task
+from console.change.runbook.operator import StageTask
 from tests.cluster.pictures import calm
 
 
 def parameters_of(action: str, targets: tuple[str, ...], given: dict[str, ParameterValue]) -> dict[str, ParameterValue]:
     """The parameters of the first target's plan."""
     runbook = make_batch_runbook(calm(), action, targets)
-    return Task(key="1", stage=runbook.table.stages[0], values=runbook.resolve_values(given)).parameters
+    return StageTask(key="1", stage=runbook.table.stages[0], values=runbook.resolve_values(given)).parameters
 
 
 def test_the_fields_have_the_names_notes_and_defaults_of_the_form_for_one_target() -> None:

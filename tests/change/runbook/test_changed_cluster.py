@@ -12,7 +12,7 @@ from console.change.model.events import Outcome
 from console.change.model.plan import PlanError
 from console.change.runbook import approval as approving
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.operator import CONTINUE_CHOICE, Answer, RunbookEvent, StageQuestion, Task
+from console.change.runbook.operator import CONTINUE_CHOICE, Answer, RunbookEvent, StageQuestion, StageTask
 from console.change.runbook.progress import get_runbook_run
 from console.cluster.snapshot import Admin
 from console.session import Session
@@ -58,10 +58,10 @@ approval = true
 """
 
 
-def dies_at(world: World, key: str, *names: str) -> Callable[[Task], bool]:
+def dies_at(world: World, key: str, *names: str) -> Callable[[StageTask], bool]:
     """Confirm everything, and kill these nodes when the stage asks."""
 
-    def answer(task: Task) -> bool:
+    def answer(task: StageTask) -> bool:
         if task.key == key:
             for name in names:
                 world.kill(name)
@@ -98,7 +98,7 @@ async def test_a_run_stops_before_the_next_stage_if_a_server_died(tmp_path: Path
 async def test_a_drain_by_another_operator_is_reported_and_the_runs_own_drains_are_not(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
 
-        def drained_elsewhere(task: Task) -> bool:
+        def drained_elsewhere(task: StageTask) -> bool:
             if task.key == "3":
                 for balancer in world.balancers.values():
                     balancer.admin_states |= {p: Admin.DRAIN for p in balancer.admin_states if p[1] == "app3"}
@@ -261,7 +261,7 @@ async def test_a_rollback_first_rolls_back_the_change_in_progress(tmp_path: Path
         world.set_sessions("app1", 3)  # the drain waits for them
 
         def unwound(run: RunbookRun, moment: RunbookEvent) -> None:
-            if moment.run_event and "session" in moment.run_event.message and not run.progress.is_rolling_back:
+            if moment.action_event and "session" in moment.action_event.message and not run.progress.is_rolling_back:
                 run.roll_back("ann")
 
         run, _ = await followed(await begun(session, Says(), DRAINS), unwound)

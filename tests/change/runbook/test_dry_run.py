@@ -8,7 +8,7 @@ import pytest
 from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.conditions import CONDITIONS
-from console.change.runbook.dry_run import DryRunStage, check_plans, combine_impacts, dry_run
+from console.change.runbook.dry_run import DryRunStage, combine_impacts, dry_run, validate_stage_arguments
 from console.change.runbook.library import BUNDLED_DIR, find_runbooks, load_runbook
 from console.cluster.analysis.whatif import SafetyGrade
 from tests.change.maintenance.planning import set_versions
@@ -95,7 +95,7 @@ async def dry(
         snapshot = await session.refresh(*(node.name for node in session.file.table.nodes))
         values = runbook.resolve_rehearsal_values(given, snapshot)
         if checks:
-            check_plans(runbook, values, snapshot, session.plan_on_snapshot)
+            validate_stage_arguments(runbook, values, snapshot, session.plan_on_snapshot)
         return list(dry_run(runbook, values, snapshot, session.plan_on_snapshot))
 
 
@@ -227,7 +227,7 @@ async def test_names_and_parameters_of_all_stages_are_checked_before_the_first_c
     async with memory_session(tmp_path) as (session, _):
         told = ""
         try:
-            check_plans(
+            validate_stage_arguments(
                 runbook, runbook.resolve_values({"weight": 5}), await session.refresh(), session.plan_on_snapshot
             )
         except RunbookError as error:

@@ -48,13 +48,17 @@ def one_run(told: Told, id: str, restart_s: float) -> Told:
 def test_a_stage_is_expected_to_take_its_median_duration() -> None:
     told = one_run(one_run(Told(), "a", 10), "b", 30)
     restart = estimate_duration(told.records, RUNBOOK).stages[1]
-    assert (restart.key, restart.duration, restart.is_from_other_runs) == ("2.1", DurationStats(10, 20, 30, 4), False)
+    assert (restart.key, restart.duration, restart.is_based_on_action_history) == (
+        "2.1",
+        DurationStats(10, 20, 30, 4),
+        False,
+    )
     assert restart.summary == "20 s (10 s to 30 s, 4 times before)"
 
 
 def test_the_total_counts_each_target_and_shows_how_much_is_measured() -> None:
     found = estimate_duration(one_run(Told(), "a", 10).records, RUNBOOK)
-    assert (found.known_stage_count, len(found.stages)) == (3, 4)
+    assert (found.estimated_stage_count, len(found.stages)) == (3, 4)
     assert round(found.median_s, 1) == 0.1 + 2 * (10 + 60)
     assert found.summary == "2 min, from earlier runs of 3 of 4 stages; the others are unknown"
     assert found.stages[3].summary == "unknown"
@@ -78,7 +82,7 @@ def test_an_action_without_earlier_runs_uses_single_changes() -> None:
 
 def test_without_history_there_is_no_estimate() -> None:
     found = estimate_duration([], RUNBOOK)
-    assert (found.known_stage_count, found.summary) == (0, "unknown: no earlier runs")
+    assert (found.estimated_stage_count, found.summary) == (0, "unknown: no earlier runs")
 
 
 def test_skipped_failed_and_paused_stages_are_not_counted() -> None:
@@ -98,8 +102,8 @@ def test_a_stage_that_differs_in_an_earlier_version_is_not_counted() -> None:
 
 def test_runs_on_other_clusters_are_not_counted() -> None:
     records = one_run(Told("lab"), "a", 10).records
-    assert estimate_duration(records, RUNBOOK, cluster="prod").known_stage_count == 0
-    assert estimate_duration(records, RUNBOOK, cluster="lab").known_stage_count == 3
+    assert estimate_duration(records, RUNBOOK, cluster="prod").estimated_stage_count == 0
+    assert estimate_duration(records, RUNBOOK, cluster="lab").estimated_stage_count == 3
 
 
 def test_modified_records_are_not_counted() -> None:
@@ -107,4 +111,4 @@ def test_modified_records_are_not_counted() -> None:
         replace(record, corruption_reason="changed") if record.kind == "runbook.ended" else record
         for record in one_run(Told(), "a", 10).records
     ]
-    assert estimate_duration(records, RUNBOOK).known_stage_count == 0
+    assert estimate_duration(records, RUNBOOK).estimated_stage_count == 0

@@ -8,7 +8,7 @@ from console.change.engine.run import Confirmation
 from console.change.model.plan import PlanError
 from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.operator import RunbookEvent, Task
+from console.change.runbook.operator import RunbookEvent, StageTask
 from console.change.runbook.progress import get_runbook_run, list_runbook_runs
 from console.session import Session
 from tests.change.memory_session import memory_session
@@ -98,7 +98,7 @@ async def test_a_skipped_stage_has_its_reason_in_the_journal(tmp_path: Path) -> 
 async def test_a_changed_cluster_stops_the_run_with_the_difference(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
 
-        def two_die(task: Task) -> bool:
+        def two_die(task: StageTask) -> bool:
             if task.key == "2/app2/1":
                 world.kill("app1")
                 world.kill("app3")
@@ -118,7 +118,11 @@ async def test_another_console_resumes_after_the_first_was_killed(tmp_path: Path
     async with memory_session(tmp_path, name="killed") as (session, _):
         assert session.journal
         left = get_runbook_run(session.journal.read_records(), run.progress.id)
-        assert (left.outcome, left.is_completed("2/app1/1"), left.targets["2"]) == ("", True, ("app1", "app2", "app3"))
+        assert (left.outcome, left.is_stage_completed("2/app1/1"), left.targets["2"]) == (
+            "",
+            True,
+            ("app1", "app2", "app3"),
+        )
         _, moments = await gone(session, Says(), run.progress.id)
         assert told(moments, "done")[0] == "2/app1/2"
         assert told(moments, "finished")
@@ -128,7 +132,12 @@ async def test_resuming_an_interrupted_change_does_not_repeat_the_previous_one(t
     async with memory_session(tmp_path, name="between") as (session, world):
         run = await begun(session, Says(), TEXT, VALUES)
         async for moment in run.execute():
-            if moment.run_event and moment.task and moment.task.key == "2/app1/3" and moment.run_event.kind == "doing":
+            if (
+                moment.action_event
+                and moment.task
+                and moment.task.key == "2/app1/3"
+                and moment.action_event.kind == "doing"
+            ):
                 break  # app1 has its weight again, but the journal has no record of it
         assert session.run
         session.run.stop("a test")
@@ -169,7 +178,7 @@ async def test_a_completed_change_is_checked_even_if_its_stage_had_not_ended(tmp
     async with memory_session(tmp_path) as (session, world):
         run = await begun(session, Says(), TEXT, VALUES)
         async for moment in run.execute():
-            if moment.run_event and moment.run_event.kind == "done":
+            if moment.action_event and moment.action_event.kind == "done":
                 break  # killed before the end of the stage was recorded
         await session.start(session.make_plan("set-weight", "app1"), Confirmation("another operator")).wait()
         await gone(session, Says(lambda task: task.key != "2/app1/2"), run.progress.id)

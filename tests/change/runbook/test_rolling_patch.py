@@ -12,7 +12,7 @@ from console.change.runbook.conditions import TARGET_CONDITIONS
 from console.change.runbook.dry_run import DryRunStage, dry_run
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import BUNDLED_DIR
-from console.change.runbook.operator import Answer, RunbookEvent, StageQuestion, Task
+from console.change.runbook.operator import Answer, RunbookEvent, StageQuestion, StageTask
 from console.change.runbook.progress import get_runbook_run
 from console.change.runbook.target import describe_target
 from console.cluster.snapshot import Admin, Health
@@ -28,7 +28,7 @@ pytestmark = pytest.mark.virtual_time(step_s=0.5)
 class Patches(Says):
     """Confirms everything, and keeps what was known when a task was asked."""
 
-    def __init__(self, at: Callable[[Task], str | bool]) -> None:
+    def __init__(self, at: Callable[[StageTask], str | bool]) -> None:
         super().__init__(at)
         self.facts: dict[str, tuple[str, ...]] = {}
 
@@ -55,7 +55,7 @@ async def test_each_node_stays_out_of_service_until_its_patch_is_confirmed(tmp_p
     async with memory_session(tmp_path) as (session, world):
         out: dict[str, tuple[bool, set[Admin]]] = {}
 
-        def patch(task: Task) -> bool:
+        def patch(task: StageTask) -> bool:
             if task.stage.manual:
                 out[task.target] = task.target in world.stopped_nodes, world.get_admin_states(task.target)
             return True
@@ -72,7 +72,7 @@ async def test_each_node_stays_out_of_service_until_its_patch_is_confirmed(tmp_p
 async def test_a_reboot_is_noticed_and_a_missing_one_is_said(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
 
-        def patch(task: Task) -> bool:
+        def patch(task: StageTask) -> bool:
             if task.key in ("4/app1/2", "5/db2/2"):
                 reboot(world, task.target)
             return task.target != "db3"
@@ -96,7 +96,7 @@ async def test_days_later_another_console_resumes_at_the_node_that_is_still_stop
         assert session.journal
         left = get_runbook_run(session.journal.read_records(), id)
         later = replace(session.snapshot, at=session.snapshot.at + timedelta(days=3))
-        task = Task(key="5/db2/2", stage=left.runbook.table.stages[4].stages[1], target="db2", values={})
+        task = StageTask(key="5/db2/2", stage=left.runbook.table.stages[4].stages[1], target="db2", values={})
         says = describe_target(later, task, left)
         assert says[0].startswith("db2 has been out of service for 3 d, since 20")
         assert says[1].startswith("the oplog covers ")
@@ -193,7 +193,7 @@ async def test_the_stop_of_a_rebooted_member_ends_without_a_question(tmp_path: P
     async with memory_session(tmp_path) as (session, world):
         asked: list[str] = []
 
-        def patch(task: Task) -> bool:
+        def patch(task: StageTask) -> bool:
             asked.append(task.key)
             if task.key == "5/db2/2":
                 reboot(world, "db2")

@@ -27,7 +27,7 @@ Cluster = tuple[Session, World]
 @pytest.fixture
 async def cluster(tmp_path: Path) -> AsyncIterator[Cluster]:
     async with memory_session(tmp_path) as (session, world):
-        world.sizes["db2"], world.resizes_live = Size(cpus=2.0, memory_bytes=17 * GIB), True
+        world.sizes["db2"], world.supports_live_resize = Size(cpus=2.0, memory_bytes=17 * GIB), True
         world.files["db2"].cache, world.used_memory_bytes = LARGE_CACHE, 300 * MIB
         yield session, world
 
@@ -60,7 +60,7 @@ async def test_a_warm_member_is_restarted_to_free_its_memory(cluster: Cluster) -
     session, world = cluster
     world.used_memory_bytes = 9 * GIB
     plan = await make_plan(session, "resize", "db2", memory="4GiB")
-    assert list_operations(plan) == "SetCacheSize SaveCacheSize ControlService Resize ControlService Wait Wait"
+    assert list_operations(plan) == "SetCacheSize SaveCacheSize StartOrStopService Resize StartOrStopService Wait Wait"
     assert (plan.blocking_checks, plan.text_to_type) == ((), "db2")
     world.files["db2"].cache = replace(LARGE_CACHE, used_bytes=GIB)
     assert "memory in use on db2: 9 GiB" in await read_refusals(session, "resize", "db2", memory="4GiB")
@@ -79,7 +79,7 @@ async def test_without_permissions_only_a_cache_that_fits_may_stay(
     cluster: Cluster, parameters: dict, is_refused: bool
 ) -> None:
     session, world = cluster
-    world.files["db2"].cache = replace(LARGE_CACHE, problem="no privilege")
+    world.files["db2"].cache = replace(LARGE_CACHE, resize_problem="no privilege")
     plan = await make_plan(session, "resize", "db2", **parameters)
     check = next(check for check in plan.checks if "no privilege" in check.actual)
     assert (check.result, bool(plan.blocking_checks)) == ("failed" if is_refused else "warning", is_refused)
@@ -89,9 +89,9 @@ async def test_without_permissions_only_a_cache_that_fits_may_stay(
 async def test_a_cache_that_mongod_chooses_is_proved(cluster: Cluster, chosen_bytes: int, outcome: Outcome) -> None:
     session, world = cluster
     world.files["db2"].cache = replace(
-        LARGE_CACHE, problem="no privilege", is_size_explicit=False, configured_bytes=chosen_bytes
+        LARGE_CACHE, resize_problem="no privilege", is_size_explicit=False, configured_bytes=chosen_bytes
     )
-    world.resizes_live = False
+    world.supports_live_resize = False
     assert await start_confirmed(session, await make_plan(session, "resize", "db2", memory="3GiB")).wait() is outcome
     assert world.sizes["db2"].memory_bytes == (3 if outcome is Outcome.DONE else 17) * GIB
 
@@ -99,7 +99,7 @@ async def test_a_cache_that_mongod_chooses_is_proved(cluster: Cluster, chosen_by
 @pytest.mark.parametrize("live", [True, False])
 async def test_a_failed_resize_restores_the_cache(cluster: Cluster, live: bool) -> None:
     session, world = cluster
-    world.nodes_ignoring_resize, world.resizes_live = {"db2"}, live
+    world.nodes_ignoring_resize, world.supports_live_resize = {"db2"}, live
     run = start_confirmed(session, await make_plan(session, "resize", "db2", memory="2GiB"))
     assert (await run.wait(), world.files["db2"].cache) == (Outcome.FAILED, LARGE_CACHE)
 

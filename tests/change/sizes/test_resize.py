@@ -35,7 +35,7 @@ def is_sized(now: State, asked: Asked) -> bool:
 
 def give_own_cache(world: World, *, live: bool = True) -> None:
     """db2 has 4 GiB, and a cache of 1 GiB that its size plugin does not set."""
-    world.files["db2"].cache, world.resizes_live = DEFAULT_CACHE, live
+    world.files["db2"].cache, world.supports_live_resize = DEFAULT_CACHE, live
 
 
 CACHE_REVERSAL = f"resize db2 --memory {4096 * MIB} --cache {1024 * MIB}"

@@ -122,7 +122,7 @@ async def prepare(session: Session, config_dir: Path = NO_CONFIG) -> Takeover:
 
 async def take_over(session: Session) -> str:
     takeover = await prepare(session)
-    takeover.check_plans()
+    takeover.require_rebuilt_plan()
     await takeover.complete("ann is ill")
     return takeover.review.work.id
 

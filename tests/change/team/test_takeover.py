@@ -128,7 +128,7 @@ async def test_a_run_on_unknown_load_balancers_can_only_be_closed(tmp_path: Path
     async with open_console(tmp_path, "bob", remove_lb2) as bob:
         takeover = await prepare(bob)
         with pytest.raises(TakeoverRefused, match="your cluster file lacks lb2"):
-            takeover.check_plans()
+            takeover.require_rebuilt_plan()
         await takeover.complete("a test")
         await bob.close_run(takeover.review.work.id, "a test")
         assert [work.main_change.outcome for work in bob.team.list_runs()] == ["closed"]

@@ -202,22 +202,22 @@ def test_votes_are_unknown_only_if_unread_voters_could_decide() -> None:
 def test_capacity_is_that_of_the_weakest_backend_without_backups() -> None:
     snapshot = with_pools(with_pools(CALM, "app3", backup=True), "app2", backend="web", admin=Admin.DRAIN)
     numbers = measure_redundancy(snapshot)
-    assert (numbers.servers_up, numbers.regular_server_count, numbers.backup_server_count, numbers.capacity_ratio) == (
-        1,
-        2,
-        1,
-        0.5,
-    )
+    assert (
+        numbers.servers_up,
+        numbers.non_backup_server_count,
+        numbers.backup_server_count,
+        numbers.serving_weight_fraction,
+    ) == (1, 2, 1, 0.5)
     assert measure_redundancy(with_server(snapshot, "app3", health=Health.DOWN)).backup_server_count == 0
     assert measure_redundancy(with_pools(CALM, "app3", backend="web", backup=True)).backup_server_count == 0
     unread = measure_redundancy(with_balancer(with_pools(unknown(), "app3", backup=True), "lb1", health=Health.DOWN))
-    assert (unread.regular_server_count, unread.are_servers_known) == (2, False)
+    assert (unread.non_backup_server_count, unread.are_servers_known) == (2, False)
 
 
 def test_one_more_loss_is_that_of_the_heaviest_server_and_only_in_the_changed_tier() -> None:
     snapshot = with_pools(CALM, "app2", weight=200)
     losses = (assess_impact(snapshot, snapshot, tier).after_next_loss for tier in ("app", "replica_set"))
-    assert [(numbers.capacity_ratio, numbers.votes_up) for numbers in losses] == [(0.5, 3), (1.0, 2)]
+    assert [(numbers.serving_weight_fraction, numbers.votes_up) for numbers in losses] == [(0.5, 3), (1.0, 2)]
 
 
 def test_the_oplog_is_weighed_only_for_the_member_with_data_that_goes_down() -> None:

@@ -23,7 +23,7 @@ from console.cluster.analysis.redundancy import (
 )
 from console.cluster.analysis.whatif import SafetyGrade, assess_impact, check_oplog_window
 from console.cluster.analysis.write_concern import (
-    derive_implicit_default,
+    derive_implicit_write_concern,
     explain_unmet_concern,
     find_write_concern_change,
 )
@@ -85,7 +85,7 @@ CUT = with_cut(CALM, "db2", "db3")
         ),
         (CALM, {"weakest_backend": "", "are_servers_known": True}),
         (replace(unknown(), balancers=(replace(CALM.balancers[0], health=DOWN),)), {"are_servers_known": True}),
-        (with_server(unknown(), "app3", entries=()), {"regular_server_count": 3}),
+        (with_server(unknown(), "app3", entries=()), {"non_backup_server_count": 3}),
     ],
 )
 def test_the_numbers_of_a_snapshot(snapshot: Snapshot, expected: dict[str, object]) -> None:
@@ -142,7 +142,7 @@ def test_a_link_is_broken_only_between_running_members_that_both_report() -> Non
 
 def test_only_a_member_without_a_vote_copies_from_another_one() -> None:
     replica_set = with_cut(with_cut(build_set(3, 2), "db3", "db1", "db2"), "db5", "db1", "db2").replica_set
-    assert join(reachability.list_write_receivers(replica_set, replica_set.primary)) == "db1 db2 db4 db5"
+    assert join(reachability.list_members_receiving_writes(replica_set, replica_set.primary)) == "db1 db2 db4 db5"
     assert join(list_up_to_date_members(replica_set)) == "db1 db2"
 
 
@@ -185,7 +185,7 @@ def test_why_three_members_cannot_acknowledge(snapshot: Snapshot, start: str) ->
 
 
 def test_the_implicit_default_ignores_members_that_are_joining_or_removed() -> None:
-    assert derive_implicit_default(vary(ARBITER, "db3", newly_added=True).replica_set.members) == 'w: "majority"'
+    assert derive_implicit_write_concern(vary(ARBITER, "db3", newly_added=True).replica_set.members) == 'w: "majority"'
     replica_set = vary(ARBITER, "db3", configured=False).replica_set
     assert find_write_concern_change(replica_set, list_member_configs(replica_set)) is None
 

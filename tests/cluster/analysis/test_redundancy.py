@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from console.cluster.analysis.redundancy import measure_fault_tolerance, measure_redundancy
 from console.cluster.analysis.simulation import simulate_member_down, simulate_server_in_maint
-from console.cluster.assessment.topology import list_domains
+from console.cluster.assessment.topology import list_failure_domains
 from console.cluster.snapshot import Admin, FaultTolerance, Health, Member, MemberState, Snapshot
 from tests.cluster.pictures import (
     calm,
@@ -71,7 +71,7 @@ def test_a_balancer_that_does_not_answer_is_not_counted() -> None:
 
 def test_capacity_is_the_share_of_weight_in_the_weakest_backend() -> None:
     heavy = with_pools(with_pools(calm(), "app1", weight=200), "app1", "lb1", "web", admin=Admin.MAINT)
-    assert measure_redundancy(heavy).capacity_ratio == 0.5
+    assert measure_redundancy(heavy).serving_weight_fraction == 0.5
 
 
 @given(
@@ -131,7 +131,7 @@ def test_a_member_that_cannot_acknowledge_writes_is_not_counted_for_them(changes
     assert (now.votes_up, now.data_voters_up, now.write_majority) == (3, 2, 2)
     assert snapshot.fault_tolerance.members == 0
     assert not measure_redundancy(simulate_member_down(snapshot, "db2")).can_write
-    rack_b = next(domain for domain in list_domains(snapshot) if domain.members == ("db2",))
+    rack_b = next(domain for domain in list_failure_domains(snapshot) if domain.members == ("db2",))
     assert (rack_b.writes_survive, rack_b.summary) == (
         False,
         "writes stop: 2 of 3 servers in service, 1 member can acknowledge a majority write, 2 needed",

@@ -69,9 +69,9 @@ def test_a_new_server_serves_in_every_backend_with_the_usual_weight() -> None:
 
 def test_a_removed_server_is_no_missing_capacity() -> None:
     removed, drained = simulate_server_removed(calm(), "app3"), simulate_server_in_maint(calm(), "app3")
-    assert (measure_redundancy(removed).servers_up, measure_redundancy(removed).capacity_ratio) == (2, 1.0)
+    assert (measure_redundancy(removed).servers_up, measure_redundancy(removed).serving_weight_fraction) == (2, 1.0)
     assert measure_redundancy(drained).servers_up == 2
-    assert measure_redundancy(drained).capacity_ratio == pytest.approx(2 / 3)
+    assert measure_redundancy(drained).serving_weight_fraction == pytest.approx(2 / 3)
 
 
 def test_a_server_with_weight_0_does_not_serve() -> None:

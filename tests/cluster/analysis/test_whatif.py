@@ -106,22 +106,22 @@ def test_an_added_spare_server_is_counted() -> None:
     [spare] = before.spare_servers
     joined = simulate_server_added(before, replace(spare, entries=calm().app_servers[0].entries))
     assert ([s.name for s in joined.app_servers][-1], joined.spare_servers) == ("app4", ())
-    assert (joined.fault_tolerance.app_servers, measure_redundancy(joined).capacity_ratio) == (3, 1.0)
+    assert (joined.fault_tolerance.app_servers, measure_redundancy(joined).serving_weight_fraction) == (3, 1.0)
 
 
 def test_a_removed_server_is_not_part_of_the_capacity() -> None:
     left = simulate_server_removed(calm(), "app2")
     assert (
         measure_redundancy(left).servers_up,
-        measure_redundancy(left).regular_server_count,
-        measure_redundancy(left).capacity_ratio,
+        measure_redundancy(left).non_backup_server_count,
+        measure_redundancy(left).serving_weight_fraction,
     ) == (2, 2, 1.0)
 
 
 @pytest.mark.parametrize(("weight", "serving", "capacity"), [(0, 2, 1.0), (50, 3, 1.0), (100, 3, 1.0)])
 def test_a_server_with_weight_zero_serves_no_clients(weight: int, serving: int, capacity: float) -> None:
     now = measure_redundancy(simulate_weight(calm(), "app2", weight))
-    assert (now.servers_up, now.capacity_ratio) == (serving, capacity)
+    assert (now.servers_up, now.serving_weight_fraction) == (serving, capacity)
 
 
 def test_a_predicted_snapshot_has_tolerated_losses_and_no_findings() -> None:

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.analysis.write_concern import derive_implicit_default, find_write_concern_change
+from console.cluster.analysis.write_concern import derive_implicit_write_concern, find_write_concern_change
 from console.cluster.configuration import list_member_configs
 from console.cluster.snapshot import MemberState, ReplicaSet, WriteConcern
 from console.cluster.views import MemberConfig
@@ -33,8 +33,8 @@ def one_with_an_arbiter(write_concern: WriteConcern | None = None, version: str 
 )
 def test_with_arbiters_a_majority_must_have_data(with_data: int, arbiters: int, expected: int | str) -> None:
     shown = f'w: "{expected}"' if isinstance(expected, str) else f"w: {expected}"
-    assert derive_implicit_default(lines(with_data, arbiters)) == shown
-    assert derive_implicit_default(lines(with_data, arbiters, silent=3)) == shown
+    assert derive_implicit_write_concern(lines(with_data, arbiters)) == shown
+    assert derive_implicit_write_concern(lines(with_data, arbiters, silent=3)) == shown
 
 
 def test_removing_the_arbiter_changes_it_unless_an_administrator_has_set_one() -> None:

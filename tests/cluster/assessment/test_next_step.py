@@ -134,7 +134,7 @@ def test_a_server_that_fails_is_not_made_ready_before_its_service_has_been_read(
 
 
 def test_a_forbidden_service_is_not_offered() -> None:
-    snapshot = with_node(primary_lost(), "db1", service_state=ServiceState.STOPPED, service_denial_reason="no sudo")
+    snapshot = with_node(primary_lost(), "db1", service_state=ServiceState.STOPPED, start_stop_denial_reason="no sudo")
     assert step(snapshot, "member-down") == NextStep(label="start mongod on db1")
 
 

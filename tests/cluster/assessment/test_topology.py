@@ -4,10 +4,10 @@ from dataclasses import replace
 
 from console.cluster.assessment.topology import (
     count_serving_and_total_servers,
-    describe_member_conflicts,
-    describe_server_conflicts,
+    describe_member_state_mismatch,
+    describe_server_state_mismatch,
     get_sync_source_name,
-    list_domains,
+    list_failure_domains,
     sort_by_domain,
 )
 from console.cluster.snapshot import Admin, Health, MemberState, Snapshot
@@ -26,17 +26,17 @@ from tests.cluster.pictures import (
 def of_server(snapshot: Snapshot, name: str) -> str:
     server = snapshot.find_app_server(name)
     assert server
-    return describe_server_conflicts(snapshot, server)
+    return describe_server_state_mismatch(snapshot, server)
 
 
 def of_member(snapshot: Snapshot, name: str) -> str:
     member = snapshot.find_member(name)
     assert member
-    return describe_member_conflicts(snapshot, member)
+    return describe_member_state_mismatch(snapshot, member)
 
 
 def test_the_healthy_cluster_tolerates_the_loss_of_each_domain() -> None:
-    first, second, third = list_domains(calm())
+    first, second, third = list_failure_domains(calm())
     assert (first.balancers, first.app_servers, first.members) == (("lb1",), ("app1",), ("db1",))
     assert first.summary == "service and writes continue: 2 of 3 servers in service, 2 of 3 votes, 2 needed"
     assert [domain.is_loss_tolerated for domain in (first, second, third)] == [True, True, True]
@@ -47,13 +47,13 @@ def test_the_domain_of_the_only_balancer_stops_service_but_not_writes() -> None:
     for server in snapshot.app_servers:
         entries = tuple(pool for pool in server.entries if pool.balancer == "lb1")
         snapshot = with_server(snapshot, server.name, entries=entries)
-    first, *_ = list_domains(snapshot)
+    first, *_ = list_failure_domains(snapshot)
     assert (first.service_survives, first.writes_survive, first.is_loss_tolerated) == (False, True, False)
     assert first.summary.startswith("service stops: 0 of 3 serve")
 
 
 def test_after_the_loss_of_the_primary_no_further_domain_with_a_member_can_be_lost() -> None:
-    lost = {domain.name: domain for domain in list_domains(primary_lost())}
+    lost = {domain.name: domain for domain in list_failure_domains(primary_lost())}
     assert lost["rack-a"].writes_survive is True  # its member is already down
     assert lost["rack-a"].summary.startswith("service continues, writes can resume: ")
     assert lost["rack-b"].writes_survive is False
@@ -63,27 +63,27 @@ def test_after_the_loss_of_the_primary_no_further_domain_with_a_member_can_be_lo
 def test_votes_are_counted_while_one_member_has_not_been_read_yet() -> None:
     lost = primary_lost()
     lost = replace(lost, replica_set=replace(lost.replica_set, is_known=False))
-    assert list_domains(lost)[1].summary == "writes stop: 2 of 3 servers in service, 1 of 3 votes, 2 needed"
+    assert list_failure_domains(lost)[1].summary == "writes stop: 2 of 3 servers in service, 1 of 3 votes, 2 needed"
 
 
 def test_writes_that_have_stopped_are_not_unknown() -> None:
     stopped = with_member(calm(), "db1", state=MemberState.SECONDARY, writable=False, believes_primary=None)
     for name in ("db2", "db3"):
         stopped = with_member(stopped, name, health=Health.DOWN, state=MemberState.DOWN, seen_by=())
-    for domain in list_domains(stopped):
+    for domain in list_failure_domains(stopped):
         assert domain.summary.startswith("service continues, writes have already stopped:")
 
 
 def test_the_impact_on_an_unknown_state_is_unknown() -> None:
-    for domain in list_domains(unknown()):
+    for domain in list_failure_domains(unknown()):
         assert (domain.service_survives, domain.writes_survive, domain.is_loss_tolerated) == (None, None, None)
         assert domain.summary.startswith("service and writes unknown now")
-    assert list_domains(empty()) == ()
+    assert list_failure_domains(empty()) == ()
 
 
 def test_nodes_without_a_domain_come_last_and_are_not_lost_together() -> None:
     snapshot = with_server(calm(), "app1", domain="")
-    *_, last = list_domains(snapshot)
+    *_, last = list_failure_domains(snapshot)
     assert (last.name, last.app_servers) == ("", ("app1",))
     assert last.is_loss_tolerated is None
     assert [server.name for server in sort_by_domain(snapshot.app_servers)] == ["app2", "app3", "app1"]

@@ -208,9 +208,9 @@ def test_a_maintenance_in_the_configuration_is_not_lost() -> None:
 
 def test_a_new_state_set_by_an_operator_ends_the_finding() -> None:
     board, [_] = looked(DRAINED, FORGOTTEN)
-    board.forget_lost_admin_states([("lb1", "web", "app1")])
+    board.forget_states_lost_on_reload([("lb1", "web", "app1")])
     assert list(lost(board))
-    board.forget_lost_admin_states([("lb1", "app", "app1")])
+    board.forget_states_lost_on_reload([("lb1", "app", "app1")])
     assert not list(lost(board))
 
 

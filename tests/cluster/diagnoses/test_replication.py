@@ -9,7 +9,7 @@ from console.cluster.advice.headroom import measure_headroom
 from console.cluster.analysis.redundancy import measure_quorum
 from console.cluster.analysis.simulation import simulate_member_down
 from console.cluster.analysis.whatif import SafetyGrade, assess_impact
-from console.cluster.assessment.topology import list_domains
+from console.cluster.assessment.topology import list_failure_domains
 from console.cluster.snapshot import Health, MemberState, ReplicaSetFacts, Severity, Snapshot
 from tests.cluster.analysis.predictions import predict_successor
 from tests.cluster.pictures import calm, primary_lost, with_member
@@ -49,8 +49,10 @@ def test_a_custom_mode_counts_different_tag_values(sites: str, tolerated: int) -
 def test_a_custom_mode_depends_on_which_member_is_lost() -> None:
     snapshot = with_default(build_sites("aab"), "twoSites", site=2)
     assert (grade_loss(snapshot, "db2"), grade_loss(snapshot, "db3")) == (SafetyGrade.DEGRADED, SafetyGrade.UNSAFE)
-    assert [domain.writes_survive for domain in list_domains(snapshot)] == [True, True, False]
-    assert "(w: twoSites) needs 2 values of the tag site, and 1 is available" in list_domains(snapshot)[2].summary
+    assert [domain.writes_survive for domain in list_failure_domains(snapshot)] == [True, True, False]
+    assert (
+        "(w: twoSites) needs 2 values of the tag site, and 1 is available" in list_failure_domains(snapshot)[2].summary
+    )
 
 
 def test_a_mode_without_its_definition_is_not_measured() -> None:
@@ -94,7 +96,7 @@ def test_secondaries_that_are_cut_off_cannot_elect_each_other() -> None:
     assert message.startswith("db2 and db3 cannot reach each other")
     assert (snapshot.findings[0].code, snapshot.fault_tolerance.members) == ("members-cut-off", 0)
     assert (grade_loss(snapshot, "db1"), grade_loss(snapshot, "db2")) == (SafetyGrade.UNSAFE, SafetyGrade.DEGRADED)
-    assert [domain.writes_survive for domain in list_domains(snapshot)] == [False, True, True]
+    assert [domain.writes_survive for domain in list_failure_domains(snapshot)] == [False, True, True]
 
 
 def test_replication_passes_through_a_secondary_unless_chaining_is_off() -> None:

@@ -21,6 +21,6 @@ def test_counters_time_errors_among_the_few_that_every_service_has(start_s: floa
         tracker.update(store.make_snapshot(second, at(second)))
     [incident] = tracker.incidents
     [interruption] = incident.interruptions
-    assert interruption.is_measured
+    assert interruption.is_duration_measured
     assert interruption.is_partial
     assert interruption.duration_s == pytest.approx(length_s, abs=1.0)

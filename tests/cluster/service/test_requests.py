@@ -10,7 +10,7 @@ from console.change.pools import drain
 from console.change.runbook.conditions import CONDITIONS
 from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.assessment.next_step import suggest_next_step
-from console.cluster.assessment.topology import list_domains
+from console.cluster.assessment.topology import list_failure_domains
 from console.cluster.assessment.verdict import assess_cluster
 from console.cluster.events.changes import ChangeTracker
 from console.cluster.merging.observation_store import assess_snapshot
@@ -119,7 +119,7 @@ def with_queue(**changes: Any) -> Snapshot:
 )
 def test_answer_verdict_and_first_finding(snapshot: Snapshot, result: str, condition: str, code: str | None) -> None:
     first = next(iter(snapshot.findings), None)
-    assert (snapshot.service.requests.result, assess_cluster(snapshot).condition, first and first.code) == (
+    assert (snapshot.availability.requests.result, assess_cluster(snapshot).condition, first and first.code) == (
         result,
         condition,
         code,
@@ -133,7 +133,7 @@ def test_answer_verdict_and_first_finding(snapshot: Snapshot, result: str, condi
 def test_a_disturbed_console_does_not_blame_the_cluster(state: dict[str, Any], code: str) -> None:
     snapshot = with_console(with_probes(unknown(), SILENT), **state)
     assert [finding.code for finding in snapshot.findings] == [code]
-    assert (assess_cluster(snapshot).condition, snapshot.service.is_failing) == ("UNKNOWN", False)
+    assert (assess_cluster(snapshot).condition, snapshot.availability.is_failing) == ("UNKNOWN", False)
     assert [change.after for change in ChangeTracker(calm()).detect_changes(snapshot)] == [code]
 
 
@@ -162,16 +162,18 @@ def test_a_failing_or_saturated_server_is_no_replacement(snapshot: Snapshot, ref
 @pytest.mark.parametrize(("sent", "pending"), [(1, True), (12, False)])
 def test_one_answer_to_a_probe_is_not_enough_without_counters(sent: int, pending: bool) -> None:
     uncounted = with_balancer(calm(), "lb1", facts=BalancerFacts())
-    assert with_probes(uncounted, replace(WORKING, sent_requests=sent)).service.needs_more_readings is pending
+    assert with_probes(uncounted, replace(WORKING, sent_requests=sent)).availability.needs_more_readings is pending
 
 
 def test_service_does_not_continue_on_a_closed_load_balancer() -> None:
-    assert [domain.service_survives for domain in list_domains(with_frontend(calm(), "lb2", closed=True))] == [
+    assert [domain.service_survives for domain in list_failure_domains(with_frontend(calm(), "lb2", closed=True))] == [
         False,
         True,
         True,
     ]
-    assert list_domains(with_frontend(calm(), "lb1", "lb2", closed=True))[0].summary.startswith("requests fail now")
+    assert list_failure_domains(with_frontend(calm(), "lb1", "lb2", closed=True))[0].summary.startswith(
+        "requests fail now"
+    )
 
 
 def test_a_closed_load_balancer_is_no_spare() -> None:

@@ -42,13 +42,13 @@ def changed(*names: str, **values: Any) -> Snapshot:
 
 
 def outcome(snapshot: Snapshot) -> tuple[SuccessState, str]:
-    return snapshot.service.writes.result, next((f"{f.severity} {f.code}" for f in snapshot.findings), "")
+    return snapshot.availability.writes.result, next((f"{f.severity} {f.code}" for f in snapshot.findings), "")
 
 
 def test_votes_alone_are_no_evidence_that_writes_succeed() -> None:
     assert outcome(measured(calm(), commit_wait_s=None)) == (SuccessState.NOT_MEASURED, "")
-    assert unknown().service.writes.result is SuccessState.NOT_MEASURED
-    assert primary_lost().service.writes.result is SuccessState.NO
+    assert unknown().availability.writes.result is SuccessState.NOT_MEASURED
+    assert primary_lost().availability.writes.result is SuccessState.NO
 
 
 @pytest.mark.parametrize(
@@ -87,11 +87,11 @@ def test_the_commit_point_and_the_probe(w: int | str, facts: dict[str, Any], res
 
 @pytest.mark.parametrize(("wait_s", "pending"), [(0.0, False), (2.0, True), (6.0, False)])
 def test_only_an_undecided_wait_needs_another_reading(wait_s: float, pending: bool) -> None:
-    assert measured(calm(), commit_wait_s=wait_s).service.writes.needs_more_readings is pending
+    assert measured(calm(), commit_wait_s=wait_s).availability.writes.needs_more_readings is pending
 
 
 def test_the_answer_has_the_latency_and_the_age_of_the_probe() -> None:
-    writes = measured(calm(), write_probe=WriteProbe(latency_ms=4.2, age_s=2.0)).service.writes
+    writes = measured(calm(), write_probe=WriteProbe(latency_ms=4.2, age_s=2.0)).availability.writes
     assert (writes.headline_value, writes.age_s) == ("4 ms", 2.2)
 
 
@@ -134,7 +134,7 @@ def test_stalled_writes_name_the_lost_member_first() -> None:
 def test_a_member_that_has_just_crashed_has_not_used_up_its_connections() -> None:
     snapshot = changed("db1", **UNREAD, rejecting_clients_for_s=0.5)
     assert "connections-used-up" not in [finding.code for finding in snapshot.findings]
-    assert snapshot.service.writes.needs_more_readings
+    assert snapshot.availability.writes.needs_more_readings
 
 
 @pytest.mark.parametrize(

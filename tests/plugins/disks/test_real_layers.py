@@ -10,7 +10,7 @@ import pytest
 
 from console import api
 from console.cluster.sizing import MIB
-from plugins._shared.disk.commands import make_grow_argvs, make_read_argv
+from plugins._shared.disk.commands import make_grow_argvs, make_read_size_argv
 from plugins._shared.disk.measurements import PARSER_BY_LAYER_KIND
 from plugins._shared.host.local import LocalShell
 from tests.plugins.disks.loop_device import attach_image, run
@@ -67,4 +67,7 @@ def test_an_ext4_that_is_not_mounted_grows(tmp_path: Path) -> None:
     run("mkfs.ext4", "-q", layer.parent, "32M")
     run("truncate", "--size", "64M", layer.parent)
     run(*make_grow_argvs(layer, 64 * MIB)[0])
-    assert PARSER_BY_LAYER_KIND[layer.kind](api.LayerSize(layer, 0), run(*make_read_argv(layer))).size_bytes == 64 * MIB
+    assert (
+        PARSER_BY_LAYER_KIND[layer.kind](api.LayerSize(layer, 0), run(*make_read_size_argv(layer))).size_bytes
+        == 64 * MIB
+    )

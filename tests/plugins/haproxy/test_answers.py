@@ -7,7 +7,7 @@ from console.ports.plugins import Context
 from console.ports.protocols import Refused
 from plugins._shared.host.output import TRUNCATION_MARK
 from plugins.haproxy import HAProxy
-from plugins.haproxy.answers import ParseError, parse_info, parse_stat, parse_states, require_complete_response
+from plugins.haproxy.answers import ParseError, parse_info, parse_server_states, parse_stat, require_complete_response
 from plugins.haproxy.config import parse_config, read_config
 from plugins.haproxy.runtime import RuntimeApi
 from plugins.haproxy.servers import parse_pool_members
@@ -63,7 +63,7 @@ backend again from tcp
 
 
 def members(stat: str = STAT, states: str = STATES, config: str = CONFIG) -> dict[str, PoolMember]:
-    found = parse_pool_members("lb1", parse_stat(stat), parse_states(states), parse_config(config), "2.8.25")
+    found = parse_pool_members("lb1", parse_stat(stat), parse_server_states(states), parse_config(config), "2.8.25")
     return {member.server: member for member in found}
 
 
@@ -229,7 +229,7 @@ def test_a_server_that_has_no_state_yet_is_judged_by_its_status() -> None:
 
 
 def test_the_configuration_tells_what_a_check_looks_at() -> None:
-    facts = {name: fact.check_reads_body for name, fact in parse_config(CONFIG).items()}
+    facts = {name: fact.is_response_body_checked for name, fact in parse_config(CONFIG).items()}
     assert facts == {"app": True, "ws": False, "plain": False, "db": None, "connects": False, "again": False}
     assert members(config="")["app1"].check_reads_body is None
 
@@ -238,7 +238,10 @@ def test_rules_of_the_defaults_hold_where_a_backend_has_none() -> None:
     config = (
         "defaults\n option httpchk\n http-check expect string ok\nbackend a\nbackend b\n http-check expect status 200"
     )
-    assert {name: fact.check_reads_body for name, fact in parse_config(config).items()} == {"a": True, "b": False}
+    assert {name: fact.is_response_body_checked for name, fact in parse_config(config).items()} == {
+        "a": True,
+        "b": False,
+    }
 
 
 def test_defaults_inherit_from_the_defaults_that_they_name() -> None:
@@ -256,7 +259,11 @@ backend two
 backend three from a
 """
     found = parse_config(config)
-    assert {name: fact.check_reads_body for name, fact in found.items()} == {"one": True, "two": False, "three": True}
+    assert {name: fact.is_response_body_checked for name, fact in found.items()} == {
+        "one": True,
+        "two": False,
+        "three": True,
+    }
     assert found["one"].default_server_options == ("inter", "1s", "fall", "2", "rise", "4")
 
 
@@ -274,7 +281,7 @@ healthcheck sql
   type mysql-check
 """
     shop = parse_config(config)["shop"]
-    assert [shop.server_check_reads_body(name) for name in ("web1", "web2", "web3")] == [False, True, None]
+    assert [shop.is_body_checked_for_server(name) for name in ("web1", "web2", "web3")] == [False, True, None]
 
 
 @pytest.mark.parametrize("section", ["healthcheck deep", "acme ca1", "namespace_list", "traces", "crt-store web"])
@@ -283,12 +290,12 @@ def test_another_section_ends_the_one_above_it(section: str) -> None:
         "backend shop\n option httpchk GET /alive\n http-check expect status 200\n"
         f"{section}\n type httpchk GET /deep\n http-check expect string ready\n"
     )
-    assert parse_config(config)["shop"].check_reads_body is False
+    assert parse_config(config)["shop"].is_response_body_checked is False
 
 
 @pytest.mark.parametrize("text", ["", "backend", "defaults from", 'backend a\n http-check expect string "open', "\0"])
 def test_any_text_is_some_configuration(text: str) -> None:
-    assert all(fact.check_reads_body in (False, None) for fact in parse_config(text).values())
+    assert all(fact.is_response_body_checked in (False, None) for fact in parse_config(text).values())
 
 
 def test_the_process_is_known_by_its_id() -> None:
@@ -331,7 +338,7 @@ def test_a_row_without_a_type_is_not_left_out(kind: str, has: str) -> None:
 )
 def test_an_answer_that_is_no_state_is_said_to_be_none(answer: str) -> None:
     with pytest.raises(ParseError):
-        parse_states(answer)
+        parse_server_states(answer)
 
 
 def test_the_commands_are_exact() -> None:

@@ -6,7 +6,7 @@ from console.cluster.snapshot import Backend
 from console.ports.plugins import Context
 from console.ports.protocols import AddsServers, Refused, SetsWeight
 from plugins.haproxy import HAProxy
-from plugins.haproxy.answers import StatsRow, parse_stat, parse_states
+from plugins.haproxy.answers import StatsRow, parse_server_states, parse_stat
 from plugins.haproxy.config import parse_config
 from plugins.haproxy.dynamic_servers import make_backend, needs_experimental_mode
 from plugins.haproxy.facts import BackendConfig
@@ -72,7 +72,9 @@ def test_servers_that_only_the_configuration_has_are_missing() -> None:
 
 
 def test_a_server_is_dynamic_when_the_configuration_does_not_have_it() -> None:
-    found = {m.server: m for m in parse_pool_members("lb1", rows(), parse_states(STATES), parse_config(CONFIG), NEW)}
+    found = {
+        m.server: m for m in parse_pool_members("lb1", rows(), parse_server_states(STATES), parse_config(CONFIG), NEW)
+    }
     assert {name: member.dynamic for name, member in found.items()} == {
         "old": False,
         "app1": False,
@@ -88,7 +90,9 @@ def test_a_server_is_dynamic_when_the_configuration_does_not_have_it() -> None:
 
 
 def test_a_server_that_stands_there_tells_with_what_it_would_come_back() -> None:
-    found = {m.server: m for m in parse_pool_members("lb1", rows(), parse_states(STATES), parse_config(CONFIG), NEW)}
+    found = {
+        m.server: m for m in parse_pool_members("lb1", rows(), parse_server_states(STATES), parse_config(CONFIG), NEW)
+    }
     assert found["app1"].options == "inter 1s check fall 2 maxconn 50 cookie app1"
     assert found["old"].options == "inter 1s check fall 2 backup"
     assert found["app4"].options == "inter 1s check fall 2 maxconn 50 cookie app4", "as the first one written"
@@ -98,7 +102,7 @@ def test_where_the_configuration_cannot_be_read_that_is_said_and_nothing_is_clai
     backend = web(config="")
     assert backend.options_of("app4") == "check inter 2s fall 3 rise 2 cookie app4"
     assert backend.notes == ("cannot read haproxy.cfg: this server gets check inter 2s fall 3 rise 2.",)
-    [member, *_] = parse_pool_members("lb1", rows(), parse_states(STATES), {}, NEW)
+    [member, *_] = parse_pool_members("lb1", rows(), parse_server_states(STATES), {}, NEW)
     assert (member.dynamic, member.written_weight) == (None, None)
 
 
@@ -132,7 +136,7 @@ def test_a_server_never_tracks_the_one_that_another_server_tracks() -> None:
         "the servers track the health checks of others (`track`); until the next reload this one gets "
         "check inter 2s fall 3 rise 2.",
     )
-    found = parse_pool_members("lb1", rows(CHAT), parse_states(STATES), parse_config(TRACKING), NEW)
+    found = parse_pool_members("lb1", rows(CHAT), parse_server_states(STATES), parse_config(TRACKING), NEW)
     assert {member.options for member in found} == {"check inter 2s fall 3 rise 2"}
 
 

@@ -4,7 +4,7 @@ import pytest
 
 from console.cluster.snapshot import WrittenLine
 from console.ports.protocols import LineChange, Refused
-from plugins.haproxy.server_lines import apply_changes, read_lines
+from plugins.haproxy.server_lines import apply_changes, parse_server_lines
 
 CONFIG = """\
 # server ghost 10.9.9.9:80
@@ -26,7 +26,7 @@ backend web
 
 
 def line(text: str, server: str = "app1", backend: str = "app") -> WrittenLine:
-    [found] = [one for one in read_lines(text)[backend].servers if one.server == server]
+    [found] = [one for one in parse_server_lines(text)[backend].servers if one.server == server]
     return found
 
 
@@ -35,7 +35,7 @@ def change(before: str | None, after: str | None, server: str = "app1", backend:
 
 
 def test_only_server_lines_of_a_backend_are_read_and_as_they_are_written() -> None:
-    found = read_lines(CONFIG)
+    found = parse_server_lines(CONFIG)
     assert {name: [one.line for one in lines.servers] for name, lines in found.items()} == {
         "app": ["server app1 10.0.0.1:80 check weight 100 # rack a", "server app2 10.0.0.2:80 check disabled"],
         "web": ["server 'app1' 10.0.0.1:81"],
@@ -120,7 +120,7 @@ def test_what_is_not_a_line_for_that_server_is_not_written(line: str) -> None:
     ],
 )
 def test_what_cannot_be_written_line_by_line_is_refused_beforehand(section: str, why: str) -> None:
-    found = read_lines(f"backend app\n{section}")["app"]
+    found = parse_server_lines(f"backend app\n{section}")["app"]
     assert why in found.read_only_reason
     assert found.servers == ()
 

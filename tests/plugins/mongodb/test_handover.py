@@ -145,7 +145,7 @@ async def test_those_that_others_lean_on_turn_last() -> None:
 
 
 async def test_when_all_take_too_long_those_that_a_majority_needs_are_enough(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(handover, "MAJORITY_FALLBACK_DELAY_S", 0.0)
+    monkeypatch.setattr(handover, "WAIT_FOR_ALL_FOLLOWERS_S", 0.0)
     five = Set([Mongod("db2", "db1"), Mongod("db3", "db1"), Mongod("db4", "db1"), Mongod("db5", "db1")])
     assert await five.line_up() == {"db2": "db1", "db3": "db2", "db4": "db2", "db5": "db1"}
 

@@ -58,7 +58,7 @@ async def test_elections_are_found_without_reading_the_whole_oplog(tmp_path: Pat
             history = session.snapshot.replica_set.history
         scanned = admin.command("serverStatus")["metrics"]["queryExecutor"]["scannedObjects"] - scanned
     assert history is not None
-    assert history.problem == ""
+    assert history.incomplete_reason == ""
     assert [election.term for election in history.elections] == [2, 3]
     assert history.elections[0].writes_stopped_at < times[0] < history.elections[1].writes_stopped_at < times[1]
     assert history.elections[1].winner == members.addresses[0]

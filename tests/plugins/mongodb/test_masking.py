@@ -74,7 +74,7 @@ def test_internal_operations_are_recognized(fields: dict[str, Any]) -> None:
 )
 def test_commands_are_classified(command: dict[str, Any], may_write: bool, is_protected: bool) -> None:
     operation = parse_operation(ENTRY | {"command": command}, "process")
-    assert (operation.may_write, bool(operation.protection_reason)) == (may_write, is_protected)
+    assert (operation.may_write, bool(operation.kill_refusal_reason)) == (may_write, is_protected)
     assert "hunter2" not in repr(operation)
 
 

@@ -11,7 +11,7 @@ from console.ports.secrets import Secret
 from plugins.mongodb import MongoDB
 from plugins.mongodb.client import Login, strip_login
 from plugins.mongodb.settings import OperatorSettings
-from plugins.mongodb.uri import MongoUri, format_without_user, parse, resolve
+from plugins.mongodb.uri import MongoUri, format_uri_without_login, parse, resolve
 from tests.plugins.support.dns_server import dns_server
 
 X509 = "authMechanism=MONGODB-X509&authSource=$external&tls=true"
@@ -145,4 +145,4 @@ def test_without_dns_a_set_is_refused_unless_the_cluster_file_names_its_members(
 def test_a_uri_is_written_down_with_its_options_and_without_its_user(
     uri: str, hosts: list[tuple[str, int]], written: str
 ) -> None:
-    assert format_without_user(uri, hosts, "rs0") == written
+    assert format_uri_without_login(uri, hosts, "rs0") == written

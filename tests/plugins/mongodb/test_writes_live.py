@@ -100,17 +100,17 @@ def majority(site: Site) -> None:
 async def until(session: Session, holds: Callable[[Snapshot], object]) -> Snapshot:
     ends_s = time.monotonic() + 60
     while not holds(snapshot := session.snapshot):
-        assert time.monotonic() < ends_s, (snapshot.service, snapshot.findings)
+        assert time.monotonic() < ends_s, (snapshot.availability, snapshot.findings)
         await asyncio.sleep(0.1)
     return snapshot
 
 
 def writes_succeed(snapshot: Snapshot) -> bool:
-    return snapshot.service.writes.result is SuccessState.YES
+    return snapshot.availability.writes.result is SuccessState.YES
 
 
 def caused_by(code: str) -> Callable[[Snapshot], bool]:
-    return lambda snapshot: snapshot.service.writes.is_failing and snapshot.findings[0].code == code
+    return lambda snapshot: snapshot.availability.writes.is_failing and snapshot.findings[0].code == code
 
 
 @pytest.mark.parametrize("numbers", [(0,), (1, 2)])
@@ -136,7 +136,7 @@ async def test_stopped_replication_is_seen_without_a_probe(
         with site.fail_point("stopReplProducer", *numbers):
             site.write()
             snapshot = await until(session, lambda s: any(f.code == "writes-stalled" for f in s.findings))
-            assert snapshot.service.writes.is_failing is failing
+            assert snapshot.availability.writes.is_failing is failing
 
 
 async def test_the_probe_sends_no_write_while_one_hangs(site: Site) -> None:
@@ -179,7 +179,9 @@ async def test_the_connection_limit_is_seen_by_an_open_console_and_by_a_new_one(
             stack.callback(asyncio.create_task(leak(stack)).cancel)
             await until(session, caused_by("connections-used-up"))
             async with Session.open(session.file, site.home / "state", read_only=True) as new:
-                assert (await until(new, caused_by("connections-used-up"))).service.writes.result is SuccessState.PARTLY
+                assert (
+                    await until(new, caused_by("connections-used-up"))
+                ).availability.writes.result is SuccessState.PARTLY
         await until(session, writes_succeed)
 
 

@@ -65,4 +65,4 @@ async def test_without_its_configuration_the_virtual_address_is_an_additional_on
     addresses = "2: e0 inet 10.0.0.1/24 scope global e0\n2: e0 inet 10.0.0.9/24 scope global secondary e0\n"
     answers = {"systemctl": format_unit("keepalived", "/sbin/keepalived"), "ip -o": addresses}
     found = await read("balancer", 80, answers, "haproxy")
-    assert (found.has_node_address, found.virtual_addresses) == (True, ("10.0.0.9",))
+    assert (found.host_owns_node_address, found.virtual_addresses) == (True, ("10.0.0.9",))

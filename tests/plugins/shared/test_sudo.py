@@ -120,15 +120,15 @@ def test_a_refusal_is_recognized_by_the_words_of_both_programs(says: str, refuse
 def test_a_line_allows_its_command_and_no_other(arguments: list[str], by_sudo: str, by_sudo_rs: str) -> None:
     """Each line was tested with the real program: it allowed the command, and refused a different one."""
     start = "ops ALL=(root) NOPASSWD: /usr/bin/env "
-    assert SudoEnvironment("ops", SUDO, "/usr/bin/env").format_line(arguments) == start + by_sudo
-    assert SudoEnvironment("ops", SUDO_RS, "/usr/bin/env").format_line(arguments) == start + by_sudo_rs
+    assert SudoEnvironment("ops", SUDO, "/usr/bin/env").format_sudoers_line(arguments) == start + by_sudo
+    assert SudoEnvironment("ops", SUDO_RS, "/usr/bin/env").format_sudoers_line(arguments) == start + by_sudo_rs
 
 
 def test_a_regular_expression_is_used_where_sudo_takes_one() -> None:
     for version, allowed in ((SUDO, "^x( y)+$"), ("Sudo version 1.9.5p2", "x y"), (SUDO_RS, "x y"), ("", "x y")):
         assert (
             SudoEnvironment("ops", version, "/bin/env")
-            .format_line(["x", "y"], "x( y)+")
+            .format_sudoers_line(["x", "y"], "x( y)+")
             .endswith(f"/bin/env {allowed}")
         )
 
@@ -145,7 +145,7 @@ def test_a_regular_expression_is_used_where_sudo_takes_one() -> None:
 )
 def test_visudo_accepts_every_line(tmp_path: Path, user: str, arguments: list[str], pattern: str) -> None:
     path = tmp_path / "sudoers"
-    path.write_text(SudoEnvironment(user, SUDO, "/usr/bin/systemctl").format_line(arguments, pattern) + "\n")
+    path.write_text(SudoEnvironment(user, SUDO, "/usr/bin/systemctl").format_sudoers_line(arguments, pattern) + "\n")
     path.chmod(0o440)
     assert VISUDO
     done = subprocess.run([VISUDO, "-c", "-f", str(path)], capture_output=True, text=True, check=False)

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from plugins.ssh.known_hosts import KnownKeys, read
+from plugins.ssh.known_hosts import KnownKeys, read_known_keys
 from plugins.ssh.library import asyncssh
 from tests.plugins.support.ssh_server import Network, refusal
 
@@ -19,7 +19,7 @@ PUBLIC = KEY.export_public_key().decode().strip()
 def known(tmp_path: Path, text: str, host: str = "db1.example", port: int = 22, alias: str = "") -> KnownKeys:
     path = tmp_path / "known_hosts"
     path.write_text(text)
-    return read([path], host, port, alias)
+    return read_known_keys([path], host, port, alias)
 
 
 @pytest.mark.parametrize(
@@ -48,7 +48,7 @@ def test_a_host_is_found_under_its_name_port_or_alias(
 
 def test_a_key_without_the_port_is_accepted_and_another_one_is_not_called_a_changed_key(tmp_path: Path) -> None:
     told = known(tmp_path, f"db1.example {PUBLIC}\n", port=2222)
-    assert (told.name, told.keys) == ("[db1.example]:2222", ())
+    assert (told.host_name, told.keys) == ("[db1.example]:2222", ())
     assert told.asyncssh_known_hosts[0] == (KEY.convert_to_public(),)
 
 
@@ -58,9 +58,9 @@ def test_names_that_ssh_keygen_has_hashed_are_found(tmp_path: Path) -> None:
     path.write_text(f"db1.example {PUBLIC}\n[db1.example]:2222 {PUBLIC}\n")
     subprocess.run(["ssh-keygen", "-q", "-H", "-f", str(path)], check=True, capture_output=True)
     assert "db1" not in path.read_text()
-    assert read([path], "db1.example", 22, "").keys
-    assert read([path], "db1.example", 2222, "").keys
-    assert not read([path], "db2.example", 22, "").keys
+    assert read_known_keys([path], "db1.example", 22, "").keys
+    assert read_known_keys([path], "db1.example", 2222, "").keys
+    assert not read_known_keys([path], "db2.example", 22, "").keys
 
 
 @pytest.mark.parametrize(

@@ -80,7 +80,7 @@ async def test_each_failure_in_a_row_makes_the_wait_longer_up_to_a_limit(
     network: Network, monkeypatch: pytest.MonkeyPatch, unused_port: int
 ) -> None:
     network.alias("db1", unused_port)
-    host = (await network.shells()._get_hosts()).get_host("db1")
+    host = (await network.shells()._get_hosts()).get_host_connection("db1")
     monkeypatch.setattr(plugins.ssh.connection, "time", SimpleNamespace(monotonic=lambda: 0.0))
     waits_s = []
     for _ in range(8):

@@ -9,7 +9,7 @@ from console.change.runbook.error import RunbookError
 from console.change.runbook.format import Runbook
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.plugins import PluginError, PluginLoader
-from console.ports.system.files import describe_world_writable
+from console.ports.system.files import describe_world_writable_risk
 from console.tui.keymap import Keymap
 
 
@@ -24,31 +24,31 @@ def file(tmp_path: Path) -> Path:
 @pytest.mark.parametrize("mode", [0o600, 0o644, 0o664, 0o640])
 def test_files_of_an_owner_and_a_group_are_accepted(file: Path, mode: int) -> None:
     file.chmod(mode)
-    assert describe_world_writable(file) == ""
+    assert describe_world_writable_risk(file) == ""
 
 
 def test_a_file_that_everybody_can_write_is_reported_with_the_fix(file: Path) -> None:
     file.chmod(0o666)
-    assert describe_world_writable(file) == f"every user of this machine can change it. Run `chmod o-w {file}`"
+    assert describe_world_writable_risk(file) == f"every user of this machine can change it. Run `chmod o-w {file}`"
 
 
 @pytest.mark.parametrize(("mode", "secure"), [(0o777, False), (0o1777, True), (0o775, True)])
 def test_a_folder_in_which_everybody_can_replace_files_is_reported(file: Path, mode: int, secure: bool) -> None:
     file.parent.chmod(mode)
     fix = f"every user of this machine can replace it. Run `chmod o-w {file.parent}`"
-    assert describe_world_writable(file) == ("" if secure else fix)
+    assert describe_world_writable_risk(file) == ("" if secure else fix)
 
 
 def test_a_link_is_as_secure_as_its_own_folder_and_its_target(file: Path, tmp_path: Path) -> None:
     link = tmp_path / "links" / "link"
     link.parent.mkdir()
     link.symlink_to(file)
-    assert describe_world_writable(link) == ""
+    assert describe_world_writable_risk(link) == ""
     link.parent.chmod(0o777)
-    assert f"chmod o-w {link.parent}" in describe_world_writable(link)
+    assert f"chmod o-w {link.parent}" in describe_world_writable_risk(link)
     link.parent.chmod(0o755)
     file.chmod(0o646)
-    assert f"chmod o-w {file}" in describe_world_writable(link)
+    assert f"chmod o-w {file}" in describe_world_writable_risk(link)
 
 
 def _cluster_file(path: Path) -> None:

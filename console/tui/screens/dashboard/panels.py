@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from textual.content import Content
 
 from console.cluster.analysis.serving import group_by_state
-from console.cluster.assessment.topology import list_domains, sort_by_domain
+from console.cluster.assessment.topology import list_failure_domains, sort_by_domain
 from console.cluster.assessment.verdict import Condition
 from console.cluster.base.times import format_time_of_day
 from console.cluster.history.samples import RETENTION_S, SAMPLE_INTERVAL_S
@@ -92,7 +92,7 @@ def fill_panels(
 
 def draw_trends(feed: SnapshotFeed, width: int, height: int, braille: bool) -> PanelContent:
     """Requests, errors, latency and lag of the last minutes side by side; in one line if there is no room for more."""
-    title, samples = f"LAST {feed.charts.label.upper()} (z)", feed.chart_samples
+    title, samples = f"LAST {feed.charts.span_label.upper()} (z)", feed.chart_samples
     if not samples:
         message = f"the first measurement follows after {SAMPLE_INTERVAL_S:g} s"
         return title if height > 1 else "", [draw_line(Cell(f" {message}"[:width], MUTED_STYLE))]
@@ -102,7 +102,7 @@ def draw_trends(feed: SnapshotFeed, width: int, height: int, braille: bool) -> P
         samples = earlier if earlier and ends_s - earlier[-1].at_s < HEALTHY_REDRAW_INTERVAL_S else samples
     curves, now_s = make_cluster_series(samples, feed.charts.span_s), samples[-1].at_s
     if height <= MIN_GRAPH_HEIGHT and feed.charts.span_s > RETENTION_S:  # there is no line for the title
-        curves = (replace(curves[0], title=f"{feed.charts.label}: {curves[0].title}"), *curves[1:])
+        curves = (replace(curves[0], title=f"{feed.charts.span_label}: {curves[0].title}"), *curves[1:])
     if height < MIN_GRAPH_HEIGHT:
         return "", [_draw_sparklines(curves, now_s, width)]
     graph_width = (width - COLUMNS_BETWEEN_GRAPHS * (len(curves) - 1)) // len(curves)
@@ -227,7 +227,10 @@ def _list_out_of_service(snapshot: Snapshot) -> list[AppServer]:
 
 def draw_failure_domain_impact(snapshot: Snapshot) -> PanelContent:
     """What would happen if a failure domain were lost."""
-    title, declared = "IF A FAILURE DOMAIN WERE LOST", [domain for domain in list_domains(snapshot) if domain.name]
+    title, declared = (
+        "IF A FAILURE DOMAIN WERE LOST",
+        [domain for domain in list_failure_domains(snapshot) if domain.name],
+    )
     if not declared:
         return title, [draw_line(Cell(" no failure domains in the cluster file", MUTED_STYLE))]
     rows = []

@@ -15,7 +15,7 @@ from console.tui.widgets.styled_text import (
     ALERT_STYLE,
     BOLD,
     CHANGING_STYLE,
-    KEY_STYLE,
+    KEY_HINT_STYLE,
     MUTED_STYLE,
     Cell,
     draw_line,
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from console.change.engine.run import Run
 
 PROGRESS_BAR_WIDTH = 12
-RATE_WINDOW_S = 60.0
+DRAIN_RATE_WINDOW_S = 60.0
 """The estimate uses the rate of this period."""
 
 
@@ -47,8 +47,8 @@ def draw_current_run(feed: SnapshotFeed, driver: RunbookDriver, width: int) -> l
     elif run is not None and not driver.is_active:
         result = CELL_BY_OUTCOME[run.outcome or Outcome.UNKNOWN]
         cells = [Cell(f" {result.text}  ", result.style), Cell(run.plan.title)]
-        if reversal := feed.reversal:
-            cells += [Cell("   b ", KEY_STYLE), Cell(f"{reversal.action} {reversal.target}")]
+        if reversal := feed.last_change_reversal:
+            cells += [Cell("   b ", KEY_HINT_STYLE), Cell(f"{reversal.action} {reversal.target}")]
         lines.append(draw_line(*cells))
     return lines
 
@@ -81,7 +81,7 @@ def estimate_drain_time_s(samples: Sequence[Sample], server: str) -> float | Non
     points = [
         (sample.at_s, entry.sessions)
         for sample in samples
-        if sample.at_s >= samples[-1].at_s - RATE_WINDOW_S
+        if sample.at_s >= samples[-1].at_s - DRAIN_RATE_WINDOW_S
         for entry in sample.servers
         if entry.server == server and entry.sessions is not None
     ]

@@ -22,7 +22,7 @@ from console.tui.screens.dashboard.layout import TIERS, HeightStabilizer, comput
 from console.tui.terminal.internals import get_time
 from console.tui.widgets.common import KeyBar, Prompt, TextBlock, redraw_text_blocks
 from console.tui.widgets.panel import Panel
-from console.tui.widgets.styled_text import CHANGING_STYLE, KEY_STYLE, MUTED_STYLE, Cell, draw_line, draw_paragraph
+from console.tui.widgets.styled_text import CHANGING_STYLE, KEY_HINT_STYLE, MUTED_STYLE, Cell, draw_line, draw_paragraph
 from console.tui.widgets.table import Table
 
 if TYPE_CHECKING:
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 WIDE_LAYOUT_MIN_WIDTH = 120
 """From this width the tiers are side by side, in frames."""
 LOADING_TIMER_INTERVAL_S = 1.0
-LOADING_TIMER_DELAY_S = 3.0
+SHOW_LOADING_TIME_AFTER_S = 3.0
 """From this time the status line shows how long the first snapshot has taken."""
 LOADING_MESSAGE = (
     "Loading the cluster file and its plugins, then reading the state of every node. Nodes that do not answer are "
@@ -96,7 +96,7 @@ class Dashboard(NodesView):
         if action == "show_progress":
             return self._feed.run is not None
         if action == "reverse_last_change":
-            return self._feed.reversal is not None
+            return self._feed.last_change_reversal is not None
         return super().check_action(action, parameters)
 
     @property
@@ -194,7 +194,7 @@ class Dashboard(NodesView):
 
     def _draw_header(self, width: int) -> list[Content]:
         if self._feed.snapshot is None:
-            return [draw_line(Cell(" Watchkeeper  ", KEY_STYLE), Cell(self._cluster, "bold"))]
+            return [draw_line(Cell(" Watchkeeper  ", KEY_HINT_STYLE), Cell(self._cluster, "bold"))]
         from console.tui.screens.dashboard import text as dashboard_text
 
         session = self._feed.session if self._feed.connected else None
@@ -203,7 +203,7 @@ class Dashboard(NodesView):
 
     def _draw_status(self, width: int) -> list[Content]:
         if self._feed.snapshot is None:
-            waited = f" for {self._waited_s:.0f} s" if self._waited_s >= LOADING_TIMER_DELAY_S else ""
+            waited = f" for {self._waited_s:.0f} s" if self._waited_s >= SHOW_LOADING_TIME_AFTER_S else ""
             activity = "reading the recording" if self._feed.is_replay else "connecting"
             return [draw_line(Cell(f" {activity}…{waited}", CHANGING_STYLE))]
         from console.tui.screens.verdict import draw_verdict

@@ -18,7 +18,7 @@ MAX_BALANCER_COLUMNS = 4
 MIN_SERVERS_FOR_GRID = 200
 """From this number of application servers on, only those that differ have rows; all are shown as one character."""
 NO_VALUE_CELL = Cell("-", MUTED_STYLE)
-FAILOVER_STYLES = {"holder": "bold", "stopped": WARNING_STYLE, "fault": WARNING_STYLE, "unknown": UNKNOWN_STYLE}
+STYLE_BY_FAILOVER_ROLE = {"holder": "bold", "stopped": WARNING_STYLE, "fault": WARNING_STYLE, "unknown": UNKNOWN_STYLE}
 LOADING_TEXT = "loading…"
 BAR_WIDTH = 6
 USAGE_METER_WIDTH = BAR_WIDTH + 6
@@ -85,7 +85,7 @@ def make_balancer_table(snapshot: Snapshot) -> TableData:
 def _make_balancer_cells(balancer: Balancer, show_failover: bool) -> Iterable[Cell]:
     uptime = format_duration(balancer.uptime_s if balancer.health is Health.UP else None)
     role = balancer.failover.role if balancer.failover else "-"
-    failover = [Cell(role, FAILOVER_STYLES.get(role, MUTED_STYLE))] if show_failover else []
+    failover = [Cell(role, STYLE_BY_FAILOVER_ROLE.get(role, MUTED_STYLE))] if show_failover else []
     return Cell(balancer.name), format_balancer_state(balancer), *failover, Cell(balancer.version or "-"), Cell(uptime)
 
 

@@ -20,7 +20,7 @@ from console.tui.widgets.styled_text import (
     ALERT_STYLE,
     BOLD,
     CHANGING_STYLE,
-    KEY_STYLE,
+    KEY_HINT_STYLE,
     MUTED_STYLE,
     UP_STYLE,
     WARNING_STYLE,
@@ -30,11 +30,11 @@ from console.tui.widgets.styled_text import (
     draw_paragraph,
 )
 
-PRODUCT_NAME_CELL = Cell(" Watchkeeper ", KEY_STYLE)
+PRODUCT_NAME_CELL = Cell(" Watchkeeper ", KEY_HINT_STYLE)
 MIN_WIDTH_FOR_DATE = 100
 FINDING_CACHE_SIZE = 200
 """Findings whose lines are remembered: most are the same in the next snapshot."""
-MIN_FINDINGS_SHOWN_WITH_HINTS = 2
+MIN_FINDINGS_TO_KEEP_NEXT_STEPS = 2
 """If so many findings fit with their next steps, the steps are not left out for more findings."""
 
 
@@ -123,7 +123,7 @@ class FindingsText:
             ]
         total = len(snapshot.findings)
         layouts = [self._fit_findings(height, with_steps) for with_steps in (total, 1)]
-        enough = (layout for layout in layouts if layout[0] >= min(total, MIN_FINDINGS_SHOWN_WITH_HINTS))
+        enough = (layout for layout in layouts if layout[0] >= min(total, MIN_FINDINGS_TO_KEEP_NEXT_STEPS))
         shown, lines = next(enough, max(layouts, key=lambda layout: layout[0]))
         keys = ["f shows all"] if shown < total else []
         keys += [] if _is_any_node_up(snapshot) else ["0 tests the connections"]

@@ -19,14 +19,19 @@ from console.ports.system.error import OperatorError
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.feed import SnapshotFeed
-from console.tui.screens.node.offers import filter_actions, find_unavailable_reason, get_label, list_available_actions
+from console.tui.screens.node.offers import (
+    filter_actions,
+    find_unavailable_reason,
+    get_action_label,
+    list_available_actions,
+)
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import BOLD, MUTED_STYLE, WARNING_STYLE, Cell, draw_line, draw_paragraph
 
 MAX_NAMES_IN_TITLE = 4
 MAX_FILTER_LENGTH = 30
 EXPLANATION_HEIGHT = 3
-FRAME_HEIGHT = 10
+MENU_CHROME_HEIGHT = 10
 """The lines around the list: border, title and footer, as in console.tcss."""
 LIST_ACTION_BY_KEY = {
     "down": "cursor_down",
@@ -163,7 +168,7 @@ class ActionMenu(ModalScreen[str | None]):
 
     @property
     def _list_height(self) -> int:
-        room = self.app.size.height - sum(bar.line_count for bar in self.query(KeyBar)) - FRAME_HEIGHT
+        room = self.app.size.height - sum(bar.line_count for bar in self.query(KeyBar)) - MENU_CHROME_HEIGHT
         return max(1, min(len(self._offers), room))
 
     def _arrange(self) -> None:
@@ -179,7 +184,9 @@ class ActionMenu(ModalScreen[str | None]):
         """The action that returns the rows to service, or else the first; never one that removes or forces."""
         snapshot = self._feed.session.snapshot
         harmless = [action for action in self._offers if not action.is_destructive]
-        fixes = [action for action in harmless if all(action.repairs_target(snapshot, name) for name in self._targets)]
+        fixes = [
+            action for action in harmless if all(action.would_repair_target(snapshot, name) for name in self._targets)
+        ]
         return self._offers.index((fixes or harmless)[0]) if harmless else None
 
     async def _read_and_check(self) -> None:
@@ -217,7 +224,7 @@ class ActionMenu(ModalScreen[str | None]):
 
     def _draw_action(self, action: Action) -> Content:
         """One line, which the list cuts."""
-        label = get_label(action).ljust(max(len(get_label(other)) for other in self._offers) + 2)
+        label = get_action_label(action).ljust(max(len(get_action_label(other)) for other in self._offers) + 2)
         if refusal := self._refusals.get(action.name):
             return draw_line(Cell(f"{label}unavailable: {refusal}", MUTED_STYLE))
         return draw_line(Cell(label, BOLD), "checking…" if refusal is None else action.description)

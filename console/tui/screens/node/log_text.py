@@ -47,7 +47,7 @@ def draw_log_record(text: str, width: int) -> list[Content]:
 def _format_record(record: LogRecord) -> Line:
     label, style = LEVEL_LABELS[record.level]
     text = f"{format_time_of_day(record.at, zone=False)} {format_record(record)}"
-    return Line(clean(text, MAX_LINE_LENGTH), style, label, truncate=True)
+    return Line(clean(text, MAX_LINE_LENGTH), style, label, truncates_instead_of_wrapping=True)
 
 
 def _indent_json(text: str) -> str:

@@ -27,7 +27,7 @@ def list_available_actions(session: Session, targets: tuple[str, ...]) -> list[A
     return sorted(offers, key=lambda action: action.is_destructive)
 
 
-def get_label(action: Action) -> str:
+def get_action_label(action: Action) -> str:
     return "make Primary" if action.name == PROMOTE_ACTION_NAME else action.name
 
 
@@ -38,7 +38,7 @@ def filter_actions(offers: Sequence[Action], typed: str) -> list[Action]:
         return text.lower().replace(" ", "-")
 
     def rank(action: Action) -> tuple[bool, ...]:
-        names, text = (action.name, normalize(get_label(action))), normalize(typed)
+        names, text = (action.name, normalize(get_action_label(action))), normalize(typed)
         return text in names, any(name.startswith(text) for name in names), any(text in name for name in names)
 
     return sorted((action for action in offers if any(rank(action))), key=rank, reverse=True)

@@ -21,7 +21,7 @@ from console.tui.feed import SnapshotFeed
 from console.tui.screens.node.log_text import draw_log_record, format_log
 from console.tui.screens.text import TextScreen
 from console.tui.screens.title import compose_header
-from console.tui.screens.verdict import LiveLine
+from console.tui.screens.verdict import AutoRefreshLine
 from console.tui.view import View
 from console.tui.widgets.common import Prompt, TextBlock, redraw_text_blocks
 from console.tui.widgets.log_pager import LogPager
@@ -59,7 +59,7 @@ class NodeOutputScreen(View[None]):
     def compose(self) -> ComposeResult:
         """Title, status line, text and keys."""
         yield from compose_header(self._feed, f"{self._node_name}: {self.page_title}")
-        yield LiveLine(self._feed, self._draw_status, "standing")
+        yield AutoRefreshLine(self._feed, self._draw_status, "standing")
         yield TextBlock(self._draw_problem, id="problem")
         yield self.pager_class()
         yield from self.compose_footer()
@@ -229,7 +229,7 @@ class LogScreen(NodeOutputScreen):
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Offer more lines, and those about connections, only if there may be some."""
         if action == "toggle_connections":
-            return self._output is not None and self._output.hides_connection_lines is not None
+            return self._output is not None and self._output.omits_client_connection_logs is not None
         if action == "read_more":
             return self._output is not None and len(self._output.lines) >= self._line_count == logs.DEFAULT_LINE_COUNT
         return super().check_action(action, parameters)
@@ -283,7 +283,7 @@ class LogScreen(NodeOutputScreen):
             if self._output.note
             else []
         )
-        if self._output.hides_connection_lines:
+        if self._output.omits_client_connection_logs:
             return [*notes, draw_line(Cell(" lines about connections are hidden: o shows them", MUTED_STYLE))]
         return notes if self._output.lines else [*notes, draw_line(Cell(" the log is empty", MUTED_STYLE))]
 

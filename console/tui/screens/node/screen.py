@@ -32,7 +32,7 @@ from console.tui.widgets.symbols import format_outcome
 
 WIDE_LAYOUT_MIN_WIDTH = 120
 """From this width the charts are beside the text."""
-CHART_HEIGHTS = {True: 5, False: 3}
+CHART_HEIGHT_BY_IS_WIDE = {True: 5, False: 3}
 """The height of a chart beside the text, and between the text."""
 MAX_RECENT_ITEMS = 8
 """The maximum number of events and of changes."""
@@ -136,7 +136,7 @@ class DetailScreen(View[None]):
         if snapshot is None or self._tier not in METRICS_BY_TIER or width < 40:
             return []
         wide = self.has_class("wide")
-        title = draw_heading(f"LAST {self._feed.charts.label.upper()}", width)
+        title = draw_heading(f"LAST {self._feed.charts.span_label.upper()}", width)
         if not samples:
             message = f"collecting data: first sample after {SAMPLE_INTERVAL_S:g} s"
             return [title, draw_paragraph("  ", message, width, MUTED_STYLE), Content("")]
@@ -146,7 +146,7 @@ class DetailScreen(View[None]):
         now_s = samples[-1].at_s
         braille = "⣿" not in getattr(self.app, "charset", CharacterSet()).unsupported
         chart_width = width if wide else (width - 2) // 2
-        charts = [draw_chart(curve, now_s, chart_width, CHART_HEIGHTS[wide], braille) for curve in curves]
+        charts = [draw_chart(curve, now_s, chart_width, CHART_HEIGHT_BY_IS_WIDE[wide], braille) for curve in curves]
         rows = charts if wide else _pair_charts(charts, chart_width)
         lines = [title, *(draw_line(*row) for block in rows for row in block)]
         return [*lines, *_draw_axis(self._feed, now_s - samples[0].at_s, chart_width, width), Content("")]
@@ -196,7 +196,7 @@ class DetailScreen(View[None]):
 
 
 def _draw_axis(feed: SnapshotFeed, period_s: float, chart_width: int, width: int) -> list[Content]:
-    start_label = f"{'':{AXIS_LABEL_WIDTH + 1}}-{feed.charts.label}"
+    start_label = f"{'':{AXIS_LABEL_WIDTH + 1}}-{feed.charts.span_label}"
     end_label = format_time_of_day(feed.newest_snapshot_time) if feed.is_replay else "now"
     axis = draw_line(Cell(f"{start_label}{end_label:>{max(3, chart_width - len(start_label))}}", MUTED_STYLE))
     if period_s >= 0.95 * feed.charts.span_s:

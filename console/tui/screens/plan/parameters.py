@@ -61,7 +61,7 @@ class ParameterFields(Vertical):
         self._values[name] = text
         if (setting := self._settings.get(name)) is not None:
             with suppress(PlanError):
-                if not text.strip() or (setting.derived_value is None and parameter.parse(text) == setting.value):
+                if not text.strip() or (setting.implied_new_value is None and parameter.parse(text) == setting.value):
                     del self._values[name]
         return True
 

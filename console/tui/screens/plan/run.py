@@ -22,7 +22,7 @@ from console.tui.widgets.styled_text import (
     ALERT_STYLE,
     BOLD,
     CHANGING_STYLE,
-    KEY_STYLE,
+    KEY_HINT_STYLE,
     MUTED_STYLE,
     Cell,
     draw_heading,
@@ -129,7 +129,7 @@ class RunScreen(Screen[None]):
             draw_paragraph((Cell(" INPUT NEEDED ", ALERT_STYLE), Cell(" ")), question, width, BOLD),
             *(
                 draw_paragraph(
-                    (Cell(f"   {keys}  ", KEY_STYLE), Cell(f"{command.title:<14}", BOLD)), command.help, width
+                    (Cell(f"   {keys}  ", KEY_HINT_STYLE), Cell(f"{command.title:<14}", BOLD)), command.help, width
                 )
                 for keys, command in get_keymap(self.app).list_commands("progress")
                 if any(command.action.endswith(f"decide({choice!r})") for choice in self._choices)

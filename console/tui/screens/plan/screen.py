@@ -26,7 +26,7 @@ from console.tui.form import CONFIRM_FIELD_NAME, Form, draw_confirm_prompt, draw
 from console.tui.screens.plan.override import find_lease_problem, find_required_override
 from console.tui.screens.plan.parameters import ParameterFields, compose_field
 from console.tui.screens.plan.text import draw_confirm_hint, draw_plan_page
-from console.tui.screens.text import is_large_enough
+from console.tui.screens.text import is_terminal_large_enough
 from console.tui.screens.title import draw_title
 from console.tui.screens.verdict import VerdictLine
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
@@ -92,7 +92,7 @@ class ConfirmInput(TextField):
 class ConfirmButton(Button):
     """A button that ignores Enter until it has had the focus for `CONFIRM_DELAY_S`, and then asks for it again."""
 
-    enter_ignored: reactive[bool] = reactive(False, layout=True)
+    was_pressed_too_soon: reactive[bool] = reactive(False, layout=True)
     _focused_s = float("inf")
 
     def _on_focus(self, event: events.Focus) -> None:
@@ -101,11 +101,11 @@ class ConfirmButton(Button):
 
     def on_blur(self) -> None:
         """Show only the label."""
-        self.enter_ignored = False
+        self.was_pressed_too_soon = False
 
     def action_press(self) -> None:
-        self.enter_ignored = not _can_confirm(self._focused_s)
-        if not self.enter_ignored:
+        self.was_pressed_too_soon = not _can_confirm(self._focused_s)
+        if not self.was_pressed_too_soon:
             super().action_press()
 
     def watch_label(self) -> None:
@@ -119,7 +119,7 @@ class ConfirmButton(Button):
     def render(self) -> Content:
         """The label, after the request to press Enter again."""
         label = Content.from_text(self.label, markup=False)
-        return Content.assemble(PRESS_AGAIN_LABEL_PREFIX, label) if self.enter_ignored else label
+        return Content.assemble(PRESS_AGAIN_LABEL_PREFIX, label) if self.was_pressed_too_soon else label
 
 
 class PlanScreen(Form[Run | None]):
@@ -275,7 +275,7 @@ class PlanScreen(Form[Run | None]):
         self._show()
 
     def _submit(self) -> None:
-        if self._started or self._blocker or self._stale_reason or not is_large_enough(self.app.size):
+        if self._started or self._blocker or self._stale_reason or not is_terminal_large_enough(self.app.size):
             self._show()  # it says what prevents the start
             return
         if not self._reason.strip():

@@ -5,7 +5,7 @@ from textual.containers import Horizontal
 from textual.content import Content
 from textual.widgets import Input
 
-from console.change.model.action import CurrentValue, Parameter
+from console.change.model.action import CurrentParameterValue, Parameter
 from console.tui.widgets.common import TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import MUTED_STYLE, Cell, draw_line
 from console.tui.widgets.text_field import TextField
@@ -24,7 +24,7 @@ def compose_column_titles() -> ComposeResult:
 class SettingField(Horizontal):
     """One value: its name, the current value, a field for the new one, and what is possible."""
 
-    def __init__(self, parameter: Parameter, setting: CurrentValue, typed: str = "") -> None:
+    def __init__(self, parameter: Parameter, setting: CurrentParameterValue, typed: str = "") -> None:
         super().__init__(id=f"field-{parameter.name}", classes="field setting")
         self.parameter = parameter
         self._setting = setting
@@ -38,7 +38,7 @@ class SettingField(Horizontal):
         yield self._input
         yield TextBlock(self._draw_allowed, id=f"says-{self.parameter.name}", fixed=True)
 
-    def show(self, setting: CurrentValue) -> None:
+    def show(self, setting: CurrentParameterValue) -> None:
         """Show the current state; without a typed value, the field shows what the value will be."""
         if setting != self._setting:
             self._setting = setting
@@ -55,7 +55,7 @@ class SettingField(Horizontal):
 
     @property
     def _default_text(self) -> str:
-        value = self._setting.value if self._setting.derived_value is None else self._setting.derived_value
+        value = self._setting.value if self._setting.implied_new_value is None else self._setting.implied_new_value
         return self.parameter.format_value(value)
 
     def _draw_current(self, _: int) -> list[Content]:

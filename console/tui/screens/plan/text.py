@@ -36,7 +36,7 @@ def draw_plan_page(plan: Plan, width: int, command: str, *, incomplete: bool = F
     if incomplete and not plan.steps and not plan.blocking_checks:
         return draw_sections(present_plan(plan)[:1], width)  # only the checks: the form below says what to enter
     full_command = [draw_heading("EQUIVALENT COMMAND", width), shell.draw_wrapped_command(command, width)]
-    return [*draw_plan(plan, width), *(full_command if shell.is_too_long(command, width) else ())]
+    return [*draw_plan(plan, width), *(full_command if shell.is_command_too_wide(command, width) else ())]
 
 
 def draw_confirm_hint(plan: Plan, override: SafetyOverride, width: int) -> Content:
@@ -53,7 +53,7 @@ def describe_impact(plan: Plan) -> str:
     """The state of the cluster during or after the change, or whose stop it ends; empty if it is safe."""
     grade = plan.impact.grade
     if grade is SafetyGrade.SAFE:
-        return f"This {plan.risk_description}." if plan.hold_owner else ""
+        return f"This {plan.risk_description}." if plan.overridden_hold_owner else ""
     if plan.impact.is_irreversible:
         return "This change cannot be reversed."
     if plan.effect.is_temporary or plan.impact.is_temporary:
@@ -85,8 +85,8 @@ def draw_impact(impact: Impact, result: Row, width: int, phase: str) -> list[Con
 
 def _list_figures(state: Redundancy) -> Iterator[Cell]:
     for text, enough, known in (
-        (f"{state.servers_up} of {state.regular_server_count}", state.servers_up > 0, state.are_servers_known),
-        (f"{state.capacity_ratio:.0%}", state.capacity_ratio > 0, state.are_servers_known),
+        (f"{state.servers_up} of {state.non_backup_server_count}", state.servers_up > 0, state.are_servers_known),
+        (f"{state.serving_weight_fraction:.0%}", state.serving_weight_fraction > 0, state.are_servers_known),
         (f"{state.votes_up}, needs {state.majority}", state.votes_up >= state.majority, state.are_votes_known),
         ("yes" if state.can_write else "NO", state.can_write, state.can_write or state.are_votes_known),
     ):

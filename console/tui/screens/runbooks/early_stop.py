@@ -12,20 +12,20 @@ from console.tui.widgets.styled_text import WARNING_STYLE, Cell, draw_paragraph
 MAX_LISTED_CHANGES = 4
 
 
-class EarlyStop(Immutable):
+class DryRunRefusal(Immutable):
     """The first refused stage, and the stages before it."""
 
     refused_stage: DryRunStage
     earlier_stages: tuple[DryRunStage, ...]
 
     @classmethod
-    def from_dry_run(cls, stages: Sequence[DryRunStage]) -> "EarlyStop | None":
+    def from_dry_run(cls, stages: Sequence[DryRunStage]) -> "DryRunRefusal | None":
         """None if no stage would be refused."""
         first = next((number for number, stage in enumerate(stages) if stage.status == "refused"), None)
         return None if first is None else cls(stages[first], tuple(stages[:first]))
 
     @property
-    def cannot_start(self) -> bool:
+    def first_stage_has_no_plan(self) -> bool:
         """The first stage has no plan, for example because a value is missing: there is nothing to start."""
         return not self.earlier_stages and self.refused_stage.plan is None and self.refused_stage.check is None
 
@@ -40,7 +40,7 @@ class EarlyStop(Immutable):
     def draw_warning(self, width: int) -> list[Content]:
         """Where it stops and why, what it changes before that, and what stays changed."""
         stage = self.refused_stage
-        if self.cannot_start:
+        if self.first_stage_has_no_plan:
             return [draw_paragraph(Cell(" ▲ ", WARNING_STYLE), f"Cannot start: {stage.message}", width, WARNING_STYLE)]
         reason = f"Would stop at stage {format_stage_number(stage.key)}, {stage.title}: {stage.message}"
         done = [prior.plan.title for prior in self.earlier_stages if prior.status == "ok" and prior.plan is not None]

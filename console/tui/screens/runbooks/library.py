@@ -198,4 +198,4 @@ class RunbooksScreen(View[None]):
     def _draw_description(self, width: int) -> list[Content]:
         lines = [draw_paragraph(Cell(" ■ ", DOWN_STYLE), self._problem, width, DOWN_STYLE)] if self._problem else []
         chosen = self._selected if self.is_mounted else None
-        return [*lines, *draw_sections(lists.present_selection(chosen) if chosen else (), width)]
+        return [*lines, *draw_sections(lists.describe_selected_row(chosen) if chosen else (), width)]

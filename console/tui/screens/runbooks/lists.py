@@ -52,9 +52,10 @@ def read_runbook(path: Path) -> Runbook | InvalidRunbook:
 
 def format_estimate(estimate: Estimate) -> str:
     """The expected duration as text; `-` if it is unknown."""
-    if not estimate.known_stage_count:
+    if not estimate.estimated_stage_count:
         return "-"
-    return f"{'over ' if estimate.known_stage_count < len(estimate.stages) else ''}{format_duration(estimate.median_s)}"
+    prefix = "over " if estimate.estimated_stage_count < len(estimate.stages) else ""
+    return f"{prefix}{format_duration(estimate.median_s)}"
 
 
 def make_runbook_cells(name: str, runbook: Runbook | InvalidRunbook, duration: str) -> tuple[Cell, ...]:
@@ -77,7 +78,7 @@ def make_run_cells(run: RunbookProgress) -> tuple[Cell, ...]:
     return Cell(run.id), Cell(run.runbook.name, "bold"), Cell(run.operator), Cell(started), Cell(state, WARNING_STYLE)
 
 
-def present_selection(choice: Runbook | InvalidRunbook | RunbookProgress | Approval) -> list[Section]:
+def describe_selected_row(choice: Runbook | InvalidRunbook | RunbookProgress | Approval) -> list[Section]:
     """The description of the selected row."""
     if isinstance(choice, InvalidRunbook):
         return [Section("Invalid runbook", [Row("", choice.error)])]

@@ -21,14 +21,14 @@ from console.tui.feed import SnapshotFeed
 from console.tui.form import CONFIRM_FIELD_NAME, Form, draw_confirm_prompt, draw_reason_hint
 from console.tui.screens.plan.parameters import compose_field
 from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput
-from console.tui.screens.runbooks.early_stop import EarlyStop
+from console.tui.screens.runbooks.early_stop import DryRunRefusal
 from console.tui.screens.runbooks.preview_text import (
     describe_duration,
     draw_dry_run,
     draw_overview,
     draw_parameter_hint,
 )
-from console.tui.screens.text import is_large_enough
+from console.tui.screens.text import is_terminal_large_enough
 from console.tui.screens.title import compose_header
 from console.tui.widgets.common import DrawFunction, KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import (
@@ -156,16 +156,16 @@ class RunbookPreviewScreen(Form[None]):
         return self._feed.session.cluster
 
     @property
-    def _early_stop(self) -> EarlyStop | None:
+    def _early_stop(self) -> DryRunRefusal | None:
         """Where the runbook would stop; None for a run to resume that has stopped at this stage."""
-        stop = EarlyStop.from_dry_run(self._dry_stages or ())
+        stop = DryRunRefusal.from_dry_run(self._dry_stages or ())
         return None if stop and self._resumed and not stop.earlier_stages else stop
 
     @property
     def _unconfirmed_field(self) -> ConfirmInput | None:
         """The confirmation field, if the name must still be typed."""
         field, stop = self.query_one(ConfirmInput), self._early_stop
-        return field if stop and not stop.cannot_start and field.value != self._confirm_text else None
+        return field if stop and not stop.first_stage_has_no_plan and field.value != self._confirm_text else None
 
     @property
     def _reason(self) -> str:
@@ -213,9 +213,9 @@ class RunbookPreviewScreen(Form[None]):
         self._show()
 
     def _submit(self) -> None:
-        if self.start_requested or not is_large_enough(self.app.size) or self._feed.session.read_only:
+        if self.start_requested or not is_terminal_large_enough(self.app.size) or self._feed.session.read_only:
             return
-        if self._early_stop and self._early_stop.cannot_start:
+        if self._early_stop and self._early_stop.first_stage_has_no_plan:
             return
         if self._errors:
             self.incomplete_fields[0].focus()
@@ -235,7 +235,7 @@ class RunbookPreviewScreen(Form[None]):
             return
         redraw_text_blocks(self, "text", "state", "same")
         button, stop = self.query_one("#go", Button), self._early_stop
-        button.display = not self._feed.session.read_only and not (stop and stop.cannot_start)
+        button.display = not self._feed.session.read_only and not (stop and stop.first_stage_has_no_plan)
         label = stop.format_button_label(self._verb) if stop else self._verb
         if str(button.label) != label:
             button.label = Content(label)

@@ -25,7 +25,7 @@ from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput
 from console.tui.screens.runbooks.pending_plan import PendingPlan
 from console.tui.screens.runbooks.stages import draw_progress
 from console.tui.screens.runbooks.text import draw_runbook_events, draw_stage, draw_status, get_active_stage
-from console.tui.screens.text import QuestionDialog, is_large_enough
+from console.tui.screens.text import QuestionDialog, is_terminal_large_enough
 from console.tui.screens.title import draw_title
 from console.tui.screens.verdict import VerdictLine
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
@@ -167,7 +167,7 @@ class RunbookRunScreen(Screen[None]):
 
     def _submit(self) -> None:
         question, run = self._question, self._driver.run
-        if question is None or run is None or self._stale_reason or not is_large_enough(self.app.size):
+        if question is None or run is None or self._stale_reason or not is_terminal_large_enough(self.app.size):
             return
         if question.plan is None:
             self._driver.submit_answer(question, Answer(choice=CONTINUE_CHOICE))

@@ -27,7 +27,7 @@ STAGE_OUTCOME_CELLS = {
     "left out": Cell("○ omitted", INACTIVE_STYLE),
 }
 """By the outcome of a stage; any other outcome is a failure."""
-ROLLBACK_KEY_PREFIX = "back/"
+ROLLBACK_STAGE_KEY_PREFIX = "back/"
 """The prefix of the key of a stage that rolls back another one."""
 STATUS_WIDTH = 15
 NUMBER_WIDTH = 4
@@ -40,7 +40,7 @@ class ActiveStage(Immutable):
     key: str
     status: Cell
     duration_formatter: Callable[[str], str]
-    is_waiting: bool
+    is_waiting_for_operator: bool
     """Whether the run waits for the operator: the duration is not shown then."""
 
 
@@ -70,11 +70,11 @@ def _list_rows(progress: RunbookProgress, active: ActiveStage | None) -> Iterato
 
 def _list_rollback_rows(progress: RunbookProgress, active: ActiveStage | None) -> Iterator[tuple[str, Cell, bool]]:
     """The stages of the rollback in the order in which they ran."""
-    keys = [key for key in progress.stage_outcomes if key.startswith(ROLLBACK_KEY_PREFIX)]
-    if active is not None and active.key.startswith(ROLLBACK_KEY_PREFIX) and active.key not in keys:
+    keys = [key for key in progress.stage_outcomes if key.startswith(ROLLBACK_STAGE_KEY_PREFIX)]
+    if active is not None and active.key.startswith(ROLLBACK_STAGE_KEY_PREFIX) and active.key not in keys:
         keys.append(active.key)
     for key in keys:
-        stage, _, target = key.removeprefix(ROLLBACK_KEY_PREFIX).rpartition("/")
+        stage, _, target = key.removeprefix(ROLLBACK_STAGE_KEY_PREFIX).rpartition("/")
         yield f"{INDENT}roll back stage {stage}: {target}", _get_status(key, progress, active), _is_active(key, active)
 
 
@@ -91,7 +91,11 @@ def _list_target_rows(
 
 def _get_status(key: str, progress: RunbookProgress, active: ActiveStage | None) -> Cell:
     if active is not None and active.key == key:
-        return active.status if active.is_waiting else _with_duration(active.status, active.duration_formatter(key))
+        return (
+            active.status
+            if active.is_waiting_for_operator
+            else _with_duration(active.status, active.duration_formatter(key))
+        )
     outcome = progress.stage_outcomes.get(key, "")
     if not outcome:
         return WAITING_CELL
@@ -113,7 +117,7 @@ def _summarize_loop(
     if not targets:
         return STAGE_OUTCOME_CELLS["left out"]
     done = sum(
-        all(progress.is_completed(f"{key}/{target}/{number}") for number in range(1, len(stage.stages) + 1))
+        all(progress.is_stage_completed(f"{key}/{target}/{number}") for number in range(1, len(stage.stages) + 1))
         for target in targets
     )
     mark, style = ("●", UP_STYLE) if done == len(targets) else ("►", CHANGING_STYLE) if active else ("·", MUTED_STYLE)

@@ -21,7 +21,7 @@ from console.tui.keymap import get_keymap
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.plan.run import draw_event, draw_steps
 from console.tui.screens.plan.text import describe_impact, draw_plan
-from console.tui.screens.runbooks.stages import ROLLBACK_KEY_PREFIX, STAGE_OUTCOME_CELLS, ActiveStage
+from console.tui.screens.runbooks.stages import ROLLBACK_STAGE_KEY_PREFIX, STAGE_OUTCOME_CELLS, ActiveStage
 from console.tui.widgets.common import is_command_enabled
 from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import (
@@ -30,7 +30,7 @@ from console.tui.widgets.styled_text import (
     CHANGING_STYLE,
     DOWN_STYLE,
     INACTIVE_STYLE,
-    KEY_STYLE,
+    KEY_HINT_STYLE,
     MUTED_STYLE,
     UP_STYLE,
     WARNING_STYLE,
@@ -75,8 +75,10 @@ def get_active_stage(driver: RunbookDriver) -> ActiveStage | None:
     elif run.paused and _has_paused(driver):
         status = PAUSED_CELL
     key = driver.task.key if driver.task is not None else ""
-    active_key = "" if run.progress.is_completed(key) else key
-    return ActiveStage(active_key, status, partial(_format_duration, driver), is_waiting=status is not RUNNING_CELL)
+    active_key = "" if run.progress.is_stage_completed(key) else key
+    return ActiveStage(
+        active_key, status, partial(_format_duration, driver), is_waiting_for_operator=status is not RUNNING_CELL
+    )
 
 
 def draw_stage(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> list[Content]:
@@ -85,8 +87,8 @@ def draw_stage(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> 
     if task is None or not driver.is_active:
         return []
     title = f"STAGE {task.key}"
-    if task.key.startswith(ROLLBACK_KEY_PREFIX):
-        title = f"ROLL BACK STAGE {task.key.removeprefix(ROLLBACK_KEY_PREFIX).rpartition('/')[0]}"
+    if task.key.startswith(ROLLBACK_STAGE_KEY_PREFIX):
+        title = f"ROLL BACK STAGE {task.key.removeprefix(ROLLBACK_STAGE_KEY_PREFIX).rpartition('/')[0]}"
     lines = [draw_heading(title, width), draw_paragraph("  ", task.title, width, BOLD)]
     if text := task.fill_placeholders(task.stage.says):
         lines.append(draw_paragraph("  ", text, width))
@@ -134,7 +136,7 @@ def _draw_question(question: StageQuestion, notes: Iterable[str], width: int) ->
 
 def _draw_activity(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> list[Content]:
     if driver.plan is not None:
-        events = [entry.run_event for _, entry in _drop_superseded(driver.events) if entry.run_event is not None]
+        events = [entry.action_event for _, entry in _drop_superseded(driver.events) if entry.action_event is not None]
         run_events = [event for event in reversed(events) if event.run_id == events[0].run_id]
         return [Content(""), *draw_steps(driver.plan, run_events, width)]
     task = driver.task
@@ -148,7 +150,7 @@ def _drop_superseded(entries: Iterable[tuple[datetime, RunbookEvent]]) -> Iterat
     """The events, newest first, without those in which a completed step was still running."""
     ended: set[tuple[str, int | None]] = set()
     for at, entry in entries:
-        event = entry.run_event
+        event = entry.action_event
         if event is not None and event.kind is not EventKind.STEP_STARTED:
             ended.add((event.run_id, event.step))
         elif event is not None and (event.run_id, event.step) in ended:
@@ -157,8 +159,8 @@ def _drop_superseded(entries: Iterable[tuple[datetime, RunbookEvent]]) -> Iterat
 
 
 def _draw_event(entry: RunbookEvent, driver: RunbookDriver, prefix: Cell, width: int) -> Content | None:
-    if entry.run_event is not None:
-        return draw_event(entry.run_event, width)
+    if entry.action_event is not None:
+        return draw_event(entry.action_event, width)
     if entry.kind == "plan" or (
         entry.kind == "stage" and entry.task is not None and driver.is_stage_finished(entry.task)
     ):
@@ -198,7 +200,9 @@ def draw_status(screen: Screen[Any], driver: RunbookDriver, stale_reason: str, w
         *paused,
         draw_paragraph((Cell(" INPUT NEEDED ", ALERT_STYLE), Cell(" ")), question.task.title, width, BOLD),
         *(
-            draw_paragraph((Cell(f"   {keys}  ", KEY_STYLE), Cell(f"{command.title:<14}", BOLD)), command.help, width)
+            draw_paragraph(
+                (Cell(f"   {keys}  ", KEY_HINT_STYLE), Cell(f"{command.title:<14}", BOLD)), command.help, width
+            )
             for keys, command in get_keymap(screen.app).list_commands("guided")
             if command.action.startswith("screen.answer") and is_command_enabled(screen, command)
         ),
@@ -220,8 +224,8 @@ def _draw_confirm_hint(question: StageQuestion, stale_reason: str, width: int) -
 
 def _draw_running(driver: RunbookDriver, width: int) -> Content:
     entry = driver.events[0][1] if driver.events else None
-    if driver.is_change_awaiting_answer and entry is not None and entry.run_event is not None:
-        question = entry.run_event.question
+    if driver.is_change_awaiting_answer and entry is not None and entry.action_event is not None:
+        question = entry.action_event.question
         return draw_paragraph(
             (Cell(" INPUT NEEDED ", ALERT_STYLE), Cell(" ")), f"{question}: press R to choose", width, BOLD
         )

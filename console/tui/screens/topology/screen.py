@@ -4,7 +4,7 @@ from textual.app import ComposeResult
 from textual.containers import Container
 from textual.content import Content
 
-from console.cluster.assessment.topology import list_domains
+from console.cluster.assessment.topology import list_failure_domains
 from console.cluster.snapshot import Snapshot
 from console.presentation.states import present_finding
 from console.presentation.topology import present_failure_domain, present_health_reports
@@ -14,7 +14,12 @@ from console.tui.nodes_view import NodesView
 from console.tui.screens.dashboard.layout import TIERS, PanelSize, allocate_heights
 from console.tui.screens.text import TextScreen
 from console.tui.screens.title import compose_header
-from console.tui.screens.topology.tables import BLANK_ROW_KEY_MARKER, NO_DOMAIN_CELL, TABLE_BUILDERS, align_by_domain
+from console.tui.screens.topology.tables import (
+    FILLER_ROW_KEY_DELIMITER,
+    NO_DOMAIN_CELL,
+    TABLE_BUILDERS,
+    align_by_domain,
+)
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import MUTED_STYLE, draw_heading, draw_paragraph
@@ -72,8 +77,8 @@ class TopologyScreen(NodesView):
     def selected_node(self) -> tuple[str, str] | None:
         """(tier, name) of the selected node; `domain` and its name for a failure domain, or an empty row of one."""
         row = super().selected_node
-        if row is not None and row[1].startswith(BLANK_ROW_KEY_MARKER):
-            return "domain", row[1].strip(BLANK_ROW_KEY_MARKER).rpartition(BLANK_ROW_KEY_MARKER)[0]
+        if row is not None and row[1].startswith(FILLER_ROW_KEY_DELIMITER):
+            return "domain", row[1].strip(FILLER_ROW_KEY_DELIMITER).rpartition(FILLER_ROW_KEY_DELIMITER)[0]
         return row
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
@@ -145,7 +150,7 @@ class TopologyScreen(NodesView):
             "replica_set": snapshot.find_member,
         }
         if tier == "domain":
-            domain = next((d for d in list_domains(snapshot) if (d.name or NO_DOMAIN_CELL.text) == name), None)
+            domain = next((d for d in list_failure_domains(snapshot) if (d.name or NO_DOMAIN_CELL.text) == name), None)
             section = present_failure_domain(domain) if domain else None
         else:
             section = present_health_reports(snapshot, node) if (node := finders[tier](name)) else None

@@ -7,11 +7,11 @@ from msgspec.structs import replace
 from console.cluster.assessment.topology import (
     FailureDomain,
     count_serving_and_total_servers,
-    describe_member_conflicts,
-    describe_server_conflicts,
+    describe_member_state_mismatch,
+    describe_server_state_mismatch,
     find_disagreeing_peers,
     get_sync_source_name,
-    list_domains,
+    list_failure_domains,
     sort_by_domain,
 )
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Snapshot
@@ -28,9 +28,9 @@ NO_REPORT_CELL = Cell("? unknown", UNKNOWN_STYLE)
 NO_DOMAIN_CELL = Cell("(none)", MUTED_STYLE)
 ACCEPTS_WRITES_CELL = Cell("writes", UP_STYLE)
 DOMAIN_COLUMN = Column("domain", 4, 10, priority=7)
-MAX_ALIGNED_ROWS = 16
+MAX_ROWS_TO_ALIGN_BY_DOMAIN = 16
 """The maximum number of rows of a tier that are aligned by failure domain."""
-BLANK_ROW_KEY_MARKER = " "
+FILLER_ROW_KEY_DELIMITER = " "
 """Marks the key of an empty row, and separates the domain from the number in it."""
 HEALTH_REPORTS_COLUMN = Column("reports", 8, 9, priority=8)
 MAX_LISTED_NODES = 6
@@ -83,7 +83,7 @@ def make_member_table(snapshot: Snapshot) -> TableData:
 
 def make_domain_table(snapshot: Snapshot) -> TableData:
     """Each failure domain with its nodes, and the impact of losing all of them at once."""
-    all_domains = list_domains(snapshot)
+    all_domains = list_failure_domains(snapshot)
     columns = (
         Column("domain", 6, 14),
         Column("contains", 8, 40, priority=5),
@@ -98,14 +98,14 @@ def make_domain_table(snapshot: Snapshot) -> TableData:
 def align_by_domain(snapshot: Snapshot) -> dict[str, TableData]:
     """The same tables side by side, with the rows of one failure domain at the same height.
 
-    Tables with more than MAX_ALIGNED_ROWS rows are not aligned.
+    Tables with more than MAX_ROWS_TO_ALIGN_BY_DOMAIN rows are not aligned.
     """
     tables = {tier: TABLE_BUILDERS[tier](snapshot) for tier in ("balancer", "app", "replica_set")}
-    if max(len(data.rows) for data in tables.values()) > MAX_ALIGNED_ROWS:
+    if max(len(data.rows) for data in tables.values()) > MAX_ROWS_TO_ALIGN_BY_DOMAIN:
         return tables
     aligned: dict[str, list[Row]] = {tier: [] for tier in tables}
     # An empty table keeps its own message, so it gets no empty rows.
-    for domain in (domain.name or NO_DOMAIN_CELL.text for domain in list_domains(snapshot)):
+    for domain in (domain.name or NO_DOMAIN_CELL.text for domain in list_failure_domains(snapshot)):
         rows = {tier: [row for row in data.rows if row.cells[0].text == domain] for tier, data in tables.items()}
         height = max(map(len, rows.values()))
         for tier, data in tables.items():
@@ -113,7 +113,7 @@ def align_by_domain(snapshot: Snapshot) -> dict[str, TableData]:
                 continue
             empty = [Cell("")] * (len(data.columns) - 1)
             fillers = [
-                Row(f"{BLANK_ROW_KEY_MARKER}{domain}{BLANK_ROW_KEY_MARKER}{n}", (Cell(""), *empty))
+                Row(f"{FILLER_ROW_KEY_DELIMITER}{domain}{FILLER_ROW_KEY_DELIMITER}{n}", (Cell(""), *empty))
                 for n in range(len(rows[tier]), height)
             ]
             if fillers and not rows[tier]:
@@ -150,7 +150,7 @@ def _make_server_cells(snapshot: Snapshot, server: AppServer, names: list[str]) 
         yield format_pool_state(server, name)
     yield NO_VALUE_CELL if server.database_health is None else CELL_BY_HEALTH[server.database_health]
     reported = server.health is not Health.UNKNOWN or any(pool.known for pool in server.entries)
-    yield _format_agreement(describe_server_conflicts(snapshot, server), reported)
+    yield _format_agreement(describe_server_state_mismatch(snapshot, server), reported)
 
 
 def _make_member_cells(snapshot: Snapshot, member: Member) -> Iterator[Cell]:
@@ -161,7 +161,7 @@ def _make_member_cells(snapshot: Snapshot, member: Member) -> Iterator[Cell]:
     source = get_sync_source_name(snapshot, member)
     yield ACCEPTS_WRITES_CELL if member.writable and member.up else Cell(source) if source else NO_VALUE_CELL
     reported = member.health is not Health.UNKNOWN or any(find_disagreeing_peers(snapshot, member))
-    yield _format_agreement(describe_member_conflicts(snapshot, member), reported)
+    yield _format_agreement(describe_member_state_mismatch(snapshot, member), reported)
 
 
 def _make_domain_row(domain: FailureDomain) -> Row:

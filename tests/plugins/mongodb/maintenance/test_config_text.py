@@ -3,7 +3,7 @@
 import pytest
 
 from console.api import Refused
-from plugins.mongodb.maintenance.config_text import read_setting, write_setting
+from plugins.mongodb.maintenance.config_text import read_setting, replace_setting
 
 
 @pytest.mark.parametrize("name", ["storage.oplogMinRetentionHours", "storage.wiredTiger.engineConfig.cacheSizeGB"])
@@ -19,15 +19,15 @@ from plugins.mongodb.maintenance.config_text import read_setting, write_setting
     ],
 )
 def test_a_setting_is_added_changed_and_removed(text: str, name: str) -> None:
-    added = write_setting(text, name, 24)
+    added = replace_setting(text, name, 24)
     assert (read_setting(text, name), read_setting(added, name)) == (None, 24)
-    assert write_setting(added, name, 0.5) == added.replace("24", "0.5")
-    assert write_setting(added, name, None) == text
+    assert replace_setting(added, name, 0.5) == added.replace("24", "0.5")
+    assert replace_setting(added, name, None) == text
 
 
 def test_an_empty_section_and_a_dotted_name_are_used() -> None:
-    assert write_setting("storage:\nnet: {}\n", "storage.a", 1) == "storage: {a: 1}\nnet: {}\n"
-    assert write_setting("storage.a: '2' # why\n", "storage.a", 1) == "storage.a: 1 # why\n"
+    assert replace_setting("storage:\nnet: {}\n", "storage.a", 1) == "storage: {a: 1}\nnet: {}\n"
+    assert replace_setting("storage.a: '2' # why\n", "storage.a", 1) == "storage.a: 1 # why\n"
 
 
 @pytest.mark.parametrize(
@@ -36,5 +36,5 @@ def test_an_empty_section_and_a_dotted_name_are_used() -> None:
 )
 def test_an_unknown_layout_is_refused_without_a_quote(text: str) -> None:
     with pytest.raises(Refused, match="not understood") as refusal:
-        write_setting(text, "storage.a", 1)
+        replace_setting(text, "storage.a", 1)
     assert "secret" not in str(refusal.value)

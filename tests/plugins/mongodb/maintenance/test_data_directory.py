@@ -13,7 +13,11 @@ import pytest
 from msgspec.structs import replace
 
 from console.api import DataDirectory, OldDataState, Refused
-from plugins.mongodb.maintenance.data_directory import OLD_DATA_DIR_NAME, read_directory, run_directory_operation
+from plugins.mongodb.maintenance.data_directory import (
+    OLD_DATA_DIR_NAME,
+    inspect_data_directory,
+    run_directory_operation,
+)
 from plugins.mongodb.maintenance.host import MemberHost
 from plugins.mongodb.maintenance.process import MongodProcess
 
@@ -43,7 +47,7 @@ def hold_lock(folder: Path) -> Iterator[None]:
 
 async def identify(host: MemberHost, folder: Path, **fields: object) -> DataDirectory:
     with hold_lock(folder):
-        return (await read_directory(host, str(folder), replace(PROCESS, **fields))).directory
+        return (await inspect_data_directory(host, str(folder), replace(PROCESS, **fields))).directory
 
 
 def read_files(folder: Path) -> dict[str, str]:
@@ -55,7 +59,7 @@ async def test_an_interrupted_move_is_completed_or_reversed(host: MemberHost, fo
     before, directory = read_files(folder), await identify(host, folder)
     (folder / f"{OLD_DATA_DIR_NAME}.moving").mkdir()
     (folder / "WiredTiger.wt").rename(folder / f"{OLD_DATA_DIR_NAME}.moving/WiredTiger.wt")
-    assert (await read_directory(host, directory.path)).old_data_state is OldDataState.PARTLY_MOVED
+    assert (await inspect_data_directory(host, directory.path)).old_data_state is OldDataState.PARTLY_MOVED
     for task in tasks:
         await run_directory_operation(host, directory, task)
         assert read_files(folder / OLD_DATA_DIR_NAME).keys() == (
@@ -67,7 +71,7 @@ async def test_an_interrupted_move_is_completed_or_reversed(host: MemberHost, fo
 async def test_new_data_is_never_moved_overwritten_or_deleted(host: MemberHost, folder: Path) -> None:
     directory = await identify(host, folder)
     await run_directory_operation(host, directory, "move_aside")
-    moved_at_s = (await read_directory(host, directory.path)).moved_at_s
+    moved_at_s = (await inspect_data_directory(host, directory.path)).old_data_moved_epoch_s
     with pytest.raises(Refused, match="no new data yet"):
         await run_directory_operation(host, directory, "delete", moved_at_s)
     (folder / "WiredTiger.wt").write_text("new")
@@ -85,7 +89,7 @@ async def test_only_the_directory_of_the_running_process_is_identified(host: Mem
     link = folder.with_name("link")
     link.symlink_to(folder)
     assert await identify(host, link) == await identify(host, folder)
-    for attempt in (identify(host, folder, pid=PID + 1), read_directory(host, str(folder), PROCESS)):
+    for attempt in (identify(host, folder, pid=PID + 1), inspect_data_directory(host, str(folder), PROCESS)):
         with pytest.raises(Refused, match="does not use"):
             await attempt
     with pytest.raises(Refused, match="runs on another-host, not here"):
