@@ -96,6 +96,7 @@ def _prepare_process(request: pytest.FixtureRequest) -> Iterator[None]:
             # `make test` must not need or download these programs, so a test that lacks its marker fails everywhere.
             for variable in ("WATCHKEEPER_MONGOD", "WATCHKEEPER_HAPROXY"):
                 patch.setenv(variable, "/this-test-needs-the-marker-live")
+            patch.delenv("PYTHONUNBUFFERED", raising=False)  # it hides what a closed output does to child processes
         if request.node.nodeid.startswith(("tests/tui/", "tests/cli/test_plain_parity.py")):
             from tests.tui.shortcuts import skip_unused_work
 

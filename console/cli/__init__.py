@@ -6,6 +6,7 @@ import os
 import resource
 import sys
 
+from console.cli.common.echo import flush_before_exit
 from console.cli.common.exit_codes import run_for_exit_code
 
 GC_THRESHOLD = 200_000
@@ -17,7 +18,9 @@ def main() -> None:
     _protect_memory()
     gc.set_threshold(GC_THRESHOLD)
     atexit.register(gc.freeze)  # the last garbage collection would take a fifth of the time of a short command
-    sys.exit(run_for_exit_code(_run))
+    code = run_for_exit_code(_run)
+    flush_before_exit()
+    sys.exit(code)
 
 
 def _run() -> int | None:

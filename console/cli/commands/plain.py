@@ -1,7 +1,9 @@
 """Plain mode: a line-based prompt for screen readers, serial consoles and scripts."""
 
 import asyncio
+import errno
 import os
+import signal
 import sys
 from collections.abc import Iterator
 from contextlib import AsyncExitStack, aclosing, suppress
@@ -60,6 +62,10 @@ def run_plain_mode(file: ClusterFile, settings: Settings, root: click.Command, *
         return PlainShell(root, settings, signals, keep_going).run(file)
     except SignalExit as request:
         return int(str(request))
+    except OSError as error:
+        if interactive and error.errno == errno.EIO:  # a closed terminal can fail before its SIGHUP arrives
+            return 128 + signal.SIGHUP
+        raise
     finally:
         background.close()
         signals.close()

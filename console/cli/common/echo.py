@@ -1,11 +1,13 @@
 """Prints text; control characters, which could change the terminal or hide a part of the text, are made visible."""
 
+import errno
 import json
 import os
 import re
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from typing import TextIO
 
 import click
 import msgspec
@@ -31,9 +33,19 @@ def echo_encoded_json(document: str) -> None:
     sys.stdout.buffer.flush()
 
 
-def redirect_stdout_to_devnull() -> None:
-    """Replace a closed stdout, which would cause another error at exit."""
-    os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+def redirect_to_devnull(stream: TextIO) -> None:
+    """Replace a closed output, which would cause another error at exit."""
+    os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
+
+
+def flush_before_exit() -> None:
+    """Discard what a closed terminal or pipe has not accepted; otherwise Python replaces the exit code by 120."""
+    for stream in filter(None, (sys.stdout, sys.stderr)):
+        try:
+            stream.flush()
+        except OSError as error:
+            if error.errno in (errno.EIO, errno.EPIPE):
+                redirect_to_devnull(stream)
 
 
 @contextmanager
@@ -43,7 +55,7 @@ def ignore_output_errors() -> Iterator[None]:
         try:
             yield
         except BrokenPipeError:
-            redirect_stdout_to_devnull()
+            redirect_to_devnull(sys.stdout)
 
 
 def _escape(match: re.Match[str]) -> str:

@@ -3,11 +3,12 @@
 import errno
 import io
 import os
+import sys
 from collections.abc import Callable
 
 import click
 
-from console.cli.common.echo import echo, redirect_stdout_to_devnull
+from console.cli.common.echo import echo, redirect_to_devnull
 from console.ports.system.error import OperatorError
 
 EXIT_INTERRUPTED = 130
@@ -30,7 +31,7 @@ def run_for_exit_code(command: Callable[[], int | None]) -> int:
     except (click.Abort, KeyboardInterrupt):
         return EXIT_INTERRUPTED
     except BrokenPipeError:
-        redirect_stdout_to_devnull()
+        redirect_to_devnull(sys.stdout)
         return 0
     except Exception as crash:  # noqa: BLE001 - Python's own report may show secrets
         from traceback import format_exc

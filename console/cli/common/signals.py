@@ -27,8 +27,7 @@ class _Interrupt(KeyboardInterrupt):
 class SignalHandler:
     """Handles signals only while the main thread is in `run_interruptible` or `run_with_interrupt_callback`.
 
-    Elsewhere they wait.
-    Therefore no exception reaches code between two commands, which could not answer it.
+    Elsewhere they wait, so that no exception reaches code between two commands, which could not answer it.
     """
 
     def __init__(self, terminal: int | None = None) -> None:
