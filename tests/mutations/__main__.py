@@ -68,7 +68,7 @@ def main() -> int:
     runner = MutationRunner(switchboard, chosen, options.budget)
     runner.surveyed = mutations if options.untested else ()
     with tempfile.TemporaryDirectory() as directory:
-        arguments = ["-qq", "--tb=no", "-m", "not live and not hosts", f"--basetemp={directory}/tests"]
+        arguments = ["-qq", "--tb=no", "-m", "not live and not hosts and not slow", f"--basetemp={directory}/tests"]
         if status := pytest.main(
             [*arguments, *(f"--ignore={path}" for path in IGNORED_TESTS), *options.tests], [runner]
         ):

@@ -11,7 +11,7 @@ from concurrent.futures import ProcessPoolExecutor
 from contextlib import closing
 from dataclasses import dataclass
 from functools import partial
-from itertools import chain
+from itertools import chain, zip_longest
 from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any, Literal
@@ -82,10 +82,7 @@ class MutationRunner:
         print(f"{len(self.baseline)} tests pass without a mutation, in {cpu_s:.0f} s of CPU time", flush=True)
 
     def _judge(self, mutation: Mutation) -> tuple[bool, str]:
-        """Only tests in which the mutation changes a value can notice it: first those of its module, each by speed."""
-        tests = [test for test, trial in self.baseline.items() if mutation.key in trial.effective]
-        module = Path(mutation.path).stem
-        tests.sort(key=lambda test: (module not in self._tests[test].path.stem, self.baseline[test].cpu_s))
+        tests = self._choose_tests(mutation)
         passed, used_s = 0, 0.0
         with closing(self._run(tests, mutation.key)) as trials:
             for trial in trials:
@@ -96,6 +93,17 @@ class MutationRunner:
                 if used_s > self._budget_s or trial.outcome == "no result":
                     break
         return False, f"{passed} of {len(tests)} affected tests passed"
+
+    def _choose_tests(self, mutation: Mutation) -> list[int]:
+        """The tests in which it changes a value, which alone can notice it. The files take turns, so that the budget
+        reaches each subject; first that of the mutated module, and in each file the fastest test.
+        """
+        tests_by_file: dict[Path, list[int]] = {}
+        for trial in sorted(self.baseline.values(), key=lambda trial: trial.cpu_s):
+            if mutation.key in trial.effective:
+                tests_by_file.setdefault(self._tests[trial.test].path, []).append(trial.test)
+        files = sorted(tests_by_file, key=lambda path: Path(mutation.path).stem not in path.stem)
+        return [test for turn in zip_longest(*map(tests_by_file.get, files)) for test in turn if test is not None]
 
     def _confirm(self, test: int, mutation: Mutation) -> bool:
         """To rule out load and chance, the test must pass without the mutation now, and then fail with it again."""
