@@ -124,3 +124,13 @@ async def test_the_team_learns_of_a_member_only_when_it_is_in_the_file(tmp_path:
         if is_confirmed:
             await run_plan(session, plan)
     assert ("db4" in session.team.find_entry(session.team.console_id).summary.members) == is_confirmed
+
+
+async def test_a_host_stays_a_spare_after_a_rollback(tmp_path: Path) -> None:
+    async with open_without_spares(tmp_path) as session:
+        run = session.start(await plan_host(session, "add-server", "app4=app4"), Confirmation("growth"))
+        async for event in run.follow():
+            if event.step:
+                run.stop("a test")
+        assert await session.undo(run.id, Confirmation("growth")).wait() is Outcome.DONE
+        assert session.file.path.read_text().endswith("spare = true\n")

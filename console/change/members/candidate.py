@@ -110,7 +110,7 @@ def _check_identity(members: list[Member], spare: SpareMember) -> Check:
 
 def _check_connections(members: list[Member], spare: SpareMember) -> Check:
     reached = dict(spare.reached_by)
-    labels = {True: "can connect", False: "cannot connect", None: "unknown, no answer from the shell of its host"}
+    labels = {False: "cannot connect", None: "unknown, no answer from the shell of its host"}
     results = {m.name: reached.get(m.name) for m in members}
     failures = [f"{name} {labels[reaches]}" for name, reaches in results.items() if not reaches]
     return Check(

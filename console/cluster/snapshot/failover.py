@@ -19,7 +19,7 @@ class VirtualRouter(Immutable, kw_only=True):
     preempts: bool = True
     """It takes the addresses from a running host with a lower priority."""
     check_weights: tuple[int, ...] = ()
-    """One for each check: negative is added to the priority on failure, positive on success; 0 ends `is_eligible`."""
+    """One for each check: negative is added to the priority on failure, positive on success; with 0 it withdraws."""
     advertisement_interval_s: float = field(name="interval_s", default=1.0)
     """The time between two announcements of the holder."""
 

@@ -7,6 +7,7 @@ from types import SimpleNamespace
 import pytest
 from msgspec.structs import replace
 
+from console.change.balancers.operations import StartOrStopFailoverService
 from console.change.engine.service_guard import (
     ERROR_REPORTING_DELAY_S,
     FAULT_CONFIRMATION_S,
@@ -91,6 +92,14 @@ async def test_the_wait_after_a_step(command: str, step: int, after: Snapshot, h
     assert time.monotonic() - start_s < 0.1
     assert bool(await make_guard(command, step, WORKING, after).watch_after_step(step, start_s)) is harmed
     assert time.monotonic() - start_s == pytest.approx(wait_s, abs=0.3)
+
+
+async def test_a_move_of_the_virtual_address_may_interrupt_requests_for_a_while() -> None:
+    guard, start_s = make_guard("drain app2", 1, WORKING, NO_REQUESTS), time.monotonic()
+    step = replace(guard._run.plan.steps[0], op=StartOrStopFailoverService("lb1", "stop"))
+    guard._run.plan = replace(guard._run.plan, steps=(step,))
+    assert (await guard.watch_after_step(1, start_s)).startswith("requests fail")
+    assert time.monotonic() - start_s == pytest.approx(RECOVERY_TIMEOUT_S, abs=0.3)
 
 
 @pytest.mark.parametrize(

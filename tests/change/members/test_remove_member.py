@@ -84,6 +84,11 @@ def test_the_members_that_majority_writes_need_stay() -> None:
     assert "voting members with data up without db3: 1 / at least 2" in words
 
 
+def test_the_plan_names_the_members_that_can_become_primary() -> None:
+    [check] = (check for check in plan(calm()).checks if check.name == "other members that can become Primary")
+    assert check.actual == "db2"
+
+
 def with_arbiter(**changes: Any) -> Snapshot:
     arbiter = with_member(calm(), "db3", arbiter=True, state=MemberState.ARBITER, priority=0.0, lag_s=None)
     return replace(arbiter, replica_set=replace(arbiter.replica_set, **changes))
