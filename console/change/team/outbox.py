@@ -32,7 +32,11 @@ class Outbox:
         self._saved_seq = self._read_position()
         last_seq = read_last_seq(journal.path)
         first_seq = last_seq if self._saved_seq is None else min(self._saved_seq, last_seq)
-        self._seq = max(first_seq, last_seq - MAX_BACKLOG_RECORDS)
+        self._seq = first_seq
+        if (oldest_seq := last_seq - MAX_BACKLOG_RECORDS) > first_seq:
+            # Begin with a complete run: the earlier records of one that is cut need a search of the whole journal.
+            starts = (record for record in journal.read_records(oldest_seq) if record.kind in RUN_OPENING_RECORD_KINDS)
+            self._seq = next((record.seq - 1 for record in starts), oldest_seq)
         self._note_changes(journal.read_unfinished_run_records())
         self.save_journal_position()
 
