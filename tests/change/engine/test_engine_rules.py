@@ -10,6 +10,7 @@ from math import inf
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 from msgspec.structs import replace
@@ -322,6 +323,46 @@ async def test_only_a_slow_journal_costs_a_second_check_of_the_lock(rig: Rig, wr
     lock = SimpleNamespace(check_held=lambda step, **_: asyncio.sleep(0, steps.append(step)))
     await OperationSender(run, rig, lock).send(1, make_op(), "change", 1)
     assert len(steps) == checks
+
+
+@pytest.mark.parametrize(
+    ("causes_election", "rolls_back", "changes_set"), [(True, False, True), (False, False, False), (True, True, False)]
+)
+async def test_only_an_election_counts_as_a_change_of_the_set(
+    rig: Rig, causes_election: bool, rolls_back: bool, changes_set: bool
+) -> None:
+    run, _ = await rig.lock()
+    lock, operation = SimpleNamespace(check_held=AsyncMock()), make_op(causes_election=causes_election)
+    await OperationSender(run, rig, lock).send(1, operation, "change", 1, rolls_back=rolls_back)
+    lock.check_held.assert_awaited_once_with(1, changes_set=changes_set)
+
+
+@pytest.mark.parametrize("without_lease", [False, True])
+async def test_only_a_run_with_the_lease_insists_on_sharing_its_intent(rig: Rig, without_lease: bool) -> None:
+    run, _ = await rig.lock()
+    rig.sharing, operation = SimpleNamespace(share_run=AsyncMock()), make_op()
+    operation.format_command = lambda _: "a command"
+    lock = SimpleNamespace(check_held=AsyncMock(), without_lease=without_lease)
+    await OperationSender(run, rig, lock).send(1, operation, "change", 1)
+    rig.sharing.share_run.assert_awaited_once_with(run.id, insist=not without_lease)
+
+
+@pytest.mark.parametrize(
+    ("effect", "rolled_back", "is_stopped"),
+    [
+        (Effect.STOP, False, True),
+        (Effect.STOP, True, False),
+        (Effect.START, False, False),
+        (Effect.RESTART, False, False),
+    ],
+)
+async def test_only_a_completed_stop_is_added_to_a_hold(
+    rig: Rig, effect: Effect, rolled_back: bool, is_stopped: bool
+) -> None:
+    rig.stored.holds["app2"] = with_spares(WORKING).holds[0]
+    run, lock = await rig.lock(replace(get_plan(), effect=effect, hold=None))
+    assert await record_maintenance_holds(run, rig, lock, rolled_back=rolled_back) == ""
+    assert bool(rig.stored.holds["app2"].later_stop) is is_stopped
 
 
 @pytest.mark.parametrize(

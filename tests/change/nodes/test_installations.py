@@ -60,6 +60,19 @@ async def test_a_key_that_changes_after_the_plan_is_refused(
         assert hashlib.sha256(b"wrong-key").hexdigest()[:12].encode() not in stored
 
 
+async def test_a_resumed_run_compares_the_key_again(tmp_path: Path, table: str) -> None:
+    async with memory_session(tmp_path / "state", more=table) as (session, world):
+        run = session.start(session.make_plan("add-server", "app4"), Confirmation("a test"))
+        async for event in run.follow():
+            if event.step:
+                run.stop("a test")
+        (tmp_path / "app4" / "key").write_text("wrong-key")
+        resumed = session.resume(run.id, Confirmation("a test"))
+        assert await resumed.wait() is Outcome.REFUSED
+        assert "differs from that of app1" in resumed.events[-1].message
+        assert Admin.READY not in world.get_admin_states("app4")
+
+
 async def test_other_differences_unread_files_and_the_only_task_server_warn(tmp_path: Path, table: str) -> None:
     (tmp_path / "app4/key").unlink()
     (tmp_path / "app4/config").write_text("A=2")
