@@ -97,6 +97,8 @@ def test_the_other_members_know_that_nothing_answers() -> None:
     assert "no (no answer to db1 and db3)" in [check.actual for check in plan(unread, "db2").checks if check.ok]
     split = with_member(unread, "db2", seen_by=((name, dead), other))
     assert warned(plan(split, "db2")).startswith("another process answers at 10.0.2.12:27017: unknown")
+    refusing = with_member(unread, "db2", health=Health.DOWN, reason="connection refused")
+    assert "no (connection refused)" in [check.actual for check in plan(refusing, "db2").checks if check.ok]
 
 
 def test_a_service_that_runs_needs_no_change() -> None:

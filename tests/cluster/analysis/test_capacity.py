@@ -2,7 +2,7 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.analysis.capacity import estimate_peak_load
+from console.cluster.analysis.capacity import estimate_peak_load, sum_session_limits
 from console.cluster.analysis.simulation import simulate_server_in_maint, simulate_server_ready
 from console.cluster.analysis.whatif import SafetyGrade, assess_impact
 from console.cluster.snapshot import Admin, Load, ServerLoad, Snapshot
@@ -102,3 +102,12 @@ def test_a_server_made_ready_takes_its_share() -> None:
 
 def test_a_server_out_of_service_carries_nothing() -> None:
     assert estimate_peak_load(unknown()).server == ""
+
+
+def test_without_a_total_peak_there_is_no_ratio_to_that_of_a_server() -> None:
+    assert estimate_peak_load(busy(replace(BUSY, peak_requests_per_s=None))).ratio_to_observed_peak is None
+
+
+def test_one_entry_without_a_limit_leaves_the_server_without_one() -> None:
+    snapshot = with_pools(busy(limit=10), "app2", backend="web", limit=None)
+    assert [sum_session_limits(server) for server in snapshot.app_servers] == [40, None, 40]

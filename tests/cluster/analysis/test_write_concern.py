@@ -4,7 +4,11 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.analysis.write_concern import derive_implicit_write_concern, find_write_concern_change
+from console.cluster.analysis.write_concern import (
+    _assume_working,
+    derive_implicit_write_concern,
+    find_write_concern_change,
+)
 from console.cluster.configuration import list_member_configs
 from console.cluster.snapshot import MemberState, ReplicaSet, WriteConcern
 from console.cluster.views import MemberConfig
@@ -57,3 +61,13 @@ def test_a_newly_added_member_counts_only_in_a_forced_configuration() -> None:
     after = (*list_member_configs(joining), *arbiters, *lines(1, 0))
     assert find_write_concern_change(joining, after) == ('w: "majority"', "w: 1")
     assert find_write_concern_change(joining, after, forced=True) is None
+
+
+@pytest.mark.parametrize(
+    ("state", "assumed"),
+    [(MemberState.UNKNOWN, MemberState.SECONDARY), (MemberState.RECOVERING, MemberState.RECOVERING)],
+)
+def test_a_member_that_answers_is_assumed_to_work_only_if_its_state_is_unknown(
+    state: MemberState, assumed: MemberState
+) -> None:
+    assert _assume_working(with_member(calm(), "db2", state=state).find_member("db2")).state is assumed
