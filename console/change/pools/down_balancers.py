@@ -125,9 +125,6 @@ def list_backend_servers(value: object) -> Iterator[BackendServer]:
     """Every BackendServer in a part of a plan, at any depth."""
     if isinstance(value, BackendServer):
         yield value
-    elif isinstance(value, Immutable):
-        yield from list_backend_servers(astuple(value))
-    elif isinstance(value, tuple):
-        for part in value:
-            if isinstance(part, (Immutable, tuple)):
-                yield from list_backend_servers(part)
+    elif isinstance(value, Immutable | tuple):
+        for part in astuple(value) if isinstance(value, Immutable) else value:
+            yield from list_backend_servers(part)
