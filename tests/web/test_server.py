@@ -14,15 +14,16 @@ from console.web.authentication import Authenticator
 from console.web.server import COOKIE_NAME, ServerAddress, WebConsoleServer
 
 PROGRAM = """
-import os, signal, sys, tty
+import os, signal, tty
 tty.setraw(0)
-def size(*_): print("size", *os.get_terminal_size(0), end="\\r\\n", flush=True)
-signal.signal(signal.SIGWINCH, size)
-print("pid", os.getpid(), os.environ["WATCHKEEPER_WEB_LOGIN"], os.environ.get("COLUMNS"), end="\\r\\n", flush=True)
-size()
+def show(*words): os.write(1, " ".join(map(str, words)).encode() + b"\\r\\n")  # `print` fails inside another `print`
+def show_size(*_): show("size", *os.get_terminal_size(0))
+signal.signal(signal.SIGWINCH, show_size)
+show("pid", os.getpid(), os.environ["WATCHKEEPER_WEB_LOGIN"], os.environ.get("COLUMNS"))
+show_size()
 while data := os.read(0, 100):
     if data == b"q": break
-    print("typed", data.decode(), end="\\r\\n", flush=True)
+    show("typed", data.decode())
 """
 
 
