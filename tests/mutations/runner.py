@@ -6,12 +6,13 @@ import multiprocessing
 import os
 import signal
 import time
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import closing
 from dataclasses import dataclass
 from functools import partial
-from itertools import chain, zip_longest
+from itertools import chain
 from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any, Literal
@@ -26,6 +27,8 @@ SILENCE_LIMIT_S = 120.0
 """A test without a result after this time is ended. That proves nothing, because the machine may be busy."""
 ENDLESS_FACTOR, ENDLESS_MINIMUM_S = 10, 2.0
 """A test counts as endless after this multiple of its usual CPU time, which waiting for a processor does not use."""
+RELATED_TIME_FACTOR = 20
+"""A test file in the folder for the mutated module gets this multiple of the time of another file."""
 
 
 @dataclass(frozen=True)
@@ -95,15 +98,18 @@ class MutationRunner:
         return False, f"{passed} of {len(tests)} affected tests passed"
 
     def _choose_tests(self, mutation: Mutation) -> list[int]:
-        """The tests in which it changes a value, which alone can notice it. The files take turns, so that the budget
-        reaches each subject; first that of the mutated module, and in each file the fastest test.
+        """The tests in which it changes a value, which alone can notice it. The files share the time, so that the
+        budget reaches each subject; in each file, the fastest test comes first.
         """
-        tests_by_file: dict[Path, list[int]] = {}
+        used_s: defaultdict[Path, float] = defaultdict(float)
+        rank_by_test: dict[int, float] = {}
         for trial in sorted(self.baseline.values(), key=lambda trial: trial.cpu_s):
             if mutation.key in trial.effective:
-                tests_by_file.setdefault(self._tests[trial.test].path, []).append(trial.test)
-        files = sorted(tests_by_file, key=lambda path: Path(mutation.path).stem not in path.stem)
-        return [test for turn in zip_longest(*map(tests_by_file.get, files)) for test in turn if test is not None]
+                path = self._tests[trial.test].path
+                used_s[path] += trial.cpu_s
+                is_related = path.parent.name == Path(mutation.path).parent.name
+                rank_by_test[trial.test] = used_s[path] / (RELATED_TIME_FACTOR if is_related else 1)
+        return sorted(rank_by_test, key=rank_by_test.__getitem__)
 
     def _confirm(self, test: int, mutation: Mutation) -> bool:
         """To rule out load and chance, the test must pass without the mutation now, and then fail with it again."""
