@@ -56,7 +56,6 @@ def _check_active_votes(members: list[Member]) -> Check:
 
 
 def _check_health(spare: SpareMember) -> Check:
-
     return Check(
         name=f"health of {spare.name}",
         ok=spare.health is Health.UP and spare.age_s is not None and spare.age_s <= MAX_CANDIDATE_STATE_AGE_S,
@@ -124,10 +123,9 @@ def _check_connections(members: list[Member], spare: SpareMember) -> Check:
 def _check_loopback(members: list[Member], spare: SpareMember) -> Check:
     local = [m.name for m in members if _is_local(m.address)]
     is_local = _is_local(spare.address)
-    matching = len(local) if is_local else len(members) - len(local)
     return Check(
         name="members with a loopback address",
-        ok=matching == len(members),
+        ok=len(local) == (len(members) if is_local else 0),
         actual=f"{len(local)} of {len(members)}; {spare.address} is {'one' if is_local else 'not one'}",
         expected="all or none, as MongoDB refuses a mixture",
     )
@@ -145,9 +143,10 @@ def _check_version(primary: Member | None, spare: SpareMember) -> Check:
 
 def _check_compatibility(primary: Member | None, spare: SpareMember) -> Check:
     required = primary.compatibility if primary else ""
+    minimum = _parse_version(required)
     return Check(
         name=f"feature compatibility version of {spare.name}",
-        ok=bool(required and spare.compatibility) and _parse_version(required) <= _parse_version(spare.compatibility),
+        ok=bool(minimum) and minimum <= _parse_version(spare.compatibility),
         actual=spare.compatibility or "unknown",
         expected=f"{required} or later" if required else "unknown for the Primary",
     )

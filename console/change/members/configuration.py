@@ -226,10 +226,10 @@ def check_primary(replica_set: ReplicaSet, target: str = "") -> Check:
         value = f"unknown, {explain_unknown_primary(replica_set)}"
     else:
         value = f"{join_names(writable)}, {describe_age(primary.age_s)}"
-    matches = primary is not None and target in ("", primary.name, primary.address)
+    matches = primary is not None and target in ("", primary.name, primary.address) and is_fresh(primary.age_s)
     return Check(
         name="Primary",
-        ok=matches and primary is not None and len(writable) == 1 and is_fresh(primary.age_s),
+        ok=matches and len(writable) == 1,
         actual=value,
         expected=f"{target or 'one member'}, seen within {MAX_OBSERVATION_AGE_S:g} s",
     )

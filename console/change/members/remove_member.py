@@ -26,7 +26,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     return Plan(
         title=f"Remove {member.name} from the replica set",
         checks=(
-            _check_not_primary(snapshot, member),
+            _check_not_primary(member),
             *members.check_reconfig(snapshot.replica_set, after),
             *_check_remaining(members.mark_outdated_members_unknown(predicted), member, snapshot.replica_set.primary),
             *((members.check_voter_count_is_odd(snapshot.replica_set.votes, votes),) if member.voting else ()),
@@ -41,8 +41,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     )
 
 
-def _check_not_primary(snapshot: Snapshot, member: Member) -> Check:
-    is_primary = member is snapshot.replica_set.primary or member.writable
+def _check_not_primary(member: Member) -> Check:
+    is_primary = member.writable
     return Check(
         name=f"state of {member.name}",
         ok=not is_primary,

@@ -69,7 +69,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     candidates, later = step_down_to.sort_candidates(list_candidates(snapshot), chosen), ignore_transient_lag(snapshot)
     ready_soon = [c.member for c in step_down_to.sort_candidates(list_candidates(later), chosen) if c.is_eligible]
     eligible = [c.member for c in candidates if c.is_eligible]
-    successors = ready_soon if chosen in ready_soon and chosen not in eligible else eligible or ready_soon
+    successors = ready_soon if chosen in ready_soon else eligible or ready_soon
     steps = (_make_step(primary, parameters, _plan_sync_sources(replica_set, primary, successors)),) if primary else ()
     plan = Plan(
         target=target or replica_set.name,
@@ -155,7 +155,7 @@ def _check_cut_off(replica_set: ReplicaSet, successor: str) -> tuple[Check, ...]
 
 def _check_eligible(candidates: list[Candidate], ready_soon: list[str]) -> Check:
     eligible = [candidate.member for candidate in candidates if candidate.is_eligible]
-    reasons = "; ".join(f"{c.member}: {c.rejection_reason}" for c in candidates if not c.is_eligible)
+    reasons = "; ".join(f"{c.member}: {c.rejection_reason}" for c in candidates)
     return Check(
         name="secondaries that can take over",
         ok=bool(eligible),
@@ -170,7 +170,7 @@ def _check_candidate(candidate: Candidate) -> Check:
         name=f"candidate {candidate.member}",
         ok=candidate.is_eligible,
         actual=", ".join(f"{p.name} {p.value}" for p in candidate.criteria),
-        expected=", ".join(f"{p.name} {p.limit}" for p in candidate.criteria if p.limit),
+        expected=", ".join(f"{p.name} {p.limit}" for p in candidate.criteria),
         is_warning_only=True,
     )
 

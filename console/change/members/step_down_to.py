@@ -85,13 +85,13 @@ def _raise_priority_around(
 
 
 def _check_eligible(candidates: list[Candidate], chosen: str, soon: list[str]) -> Check:
-    match = next((candidate for candidate in candidates if candidate.member == chosen), None)
+    match = next(candidate for candidate in candidates if candidate.member == chosen)
     return Check(
         name=f"chosen successor {chosen}",
-        ok=match is not None and match.is_eligible,
-        actual=(match.rejection_reason or "can take over") if match else "not a candidate",
+        ok=match.is_eligible,
+        actual=match.rejection_reason or "can take over",
         expected="can take over",
-        is_warning_only=match is not None and not match.is_eligible and chosen in soon,
+        is_warning_only=not match.is_eligible and chosen in soon,
     )
 
 
