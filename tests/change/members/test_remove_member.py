@@ -52,6 +52,17 @@ def test_the_primary_is_refused_with_the_command_to_run_first() -> None:
     assert "state of db1: PRIMARY / not PRIMARY; run `step-down db1` first" in refusal(plan(calm(), "db1"))
 
 
+@pytest.mark.parametrize(
+    ("changes", "result", "actual"),
+    [({}, "ok", "SECONDARY"), (DEAD, "ok", "DOWN"), ({"writable": True}, "failed", "PRIMARY")],
+)
+def test_the_state_is_shown_and_a_member_that_accepts_writes_counts_as_primary(
+    changes: dict[str, Any], result: str, actual: str
+) -> None:
+    [check] = (check for check in plan(with_member(calm(), "db3", **changes)).checks if check.name == "state of db3")
+    assert (check.result, check.actual) == (result, actual)
+
+
 def test_a_dead_member_can_be_removed_while_the_others_are_up() -> None:
     made = plan(with_member(calm(), "db3", **DEAD))
     assert not made.blocking_checks

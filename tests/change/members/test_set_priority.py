@@ -40,6 +40,18 @@ def test_the_current_priority_needs_no_step() -> None:
     assert plan(calm(), "db2", 1.0).steps == ()
 
 
+@pytest.mark.parametrize(("target", "actual"), [("db1", "3"), ("db2", "unchanged")])
+def test_the_new_priority_is_shown_for_the_primary_only_if_it_is_the_target(target: str, actual: str) -> None:
+    checks = plan(calm(), target, 3).checks
+    assert [check.actual for check in checks if check.name == "priority of the Primary afterwards"] == [actual]
+
+
+def test_the_reversal_restores_the_previous_priority() -> None:
+    before, find_reversal = with_member(calm(), "db2", priority=0.5), find_action("set-priority").find_reversal
+    assert find_reversal
+    assert str(find_reversal(plan(before, "db2", 3), before)) == "set-priority db2 --priority 0.5"
+
+
 def test_the_primary_keeps_a_priority_above_0() -> None:
     words = refusal(plan(calm(), "db1", 0))
     assert "priority of the Primary afterwards: 0 / above 0; for 0 run `step-down db1` first" in words

@@ -7,12 +7,15 @@ import pytest
 
 from console.change.members.election_proofs import HasNewPrimary, PrimaryCanStepDown
 from console.change.members.operations import Reconfigure, StepDown
+from console.change.members.step_down_to import add_handover_steps, sort_candidates
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
+from console.cluster.analysis.candidates import list_candidates
 from console.cluster.base.freshness import MAX_OBSERVATION_AGE_S
 from console.cluster.snapshot import Snapshot
 from tests.change.refusals import refusal
 from tests.cluster.pictures import calm, with_member
+from tests.cluster.replica_sets import build_set
 
 
 def plan(snapshot: Snapshot, to: str = "db3", **parameters: Any) -> Plan:
@@ -62,6 +65,21 @@ def test_a_temporary_lag_of_the_chosen_member_is_checked_again_before_the_step_d
         "db3 cannot take over (db3: lag 12.0 s"
         in PrimaryCanStepDown("db3").evaluate(with_member(calm(), "db3", lag_s=12.0), MAX_OBSERVATION_AGE_S).message
     )
+
+
+def test_the_chosen_member_comes_first_and_the_others_keep_their_order() -> None:
+    candidates = sort_candidates(list_candidates(build_set(5)), "db4")
+    assert [candidate.member for candidate in candidates] == ["db4", "db2", "db3", "db5"]
+
+
+def test_a_member_that_can_take_over_does_not_replace_the_chosen_one() -> None:
+    snapshot = with_member(calm(), "db3", lag_s=48.0)
+    extended = add_handover_steps(plan(snapshot, ""), snapshot, "db3", list_candidates(snapshot), ["db2"])
+    assert [check.name for check in extended.blocking_checks] == ["chosen successor db3"]
+
+
+def test_the_checks_of_a_reconfiguration_are_listed_only_if_they_fail() -> None:
+    assert "configuration version of the members" not in [check.name for check in plan(calm()).checks]
 
 
 def test_a_member_that_would_not_stay_primary_is_refused_with_the_fix() -> None:
