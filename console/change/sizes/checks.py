@@ -97,7 +97,7 @@ def _check_memory(node: Node, current: Size, wanted: Size, own_cache: CacheChang
             actual=format_bytes(memory),
             expected=f"at least {format_bytes(needed)}: "
             f"{format_bytes(cache)} of cache and {format_bytes(MONGOD_OVERHEAD_BYTES)} for the rest",
-            is_warning_only=memory < needed and (is_improvement or is_smallest),
+            is_warning_only=is_improvement or is_smallest,
         )
     if wanted.cache_bytes is not None:
         yield Check(

@@ -172,5 +172,5 @@ def _is_backup(server: AppServer) -> bool:
 
 def _compute_capacity(pool: Sequence[ServerEntry]) -> float:
     configured = sum(entry.weight for _, entry in pool if not entry.backup)
-    left = sum(entry.weight for server, entry in pool if not entry.backup and is_serving(server, entry))
+    left = sum(entry.weight for server, entry in pool if is_serving(server, entry))
     return left / configured if configured else 0.0

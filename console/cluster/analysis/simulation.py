@@ -152,7 +152,7 @@ def _make_caught_up(member: Member, replica_set: ReplicaSet) -> Member:
         term=replica_set.term,
         config_version=replica_set.config_version,
         believes_primary=replica_set.primary.address if replica_set.primary else None,
-        seen_by=tuple((other.name, view) for other in replica_set.members if other is not member and other.up),
+        seen_by=tuple((other.name, view) for other in replica_set.members if other.up),
     )
 
 
