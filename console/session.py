@@ -19,6 +19,7 @@ from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.sizing import Sizing
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Activity, Effect
+from console.ports.capabilities import supports
 from console.ports.config.clusterfile import ClusterFile, WatchTable
 from console.ports.inspection import logs, raw
 from console.ports.inspection.logs import LogTail
@@ -198,7 +199,7 @@ class Session:
     def start_write_probe(self) -> None:
         """Start the write probe if the cluster file has one; a session that may make changes does so by itself."""
         self._probes_writes = True
-        if isinstance(self.plugins.replica_set, ProbesWrites):
+        if supports(self.plugins.replica_set, ProbesWrites):
             self.plugins.replica_set.start_write_probe()
 
     async def refresh(self, *nodes: str) -> Snapshot:

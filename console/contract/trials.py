@@ -17,6 +17,7 @@ from console.contract.journal import JOURNAL_SUITE, JournalFixture
 from console.contract.lease import LEASE_SUITE, LeaseFixture
 from console.contract.node import RESIZE_SUITE, SERVICE_SUITE, ResizeFixture, ServiceFixture
 from console.contract.replica_set import REPLICA_SET_SUITE, ReplicaSetFixture
+from console.ports.capabilities import supports
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.protocols import BalancerPort, KeepsLease, Refused, SetsWeight
@@ -65,7 +66,7 @@ def _list_set_runs(
     yield SuiteRun(
         REPLICA_SET_SUITE, "replica_set", ReplicaSetFixture(tested_plugin=replica_set), target == "replica_set"
     )
-    if isinstance(replica_set, KeepsLease) and isinstance(other.replica_set, KeepsLease):
+    if supports(replica_set, KeepsLease) and supports(other.replica_set, KeepsLease):
         subject = LeaseFixture(tested_plugin=replica_set.lease, other_store=other.replica_set.lease)
         yield SuiteRun(LEASE_SUITE, "lease", subject, target == "lease")
 

@@ -115,7 +115,7 @@ class Server:
                     "X-Served-By": self._name,
                 }
                 if self._stopping:
-                    headers["Connection"] = "close"
+                    headers["Connection"] = "close"  # type: ignore[unreachable]  # set while the handler runs
                 response = h11.Response(status_code=status, headers=list(headers.items()))
                 await connection.send(response, b"" if request.method == "HEAD" else body)
         del self._connections[task]

@@ -1,6 +1,6 @@
 """Optional capabilities of plugins; a load balancer's missing ones are reported before a plan is made."""
 
-from typing import Any
+from typing import Any, TypeGuard, TypeVar
 
 from msgspec.structs import replace
 
@@ -10,6 +10,13 @@ from console.cluster.views import BalancerView
 from console.ports.interface import list_missing_attributes
 from console.ports.protocols import BalancerPort, Persists, SetsAdmin
 from console.ports.protocols.declaration import CAPABILITIES, UNSUPPORTED_REASON
+
+CapabilityT = TypeVar("CapabilityT")
+
+
+def supports(plugin: object, protocol: type[CapabilityT]) -> TypeGuard[CapabilityT]:
+    """For a plugin that may be None: after `isinstance`, mypy would skip the code that uses it as unreachable."""
+    return isinstance(plugin, protocol)
 
 
 def mark_unsupported_backends(port: BalancerPort, view: BalancerView) -> BalancerView:

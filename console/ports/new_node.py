@@ -9,6 +9,7 @@ from typing import Any
 from console.cluster.identity import NodeIndex, is_ip, normalize_host, split
 from console.cluster.identity.address import join_address
 from console.cluster.text import clean
+from console.ports.capabilities import supports
 from console.ports.config.addresses import MAX_PORT
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.config.editing import NewNode, find_unwritable_reason, format_node_table
@@ -52,7 +53,7 @@ async def resolve_host(file: ClusterFile, shells: Shells | None, role: str, text
         uses_ips = all(is_ip(node.address) for node in file.layout.role(role))
         return f"{host}={join_address(ip, port)}" if uses_ips else text
     with suppress(ShellError):
-        if isinstance(shells, TrustsHosts) and (address := (await shells.route(host)).address) != host.lower():
+        if supports(shells, TrustsHosts) and (address := (await shells.route(host)).address) != host.lower():
             return f"{host}={join_address(address, port)}"
     return ""
 

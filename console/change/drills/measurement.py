@@ -16,6 +16,7 @@ from console.change.model.events import Outcome
 from console.change.runbook.cluster_state import capture_state
 from console.change.runbook.measurements import count_requests, decode_cluster_state, find_primary_change
 from console.cluster.snapshot import Snapshot
+from console.ports.capabilities import supports
 from console.ports.protocols import ProbePort, ProbesWritesOnDemand
 from console.ports.system.tasks import cancel_and_wait
 
@@ -56,7 +57,7 @@ class _Measurement:
         replica_set, probers = cluster.plugins.replica_set, cluster.plugins.probers if with_requests else ()
         self._before = cluster.poller.snapshot()
         self._writes: list[ProbeSeries] = []
-        if isinstance(replica_set, ProbesWritesOnDemand):
+        if supports(replica_set, ProbesWritesOnDemand):
             self._writes.append(ProbeSeries(replica_set.send_probe_write, WRITE_INTERVAL_S))
         self._requests = [ProbeSeries(partial(_send_request, prober.port), REQUEST_INTERVAL_S) for prober in probers]
         self._probe_count = len(probers)

@@ -11,6 +11,7 @@ from console.cluster.base.freshness import NOT_READ_YET_REASON
 from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.installation import ComparedItemKind, Installation
+from console.ports.capabilities import supports
 from console.ports.instances import PluginInstances
 from console.ports.protocols import DescribesApplication
 
@@ -22,7 +23,7 @@ EFFECTS_THAT_ADD_TRAFFIC = (Effect.READY, Effect.ADD, Effect.START)
 def add_installation_checks(snapshot: Snapshot, plan: Plan, plugins: PluginInstances) -> Plan:
     """The plan of an application server with the checks of its installation."""
     if not plugins.installation_readers:
-        if plan.effect is Effect.ADD and isinstance(plugins.health, DescribesApplication):
+        if plan.effect is Effect.ADD and supports(plugins.health, DescribesApplication):
             return replace(plan, notes=(_describe_unchecked_key(plan.target, NO_SSH_ACCESS_REASON), *plan.notes))
         return plan
     unread = NOT_READ_YET_REASON if plan.target in plugins.installation_readers else NO_SSH_ACCESS_REASON

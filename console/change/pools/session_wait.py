@@ -9,6 +9,7 @@ from console.change.pools.proofs import NoSessions, find_pool_member
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, PoolMember, Snapshot
 from console.cluster.text import clean, join_names, pluralize
+from console.ports.capabilities import supports
 from console.ports.instances import PluginInstances
 from console.ports.protocols import FindsOldWorkers, OldWorkers
 from console.ports.secrets import describe_error
@@ -63,7 +64,7 @@ class SessionDrainMonitor:
 
     async def _read_workers(self, name: str, pools: Sequence[PoolMember]) -> None:
         plugin = self._plugins.balancers.get(name)
-        if not isinstance(plugin, FindsOldWorkers):
+        if not supports(plugin, FindsOldWorkers):
             return
         try:
             async with asyncio.timeout(READ_TIMEOUT_S):

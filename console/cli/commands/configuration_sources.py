@@ -12,6 +12,7 @@ from console.cli.common.settings import UsageError, get_settings
 from console.cli.setup.hosts import confirm_host_key
 from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
+from console.ports.capabilities import supports
 from console.ports.config.files import LocalFiles, RemoteFiles
 from console.ports.config.init_template import BalancerHost
 from console.ports.plugins import Context
@@ -96,7 +97,7 @@ async def _read_config(source: BalancerConfigSource, files: Files) -> WrittenBal
     try:
         if not source.extra_paths:
             return await reader.read(source.path, files)
-        if isinstance(reader, ReadsFiles):
+        if supports(reader, ReadsFiles):
             return await reader.read_all((source.path, *source.extra_paths), files)
         raise UsageError(f"--{source.plugin}: {source.name} is given twice: give the main file only")
     except Unread as problem:

@@ -12,6 +12,7 @@ from console.cli.commands.status import ask_operator, run_blocking
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_OPTION, UsageError, get_settings, with_common_options
 from console.cluster.text import clean, format_name_suggestion
+from console.ports.capabilities import supports
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.inspection.hosts import HostList, HostReport, inspect_hosts, list_hosts
 from console.ports.instances import PluginInstances
@@ -116,7 +117,7 @@ async def _trust(file: ClusterFile, nodes: Sequence[str], fingerprints: Sequence
     plugins = PluginInstances.from_file(file)
     try:
         shells = plugins.shells
-        if not isinstance(shells, TrustsHosts):
+        if not supports(shells, TrustsHosts):
             raise UsageError(f"{file.path}: the plugin in [shell] does not manage host keys")
         routes = await list_hosts(plugins)
         for host in await _select_hosts(shells, routes, nodes):

@@ -8,6 +8,7 @@ from console.cluster.base.reason import classify
 from console.cluster.identity import NodeIndex, split
 from console.cluster.snapshot import Health
 from console.cluster.views import MemberView
+from console.ports.capabilities import supports
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.connections.hosts import make_network_tests
 from console.ports.connections.row import (
@@ -29,7 +30,7 @@ def make_replica_set_tests(
     """One test for all members, because one read covers them; none if the file has no replica set."""
     if plugins.replica_set is None:
         return []
-    is_direct = not (isinstance(plugins.shells, ProvidesTunnel) and plugins.shells.tunnel)
+    is_direct = not (supports(plugins.shells, ProvidesTunnel) and plugins.shells.tunnel)
     nodes = NodeIndex(file.layout.role("member"))
     tests: list[ConnectionTestCoroutine] = [_test_set(runner, plugins.replica_set, nodes, is_direct)]
     if isinstance(plugins.replica_set, KeepsLease) and file.table.safety.lease:

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from console.cluster.base.reason import ReasonCode
 from console.cluster.text import join_names
+from console.ports.capabilities import supports
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.connections.row import (
     TEST_TIMEOUT_S,
@@ -48,7 +49,7 @@ async def suggest_tunnel_if_unreachable(
                 message=TUNNEL_NEEDS_SHELL_MESSAGE,
             )
         )
-    elif unreached and isinstance(plugins.shells, ProvidesTunnel) and plugins.shells.tunnel is None:
+    elif unreached and supports(plugins.shells, ProvidesTunnel) and plugins.shells.tunnel is None:
         await runner.run("network", "tunnel", partial(_check, file, set(unreached), make_tests), 4 * TEST_TIMEOUT_S)
 
 

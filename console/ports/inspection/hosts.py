@@ -7,6 +7,7 @@ from msgspec import field
 from msgspec.structs import replace
 
 from console.cluster.base.immutable import Immutable
+from console.ports.capabilities import supports
 from console.ports.instances import PluginInstances
 from console.ports.protocols import HostKey, ProvidesTunnel, Route, Shell, ShellError, TrustsHosts
 
@@ -65,7 +66,7 @@ async def _inspect_host(plugins: PluginInstances, hosts: HostList, host: str) ->
     report = HostReport(label=hosts.get_label(host), shell_name=host, nodes=hosts.nodes_by_host.get(host, ()))
     try:
         async with asyncio.timeout(HOST_TIMEOUT_S):
-            if isinstance(plugins.shells, TrustsHosts):
+            if supports(plugins.shells, TrustsHosts):
                 report = replace(report, route=await plugins.shells.route(host))
             if plugins.shells is None:
                 return replace(report, problem="the cluster file has no [shell] table")
@@ -98,7 +99,7 @@ async def find_missing_rights(plugins: PluginInstances, nodes: tuple[str, ...]) 
 
 
 async def _read_key(plugins: PluginInstances, host: str) -> HostKey | None:
-    if not isinstance(plugins.shells, TrustsHosts):
+    if not supports(plugins.shells, TrustsHosts):
         return None
     try:
         async with asyncio.timeout(HOST_TIMEOUT_S):
@@ -108,7 +109,7 @@ async def _read_key(plugins: PluginInstances, host: str) -> HostKey | None:
 
 
 async def _list_jumps(plugins: PluginInstances, host: str) -> tuple[str, ...]:
-    if not isinstance(plugins.shells, TrustsHosts):
+    if not supports(plugins.shells, TrustsHosts):
         return ()
     try:
         return (await plugins.shells.route(host)).jumps

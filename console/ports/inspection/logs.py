@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.reason import describe_timeout
 from console.cluster.text import format_name_suggestion
+from console.ports.capabilities import supports
 from console.ports.inspection.raw import redact
 from console.ports.instances import PluginInstances
 from console.ports.protocols import ExplainsLog, FindsMemberLogs, LogRecord, ShellError, TellsLog
@@ -51,11 +52,11 @@ async def read_log(
 ) -> LogTail:
     """The last lines, at most MAX_LINES; never raises: an error is in `problem`."""
     lines, port = max(1, min(lines, MAX_LINES)), plugins.services.get(node)
-    service = port if isinstance(port, TellsLog) else None
+    service = port if supports(port, TellsLog) else None
     log = LogTail(node=node, read_at=datetime.now(UTC), command=service.log_command(lines) if service else "")
     try:
         async with asyncio.timeout(READ_TIMEOUT_S):
-            members = plugins.replica_set if isinstance(plugins.replica_set, FindsMemberLogs) else None
+            members = plugins.replica_set if supports(plugins.replica_set, FindsMemberLogs) else None
             if members and (found := await members.read_member_log(node, service, lines, connections=connections)):
                 log = replace(log, command=found.command, note=found.note, omits_client_connection_logs=not connections)
                 text = "\n".join(found.lines)

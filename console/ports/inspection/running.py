@@ -6,6 +6,7 @@ from console.cluster.base.reason import describe_timeout
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.running import MemberOperations
 from console.cluster.text import format_name_suggestion, sanitize
+from console.ports.capabilities import supports
 from console.ports.inspection.raw import READ_TIMEOUT_S
 from console.ports.instances import PluginInstances
 from console.ports.protocols import ListsOperations, Refused
@@ -18,7 +19,7 @@ POLL_INTERVAL_S = 2.0
 async def read_operations(plugins: PluginInstances, snapshot: Snapshot, member: str = "") -> list[MemberOperations]:
     """Those of one member, or of all except arbiters; a failed read is in `problem`. Raises OperatorError."""
     plugin, names = plugins.replica_set, [m.name for m in snapshot.replica_set.members if not m.arbiter]
-    if not isinstance(plugin, ListsOperations):
+    if not supports(plugin, ListsOperations):
         raise OperatorError("Cannot list operations: the cluster file has no [replica_set] whose plugin supports that")
     if member and member not in names:
         raise OperatorError(

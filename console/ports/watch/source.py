@@ -14,7 +14,7 @@ from console.cluster.layout import Layout, NodeLine
 from console.cluster.snapshot import Health, ServiceState, SpareMember
 from console.cluster.snapshot.installation import Installation
 from console.cluster.views import BalancerView, HealthView, HostView, LeaseView, ServiceView, SizeView, SpareView, View
-from console.ports.capabilities import mark_unsupported_backends
+from console.ports.capabilities import mark_unsupported_backends, supports
 from console.ports.config.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
 from console.ports.interface import ResultTypeError
@@ -145,7 +145,7 @@ def make_sources(
         *_make_balancer_sources(plugins, intervals.balancers_s, read_only=read_only),
         *_make_node_sources(plugins, intervals),
     ]
-    if isinstance(plugins.replica_set, KeepsLease):
+    if supports(plugins.replica_set, KeepsLease):
         pace = _make_slow_pace(intervals.lease_s)
         sources.append(
             PolledSource(plugins.replica_set.lease.look, LeaseView(health=Health.UNKNOWN), pace, background=True)
@@ -198,7 +198,7 @@ def _make_balancer_sources(plugins: PluginInstances, interval_s: float, *, read_
 
 def _make_node_sources(plugins: PluginInstances, intervals: WatchTable) -> Iterator[PolledSource]:
     """Spare members, hosts, services and sizes."""
-    if isinstance(plugins.replica_set, LooksAtSpares):
+    if supports(plugins.replica_set, LooksAtSpares):
         for node in plugins.replica_set.spares:
             # A command that reads the cluster once sets a long interval for the load balancers; it applies here too.
             pace = AdaptiveInterval(max(MIN_SPARE_POLL_INTERVAL_S, intervals.balancers_s), MAX_SPARE_POLL_INTERVAL_S)

@@ -118,7 +118,7 @@ class TerminalApp(App[int]):
             self._driver.reset_framebuffer()
         self.screen.refresh()
 
-    def _display(self, screen: Screen[Any], renderable: RenderableType | None) -> None:
+    def _display(self, screen: Screen[Any], renderable: RenderableType | CompositorUpdate | None) -> None:
         driver = self._driver
         if isinstance(driver, NonBlockingDriver) and isinstance(renderable, CompositorUpdate) and not self._batch_count:
             if driver.is_lagging:
@@ -128,7 +128,7 @@ class TerminalApp(App[int]):
                 return
             codes = driver.get_framebuffer(self.size, self.console).draw(renderable)
             renderable = DiffUpdate(codes) if codes else None
-        super()._display(screen, renderable)
+        super()._display(screen, renderable)  # type: ignore[arg-type]  # Textual itself passes such updates
 
     def copy_to_clipboard(self, text: str) -> None:
         """Copy through the terminal (OSC 52), which needs no program on this host."""
