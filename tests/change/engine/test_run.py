@@ -2,8 +2,9 @@
 
 import asyncio
 
-from console.change.engine.run import Run
-from console.change.model.events import Outcome
+from console.change.engine.run import Confirmation, Run
+from console.change.model.events import EventKind, Outcome
+from tests.change.engine.rig import Rig
 from tests.change.planning.test_check_limits import CALM, make_plan
 
 PLAN = make_plan(CALM, "drain app2")
@@ -14,3 +15,14 @@ async def test_a_follower_is_woken_by_the_last_event_and_ends() -> None:
     async with asyncio.timeout(2):
         assert [event.message async for event in run.follow()] == ["finished"]
     assert not run.stopped_by_guard
+
+
+async def test_a_run_has_its_own_id_and_knows_its_newest_step(rig: Rig) -> None:
+    run, other = rig.start(rig.make_step(), rig.make_step()), rig.start()
+    assert [event async for event in run.follow()] == run.events
+    assert (run.step, run.confirmation, len({run.id, other.id})) == (2, Confirmation(), 2)
+    await run.emit(EventKind.STEP_STARTED, 1, "late", ("wait", "undo"))
+    assert [(event.message, event.question) for event in (run.events[0], run.events[-1])] == [
+        ("change", ""),
+        ("late: wait, undo?", "late"),
+    ]
