@@ -114,7 +114,7 @@ class HeldLease:
     async def _keep_renewing(self) -> None:
         """Renew it regularly and whenever its text changes; retry if the set does not answer."""
         published, renewed_s = self._status(), time.monotonic()
-        while not self._releasing.is_set() and not self._loss_reason:
+        while not self._loss_reason:
             with suppress(TimeoutError):
                 async with asyncio.timeout(min(STATUS_INTERVAL_S, self._ttl_s / RENEWALS_PER_TTL)):
                     await self._releasing.wait()
