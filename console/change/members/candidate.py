@@ -143,10 +143,9 @@ def _check_version(primary: Member | None, spare: SpareMember) -> Check:
 
 def _check_compatibility(primary: Member | None, spare: SpareMember) -> Check:
     required = primary.compatibility if primary else ""
-    minimum = _parse_version(required)
     return Check(
         name=f"feature compatibility version of {spare.name}",
-        ok=bool(minimum) and minimum <= _parse_version(spare.compatibility),
+        ok=bool(required and spare.compatibility) and _parse_version(required) <= _parse_version(spare.compatibility),
         actual=spare.compatibility or "unknown",
         expected=f"{required} or later" if required else "unknown for the Primary",
     )

@@ -82,6 +82,7 @@ LIMITS = [
     (ADD, "clock", SPARE, "clock_skew_s", {5.0: "ok", -5.0: "ok", 5.1: "failed", -5.1: "failed", None: "failed"}),
     (ADD, "feature", SPARE, "compatibility", {"6.0": "ok", "5.3": "failed", "": "failed"}),
     (ADD, "feature", DB1, "compatibility", {"5.0": "ok", "": "failed"}),
+    (ADD, "feature", partial(with_spare, DB1(compatibility="new")), "compatibility", {"new": "ok", "": "failed"}),
     (ADD, "identity", SPARE, "address", {"10.0.2.14:27017": "ok", "10.0.2.12:27017": "failed"}),
     (ADD, "identity", DB2, "process_id", {"other": "ok", "": "failed"}),
     (ADD, "members with a loopback", DB2, "address", {"db2:1": "ok", "127.0.0.2:1": "failed", "localhost:1": "failed"}),
