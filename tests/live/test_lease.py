@@ -35,10 +35,10 @@ def own_cluster(short_dir: Path) -> Iterator[Path]:
     labs.down("lab", short_dir / "killed")
 
 
-@pytest.mark.timeout(300)
+@pytest.mark.timeout(900)
 async def test_after_a_sigkill_nothing_is_lost_and_the_run_can_be_finished(own_cluster: Path, tmp_path: Path) -> None:
-    test = await kill_test(own_cluster, tmp_path, runs=8, seconds=200, seed=20261127)
-    assert test.kills.total() > 0
+    test = await kill_test(own_cluster, tmp_path, runs=8, seconds=800, seed=20261127)
+    assert test.kills.total() == 8
     assert test.numbers["found unfinished at the next start"] > 0
 
 
