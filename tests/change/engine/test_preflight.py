@@ -3,17 +3,19 @@
 from contextlib import nullcontext
 from types import SimpleNamespace
 from typing import Any
-from unittest.mock import AsyncMock, Mock
+from unittest.mock import AsyncMock, Mock, call
 
 import pytest
 from msgspec.structs import replace
 
 from console.change.engine import preflight
 from console.change.engine.run import Confirmation, RunRefused
+from console.change.planning.registry import find_action
 from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.snapshot.activity import Effect
 from tests.change.engine.rig import Rig, get_plan, make_run
-from tests.change.engine.test_service_guard_rules import WORKING
+from tests.change.engine.test_service_guard_rules import NO_WRITES, WORKING
+from tests.cluster.pictures import with_spares
 
 LOCK = SimpleNamespace(without_lease=False, previous_lease_holder=None)
 
@@ -101,3 +103,15 @@ def test_the_options_for_a_repair_without_the_lease_stay_valid_when_the_lease_is
     run = SimpleNamespace(plan=plan, confirmation=Confirmation("a test", typed, without_lease=without_lease))
     with expect_refusal(refusal):
         preflight.check_confirmation(run, LOCK)
+
+
+async def test_the_plan_is_made_again_after_holds_details_and_its_target_were_read(rig: Rig, planner: Mock) -> None:
+    rig.poller = Mock(inspect=AsyncMock(), refresh=AsyncMock(return_value=NO_WRITES))
+    rig.stored.holds["app2"] = hold = with_spares(WORKING).holds[0]
+    await preflight.check_new_run(await make_run(), rig, LOCK)
+    assert rig.poller.method_calls == [
+        call.set_holds((hold,)),
+        call.inspect(find_action("drain").make_inspection_request("app2", get_plan().parameters)),
+        call.refresh(background=False, nodes=("app2",)),
+    ]
+    planner.assert_called_once_with(rig.plugins, NO_WRITES, "drain", "app2", get_plan().parameters)

@@ -9,6 +9,7 @@ import pytest
 
 from console.change.engine.cluster_lock import LockLost
 from console.change.engine.sender import OperationSender
+from console.change.model.operation import Wait
 from console.change.team.sharing import RunTakenOver
 from tests.change.engine.rig import LOST, REFUSED, Rig, make_op
 
@@ -69,3 +70,10 @@ async def test_nothing_is_sent_after_a_colleague_has_taken_the_run_over(rig: Rig
     with pytest.raises(LockLost, match="the takeover by bob"):
         await OperationSender(run, rig, lock).send(1, operation, "change", 1)
     operation.apply.assert_not_called()
+
+
+async def test_a_step_without_a_command_does_not_wait_for_sharing(rig: Rig) -> None:
+    run, lock = await rig.lock()
+    rig.sharing = SimpleNamespace(share_run=AsyncMock())
+    assert (await OperationSender(run, rig, lock).send(1, Wait(), "wait", 1)).accepted
+    rig.sharing.share_run.assert_not_called()

@@ -6,7 +6,9 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from tests.change.engine.rig import START_S, Rig, finish, make_op
+from console.change.balancers.operations import StartOrStopFailoverService
+from console.change.engine.service_guard import ServiceGuard
+from tests.change.engine.rig import START_S, Rig, finish, get_plan, make_op, make_run
 from tests.change.engine.test_service_guard_rules import NO_REQUESTS, NO_WRITES, WORKING, make_guard, make_snapshot
 
 
@@ -35,3 +37,15 @@ async def test_the_guard_also_watches_a_step_that_a_later_one_reverses(rig: Rig)
     await asyncio.sleep(0.5)
     rig.snapshot = NO_REQUESTS
     assert "service got worse after step 1" in await finish(run)
+
+
+@pytest.mark.parametrize(("number", "end_s"), [(1, 0), (2, 35)])
+async def test_only_the_step_that_moves_the_virtual_address_may_interrupt_service(
+    rig: Rig, number: int, end_s: float
+) -> None:
+    steps = rig.make_step(), rig.make_step(op=StartOrStopFailoverService("lb1", "stop"))
+    guard = ServiceGuard(await make_run(replace(get_plan(), steps=steps)), rig.poller)
+    guard.record_baseline()
+    rig.snapshot = NO_REQUESTS
+    assert (await guard.watch_after_step(number, START_S)).startswith("requests fail")
+    assert rig.now_s == end_s
