@@ -126,7 +126,7 @@ class HeldLease:
                     renewed_s = time.monotonic()
 
     async def _renew(self, changes_set: str = "") -> bool:
-        """Renew it; return whether everything was written, which a lost answer leaves open."""
+        """Renew it; return whether the set has stored `changes_set`, which a lost answer leaves open."""
         sent_s = time.monotonic()
         if sent_s - self._sent_s > self._ttl_s:  # even if no other run took it, the checks of the plan are outdated
             self._loss_reason = "the loss of the lease: it expired while this console was suspended or blocked"
@@ -136,7 +136,7 @@ class HeldLease:
             self._loss_reason = f"the loss of the lease: {_describe_state(state)}"
             return False
         self._expires_s = max(self._expires_s, self._compute_expiry_s(sent_s, state))
-        return not changes_set or (state.set_change is not None and state.set_change.what == changes_set)
+        return state.set_change is not None and state.set_change.what == changes_set
 
     def _compute_expiry_s(self, sent_s: float, state: LeaseState) -> float:
         """Expiry by the monotonic clock, counted from before the request: never later than the set's own."""

@@ -232,7 +232,7 @@ class StepRunner:
         return run.choice
 
     async def _roll_back(self, last: int, unapplied: Container[int]) -> tuple[int, str]:
-        """Roll back this step and all before it; return how many were, and why the others were not."""
+        """Roll back this step and all before it; return how many rollbacks were tried, and why any step remains."""
         count, problem = 0, ""
         for number in range(last, 0, -1):
             step = self._run.plan.steps[number - 1]
@@ -244,7 +244,7 @@ class StepRunner:
                 failure = await self._roll_back_step(number, step, step.undo)
             except LockLost as lost:
                 return count, "; ".join(filter(None, (problem, self._describe_partial_rollback(number, lost))))
-            count += not failure
+            count += 1
             problem = problem or failure
             if failure and step.undo_failure_stops_rollback:
                 break  # a server that does not start must not get traffic again
@@ -298,10 +298,10 @@ class StepRunner:
         """For a plan without such a wait: one for the pools in which its target gets no new requests."""
         snapshot = self._cluster.poller.snapshot()
         server = snapshot.find_app_server(self._run.plan.target)
-        entries = (
-            tuple(entry for entry in server.known_pool_entries if entry.admin is not Admin.READY) if server else ()
-        )
-        return make_session_wait_step(snapshot, server, entries, deadline_s) if server and entries else None
+        if server is None:
+            return None
+        entries = [entry for entry in server.known_pool_entries if entry.admin is not Admin.READY]
+        return make_session_wait_step(snapshot, server, entries, deadline_s)
 
     def _describe_partial_rollback(self, last: int, lost: LockLost) -> str:
         """The steps that a lost lock leaves as they are, and how to continue."""
