@@ -29,6 +29,7 @@ async def test_the_answer_to_an_operation(rig: Rig, op: Any, expected: tuple[obj
     sender = OperationSender(run, rig, lock)
     answer = await sender.send(1, op, "change", 1)
     assert ((answer.accepted, answer.refused, answer.message), sender.has_sent_operation) == (expected, True)
+    assert (rig.kinds, rig.details["step.result"]) == (["step.intent", "step.result"], {"answer": answer.message})
 
 
 @pytest.mark.parametrize(("write_s", "checks"), [(1.0, 1), (1.1, 2)])
