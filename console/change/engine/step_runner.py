@@ -224,12 +224,12 @@ class StepRunner:
         await run.emit(
             EventKind.STEP_STARTED, number, f"{result.message} after {step.timeout_s:g} s", step.timeout_choices
         )
-        while run.choice is None or run.choice not in step.timeout_choices:
+        while (choice := run.choice or "") not in step.timeout_choices:
             result = await reader.evaluate()
             if self._should_end_wait(reader.snapshot) or result.is_satisfied or result.is_permanent_failure:
                 return "extend"  # a stop ends the wait; without sessions there is nothing to choose
             await asyncio.sleep(POLL_INTERVAL_S)
-        return run.choice
+        return choice
 
     async def _roll_back(self, last: int, unapplied: Container[int]) -> tuple[int, str]:
         """Roll back this step and all before it; return how many rollbacks were tried, and why any step remains."""
