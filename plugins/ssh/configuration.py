@@ -1,6 +1,7 @@
 """The SSH configuration for one host, by keyword, as `ssh -G` prints it."""
 
 import getpass
+import hashlib
 import os
 import pwd
 import re
@@ -70,6 +71,9 @@ class Configuration(Immutable):
 
     def expand(self, text: str) -> str:
         """Expand `%h` and the other tokens, and `${VARIABLE}`; unknown ones stay unchanged."""
+        return self.expand_tokens(VARIABLE_PATTERN.sub(lambda match: os.environ.get(match[1], match[0]), text))
+
+    def expand_tokens(self, text: str) -> str:
         local_host = socket.gethostname()
         tokens = {
             "%": "%",
@@ -85,7 +89,7 @@ class Configuration(Immutable):
             "r": self.user,
             "u": getpass.getuser(),
         }
-        text = VARIABLE_PATTERN.sub(lambda match: os.environ.get(match[1], match[0]), text)
+        tokens["C"] = hashlib.sha1("".join(tokens[name] for name in "lhprj").encode()).hexdigest()
         return TOKEN_PATTERN.sub(lambda match: tokens.get(match[1], match[0]), text)
 
 

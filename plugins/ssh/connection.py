@@ -172,7 +172,8 @@ class HostConnection:
         target: Target | None = None
         try:
             target = await resolve_target(self.spec, self._settings)
-            tunnel = await self._get_host(target.proxy_jump).get_connection() if target.proxy_jump else None
+            jump = await self._get_host(target.proxy_jump).get_connection() if target.proxy_jump else None
+            tunnel = jump or target.proxy_command
             async with asyncio.timeout(target.timeout_s):
                 yield target, {**target.options, "tunnel": tunnel, "client_factory": lambda: client}
         except ShellError as problem:

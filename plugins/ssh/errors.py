@@ -6,6 +6,7 @@ from console.api import Reason, ReasonCode, ShellError, classify
 from plugins.ssh.keys import Client, shorten_path
 from plugins.ssh.known_hosts import KnownKeys
 from plugins.ssh.library import asyncssh
+from plugins.ssh.proxy import ProxyCommand
 from plugins.ssh.target import ConnectionSettings, Target
 
 TOO_MANY_KEYS_MESSAGE = "too many authentication failures"
@@ -24,8 +25,8 @@ def explain_connect_error(
         count = len(client.offered_keys.key_pairs)
         fix = f"set IdentityFile and `IdentitiesOnly yes` for {name} in {shorten_path(settings.config_path)}"
         return Reason(f"{name} refused the login after too many keys ({count} available)", fix=fix, separator=": ")
-    if "proxy_command" in target.options and isinstance(error, asyncssh.ConnectionLost | ConnectionError):
-        return Reason(f"{name}: the ProxyCommand exited without a connection", fix=f"test it with: ssh {name}")
+    if target.proxy_command and isinstance(error, asyncssh.ConnectionLost | OSError):
+        return _explain_proxy_error(error, name, target.proxy_command, target.timeout_s)
     match error:
         case asyncssh.HostKeyNotVerifiable():
             return _explain_host_key_error(error, name, target, client.rejected_key)
@@ -36,6 +37,17 @@ def explain_connect_error(
         case asyncssh.ChannelOpenError():
             return f"{label}: jump host {target.proxy_jump} cannot connect to it: {error.reason}"
     return _explain_network_error(error, name, label, target)
+
+
+def _explain_proxy_error(error: Exception, name: str, proxy: ProxyCommand, timeout_s: float) -> str:
+    fix = f"test it with: ssh -o BatchMode=yes {name}"  # the console cannot answer its questions either
+    output = proxy.error_output and f" ({proxy.error_output})"
+    if isinstance(error, TimeoutError):
+        problem = f"{name}: no connection through the ProxyCommand within {timeout_s:g} s{output}"
+        return Reason(problem, ReasonCode.NO_ANSWER, fix=f"raise ConnectTimeout if it is slow, or {fix}")
+    if isinstance(error, asyncssh.ConnectionLost | ConnectionError):
+        return Reason(f"{name}: the ProxyCommand exited without a connection{output}", fix=fix)
+    return Reason(f"{name}: cannot start the ProxyCommand: {error}", fix="check the variable SHELL")
 
 
 def _explain_network_error(error: Exception, name: str, label: str, target: Target) -> str:

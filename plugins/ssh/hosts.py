@@ -36,11 +36,16 @@ class HostConnections:
     async def resolve_route(self, host: str) -> Route:
         try:
             target = await resolve_target(host, self._settings)
-            config = target.configuration
-            jumps = target.proxy_jump_chain
-            return Route(host=host, address=config.host, port=config.port, user=config.user, jumps=jumps)
         except (OSError, ValueError) as error:
             raise ShellError(self._settings.describe_config_error(host, error)) from None
+        return Route(
+            host=host,
+            address=target.configuration.host,
+            port=target.configuration.port,
+            user=target.configuration.user,
+            jumps=target.proxy_jump_chain,
+            has_proxy=target.proxy_command is not None,
+        )
 
     async def fetch_host_key(self, host: str) -> HostKey:
         return await trust.fetch_host_key(self.get_host_connection(host))

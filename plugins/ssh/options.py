@@ -4,8 +4,6 @@ import os
 import socket
 from typing import Any
 
-from console.api import copy_safe_environment
-
 from .configuration import Configuration
 from .known_hosts import KnownKeys
 from .library import CIPHERS, HOST_KEY_ALGORITHMS, KEY_EXCHANGES, MAC_ALGORITHMS
@@ -18,18 +16,12 @@ ALGORITHM_OPTIONS = {
 }
 STRING_VALUED_OPTIONS = {"host_key_alias": "hostkeyalias", "preferred_auth": "preferredauthentications"}
 LIST_VALUED_OPTIONS = {"env": "setenv", "send_env": "sendenv"}
-PROXY_COMMAND_WRAPPER = 'exec "$0" -c "exec $1" 3>&2 2>/dev/null'
-"""A ProxyCommand runs in the user's shell.
-
-asyncssh treats stderr as data of the connection, and the end of any pipe as its end: so stderr is discarded, and its
-pipe stays open.
-"""
 
 
 def make_connect_options(
-    config: Configuration, known: KnownKeys, *, direct: bool, timeout_s: float, keepalive_s: float
+    config: Configuration, known: KnownKeys, *, timeout_s: float, keepalive_s: float
 ) -> dict[str, Any]:
-    """The arguments of `asyncssh.connect`; `direct` means without a jump host."""
+    """The arguments of `asyncssh.connect`, without a jump host or proxy."""
     options: dict[str, Any] = {
         "host": config.host,
         "port": config.port,
@@ -56,12 +48,6 @@ def make_connect_options(
     for option, (keyword, supported) in ALGORITHM_OPTIONS.items():
         if names := config.get_algorithms(keyword, supported):
             options[option] = names
-    if direct and (command := config.get("proxycommand")):
-        shell = os.environ.get("SHELL") or "/bin/sh"
-        secrets = os.environ.keys() - copy_safe_environment().keys()
-        unset = [arg for name in sorted(secrets) for arg in ("-u", name)]
-        wrapper = ["/bin/sh", "-c", PROXY_COMMAND_WRAPPER, shell]
-        options["proxy_command"] = ["env", *unset, *wrapper, config.expand(command)]
     if config.is_enabled("compression"):
         options["compression_algs"] = ["zlib@openssh.com", "zlib", "none"]
     if address := config.get("bindaddress"):

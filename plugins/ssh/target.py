@@ -16,6 +16,7 @@ from .configuration import INVALID_HOST_PATTERN, INVALID_USER_PATTERN, Configura
 from .keys import KeySources
 from .known_hosts import KnownKeys, read_revoked_keys
 from .options import find_agent_socket, make_connect_options
+from .proxy import ProxyCommand
 
 DEFAULT_KNOWN_HOSTS = "~/.ssh/known_hosts"
 CONNECT_TIMEOUT_S = 5.0
@@ -82,6 +83,7 @@ class Target(Immutable, kw_only=True):
     """The jump list to the last jump host, nearest to the target last; empty: none."""
     proxy_jump_chain: tuple[str, ...]
     """The jump lists of all jump hosts on the path, nearest to this machine first."""
+    proxy_command: ProxyCommand | None
     timeout_s: float
 
 
@@ -104,7 +106,7 @@ async def resolve_target(spec: str, settings: ConnectionSettings) -> Target:
     return Target(
         name=config.alias,
         configuration=config,
-        options=make_connect_options(config, known, direct=not jump, timeout_s=timeout_s, keepalive_s=keepalive_s),
+        options=make_connect_options(config, known, timeout_s=timeout_s, keepalive_s=keepalive_s),
         keys=KeySources(
             paths=config.get_paths("identityfile"),
             certificates=config.get_paths("certificatefile"),
@@ -116,6 +118,7 @@ async def resolve_target(spec: str, settings: ConnectionSettings) -> Target:
         known_hosts_files=files,
         proxy_jump=jump,
         proxy_jump_chain=tuple(reversed(jumps)),
+        proxy_command=None if jump else _make_proxy_command(config),
         timeout_s=timeout_s,
     )
 
@@ -167,6 +170,11 @@ def _get_proxy_jump(config: Configuration) -> str:
     # `Host *` in the configuration may set a jump host for all hosts, including the jump host itself.
     count = next((index for index, hop in enumerate(hops) if hop.host == config.alias), len(hops))
     return ",".join(str(hop) for hop in hops[:count])
+
+
+def _make_proxy_command(config: Configuration) -> ProxyCommand | None:
+    command = config.expand_tokens(config.get("proxycommand"))  # its shell expands the variables
+    return ProxyCommand(command, passes_socket=config.is_enabled("proxyusefdpass")) if command else None
 
 
 def _list_known_hosts(config: Configuration, settings: ConnectionSettings) -> tuple[Path, ...]:

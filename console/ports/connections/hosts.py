@@ -50,7 +50,7 @@ async def _test_host(
             return
         if not route.jumps:
             direct = make_network_tests(route.address, route.port)
-            checks |= {test: partial(_check_direct, shells, host, check) for test, check in direct.items()}
+            checks |= {test: partial(_check_direct, route, check) for test, check in direct.items()}
         checks["host key"] = partial(_check_key, shells, host, name)
     checks["login"] = partial(_check_login, shell)
     checks["clock"] = partial(_check_clock, shell)
@@ -65,16 +65,10 @@ def make_network_tests(address: str, port: int) -> Mapping[str, ConnectionCheck]
     return {"name": partial(_check_name, address), "port": partial(_check_port, address, port)}
 
 
-async def _check_direct(shells: TrustsHosts, host: str, check: ConnectionCheck) -> str:
-    """Test a direct connection; skip it if the shell's plugin reaches the host through a proxy."""
-    try:
-        return await check()
-    except CheckFailed as failure:
-        try:
-            await shells.shown(host)
-        except ShellError:
-            raise failure from None
-        raise CheckSkipped("not tested: the SSH configuration reaches it through a proxy") from None
+async def _check_direct(route: Route, check: ConnectionCheck) -> str:
+    if route.has_proxy:
+        raise CheckSkipped("not tested: the SSH configuration reaches it through a proxy")
+    return await check()
 
 
 async def _check_route(shells: TrustsHosts, host: str) -> tuple[Route, str]:

@@ -53,7 +53,8 @@ def list_jump_names(route: Route) -> list[str]:
 def describe_route(route: Route) -> str:
     """`ops@10.0.0.5:22 through bastion`."""
     through = f" through {', '.join(list_jump_names(route))}" if route.jumps else ""
-    return f"{route.user}@{route.address}:{route.port}{through}"
+    proxy = " through a proxy" if route.has_proxy else ""
+    return f"{route.user}@{route.address}:{route.port}{through}{proxy}"
 
 
 async def list_hosts(plugins: PluginInstances) -> HostList:

@@ -54,6 +54,8 @@ class Route(Immutable, kw_only=True):
     user: str
     jumps: tuple[str, ...] = ()
     """The hosts that it is reached through, the nearest to us first; each a name that `on` takes too."""
+    has_proxy: bool = False
+    """A program makes the connection, so this machine may be unable to resolve or reach the address."""
 
 
 class HostKey(Immutable, kw_only=True):

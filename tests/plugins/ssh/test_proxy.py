@@ -10,6 +10,7 @@ import pytest
 from console.ports.connections.row import ConnectionTestResult
 from console.ports.connections.run import run_connection_test
 from console.ports.plugins import PluginLoader, find_bundled_dir
+from console.ports.secrets import resolve_secret
 from tests.plugins.support.ssh_server import Network, SSHServer, refusal
 
 
@@ -64,8 +65,35 @@ async def test_the_connection_of_a_proxy_command_is_used_and_its_complaints_are_
 async def test_a_proxy_command_that_fails_is_named(network: Network, proxies_end: None) -> None:
     network.alias("db1", 22, "ProxyCommand false")
     assert await refusal(network.shells().on("db1")) == (
-        "db1: the ProxyCommand exited without a connection; test it with: ssh db1"
+        "db1: the ProxyCommand exited without a connection; test it with: ssh -o BatchMode=yes db1"
     )
+
+
+async def test_the_error_of_a_proxy_command_is_shown(network: Network, proxies_end: None) -> None:
+    network.alias("db1", 22, "ProxyCommand sh -c 'echo no route to %h >&2'")
+    assert "without a connection (no route to 127.0.0.1)" in await refusal(network.shells().on("db1"))
+
+
+@pytest.mark.parametrize("passes_socket", ["yes", "no"])
+async def test_a_proxy_command_that_hangs_is_ended(network: Network, passes_socket: str) -> None:
+    before = set(psutil.Process().children())
+    network.alias("db1", 22, "ProxyCommand sleep 600", f"ProxyUseFdpass {passes_socket}")
+    error = await refusal(network.shells(connect_timeout_s=0.5).on("db1"))
+    assert error.startswith("db1: no connection through the ProxyCommand within 0.5 s; raise ConnectTimeout")
+    _, alive = await asyncio.to_thread(psutil.wait_procs, set(psutil.Process().children()) - before, 10)
+    assert not alive
+
+
+async def test_a_proxy_command_gets_no_secret_of_the_cluster_file(
+    network: Network, proxies_end: None, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("WK_PROXY_SECRET", "s3cret")
+    monkeypatch.setenv("AWS_PROFILE", "shop")
+    resolve_secret({"env": "WK_PROXY_SECRET"})
+    seen = network.folder / "seen"
+    network.alias("db1", 22, f"ProxyCommand echo ${{AWS_PROFILE}} ${{WK_PROXY_SECRET}} > {seen}")
+    await refusal(network.shells().on("db1"))
+    assert seen.read_text() == "shop\n"
 
 
 @pytest.mark.thorough
