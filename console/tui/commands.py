@@ -32,6 +32,8 @@ PRIORITY_BINDING_ACTIONS = (
     "screen.filter",
     "screen.open_prompt",
     "screen.open_menu",
+    "screen.toggle_details",
+    "screen.show_options",
 )
 """Actions that run before the next key is handled: the text typed after them belongs to what they open."""
 SORT_HELP = "Sort by the column that starts with this letter; press again to reverse, a third time to reset"
@@ -239,7 +241,11 @@ COMMANDS = (
     Command("menu.back", "escape", "back", CANCEL_HELP, "screen.back"),
     Command("plan.next", "tab", "next field", NEXT_FIELD_HELP, NEXT_FIELD_ACTION),
     Command("plan.previous", "shift+tab", "previous field", PREVIOUS_FIELD_HELP, PREVIOUS_FIELD_ACTION, False),
-    Command("plan.again", "ctrl+r", "refresh", "Plan again from the current state of the cluster", "screen.reload"),
+    Command(
+        "plan.details", "ctrl+e", "details", "Show or hide all checks, commands and proofs", "screen.toggle_details"
+    ),
+    Command("plan.options", "ctrl+o", "options", "Show the options that are rarely needed", "screen.show_options"),
+    Command("plan.again", "ctrl+r", "refresh", "Plan again from the current state", "screen.reload", False),
     Command("plan.copy", "c", "copy", "Copy the shell command that does the same", "app.copy", False),
     Command("plan.page-down", "pagedown", "page down", "Show the next page", "screen.scroll_pages(1)"),
     Command("plan.page-up", "pageup", "page up", "Show the previous page", "screen.scroll_pages(-1)", False),
@@ -248,6 +254,7 @@ COMMANDS = (
     Command("progress.extend", "x", "extend", STEP_TIMEOUT_CHOICES["extend"], "screen.decide('extend')"),
     Command("progress.end", "s", "end sessions", STEP_TIMEOUT_CHOICES["end-sessions"], "screen.decide('end-sessions')"),
     Command("progress.undo", "u", "roll back", STEP_TIMEOUT_CHOICES["undo"], "screen.decide('undo')"),
+    Command("progress.details", "ctrl+e", "events", "Show or hide every event of the change", "screen.toggle_details"),
     Command("progress.back", "escape", "back", "Leave the change running; R shows it again", "screen.back"),
     Command("journal.verify", "v", "verify", "Check that no record was altered", "screen.verify"),
     Command("journal.detail", "enter", "records", "Show every record of the change", "screen.detail"),
