@@ -16,9 +16,10 @@ from console import lab
 from console.change.engine.run import Confirmation
 from console.change.model.action import ParameterValue
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.library import BUNDLED_DIR, load_runbook
+from console.change.runbook.library import load_runbook
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, StageQuestion
 from console.ports.config.clusterfile import ClusterFile
+from console.ports.config.locations import BUNDLED_RUNBOOKS_DIR
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 
@@ -84,7 +85,7 @@ async def _main(cluster_file: Path, state_dir: Path, name: str, values: Mapping[
         if run:
             gone = await RunbookRun.resume(session, operator, run)
         else:
-            runbook = load_runbook(name, BUNDLED_DIR)
+            runbook = load_runbook(name, BUNDLED_RUNBOOKS_DIR)
             gone = await RunbookRun.start(session, operator, runbook, values, "a test")
         async for moment in gone.execute():
             event = str(moment.action_event.kind) if moment.action_event else ""

@@ -22,10 +22,11 @@ from console.change.journal import JOURNAL_FILE, verify_chain
 from console.change.model.action import ParameterValue
 from console.change.planning.prediction import predict_snapshot
 from console.change.runbook.dry_run import DryRunStage, dry_run
-from console.change.runbook.library import BUNDLED_DIR, find_runbooks, load_runbook
+from console.change.runbook.library import load_runbook
 from console.change.runbook.stage_keys import find_stage_position
 from console.cluster.snapshot import Snapshot
 from console.ports.config.clusterfile import ClusterFile
+from console.ports.config.locations import BUNDLED_RUNBOOKS_DIR, find_runbooks
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from tests.faults.runbook_victim import LINGERS_S, SAID, RunbookVictim
@@ -36,7 +37,9 @@ LAB = "lab"
 WITHIN_S = 0.8
 """The longest after its beginning that a stage is killed in its middle."""
 READY_WITHIN_S = 60.0
-LAB_RUNBOOKS = sorted(name for name in find_runbooks(BUNDLED_DIR) if load_runbook(name, BUNDLED_DIR).can_be_rehearsed)
+LAB_RUNBOOKS = sorted(
+    name for name in find_runbooks(BUNDLED_RUNBOOKS_DIR) if load_runbook(name, BUNDLED_RUNBOOKS_DIR).can_be_rehearsed
+)
 """tests/live/hosts/site/test_maintenance.py runs the upgrade, which needs two versions of MongoDB."""
 UNPROMISED = ("recover-majority", "balancer-reload")
 """Requests may fail: the one begins without a Primary, in the other a balancer is killed by hand."""
@@ -69,7 +72,7 @@ class RunbookKill:
     """One runbook on its own lab."""
 
     def __init__(self, name: str, state_dir: Path, chance: random.Random) -> None:
-        self._runbook = load_runbook(name, BUNDLED_DIR)
+        self._runbook = load_runbook(name, BUNDLED_RUNBOOKS_DIR)
         self._state_dir = state_dir
         self._chance = chance
         self._told = Killed(name)

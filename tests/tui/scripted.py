@@ -11,9 +11,9 @@ import pytest
 from console.change.journal import Record
 from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
-from console.change.runbook.library import BUNDLED_DIR
 from console.change.runbook.operator import RunbookEvent, RunbookEventKind, StageQuestion, StageTask
 from console.change.runbook.progress import RunbookProgress
+from console.ports.config.locations import BUNDLED_RUNBOOKS_DIR
 from console.tui import runbook_driver as guide
 from tests.tui.records import FixedJournal
 
@@ -44,7 +44,7 @@ def stopped_clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
 
 
 def bundled_runbook(name: str) -> Runbook:
-    return Runbook.read(BUNDLED_DIR / f"{name}.toml")
+    return Runbook.read(BUNDLED_RUNBOOKS_DIR / f"{name}.toml")
 
 
 def progress(name: str = "rolling-patch", **fields: object) -> RunbookProgress:

@@ -11,13 +11,13 @@ from console.change.planning.registry import find_action
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.batch import is_batch_runbook
 from console.change.runbook.format import TARGET_PARAMETER
-from console.change.runbook.library import find_runbooks
 from console.change.runbook.operator import StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import SELECTORS
 from console.change.runbook.stage_keys import find_stage_position, get_rolled_back_key
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import join_names
+from console.ports.config.locations import find_runbooks
 
 
 def check_runbook_matches_local(progress: RunbookProgress, config_dir: Path, snapshot: Snapshot) -> None:

@@ -16,7 +16,7 @@ from console.change.runbook.context import require_journal
 from console.change.runbook.dry_run import combine_impacts, validate_stage_arguments
 from console.change.runbook.estimate import estimate_duration
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.library import find_runbooks, load_runbook
+from console.change.runbook.library import load_runbook
 from console.change.runbook.markdown_report import render_markdown
 from console.change.runbook.progress import list_runbook_runs, read_progress
 from console.change.runbook.report_reader import read_report
@@ -43,6 +43,7 @@ from console.cli.output.report_svg import render_html_report, write_screenshots
 from console.cli.output.tables import format_row, print_labelled_values, print_sections
 from console.cluster.snapshot import Approval
 from console.cluster.text import clean
+from console.ports.config.locations import find_runbooks
 from console.ports.protocols import Refused, Unclear
 from console.presentation.plan_json import plan_to_json
 from console.presentation.plans import present_impact, present_result

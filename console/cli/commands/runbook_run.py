@@ -10,7 +10,6 @@ from console.change.engine.run import Confirmation
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.library import BUNDLED_DIR
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, OperatorChoice, RunbookEvent, StageQuestion
 from console.cli.commands.change import ask_choice, ask_step_timeout_choice, stop_on_signals
 from console.cli.commands.status import ask_operator
@@ -20,6 +19,7 @@ from console.cli.output.plan_text import list_warnings, print_event, print_plan_
 from console.cli.output.tables import print_labelled_values
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
+from console.ports.config.locations import BUNDLED_RUNBOOKS_DIR
 from console.presentation.plan_json import event_to_json, plan_to_json
 from console.presentation.plans import present_check
 from console.session import Session
@@ -111,14 +111,14 @@ async def _ask_text(prompt: str) -> str:
 
 def adapt_for_unattended_run(runbook: Runbook) -> Runbook:
     """Without a terminal, the bundled rolling-patch has the stages of rolling-restart: existing scripts rely on it."""
-    if sys.stdin.isatty() or runbook.path != BUNDLED_DIR / "rolling-patch.toml":
+    if sys.stdin.isatty() or runbook.path != BUNDLED_RUNBOOKS_DIR / "rolling-patch.toml":
         return runbook
     echo(
         f"Without a terminal, {runbook.name} restarts the nodes in turn and does not wait for patches. "
         "To patch each node while it is stopped, run it in a terminal.",
         err=True,
     )
-    restart = Runbook.read(BUNDLED_DIR / "rolling-restart.toml")
+    restart = Runbook.read(BUNDLED_RUNBOOKS_DIR / "rolling-restart.toml")
     return Runbook(runbook.name, restart.table, restart.path, restart.text)
 
 

@@ -5,6 +5,8 @@ from contextlib import suppress
 from pathlib import Path
 
 SYSTEM_CONFIG_DIR = "/etc/watchkeeper"
+BUNDLED_RUNBOOKS_DIR = Path(__file__).resolve().parents[2] / "runbooks"
+RUNBOOK_SUFFIXES = (".toml", ".md")
 
 
 def get_system_config_dir() -> Path:
@@ -22,3 +24,9 @@ def find_files(config_dir: Path, folder: str, suffixes: tuple[str, ...]) -> dict
 
 def find_clusters(config_dir: Path) -> dict[str, Path]:
     return find_files(config_dir, "clusters", (".toml",))
+
+
+def find_runbooks(config_dir: Path) -> dict[str, Path]:
+    """Paths by name; a bundled runbook has priority over one of the operator with the same name."""
+    bundled = {path.stem: path for path in sorted(BUNDLED_RUNBOOKS_DIR.iterdir()) if path.suffix in RUNBOOK_SUFFIXES}
+    return find_files(config_dir, "runbooks", RUNBOOK_SUFFIXES) | bundled

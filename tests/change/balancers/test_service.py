@@ -7,9 +7,9 @@ import pytest
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.dry_run import dry_run, validate_stage_arguments
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.library import BUNDLED_DIR
 from console.cluster.base.outcome import Outcome
 from console.cluster.snapshot import Admin, Severity
+from console.ports.config.locations import BUNDLED_RUNBOOKS_DIR
 from tests.change.action_cases import read_all, start_confirmed
 from tests.change.balancers.pair import Clients, make_plan, open_pair, run_action
 from tests.change.memory_session import memory_session
@@ -90,7 +90,7 @@ async def test_a_host_that_does_not_hear_the_holder_is_withdrawn_again(tmp_path:
 async def test_runbooks_include_them_on_request(
     tmp_path: Path, name: str, given: dict[str, str], expected: list[str]
 ) -> None:
-    runbook = Runbook.read(BUNDLED_DIR / f"{name}.toml")
+    runbook = Runbook.read(BUNDLED_RUNBOOKS_DIR / f"{name}.toml")
     values = runbook.resolve_values({"only": "none", **given})
     async with open_pair(tmp_path) as (session, world):
         runbook.check_node_names(values, await read_all(session))
@@ -103,7 +103,7 @@ async def test_runbooks_include_them_on_request(
 
 
 async def test_without_failover_the_runbook_is_refused_before_its_first_stage(tmp_path: Path) -> None:
-    runbook = Runbook.read(BUNDLED_DIR / "rolling-patch.toml")
+    runbook = Runbook.read(BUNDLED_RUNBOOKS_DIR / "rolling-patch.toml")
     async with memory_session(tmp_path) as (session, _):
         with pytest.raises(RunbookError, match="`failover`"):
             validate_stage_arguments(

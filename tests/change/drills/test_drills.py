@@ -10,10 +10,10 @@ from msgspec.structs import replace
 
 from console.change.drills.results import DrillHistory
 from console.change.engine.run import Confirmation
-from console.change.runbook.library import BUNDLED_DIR
 from console.change.runbook.markdown_report import render_markdown
 from console.change.runbook.report_reader import read_report
 from console.cluster.snapshot import ProbeFailure
+from console.ports.config.locations import BUNDLED_RUNBOOKS_DIR
 from console.ports.prober import Prober
 from console.ports.protocols import ProbeReply
 from console.session import Session
@@ -42,7 +42,9 @@ def add_probes(session: Session, succeeds: Callable[[], bool]) -> None:
 
 async def run_drill(session: Session, name: str = "failover-drill", **values: str) -> str:
     """The last message of a completed drill."""
-    run, events = await followed(await begun(session, Says(), (BUNDLED_DIR / f"{name}.toml").read_text(), values))
+    run, events = await followed(
+        await begun(session, Says(), (BUNDLED_RUNBOOKS_DIR / f"{name}.toml").read_text(), values)
+    )
     assert run.progress.outcome == "done", events[-1].message
     assert session.journal
     report = render_markdown(read_report(list(session.journal.read_records()), run.progress.id))

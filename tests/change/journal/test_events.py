@@ -6,8 +6,8 @@ from typing import Any
 import pytest
 
 from console.change.journal import Record, events, list_past_changes
-from console.change.runbook.library import BUNDLED_DIR
 from console.change.runbook.progress import list_runbook_runs
+from console.ports.config.locations import BUNDLED_RUNBOOKS_DIR
 
 AT = datetime(2026, 11, 23, tzinfo=UTC)
 
@@ -44,7 +44,9 @@ def test_an_outcome_of_a_newer_version_is_shown_as_it_is() -> None:
 
 @pytest.mark.parametrize(("detail", "is_listed"), [({"says": [1]}, True), ({"targets": 5}, False)])
 def test_a_runbook_whose_targets_cannot_be_read_is_not_resumed(detail: dict[str, Any], is_listed: bool) -> None:
-    began = events.RunbookBegan(runbook_id="2b", text=(BUNDLED_DIR / "rolling-restart.toml").read_text("utf-8"))
+    began = events.RunbookBegan(
+        runbook_id="2b", text=(BUNDLED_RUNBOOKS_DIR / "rolling-restart.toml").read_text("utf-8")
+    )
     records = [
         Record(seq=1, at=AT, kind=began.kind, detail=began.detail),
         Record(seq=2, at=AT, kind="runbook.targets", detail={"runbook_run": "2b", "stage": "1", **detail}),

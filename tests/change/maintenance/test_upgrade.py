@@ -6,16 +6,17 @@ import pytest
 from click.testing import CliRunner
 
 from console.change.maintenance.versions import check_upgrade_path
-from console.change.runbook.library import BUNDLED_DIR, find_runbooks, load_runbook
+from console.change.runbook.library import load_runbook
 from console.change.runbook.operator import StageTask
 from console.cli.root import root
+from console.ports.config.locations import BUNDLED_RUNBOOKS_DIR, find_runbooks
 from tests.change.maintenance.planning import set_versions
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, begun, followed
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 
-RUNBOOK = (BUNDLED_DIR / "upgrade-mongodb.toml").read_text("utf-8")
+RUNBOOK = (BUNDLED_RUNBOOKS_DIR / "upgrade-mongodb.toml").read_text("utf-8")
 VALUES = {"version": "8.0", "absence": 1800.0}
 
 
@@ -59,7 +60,11 @@ async def test_a_forgotten_package_stops_it_and_a_new_run_does_the_rest(tmp_path
 
 
 def test_it_is_the_only_bundled_runbook_without_a_rehearsal(tmp_path: Path) -> None:
-    [name] = [name for name in find_runbooks(BUNDLED_DIR) if not load_runbook(name, BUNDLED_DIR).can_be_rehearsed]
+    [name] = [
+        name
+        for name in find_runbooks(BUNDLED_RUNBOOKS_DIR)
+        if not load_runbook(name, BUNDLED_RUNBOOKS_DIR).can_be_rehearsed
+    ]
     result = CliRunner().invoke(root, ["--state-dir", str(tmp_path), "runbook", "run", name, "--rehearse"])
     assert result.exit_code == 2
     assert "Cannot rehearse upgrade-mongodb" in result.stderr

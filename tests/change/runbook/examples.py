@@ -1,7 +1,7 @@
 """Runbooks that several tests use."""
 
 from console.change.runbook import Runbook
-from console.change.runbook.library import BUNDLED_DIR
+from console.ports.config.locations import BUNDLED_RUNBOOKS_DIR
 
 DRAINS = """
 title = "Drained one by one"
@@ -30,7 +30,7 @@ on = "app1"
 
 
 def bundled(name: str) -> Runbook:
-    path = BUNDLED_DIR / f"{name}.toml"
+    path = BUNDLED_RUNBOOKS_DIR / f"{name}.toml"
     return Runbook.decode(name, path.read_text("utf-8").replace("steady_s = 2", "steady_s = 0"), path)
 
 

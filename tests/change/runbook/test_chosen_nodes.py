@@ -8,8 +8,8 @@ from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.dry_run import dry_run
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.library import BUNDLED_DIR
 from console.change.runbook.operator import RunbookEvent
+from console.ports.config.locations import BUNDLED_RUNBOOKS_DIR
 from console.session import Session
 from tests.change.memory_session import memory_session
 from tests.change.runbook.examples import bundled
@@ -73,6 +73,10 @@ async def test_the_dry_run_leaves_out_a_stage_without_targets(tmp_path: Path) ->
 
 @pytest.mark.parametrize("only", ["app1", "{deadline}"])
 def test_targets_are_only_restricted_by_a_parameter_for_several_nodes(only: str) -> None:
-    text = (BUNDLED_DIR / "rolling-restart.toml").read_text("utf-8").replace('only = "{only}"', f'only = "{only}"', 1)
+    text = (
+        (BUNDLED_RUNBOOKS_DIR / "rolling-restart.toml")
+        .read_text("utf-8")
+        .replace('only = "{only}"', f'only = "{only}"', 1)
+    )
     with pytest.raises(RunbookError, match="stage 4, only: no parameter for several nodes"):
         Runbook.decode("wrong", text, Path("wrong.toml"))

@@ -9,8 +9,9 @@ from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.conditions import CONDITIONS
 from console.change.runbook.dry_run import DryRunStage, combine_impacts, dry_run, validate_stage_arguments
-from console.change.runbook.library import BUNDLED_DIR, find_runbooks, load_runbook
+from console.change.runbook.library import load_runbook
 from console.cluster.analysis.whatif import SafetyGrade
+from console.ports.config.locations import BUNDLED_RUNBOOKS_DIR, find_runbooks
 from tests.change.maintenance.planning import set_versions
 from tests.change.memory_session import memory_session
 from tests.tui.scripted import progress
@@ -162,7 +163,7 @@ async def test_parallel_changes_are_graded_by_their_combined_impact(tmp_path: Pa
 
 
 async def test_rolling_changes_are_graded_with_one_target_out(tmp_path: Path) -> None:
-    whole = combine_impacts(await dry(tmp_path, load_runbook("rolling-patch", BUNDLED_DIR), {}))
+    whole = combine_impacts(await dry(tmp_path, load_runbook("rolling-patch", BUNDLED_RUNBOOKS_DIR), {}))
     assert whole is not None
     assert (whole.before.servers_up, whole.before.votes_up) == (3, 3)
     assert (whole.after.servers_up, whole.after.votes_up) == (2, 2), "the worst moment of each tier, as its stages say"
@@ -191,9 +192,9 @@ async def test_an_unknown_target_is_refused_with_the_nearest_name(tmp_path: Path
     assert "did you mean 'app2'?" in stages[2].message or "'app2'" in stages[2].message
 
 
-@pytest.mark.parametrize("name", sorted(find_runbooks(BUNDLED_DIR)))
+@pytest.mark.parametrize("name", sorted(find_runbooks(BUNDLED_RUNBOOKS_DIR)))
 async def test_every_bundled_runbook_can_complete_on_a_suitable_cluster(tmp_path: Path, name: str) -> None:
-    stages = await dry(tmp_path, load_runbook(name, BUNDLED_DIR), {}, checks=True)
+    stages = await dry(tmp_path, load_runbook(name, BUNDLED_RUNBOOKS_DIR), {}, checks=True)
     assert [(stage.key, stage.message) for stage in stages if stage.status in ("refused", "not reached")] == []
     assert stages[-1].status in ("ok", "asked")
 
@@ -201,7 +202,7 @@ async def test_every_bundled_runbook_can_complete_on_a_suitable_cluster(tmp_path
 async def test_a_dry_run_changes_nothing(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         snapshot = await session.refresh(*(node.name for node in session.file.table.nodes))
-        runbook = load_runbook("rolling-patch", BUNDLED_DIR)
+        runbook = load_runbook("rolling-patch", BUNDLED_RUNBOOKS_DIR)
         assert len(dry_run(runbook, runbook.resolve_values({}), snapshot, session.plan_on_snapshot)) == 4 + 6 * 6
         assert world.command_log == []
 

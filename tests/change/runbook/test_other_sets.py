@@ -6,10 +6,11 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.library import BUNDLED_DIR, find_runbooks, load_runbook
+from console.change.runbook.library import load_runbook
 from console.change.runbook.operator import StageTask
 from console.cluster.analysis.redundancy import measure_quorum
 from console.cluster.views import MemberConfig
+from console.ports.config.locations import BUNDLED_RUNBOOKS_DIR, find_runbooks
 from plugins.memory import World, world
 from plugins.memory.members import to_member_address, to_member_name
 from tests.change.maintenance.planning import set_versions
@@ -90,7 +91,7 @@ async def run_runbook(folder: Path, name: str, cluster: World, **values: str) ->
 
     if name == "upgrade-mongodb":
         set_versions(cluster, "7.0", "7.0.34")
-    runbook, operator = load_runbook(name, BUNDLED_DIR), Says(install)
+    runbook, operator = load_runbook(name, BUNDLED_RUNBOOKS_DIR), Says(install)
     resolved = runbook.resolve_values(VALUES.get(name, {}) | values)
     async with memory_session(folder, name=CLUSTER, more=format_further_nodes(cluster)) as (session, _):
         for member in LOST_MEMBERS.get(name, ()):
@@ -109,7 +110,7 @@ def list_restarted_members(cluster: World) -> list[str]:
 
 
 @pytest.mark.parametrize("kind", SETS)
-@pytest.mark.parametrize("name", find_runbooks(BUNDLED_DIR))
+@pytest.mark.parametrize("name", find_runbooks(BUNDLED_RUNBOOKS_DIR))
 async def test_a_runbook_runs_or_is_refused_for_a_true_reason(tmp_path: Path, name: str, kind: str) -> None:
     cluster = make_set(SETS[kind])
     values = {"only": ",".join(("app1", *cluster.members))} if name in ("rolling-patch", "rolling-restart") else {}

@@ -11,11 +11,11 @@ from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.conditions import TARGET_CONDITIONS
 from console.change.runbook.dry_run import DryRunStage, dry_run
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.library import BUNDLED_DIR
 from console.change.runbook.operator import Answer, RunbookEvent, StageQuestion, StageTask
 from console.change.runbook.progress import get_runbook_run
 from console.change.runbook.target import describe_target
 from console.cluster.snapshot import Admin, Health
+from console.ports.config.locations import BUNDLED_RUNBOOKS_DIR
 from console.session import Session
 from plugins.memory import World
 from tests.change.memory_session import memory_session
@@ -39,7 +39,7 @@ class Patches(Says):
 
 
 async def begun(session: Session, operator: Says) -> RunbookRun:
-    path = BUNDLED_DIR / "rolling-patch.toml"
+    path = BUNDLED_RUNBOOKS_DIR / "rolling-patch.toml"
     runbook = Runbook.decode("rolling-patch", path.read_text("utf-8").replace("steady_s = 2", "steady_s = 0"), path)
     return await RunbookRun.start(session, operator, runbook, runbook.resolve_values({}), "kernel")
 

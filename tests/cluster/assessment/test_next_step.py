@@ -6,11 +6,11 @@ from typing import Any
 import pytest
 
 from console.change.planning.registry import ACTIONS
-from console.change.runbook.library import BUNDLED_DIR
 from console.cluster.assessment.next_step import suggest_next_step
 from console.cluster.diagnoses.finding import DEFAULT_NEXT_STEP, FINDING_TYPES, NextStep
 from console.cluster.diagnoses.requirements import detect_unmonitored_hosts
 from console.cluster.snapshot import Admin, Finding, Health, MemberState, ServiceState, Severity, Snapshot
+from console.ports.config.locations import BUNDLED_RUNBOOKS_DIR
 from tests.cluster.diagnoses.holds import HOLD
 from tests.cluster.pictures import (
     calm,
@@ -163,4 +163,4 @@ def test_the_actions_and_runbooks_exist() -> None:
                     Finding(code=code, severity=Severity.CRITICAL, subject=subject, message=""), snapshot
                 )
                 assert not found.action or found.action in names
-                assert not found.runbook or (BUNDLED_DIR / f"{found.runbook}.toml").is_file()
+                assert not found.runbook or (BUNDLED_RUNBOOKS_DIR / f"{found.runbook}.toml").is_file()

@@ -9,13 +9,13 @@ import click
 import pytest
 
 from console.change.planning.registry import ACTIONS
-from console.change.runbook.library import BUNDLED_DIR, find_runbooks
 from console.cli.root import root
 from console.cluster import diagnoses
 from console.cluster.diagnoses.finding import FINDING_TYPES
+from console.ports.config.locations import BUNDLED_RUNBOOKS_DIR, find_runbooks
 
 OPTIONS = {action.name: {parameter.name for parameter in action.parameters} for action in ACTIONS}
-RUNBOOKS = set(find_runbooks(BUNDLED_DIR))
+RUNBOOKS = set(find_runbooks(BUNDLED_RUNBOOKS_DIR))
 MANUAL_VERBS = {
     *("add", "after", "allow", "check", "correct", "create", "delete", "enable", "find", "finish", "free", "grant"),
     *("let", "limit", "lower", "move", "nothing", "raise", "read", "reduce", "remove", "rename", "repair", "replace"),

@@ -12,10 +12,10 @@ from console.change.journal import JournalError
 from console.change.runbook import Runbook
 from console.change.runbook.approval import answer_approval
 from console.change.runbook.estimate import estimate_duration
-from console.change.runbook.library import find_runbooks
 from console.change.runbook.progress import RunbookProgress, list_runbook_runs
 from console.cluster.snapshot import Approval
 from console.cluster.text import clean, pluralize
+from console.ports.config.locations import find_runbooks
 from console.ports.protocols import Refused, Unclear
 from console.ports.system.error import OperatorError
 from console.tui import shell_command as shell
