@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, cast
 from rich.text import Text
 from textual.actions import SkipAction
 from textual.binding import Binding, BindingType
+from textual.containers import ScrollableContainer
 from textual.content import Content
 from textual.events import Event, InputEvent, Key, Resize
 from textual.screen import Screen
@@ -77,7 +78,7 @@ class Console(FailSafeApp):
     CSS_PATH = "console.tcss"
     COMMANDS: ClassVar = {Palette}
     BINDINGS: ClassVar[list[BindingType]] = [
-        *make_bindings("everywhere", "replay"),
+        *make_bindings("everywhere", "replay", "page"),
         # With priority, because text that is typed after the key belongs to the next field.
         Binding("down", "move_focus(1)", show=False, priority=True),
         Binding("up", "move_focus(-1)", show=False, priority=True),
@@ -201,11 +202,13 @@ class Console(FailSafeApp):
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """The keys of a replay work only during one, and not in the prompt."""
+        if action == "replay_export" and hasattr(self.screen, "action_save"):
+            return False  # the screen has something of its own to save
         return not action.startswith("replay_") or (self.replay is not None and not isinstance(self.focused, Input))
 
     def is_action_offered(self, action: str, parameters: tuple[object, ...]) -> bool:
         if self.replay is None:
-            return True
+            return action != "leave_dashboard"
         if action == "open_view":
             return not self.replay.find_view_problem(str(parameters[0]))
         return action not in LIVE_ONLY_ACTIONS
@@ -215,6 +218,19 @@ class Console(FailSafeApp):
         if self.replay is not None:
             return self.navigator.draw_replay_bar(width)
         return self.tour.draw_instruction(width, self.size.height) if self.tour is not None else []
+
+    def action_leave_dashboard(self) -> None:
+        """Esc on a dashboard: clear its filters and marks; without any, end the replay."""
+        if isinstance(self.screen, Dashboard) and not self.screen.action_clear_filters_and_marks():
+            self.action_replay_end()
+
+    def action_scroll_page(self, lines: int) -> None:
+        """Scroll the page with the focus, or else the first one that is longer than the screen."""
+        focused = self.focused.ancestors_with_self if self.focused else []
+        for page in (*focused, *self.screen.query(ScrollableContainer)):
+            if isinstance(page, ScrollableContainer) and page.max_scroll_y:
+                page.scroll_relative(y=lines, animate=False, immediate=True)
+                return
 
     def action_replay_end(self) -> None:
         """Return to the screen from which the replay was started."""
@@ -426,5 +442,5 @@ class Console(FailSafeApp):
             if getattr(self.screen, "key_scope", "") not in ("progress", "guided"):
                 self.show_notice(run.events[-1].full_message if run.events else str(run.outcome))
         if run is not None and (warning := self.live_feed.session.take_regression_warning()):
-            hint = f" To reverse the change: {reversal}" if (reversal := self.live_feed.last_change_reversal) else ""
+            hint = f" To roll back: {reversal}" if (reversal := self.live_feed.last_change_reversal) else ""
             self.show_notice(f"{warning}.{hint}", "warning")

@@ -16,10 +16,15 @@ from console.tui.commands import Command, list_commands
 ALIASES = {
     "q": "quit",
     "exit": "quit",
-    "events": "timeline",
+    "events": "history",
+    "timeline": "history",
     "advice": "headroom",
-    "unfinished": "interrupted",
-    "way back": "reverse",
+    "interrupted": "unfinished",
+    "way back": "roll back",
+    "reverse": "roll back",
+    "last event": "replay",
+    "clear": "back",
+    "command": "palette",
     "look again": "refresh",
     "view before": "go back",
     "view after": "go forward",
@@ -35,14 +40,14 @@ class InvalidCommandError(OperatorError):
 
 def get_commands_by_title() -> dict[str, Command]:
     """The commands that can be typed, by title: those of the dashboard, of all views and of all screens."""
-    return {command.title: command for command in list_commands("dashboard", "view", "everywhere")}
+    return {c.title: c for c in list_commands("dashboard", "view", "everywhere") if c.id != "view.command"}
 
 
 def list_completions(snapshot: Snapshot | None, themes: Sequence[str]) -> list[str]:
     """All valid inputs in the current state of the cluster; without one, no actions."""
     actions = [f"{action.name} {target}" for action in ACTIONS if snapshot for target in action.list_targets(snapshot)]
     actions += [f"{PROMOTE_ACTION_NAME} {name}" for name in list_successors(snapshot)] if snapshot else []
-    return [*actions, *get_commands_by_title(), "replay", *(f"theme {theme}" for theme in themes)]
+    return [*actions, *get_commands_by_title(), *(f"theme {theme}" for theme in themes)]
 
 
 def parse_command(text: str, faults: Sequence[str] = ()) -> Command | tuple[str, str]:
@@ -87,7 +92,7 @@ def _find_command(text: str) -> Command | None:
     """The command with this title or alias, or the only one whose title or alias starts with the text."""
     by_title = get_commands_by_title()
     if re.sub(r"^watchkeeper (--cluster \S+ )?", "", text).startswith(RECOVERY_COMMANDS):
-        return by_title["interrupted"]
+        return by_title["unfinished"]
     by_title |= {alias: by_title[title] for alias, title in ALIASES.items()}
     if text in by_title:
         return by_title[text]

@@ -54,10 +54,11 @@ SCREEN_TITLES = {
     "view": "Views: on every full screen",
     "dashboard": "Dashboard",
     "topology": "Topology",
-    "timeline": "Timeline",
+    "timeline": "History",
     "report": "Incident report",
     "replay": "Replay: p on a row, or :replay 03:10",
     "table": "Tables",
+    "page": "Pages of text",
     "detail": "Details of a row",
     "raw": "Raw output",
     "logs": "Log",
@@ -66,7 +67,7 @@ SCREEN_TITLES = {
     "progress": "Running change",
     "findings": "Findings",
     "operations": "Running operations",
-    "unfinished": "Interrupted runs",
+    "unfinished": "Unfinished work",
     "journal": "Journal",
     "records": "Journal: records of a change",
     "fleet": "Fleet",
@@ -97,8 +98,8 @@ class Command(Immutable):
 
     @property
     def always_in_key_bar(self) -> bool:
-        """Whether the key bar shows it at any width: the commands for help and for leaving."""
-        return self.scope == "everywhere" or "escape" in self.keys.split(",")
+        """Whether the key bar shows it at any width: the commands for the finder, for help and for leaving."""
+        return self.scope == "everywhere" or self.id == "view.command" or "escape" in self.keys.split(",")
 
 
 FORM_SCREENS = ("plan", "reading")
@@ -106,10 +107,12 @@ FORM_SCREENS = ("plan", "reading")
 next field, however busy this machine is."""
 NEXT_FIELD_ACTION = "app.focus_next"
 PREVIOUS_FIELD_ACTION = "app.focus_previous"
+DASHBOARD_VIEW_COMMANDS = ("view.findings", "view.timeline", "view.runbooks", "view.command")
+"""The commands of all views that are in the key bar of the dashboard."""
 
 
-def _make_view_command(name: str, keys: str, help: str, *, title: str = "", shown: bool = False) -> Command:
-    return Command(f"view.{name}", keys, title or name, help, f"app.open_view('{name}')", shown)
+def _make_view_command(name: str, keys: str, help: str, *, title: str = "") -> Command:
+    return Command(f"view.{name}", keys, title or name, help, f"app.open_view('{name}')", False)
 
 
 COMMANDS = (
@@ -118,30 +121,27 @@ COMMANDS = (
     ),
     Command("dashboard.detail", "enter,d", "details", "Show everything about the selected row", "screen.detail"),
     Command("dashboard.raw", "y", "raw", RAW_OUTPUT_HELP, "screen.open_page('raw')", False),
-    Command("dashboard.logs", "l", "logs", LOGS_HELP, "screen.open_page('logs')"),
+    Command("dashboard.logs", "l", "logs", LOGS_HELP, "screen.open_page('logs')", False),
     Command("dashboard.next", "tab", "next", "Go to the next table", "app.focus_next", False),
     Command("dashboard.previous", "shift+tab", "previous", "Go to the previous table", "app.focus_previous", False),
     Command(
         "dashboard.wayback",
         "b",
-        "reverse",
-        "Plan the action that reverses the last change",
+        "roll back",
+        "Plan the rollback of the last change",
         "navigator.reverse_last_change",
     ),
     Command("dashboard.run", "R", "run", "Show the running change", "navigator.show_progress"),
-    Command("dashboard.pause", "p", "pause", "Pause or resume live updates", "app.pause", False),
+    Command("dashboard.pause", "Z", "pause", "Pause or resume live updates", "app.pause", False),
     Command("dashboard.period", "z", "chart period", CHART_PERIOD_HELP, "navigator.next_chart_period", False),
-    Command("dashboard.replay", "v", "last event", LAST_EVENT_HELP, "screen.replay", False),
-    Command("dashboard.clear", "escape", "clear", "Clear filters and marks", "screen.clear_filters_and_marks", False),
+    Command("dashboard.replay", "p", "replay", LAST_EVENT_HELP, "screen.replay", False),
+    Command("dashboard.clear", "escape", "back", "Clear filters and marks, then end a replay", "app.leave_dashboard"),
     Command(
         "view.filter",
         "slash",
         "filter",
         "Filter rows: db, !db (without db), -f abc (letters in order)",
         "screen.filter",
-    ),
-    Command(
-        "view.command", "colon", "command", "Type a command: drain app2, topology, theme NAME", "screen.open_prompt"
     ),
     _make_view_command("dashboard", "1", "Show the whole cluster on one screen"),
     Command("topology.actions", "a", "actions", "Choose an action for the selected or marked rows", "screen.open_menu"),
@@ -155,12 +155,13 @@ COMMANDS = (
     Command("timeline.detail", "enter", "details", "Show every event of the incident or change", "screen.detail"),
     Command("timeline.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
     Command("timeline.report", "i", "report", "Show the report of the incident, on one page", "screen.report"),
-    Command("timeline.export", "x", "export", "Save as Markdown in the state directory", "screen.export"),
+    Command("timeline.export", "x", "save", "Save as Markdown in the state directory", "screen.save"),
     Command("timeline.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
-    _make_view_command("timeline", "e,3", "Show each failure and each change, with its effects"),
     _make_view_command("findings", "f,4", "Show all findings, the worst first, and the next step for each"),
-    _make_view_command("runbooks", "r,5", "Read, start or return to a runbook", shown=True),
-    _make_view_command("journal", "j,6", "Show who changed what, and verify the records", shown=True),
+    _make_view_command("timeline", "e,3", "Show what happened: incidents, changes and events", title="history"),
+    _make_view_command("runbooks", "r,5", "Read, start or return to a runbook"),
+    _make_view_command("journal", "6", "Show who changed what, and why"),
+    Command("view.command", "colon", "find", "Find anything, or type a command: drain app2", "screen.open_prompt"),
     Command(
         "view.mark",
         "space",
@@ -169,7 +170,7 @@ COMMANDS = (
         "screen.mark",
     ),
     _make_view_command("headroom", "h,7", "Show the capacity needed at peak load, and whether to scale out or up"),
-    _make_view_command("unfinished", "u,8", "Resume, roll back or close interrupted runs", title="interrupted"),
+    _make_view_command("unfinished", "u,8", "Resume, roll back or close unfinished changes and runbooks"),
     _make_view_command("fleet", "9", "Show all known clusters, the worst first"),
     _make_view_command("connections", "0", "Test every connection in the cluster file, and show how to fix failures"),
     _make_view_command("operations", "o", "Show the running operations of the members, and end a slow query"),
@@ -183,8 +184,8 @@ COMMANDS = (
     Command("operations.back", "escape", "back", GO_BACK_HELP, "screen.back"),
     Command("view.themes", "T", "themes", "Preview and choose a colour theme", "app.open_view('themes')", False),
     Command("themes.keep", "enter", "use", "Use this theme until the console closes", "screen.use_theme(False)"),
-    Command("themes.remember", "k", "save", "Save this theme for this cluster", "screen.use_theme(True)"),
-    Command("themes.back", "escape", "cancel", "Restore the previous theme", "screen.back"),
+    Command("themes.remember", "x", "save", "Save this theme for this cluster", "screen.use_theme(True)"),
+    Command("themes.back", "escape", "back", "Restore the previous theme", "screen.back"),
     Command(
         "view.earlier",
         "left_square_bracket,minus",
@@ -204,8 +205,8 @@ COMMANDS = (
     Command("detail.actions", "a", "actions", "Choose an action", "screen.open_menu"),
     Command("detail.raw", "y", "raw", RAW_OUTPUT_HELP, "screen.open_page('raw')"),
     Command("detail.logs", "l", "logs", LOGS_HELP, "screen.open_page('logs')"),
-    Command("detail.period", "z", "period", CHART_PERIOD_HELP, "navigator.next_chart_period"),
-    Command("detail.replay", "p,v", "last event", LAST_EVENT_HELP, "screen.replay", False),
+    Command("detail.period", "z", "chart period", CHART_PERIOD_HELP, "navigator.next_chart_period"),
+    Command("detail.replay", "p", "replay", LAST_EVENT_HELP, "screen.replay", False),
     Command("detail.back", "escape", "back", GO_BACK_HELP, "screen.back"),
     Command("raw.search", "slash", "search", "Search for text", "screen.search"),
     Command("raw.next", "n", "next match", "Go to the next match", "screen.go_to_match(1)"),
@@ -253,8 +254,8 @@ COMMANDS = (
     Command("progress.wait", "w", "wait", STEP_TIMEOUT_CHOICES["wait"], "screen.decide('wait')"),
     Command("progress.extend", "x", "extend", STEP_TIMEOUT_CHOICES["extend"], "screen.decide('extend')"),
     Command("progress.end", "s", "end sessions", STEP_TIMEOUT_CHOICES["end-sessions"], "screen.decide('end-sessions')"),
-    Command("progress.undo", "u", "roll back", STEP_TIMEOUT_CHOICES["undo"], "screen.decide('undo')"),
     Command("progress.details", "ctrl+e", "events", "Show or hide every event of the change", "screen.toggle_details"),
+    Command("progress.undo", "b,u", "roll back", STEP_TIMEOUT_CHOICES["undo"], "screen.decide('undo')"),
     Command("progress.back", "escape", "back", "Leave the change running; R shows it again", "screen.back"),
     Command("journal.verify", "v", "verify", "Check that no record was altered", "screen.verify"),
     Command("journal.detail", "enter", "records", "Show every record of the change", "screen.detail"),
@@ -275,21 +276,21 @@ COMMANDS = (
     Command("fleet.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
     Command("connections.detail", "enter", "details", "Show the full result and how to fix it", "screen.detail"),
     Command(
-        "connections.again", "ctrl+r", "test again", "Read the cluster file again and repeat all tests", "screen.reload"
+        "connections.again", "ctrl+r", "refresh", "Read the cluster file again and repeat all tests", "screen.reload"
     ),
     Command("connections.back", "escape", "back", "Stop testing and return to the dashboard", "screen.back"),
     Command("connections.copy", "c", "copy", "Copy the fix, or its command", "app.copy"),
-    Command("unfinished.resume", "r", "resume", "Continue after the last completed step", "screen.resume"),
+    Command("unfinished.resume", "enter", "resume", "Continue after the last completed step", "screen.resume"),
     Command(
-        "unfinished.undo", "u", "roll back", "Roll back every step that was started, the newest first", "screen.undo"
+        "unfinished.undo", "b", "roll back", "Roll back every step that was started, the newest first", "screen.undo"
     ),
-    Command("unfinished.close", "c", "close", "Close the run without changing the cluster", "screen.close_run"),
+    Command("unfinished.close", "X", "close", "Close the run without changing the cluster", "screen.close_run"),
     Command("unfinished.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
     Command("runbooks.open", "enter", "read", "Show the stages and a dry run; nothing is changed yet", "screen.open"),
-    Command("runbooks.agree", "y", "approve", "Approve another operator's runbook", "screen.approve(True)"),
+    Command("runbooks.agree", "ctrl+y", "approve", "Approve another operator's runbook", "screen.approve(True)"),
     Command(
         "runbooks.refuse",
-        "n",
+        "ctrl+n",
         "reject",
         "Reject another operator's runbook; it does not continue",
         "screen.approve(False)",
@@ -315,7 +316,7 @@ COMMANDS = (
     Command("guided.stop", "x", "stop runbook", "Stop the runbook; it can be resumed later", "screen.answer('stop')"),
     Command(
         "guided.unwind",
-        "u",
+        "b,u",
         "roll back",
         "Stop, and roll back all changes, the newest first",
         "screen.answer('unwind')",
@@ -347,15 +348,13 @@ COMMANDS = (
         "replay.minute", "greater_than_sign", "minute forward", "Go forward one minute", "navigator.replay_skip(60)"
     ),
     Command("replay.seek", "at", "go to", "Type a time: 03:10, 2026-11-23T03:10, -10m, +2h", "navigator.replay_seek"),
-    Command(
-        "replay.export", "s", "export", "Save a period as a file for `watchkeeper replay`", "navigator.replay_export"
-    ),
+    Command("replay.export", "x,s", "save", "Save a period as a file that can be replayed", "navigator.replay_export"),
     Command("replay.live", "B", "back to live", "End the replay", "app.replay_end"),
     Command("text.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
     Command("text.back", "escape", "back", GO_BACK_HELP, "screen.back"),
     Command("question.back", "escape", "back", CANCEL_HELP, "screen.back"),
-    Command("table.up", "up", "up", "Go to the row above, or to the table above", "move(-1)", False),
-    Command("table.down", "down", "down", "Go to the row below, or to the table below", "move(1)", False),
+    Command("table.up", "up,k", "up", "Go to the row above, or to the table above", "move(-1)", False),
+    Command("table.down", "down,j", "down", "Go to the row below, or to the table below", "move(1)", False),
     Command("table.left", "left", "left", "Go to the table before this one", "app.focus_previous", False),
     Command("table.right", "right", "right", "Go to the table after this one", "app.focus_next", False),
     Command("table.page-up", "pageup", "page up", "Go up one page", "page(-1)", False),
@@ -366,6 +365,8 @@ COMMANDS = (
         Command(f"table.sort-{letter}", letter.upper(), "sort", SORT_HELP, f"sort('{letter}')", False)
         for letter in "acdehlmnopsuvw"
     ),
+    Command("page.up", "k", "up", "Scroll up one line; also with Up", "app.scroll_page(-1)", False),
+    Command("page.down", "j", "down", "Scroll down one line; also with Down", "app.scroll_page(1)", False),
     Command("everywhere.help", "question_mark,f1", "help", "Show all keys", "navigator.help"),
     Command("everywhere.palette", "ctrl+p", "palette", "Find a command by name", "app.command_palette", False),
     Command("everywhere.redraw", "ctrl+l", "redraw", "Redraw the screen", "app.redraw", False),
@@ -386,8 +387,11 @@ def list_commands(*scopes: str) -> tuple[Command, ...]:
     for command in (command for scope in scopes for command in COMMANDS if command.scope == scope):
         free = [key for key in command.keys.split(",") if key not in taken]
         taken.update(free)
+        is_shown = command.in_key_bar
+        if command.scope == "view" and "dashboard" in scopes:
+            is_shown = command.id in DASHBOARD_VIEW_COMMANDS
         if free:
-            commands.append(replace(command, keys=",".join(free)))
+            commands.append(replace(command, keys=",".join(free), in_key_bar=is_shown))
     return tuple(commands)
 
 

@@ -38,6 +38,29 @@ CONFLICT_EXEMPT_COMMANDS_PATTERN = re.compile(
     r"logs\.connections|.*operations.*|(replay|report)\..*|.*\.(replay|report|period)"
 )
 """A user's file may be older than these commands, so its keys replace their default keys."""
+FORMER_KEYS = {
+    "dashboard.pause": ("p",),
+    "dashboard.replay": ("v",),
+    "page.down": (),
+    "page.up": (),
+    "plan.details": (),
+    "plan.options": (),
+    "progress.details": (),
+    "progress.undo": ("u",),
+    "guided.unwind": ("u",),
+    "replay.export": ("s",),
+    "runbooks.agree": ("y",),
+    "runbooks.refuse": ("n",),
+    "table.down": ("down",),
+    "table.up": ("up",),
+    "themes.remember": ("k",),
+    "unfinished.close": ("c",),
+    "unfinished.resume": ("r",),
+    "unfinished.undo": ("u",),
+}
+"""The earlier defaults of the commands that got a new key. A user's file may use the new key for something else."""
+NO_KEY = "none"
+"""Textual would take an empty list of keys for the default."""
 
 
 class Keymap:
@@ -75,7 +98,7 @@ class Keymap:
         for command_id, reason in _find_conflicts(keys):
             keys.pop(command_id, None)
             errors.append(f"{KEYMAP_FILE}: {reason}")
-        return cls(keys, tuple(errors))
+        return cls(_give_up_new_keys(keys) | keys, tuple(errors))
 
     def format_keys(self, command: Command) -> str:
         """The keys of a command, as users know them."""
@@ -105,7 +128,7 @@ def _parse_keys(id: str, value: object) -> str:
     """The keys of one entry in textual's format. Raises ValueError."""
     ids = [command.id for command in COMMANDS]
     if id not in ids:
-        raise ValueError(f"no command '{id}'; {format_name_suggestion(id, ids)}`watchkeeper keys` lists all ids")
+        raise ValueError(f"no command '{id}'; {format_name_suggestion(id, ids)}to list all ids, run: watchkeeper keys")
     keys = value if isinstance(value, list) else [value]
     if not keys or not all(isinstance(key, str) and key.strip() for key in keys):
         raise ValueError(f'{id}: expected a key or a list of keys, such as "x" or ["x", "f5"]')
@@ -125,6 +148,26 @@ def _parse_key(id: str, key: str) -> str:
     return name
 
 
+def _is_new_key(command: Command, key: str) -> bool:
+    return command.id in FORMER_KEYS and key not in FORMER_KEYS[command.id]
+
+
+def _give_up_new_keys(keys: Mapping[str, str]) -> dict[str, str]:
+    """The remaining keys of the commands whose new default key the user has given to a command of the same screen."""
+    remaining = {}
+    for command in COMMANDS:
+        rivals = (id for id in keys if _can_share_screen(command.scope, id.partition(".")[0]))
+        taken = {key for id in rivals for key in keys[id].split(",") if _is_new_key(command, key)}
+        free = ",".join(key for key in command.keys.split(",") if key not in taken)
+        if free != command.keys:
+            remaining[command.id] = free or NO_KEY
+    return remaining
+
+
+def _can_share_screen(first: str, second: str) -> bool:
+    return first == second or not {first, second}.isdisjoint((*SHARED_KEY_SCOPES, "replay"))
+
+
 def _find_conflicts(keys: Mapping[str, str]) -> Iterable[tuple[str, str]]:
     """Changed commands whose key belongs to another command of the same screen, and the error text."""
     by_key: dict[str, list[Command]] = {}
@@ -134,7 +177,8 @@ def _find_conflicts(keys: Mapping[str, str]) -> Iterable[tuple[str, str]]:
         if command.id in keys or not CONFLICT_EXEMPT_COMMANDS_PATTERN.fullmatch(command.id)
     ):
         for key in keys.get(command.id, command.keys).split(","):
-            by_key.setdefault(key, []).append(command)
+            if command.id in keys or not _is_new_key(command, key):
+                by_key.setdefault(key, []).append(command)
     for key, sharing in by_key.items():
         for first in sharing:
             others = (o for o in sharing if o is not first and _has_conflict(first, o, key))
@@ -147,6 +191,8 @@ def _has_conflict(first: Command, other: Command, key: str) -> bool:
     """Whether both can be on screen at once, unless the defaults let a screen override this key."""
     if first.scope == other.scope:
         return True
+    if key in FORMER_KEYS.get(first.id, ()):
+        return False
     if first.scope in SHARED_KEY_SCOPES and other.scope not in SHARED_KEY_SCOPES:
         return all(key not in command.keys.split(",") for command in list_commands(first.scope))
     return other.scope in SHARED_KEY_SCOPES

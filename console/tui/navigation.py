@@ -184,7 +184,7 @@ class Navigator(ReplayNavigator):
         if reversal := self._app.feed.last_change_reversal:
             self.open_plan(reversal.action, reversal.target, dict(reversal.parameters))
         elif self._app.check_connected():
-            self._app.show_notice("There is no change of this console that a single action reverses")
+            self._app.show_notice("There is no change of this console that a single action rolls back")
 
     def use_theme(self, name: str, save: bool) -> None:
         """Use a theme, and save it for this cluster if requested."""

@@ -10,11 +10,26 @@ from tests.compat.interface import interface
 
 pytestmark = pytest.mark.virtual_time
 
+MOVED_KEYS = {
+    "dashboard.pause": "p",
+    "dashboard.replay": "v",
+    "detail.replay": "v",
+    "runbooks.agree": "y",
+    "runbooks.refuse": "n",
+    "themes.remember": "k",
+    "unfinished.close": "c",
+    "unfinished.resume": "r",
+    "unfinished.undo": "u",
+    "view.journal": "j",
+}
+"""Default keys that had two meanings. The changelog lists them, and `keys.toml` can restore each."""
+
 
 def test_nothing_released_is_missing_or_stricter(release: str) -> None:
     released = read_released(release, "interface")
     now = json.loads(json.dumps(interface(released["plugin API"])))
-    assert list(breaks(released, now, "interface")) == []
+    moved = {f"interface: keys: {id}: {key} is gone" for id, key in MOVED_KEYS.items()}
+    assert set(breaks(released, now, "interface")) - moved == set()
 
 
 @pytest.mark.parametrize(

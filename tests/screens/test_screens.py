@@ -99,7 +99,7 @@ def theme(name: str) -> Steps:
 
 
 async def read_journal(pilot: Driver, _: StillSession) -> None:
-    await pilot.press("j")
+    await pilot.press("6")
     while pilot.app.screen.query_one(Table).selected_key is None:
         await pilot.pause()
     await pilot.press("v")
@@ -120,7 +120,7 @@ async def a_record(pilot: Driver, session: StillSession) -> None:
 
 async def paused(pilot: Driver, session: StillSession) -> None:
     """What is on screen is 12 s old, and the Primary is lost since."""
-    await pilot.press("p")
+    await pilot.press("Z")
     pilot.app.feed.publish(replace(primary_lost(), at=session.picture.at + timedelta(seconds=12)))
     await pilot.pause()
 

@@ -20,7 +20,7 @@ def make_bobs_console(folder: Path) -> Console:
     return make_console(CLUSTER, lambda _: open_console(folder, "bob"), folder / "bob")
 
 
-async def open_dialog(pilot: Driver, key: str = "r") -> None:
+async def open_dialog(pilot: Driver, key: str = "enter") -> None:
     await pilot.press("u", key)
     await pilot.until(lambda: isinstance(pilot.app.screen, RunTakeoverDialog))
     await pilot.pause()
@@ -36,7 +36,7 @@ async def confirm_dialog(pilot: Driver) -> None:
 @pytest.mark.parametrize("name", SCREENS)
 async def test_screen(as_approved: Gallery, tmp_path: Path, name: str) -> None:
     async def go_to_screen(pilot: Driver) -> None:
-        if key := {"takeover-list": "u", "takeover-journal": "j"}.get(name):
+        if key := {"takeover-list": "u", "takeover-journal": "6"}.get(name):
             await pilot.press(key)
             return
         await open_dialog(pilot)
@@ -49,7 +49,7 @@ async def test_screen(as_approved: Gallery, tmp_path: Path, name: str) -> None:
     await as_approved(make_bobs_console(tmp_path), name, go_to_screen)
 
 
-@pytest.mark.parametrize(("key", "stage"), [("r", "4/app1/2"), ("u", "back/4/app1/1/app1")])
+@pytest.mark.parametrize(("key", "stage"), [("enter", "4/app1/2"), ("b", "back/4/app1/1/app1")])
 async def test_the_runbook_continues_with_a_question(tmp_path: Path, key: str, stage: str) -> None:
     await stop_patch(tmp_path)
     async with drive(app := make_bobs_console(tmp_path), (80, 24)) as pilot:
@@ -67,11 +67,11 @@ async def test_the_runbook_continues_with_a_question(tmp_path: Path, key: str, s
 async def test_a_single_run_is_rolled_back(tmp_path: Path) -> None:
     await kill_run(tmp_path, "maint", "app2")
     async with drive(app := make_bobs_console(tmp_path), (80, 24)) as pilot:
-        await pilot.press("j")
+        await pilot.press("6")
         await pilot.pause(1)
         await pilot.press("enter")
         await pilot.until(lambda: app.screen.key_scope == "records")
-        await open_dialog(pilot, "u")
+        await open_dialog(pilot, "b")
         await confirm_dialog(pilot)
         await pilot.until(lambda: world(CLUSTER).get_admin_states("app2") == {"ready"})
         assert app.screen.key_scope == "progress"

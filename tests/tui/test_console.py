@@ -216,7 +216,7 @@ async def test_the_journal_is_read_and_verified(tmp_path: Path) -> None:
     journal = Journal.open(tmp_path, "passwork-prod")
     journal.append_blocking("plan.confirmed", run="a3f2", action="drain", target="app2", reason="kernel")
     async with opened(StillSession(calm(), journal), tmp_path) as pilot:
-        await pilot.press("j")
+        await pilot.press("6")
         assert isinstance(pilot.app.screen, JournalScreen)
         while table(pilot, "records").selected_key is None:
             await pilot.pause()

@@ -4,16 +4,19 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
+from textual.widgets import OptionList
 
 from console.cli.root import root
 from console.tui.commands import COMMANDS, SCREEN_TITLES, list_commands
-from console.tui.keymap import RESERVED_KEYS, Keymap
+from console.tui.keymap import FORMER_KEYS, RESERVED_KEYS, Keymap
 from console.tui.screens.node.actions import ActionMenu
 from tests.cluster.pictures import calm
 from tests.tui.driver import drive
 from tests.tui.fakes import StillSession, console_on, opened
 
 pytestmark = pytest.mark.virtual_time
+SCREENS_WITH_OWN_KEYS = ("raw", "logs", "menu", "plan", "progress", "reading", "guided", "question")
+"""The pagers, and the screens that ask a question and name the key of each answer. All others are main screens."""
 
 
 def test_no_declared_key_is_one_that_tmux_screen_or_a_shell_takes() -> None:
@@ -34,9 +37,72 @@ def test_no_screen_uses_a_key_twice(where: str) -> None:
 
 
 def test_the_key_of_a_screen_overrides_the_same_key_of_all_views() -> None:
-    by_id = {command.id: command.keys for command in list_commands("unfinished", "view")}
-    assert by_id["unfinished.undo"] == "u"
-    assert by_id["view.unfinished"] == "8"
+    by_id = {command.id: command.keys for command in list_commands("logs", "view")}
+    assert by_id["logs.follow"] == "f"
+    assert by_id["view.findings"] == "4"
+
+
+def test_no_key_has_two_meanings_on_the_main_screens() -> None:
+    """Enter opens the selected row everywhere; its title says what that row leads to."""
+    meanings: dict[str, set[str]] = {}
+    for command in (command for command in COMMANDS if command.scope not in SCREENS_WITH_OWN_KEYS):
+        for key in command.keys.split(","):
+            meanings.setdefault(key, set()).add(command.title)
+    assert {key for key, titles in meanings.items() if len(titles) > 1} == {"enter"}
+    expected = {"j": "down", "k": "up", "p": "replay", "x": "save", "b": "roll back", "escape": "back"}
+    assert {key: meanings[key] for key in expected} == {key: {title} for key, title in expected.items()}
+
+
+def test_every_screen_has_escape_and_leaves_j_and_k_for_moving() -> None:
+    with_escape = {command.scope for command in COMMANDS if command.keys == "escape"}
+    assert set(SCREEN_TITLES) - with_escape == {"everywhere", "view", "replay", "table", "page"}
+    assert {command.scope for command in COMMANDS if {"j", "k"} & {*command.keys.split(",")}} == {"table", "page"}
+
+
+@pytest.mark.parametrize(
+    ("size", "keys"),
+    [
+        ((120, 40), "a actions enter details f findings e history r runbooks : find ? help q quit"),
+        ((80, 24), "a actions enter details f findings e history : find ? help q quit"),
+    ],
+)
+async def test_the_key_bar_of_the_dashboard(tmp_path: Path, size: tuple[int, int], keys: str) -> None:
+    async with drive(console_on(StillSession(calm()), tmp_path), size) as pilot:
+        assert pilot.read("keys").split() == keys.split()
+
+
+async def test_j_and_k_move_in_tables_pages_and_the_menu(tmp_path: Path) -> None:
+    async with drive(console_on(StillSession(calm()), tmp_path), (80, 24)) as pilot:
+        await pilot.press("j", "j", "k")
+        assert pilot.app.dashboard.selected_node == ("app", "app2")
+        await pilot.press("question_mark", "j", "j", "j", "k")
+        assert pilot.app.screen.query_one("#page").scroll_y == 2
+        await pilot.press("escape", "a", "home", "j", "j", "k")
+        assert pilot.app.screen.query_one(OptionList).highlighted == 1
+
+
+@pytest.mark.parametrize("id", FORMER_KEYS)
+def test_a_file_with_former_or_new_default_keys_has_no_error(id: str) -> None:
+    [command] = (command for command in COMMANDS if command.id == id)
+    if former := list(FORMER_KEYS[id]):
+        keymap = Keymap.from_table({id: former})
+        assert (keymap.errors, keymap.keys[id]) == ((), ",".join(former))
+    [new] = set(command.keys.split(",")) - set(former)
+    rival = next(other.id for other in COMMANDS if other.scope == command.scope and other.id != id)
+    keymap = Keymap.from_table({rival: new})
+    assert (keymap.errors, keymap.keys[rival]) == ((), new)
+    assert new not in keymap.keys[id].split(",")
+
+
+async def test_the_keys_of_a_user_win_over_new_defaults(tmp_path: Path) -> None:
+    (tmp_path / "keys.toml").write_text('"view.findings" = "j"\n"dashboard.actions" = "k"\n"dashboard.pause" = "p"\n')
+    async with opened(StillSession(calm()), tmp_path) as pilot:
+        await pilot.press("p")
+        assert pilot.app.feed.paused
+        await pilot.press("down", "k")
+        assert "Actions for app2" in pilot.words
+        await pilot.press("escape", "j")
+        assert (pilot.app.screen.key_scope, pilot.notices) == ("findings", [])
 
 
 @pytest.mark.parametrize(
@@ -60,9 +126,9 @@ def test_an_invalid_key_is_reported_and_the_default_is_kept(id: str, said: objec
 
 
 def test_two_commands_can_swap_keys() -> None:
-    keymap = Keymap.from_table({"view.findings": "j", "view.journal": ["f", "F5"]})
+    keymap = Keymap.from_table({"view.findings": "6", "view.journal": ["f", "F5"]})
     assert not keymap.errors
-    assert keymap.keys == {"view.findings": "j", "view.journal": "f,f5"}
+    assert keymap.keys == {"view.findings": "6", "view.journal": "f,f5"}
 
 
 def test_with_an_invalid_file_the_default_keys_are_used(tmp_path: Path) -> None:

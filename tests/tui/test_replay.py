@@ -49,7 +49,7 @@ async def test_keys_move_export_and_return_to_live(tmp_path: Path) -> None:
             assert f"REPLAY 2026-11-23 {get_time(seconds):%T} UTC" in pilot.read("header")
         await press(pilot, *"@+5s", "enter")
         app.live_feed.refresh()
-        await press(pilot, "s", "enter")
+        await press(pilot, "x", "enter")
         assert "NO PRIMARY" in pilot.read("standing")
         assert "B live ● HEALTHY" in pilot.read("keys")
         assert "Exported 2026-11-23 03:00:00 to 03:07:00 UTC" in take_notices(pilot)
@@ -63,6 +63,19 @@ async def test_keys_move_export_and_return_to_live(tmp_path: Path) -> None:
         assert isinstance(app.screen, ActionMenu)
 
 
+async def test_escape_goes_back_one_step_at_a_time_and_ends_the_replay(tmp_path: Path) -> None:
+    record_failover(tmp_path)
+    async with opened(StillSession(make_snapshot(END_S)), tmp_path) as pilot:
+        await press(pilot, "t")
+        origin = pilot.app.screen
+        await enter_command(pilot, "replay 03:04")
+        assert "esc back" in pilot.read("keys")
+        await press(pilot, *"/app1", "enter", "f", "escape", "escape")
+        assert "REPLAY" in pilot.read("header")
+        await press(pilot, "escape")
+        assert (pilot.app.replay, pilot.app.screen) == (None, origin)
+
+
 @pytest.mark.thorough
 async def test_no_key_or_command_of_a_replay_reaches_the_session(tmp_path: Path) -> None:
     record_failover(tmp_path)
@@ -74,7 +87,7 @@ async def test_no_key_or_command_of_a_replay_reaches_the_session(tmp_path: Path)
             await enter_command(pilot, text)
             assert (app.screen, take_notices(pilot)) == (dashboard, ReplayFeed.no_session_text), text
         for command in list_commands("dashboard", "view"):
-            if command.id not in ("view.filter", "view.command"):
+            if command.id not in ("view.filter", "view.command", "dashboard.clear"):
                 await press(pilot, command.keys.split(",")[0], ".", ",", "enter")
                 assert vars(app.screen)["_feed"] is app.replay, command.id
                 assert "REPLAY" in pilot.read("header" if app.screen is dashboard else "title")
@@ -90,7 +103,7 @@ async def test_a_journal_row_opens_its_moment_unless_that_was_not_recorded(tmp_p
     records = (replace(record, seq=seconds, run_id=str(seconds), at=get_time(seconds)) for seconds in (338, 100))
     async with opened(StillSession(make_snapshot(END_S), FixedJournal(*records)), tmp_path) as pilot:
         app = pilot.app
-        await press(pilot, "j", "p")
+        await press(pilot, "6", "p")
         origin = app.screen
         assert "03:01:40 UTC is not in the recording" in take_notices(pilot)
         await press(pilot, "down", "p")
@@ -128,11 +141,11 @@ async def test_details_and_the_dashboard_replay_their_event(tmp_path: Path) -> N
     session = StillSession(make_snapshot(295))
     async with opened(session, tmp_path) as pilot:
         app = pilot.app
-        await press(pilot, "v")
+        await press(pilot, "p")
         assert "no event to replay" in take_notices(pilot)
         session.picture = make_snapshot(300)
         app.live_feed.refresh()
-        await press(pilot, "v")
+        await press(pilot, "p")
         assert "REPLAY 2026-11-23 03:05:00" in pilot.read("header")
         await press(pilot, ">", "e", *"/db1 failed", "enter", "enter")
         assert (app.screen.key_scope, "p replay" in pilot.read("keys")) == ("text", True)

@@ -165,7 +165,7 @@ async def test_a_theme_is_saved_for_a_cluster(tmp_path: Path) -> None:
     async with drive(app, (80, 24)) as pilot:
         await pilot.press("T")
         await pilot.pause()
-        await pilot.press("home", "k")
+        await pilot.press("home", "x")
         await pilot.pause()
         kept = app.theme
         assert kept != "watchkeeper-dark"

@@ -19,7 +19,7 @@ COMMANDS_BY_LABEL = {
     "event": ("previous-event", "next-event"),
     "minute": ("minute-back", "minute"),
     "go to": ("seek",),
-    "to file": ("export",),
+    "save": ("export",),
 }
 """The commands for each label, the most important first."""
 

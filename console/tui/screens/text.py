@@ -69,7 +69,7 @@ class HelpScreen(TextScreen):
 class Dialog(ModalScreen[ScreenResultType | None]):
     """A box with a question and two buttons; the one that changes nothing comes first, and returns None."""
 
-    BINDINGS = make_bindings("question")
+    BINDINGS = make_bindings("question", "page")
 
     def __init__(self, button: Button, cancel_label: str = "Cancel") -> None:
         super().__init__()

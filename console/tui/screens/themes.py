@@ -33,7 +33,7 @@ COLUMNS = (Column("theme", 12, 24), Column("for", 20, expands=True))
 
 
 class ThemesScreen(View[None]):
-    """Enter applies the selected theme to this session, `k` also to later sessions of this cluster."""
+    """Enter applies the selected theme to this session, `x` also to later sessions of this cluster."""
 
     key_scope = "themes"
 

@@ -106,7 +106,7 @@ class TimelineScreen(ListView[Incident]):
             )
             self.app.push_screen(ReportScreen(self._feed, report, self._folder))
 
-    async def action_export(self) -> None:
+    async def action_save(self) -> None:
         """Export the timeline as Markdown to the directory of the journal."""
         now = self._feed.snapshot.at if self._feed.snapshot else None
         try:
