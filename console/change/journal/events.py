@@ -226,6 +226,10 @@ class PluginTried(JournalEvent, tag="plugin.tried"):
     plugin: str = ""
 
 
+class LabFaultChanged(JournalEvent, tag="lab.fault"):
+    """A fault of the lab was caused or repaired."""
+
+
 class JournalTested(JournalEvent, tag="journal.tested"): ...
 
 
