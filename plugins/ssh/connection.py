@@ -19,6 +19,8 @@ from .target import CONNECT_TIMEOUT_S, ConnectionSettings, Target, resolve_targe
 MAX_SESSIONS = 8
 """Concurrent sessions; sshd allows 10 per connection by default."""
 KILL_GRACE_PERIOD_S = 5
+TIMEOUT_STATUSES = (124, 125, 137, 143)
+"""Of `timeout` in GNU coreutils, in older Rust coreutils, after SIGKILL, and in busybox. A command may use them too."""
 TIMEOUT_MARGIN_S = 2.0
 """Extra seconds to wait for the host, which has its own timeout and reports it more precisely."""
 MIN_BACKOFF_S = 1.0
@@ -102,8 +104,7 @@ class HostConnection:
                 raise
             lost = f"the connection was lost while {program} was running: whether it took effect is unknown"
             raise ShellError(f"{self.name}: {lost}") from None
-        # `timeout` exits with 124, which may also come from the command, or with 137 after SIGKILL.
-        if completed.status in (124, 137) and time.monotonic() - started_s >= timeout_s:
+        if completed.status in TIMEOUT_STATUSES and time.monotonic() - started_s >= timeout_s:
             raise ShellError(f"{self.name}: {program} did not finish within {timeout_s:g} s and was killed")
         return completed
 

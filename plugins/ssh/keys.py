@@ -2,7 +2,7 @@
 
 import asyncio
 import os
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import asynccontextmanager, suppress
 from copy import copy
 from pathlib import Path
@@ -14,6 +14,8 @@ from .library import asyncssh
 MAX_KEY_FILE_BYTES = 64 * 1024
 """The largest keys need a quarter of this."""
 GROUP_OTHER_MODE_MASK = 0o077
+CERTIFICATE_SUFFIX = "-cert.pub"
+RSA_CERTIFICATE_ALGORITHM = b"ssh-rsa-cert-v01@openssh.com"
 
 
 class KeyFile(Immutable, kw_only=True):
@@ -61,10 +63,17 @@ class KeySources(Immutable, kw_only=True):
     pkcs11_provider: str = ""
     """A library for smart cards."""
 
+    @property
+    def _certificate_paths(self) -> list[Path]:
+        """Without CertificateFile, OpenSSH uses KEY-cert.pub; IdentityFile may also name a certificate itself."""
+        beside_keys = [path.with_name(f"{path.name}{CERTIFICATE_SUFFIX}") for path in self.paths]
+        named = [path for path in self.paths if path.name.endswith(CERTIFICATE_SUFFIX)]
+        return [*(self.certificates or beside_keys), *named]
+
     @asynccontextmanager
     async def load(self) -> AsyncIterator[OfferedKeys]:
         """Read the keys, and keep the agent connected for signatures; an agent without an answer has no keys."""
-        certificates = await asyncio.to_thread(_load_certificates, self.certificates)
+        certificates = await asyncio.to_thread(_load_certificates, self._certificate_paths)
         files = await asyncio.to_thread(_load_key_files, self.paths, certificates)
         cards = await asyncio.to_thread(asyncssh.load_pkcs11_keys, self.pkcs11_provider) if self.pkcs11_provider else ()
         agent: asyncssh.SSHAgentClient | None = None
@@ -86,12 +95,15 @@ class KeySources(Immutable, kw_only=True):
         certificates: Sequence[asyncssh.SSHCertificate],
     ) -> list[asyncssh.SSHKeyPair]:
         by_public = {pair.key_public_data: pair for pair in loaded}
-        named = [by_public.pop(file.public_key) for file in files if file.public_key in by_public]
+        # An agent may hold a certificate without its plain key.
+        public_keys = [*(certificate.public_data for certificate in certificates), *(file.public_key for file in files)]
+        named = [by_public.pop(public) for public in public_keys if public in by_public]
         agent_keys = [*named, *(() if self.identities_only else by_public.values())]
+        held = {pair.public_data for pair in agent_keys}
         certified = []
         for certificate in certificates:
             for pair in agent_keys:
-                if pair.key_public_data == certificate.key.public_data:
+                if pair.key_public_data == certificate.key.public_data and certificate.public_data not in held:
                     certified.append(copy(pair))  # the key alone is offered as well
                     certified[-1].set_certificate(certificate)
         used = {pair.key_public_data for pair in named}
@@ -121,7 +133,8 @@ def _load_key_file(path: Path, certificates: Sequence[asyncssh.SSHCertificate]) 
     except PermissionError:
         return KeyFile(path=path, problem=f"this user cannot read {label}")
     except OSError:
-        return None
+        public = _read_public_key(path)  # with only KEY.pub, the key may be in an agent
+        return KeyFile(path=path, public_key=public) if public else None
     except ValueError as error:
         return KeyFile(path=path, problem=f"{label} is not used: {error}")
     public = _read_public_key(path)
@@ -162,11 +175,14 @@ class Client(asyncssh.SSHClient):
         self.rejected_key: asyncssh.SSHKey | None = None
         """The unknown key that the host presented."""
         self.connection: asyncssh.SSHClientConnection | None = None
-        self._remaining: list[asyncssh.SSHKeyPair] = []
+        self._batches: Iterator[list[asyncssh.SSHKeyPair]] = iter(())
 
     def offer_keys(self, keys: OfferedKeys) -> None:
         self.offered_keys = keys
-        self._remaining = list(keys.key_pairs)
+        # asyncssh offers an RSA certificate first under its old name, which sshd 8.8 and newer refuses, and tries the
+        # new name only while a further key is left.
+        repeated = [pair for pair in keys.key_pairs[-1:] if pair.algorithm == RSA_CERTIFICATE_ALGORITHM]
+        self._batches = iter([list(keys.key_pairs), repeated])
 
     def connection_made(self, conn: asyncssh.SSHClientConnection) -> None:
         """Keep the connection, which has the host key."""
@@ -178,7 +194,5 @@ class Client(asyncssh.SSHClient):
         return False
 
     def public_key_auth_requested(self) -> list[asyncssh.SSHKeyPair] | None:
-        """Return all keys on the first call, then None."""
-        pairs = self._remaining
-        self._remaining = []
-        return pairs or None
+        """Called whenever all keys have been refused; None ends the login."""
+        return next(self._batches, None) or None

@@ -2,7 +2,9 @@
 
 import asyncio
 import hashlib
+import shutil
 import socket
+from pathlib import Path
 
 import pytest
 
@@ -66,6 +68,19 @@ async def test_output_is_cut_and_what_is_not_text_is_replaced(db1: Shell) -> Non
 
 async def test_the_host_ends_a_command_whose_time_is_up(db1: Shell) -> None:
     with pytest.raises(ShellError, match=r"db1: sleep did not finish within 0\.3 s and was killed"):
+        await db1.run(["sleep", "30"], timeout_s=0.3)
+
+
+@pytest.mark.parametrize("status", [125, 143], ids=["Rust coreutils 0.0.30", "busybox"])
+async def test_the_status_of_another_timeout_program_is_a_timeout_only_after_the_time(
+    db1: Shell, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, status: int
+) -> None:
+    program = tmp_path / "timeout"
+    program.write_text(f'#!/bin/sh\n{shutil.which("timeout")} "$@"\nexit {status}\n')
+    program.chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    assert (await db1.run(["true"], timeout_s=60)).status == status
+    with pytest.raises(ShellError, match="and was killed"):
         await db1.run(["sleep", "30"], timeout_s=0.3)
 
 
