@@ -2,6 +2,7 @@
 
 import ast
 import inspect
+import re
 import sys
 from functools import cache
 from itertools import pairwise
@@ -13,6 +14,7 @@ from console import api
 ROOT = Path(__file__).resolve().parents[1]
 NAMES = sorted(name for name, value in vars(api).items() if not name.startswith("_") and not inspect.ismodule(value))
 Function = ast.FunctionDef | ast.AsyncFunctionDef
+TWIN_DOCSTRING = re.compile(r"Return what `(\w+)` would (?:send|do)(, one command per line)?, for the plan[^.]*\.(.*)")
 
 
 class Definition(NamedTuple):
@@ -52,22 +54,46 @@ def list_protocol_methods(name: str) -> list[Function]:
     return [node for node in find_definition(name).node.body if isinstance(node, Function)]
 
 
+def get_docstring(node: Function) -> str:
+    return " ".join((ast.get_docstring(node) or "").split())
+
+
 def describe_function(node: Function) -> str:
     prefixes = [f"@{ast.unparse(decorator)} " for decorator in node.decorator_list]
     prefixes += ["async "] if isinstance(node, ast.AsyncFunctionDef) else []
-    signature = f"{''.join(prefixes)}{node.name}({ast.unparse(node.args)}) -> {ast.unparse(node.returns)}"
-    return f"- `{signature}`<br>\n  {' '.join((ast.get_docstring(node) or '').split())}"
+    arguments = re.sub(r"^self(, )?", "", ast.unparse(node.args))
+    return f"- `{''.join(prefixes)}{node.name}({arguments}) -> {ast.unparse(node.returns)}`: {get_docstring(node)}"
+
+
+def describe_methods(methods: list[Function]) -> list[str]:
+    """A method that only shows the command of another one with the same arguments is named in the line of that one."""
+    arguments = {node.name: ast.unparse(node.args) for node in methods}
+    lines: dict[str, str] = {}
+    for node in methods:
+        twin = TWIN_DOCSTRING.fullmatch(get_docstring(node))
+        if twin and twin[1] in lines and arguments[twin[1]] == arguments[node.name]:
+            lines[twin[1]] += (
+                f" Shown by `{node.name}`{twin[2] or ''}{twin[3].replace(' Raises', ', which raises') or '.'}"
+            )
+        else:
+            lines[node.name] = describe_function(node)
+    return list(lines.values())
 
 
 def describe_api() -> str:
-    protocols, functions, types = ["## Protocols"], ["\n## Functions\n"], ["\n## Types, errors and constants\n"]
+    protocols = ["## Protocols"]
+    functions = ["\n## Functions\n"]
+    types_by_path: dict[Path, list[str]] = {}
     for name in NAMES:
         path, node, description = find_definition(name)
         if methods := list_protocol_methods(name):
-            protocols += [f"\n### {name}\n\n{description}\n", *map(describe_function, methods)]
+            protocols += [f"\n### {name}\n\n{description}\n", *describe_methods(methods)]
         elif isinstance(node, Function):
             functions.append(describe_function(node))
         else:
             summary = " ".join(description.partition("\n\n")[0].split())
-            types.append(f"- [`{name}`](../{path.relative_to(ROOT)}): {summary}")
+            types_by_path.setdefault(path.relative_to(ROOT), []).append(f"- `{name}`: {summary}")
+    types = ["\n## Types, errors and constants"]
+    for path, lines in sorted(types_by_path.items()):
+        types += [f"\n[{path.parent.name}/{path.name}](../../{path})\n", *lines]
     return "\n".join([*protocols, *functions, *types])

@@ -1,14 +1,14 @@
-"""The parts of the docs that are made from the project itself: keys and findings.
+"""The parts of the docs that are made from the project itself, such as actions, keys and findings.
 
 `make documents` writes them and the runbook schema; tests compare them.
 """
 
-from collections.abc import Callable
-from functools import partial
+import re
+from collections.abc import Callable, Iterator
 from importlib import import_module
 from pathlib import Path
 
-from console.change.model.action import Action
+from console.change.model.action import Parameter
 from console.change.planning.registry import ACTIONS
 from console.change.runbook import schema
 from console.cluster.diagnoses.finding import FINDING_TYPES
@@ -19,6 +19,15 @@ from tests.faults.catalogue import tabulate_marks
 
 ROOT = Path(__file__).resolve().parents[1]
 DOCS = ROOT / "docs"
+CODE_BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.DOTALL | re.MULTILINE)
+
+
+def list_shell_lines(path: Path) -> Iterator[str]:
+    """What a reader types: each line of a code block without a language, and after `$` in a `console` block."""
+    for language, block in CODE_BLOCK.findall(path.read_text("utf-8")):
+        for line in map(str.strip, block.replace("\\\n", " ").splitlines()):
+            if not language or (language == "console" and line.startswith("$ ")):
+                yield line.removeprefix("$ ")
 
 
 def list_findings() -> str:
@@ -47,45 +56,56 @@ def list_actions() -> str:
     return "\n".join(rows)
 
 
-def list_options(action: Action) -> str:
-    """One row for each parameter."""
-    rows = [f"| option of `{action.name}` | default | values | meaning |", "|---|---|---|---|"]
-    for option in action.parameters:
-        default = "none" if option.default == "" else f"`{option.format_value(option.default)}`"
-        limits = " to ".join(
-            option.format_value(limit) for limit in (option.minimum, option.maximum) if limit is not None
-        )
-        values = ", ".join(f"`{choice}`" for choice in option.choices) or limits
-        scope = {"app": " (application servers only)", "replica_set": " (members only)"}.get(option.tier or "", "")
-        rows.append(f"| `--{option.name}` | {default} | {values} | {option.help}{scope} |")
-    return "\n".join(rows)
+def describe_option(option: Parameter) -> str:
+    """The cells for default, values and meaning. A default such as -1 is replaced by what its help says of it."""
+    default = "none" if option.default == "" else f"`{option.format_value(option.default)}`"
+    meaning = option.help
+    if special := re.search(rf"; {re.escape(default.strip('`'))}: ([^;]+)$", meaning):
+        default = special[1]
+        meaning = meaning[: special.start()]
+    limits = " to ".join(option.format_value(limit) for limit in (option.minimum, option.maximum) if limit is not None)
+    values = ", ".join(f"`{choice}`" for choice in option.choices) or limits
+    scope = {"app": " (servers only)", "replica_set": " (members only)"}.get(option.tier or "", "")
+    return f"{default} | {values} | {meaning}{scope}"
+
+
+def list_options() -> str:
+    """One row for each option, with all actions in which it is the same."""
+    actions_by_option: dict[tuple[str, str], list[str]] = {}
+    for action in ACTIONS:
+        for option in action.parameters:
+            actions_by_option.setdefault((option.name, describe_option(option)), []).append(action.name)
+    rows = [
+        f"| `--{name}` | {', '.join(actions)} | {cells} |"
+        for (name, cells), actions in sorted(actions_by_option.items())
+    ]
+    return "\n".join(["| option | of | default | values | meaning |", "|---|---|---|---|---|", *rows])
 
 
 GENERATED: dict[str, Callable[[], str]] = {
+    "actions": list_actions,
     "api": describe_api,
     "faults": tabulate_marks,
-    "keys": format_default_keys,
     "findings": list_findings,
+    "keys": format_default_keys,
+    "options": list_options,
 }
 """By the name in the comments around a part."""
 PAGES = {
-    "api": DOCS / "plugin-api.md",
-    "faults": DOCS / "limits.md",
-    "keys": DOCS / "keys.md",
-    "findings": DOCS / "findings.md",
+    "actions": DOCS / "reference/actions.md",
+    "api": DOCS / "reference/plugin-api.md",
+    "faults": DOCS / "project/measurements.md",
+    "findings": DOCS / "reference/findings.md",
+    "keys": DOCS / "reference/keys.md",
+    "options": DOCS / "reference/actions.md",
 }
-ACTION_PARTS = {"actions": list_actions} | {
-    f"options of {action.name}": partial(list_options, action) for action in ACTIONS if action.parameters
-}
-GENERATED |= ACTION_PARTS
-PAGES |= dict.fromkeys(ACTION_PARTS, DOCS / "actions.md")
 
 
 def written(name: str) -> str:
     """The text of a part's page, with the part as it should be."""
     begin, end = f"<!-- {name} -->", f"<!-- /{name} -->"
     head, _, rest = PAGES[name].read_text("utf-8").partition(begin)
-    assert end in rest, f"add the lines {begin} and {end} to docs/{PAGES[name].name}"
+    assert end in rest, f"add the lines {begin} and {end} to {PAGES[name].relative_to(ROOT)}"
     return f"{head}{begin}\n\n{GENERATED[name]().strip()}\n\n{end}{rest.split(end)[1]}"
 
 

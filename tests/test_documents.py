@@ -23,13 +23,22 @@ from console.cli.root import root
 from console.ports.config.clusterfile import ClusterFile, ClusterTable, SafetyTable, WatchTable
 from console.ports.config.tables import NodeTable
 from console.ports.plugins import PORT_NAMES, PluginError, PluginLoader, find_bundled_dir
-from tests.documents import DOCS, GENERATED, PAGES, ROOT, written
+from tests.documents import CODE_BLOCK, DOCS, GENERATED, PAGES, ROOT, list_shell_lines, written
 
-DOCUMENTS = [*ROOT.glob("*.md"), *DOCS.glob("*.md")]
+DOCUMENTS = [*ROOT.glob("*.md"), *DOCS.rglob("*.md")]
 PLUGINS = PluginLoader((find_bundled_dir("plugins"),))
 IN_MEMORY = "memory"
 """The plugin for tests."""
 PLACEHOLDER = re.compile("COMMAND|ACTION")
+OPTIONS_OF_OTHER_PROGRAMS = (
+    "--configExpand",
+    "--cpu-quota",
+    "--replSet",
+    "--rm",
+    "--runtime",
+    "--stop-timeout",
+    "--wiredTigerCacheSizeGB",
+)
 
 
 def page(name: str) -> str:
@@ -48,28 +57,55 @@ def test_generated_parts_are_up_to_date(name: str) -> None:
     assert written(name) == PAGES[name].read_text("utf-8"), "run `make documents`"
 
 
+def read_prose(path: Path) -> str:
+    """The text without its code blocks, in which a comment looks like a heading."""
+    return CODE_BLOCK.sub("", path.read_text("utf-8"))
+
+
 def anchors(path: Path) -> set[str]:
     """The names that GitHub gives to the headings of a page."""
-    headings = re.findall(r"^#+ (.+)$", path.read_text("utf-8"), re.MULTILINE)
+    headings = re.findall(r"^#+ (.+)$", read_prose(path), re.MULTILINE)
     return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
-@pytest.mark.parametrize("path", DOCUMENTS, ids=lambda path: path.name)
-def test_every_link_leads_somewhere(path: Path) -> None:
-    for link in re.findall(r"\]\(([^)]+)\)", path.read_text("utf-8")):
+def list_links(path: Path) -> Iterator[tuple[Path, str]]:
+    """The file and the anchor of each link inside the project."""
+    for link in re.findall(r"\]\(([^)]+)\)", read_prose(path)):
         file, _, anchor = link.partition("#")
-        target = path.parent / file if file else path
-        assert "://" in link or target.exists(), link
-        assert not anchor or anchor in anchors(target), link
+        if "://" not in link:
+            yield ((path.parent / file).resolve() if file else path), anchor
+
+
+@pytest.mark.parametrize("path", DOCUMENTS, ids=lambda path: str(path.relative_to(ROOT)))
+def test_every_link_leads_somewhere(path: Path) -> None:
+    broken = [
+        f"{target}#{anchor}"
+        for target, anchor in list_links(path)
+        if not target.exists() or (anchor and anchor not in anchors(target))
+    ]
+    assert broken == []
+
+
+def test_every_page_is_at_most_two_links_from_the_readme() -> None:
+    first = {target for target, _ in list_links(ROOT / "README.md") if target.suffix == ".md"}
+    second = {target for path in first for target, _ in list_links(path)}
+    assert set(DOCS.rglob("*.md")) - first - second == set()
+
+
+def test_every_page_that_the_source_names_exists() -> None:
+    sources = [*ROOT.glob("console/**/*.py"), *ROOT.glob("plugins/**/*.py"), ROOT / "Makefile"]
+    named = {name for path in sources for name in re.findall(r"\bdocs/[\w/-]+\.md", path.read_text("utf-8"))}
+    assert named
+    assert [name for name in named if not (ROOT / name).exists()] == []
 
 
 def test_every_action_has_a_section() -> None:
-    headings = ", ".join(re.findall(r"^### (.+)$", page("actions"), re.MULTILINE)).split(", ")
+    headings = ", ".join(re.findall(r"^### (.+)$", page("reference/actions"), re.MULTILINE)).split(", ")
     assert [action.name for action in ACTIONS if action.name not in headings] == []
 
 
 def test_every_command_is_listed() -> None:
-    text = page("command-line")
+    text = page("reference/commands")
     context = click.Context(root)
     for name in root.list_commands(context):
         assert re.search(rf"`{name}\b", text), name
@@ -78,11 +114,10 @@ def test_every_command_is_listed() -> None:
 def documented_commands() -> Iterator[str]:
     """Every command line in a code block or in a sentence, without what is piped into it or out of it."""
     for path in DOCUMENTS:
-        text = path.read_text("utf-8")
-        blocks = re.findall(r"^```(\w*)\n(.*?)^```$", text, re.DOTALL | re.MULTILINE)
-        lines = [line for kind, block in blocks if not kind for line in block.replace("\\\n", " ").splitlines()]
-        found = [*lines, *re.findall(r"`(watchkeeper [^`]*)`", text)]
-        yield from (words[1] for line in found if (words := re.match(r"(?:\S*/)?watchkeeper( [^|#>…]*|$)", line)))
+        found = [*list_shell_lines(path), *re.findall(r"`(watchkeeper [^`]*)`", read_prose(path))]
+        for line in found:
+            if words := re.match(r"(?:\S*/)?watchkeeper( [^|#>…]*|$)", " ".join(line.split())):
+                yield words[1]
 
 
 @pytest.mark.parametrize(
@@ -102,20 +137,38 @@ def test_every_documented_command_is_one(line: str) -> None:
             command = found
 
 
+def list_option_names(command: click.Command) -> Iterator[str]:
+    """Those of the command and of all commands below it."""
+    context = click.Context(command)
+    for option in command.get_params(context):
+        yield from (*option.opts, *option.secondary_opts)
+    if isinstance(command, click.Group):
+        for name in command.list_commands(context):
+            yield from list_option_names(command.get_command(context, name))
+
+
+def test_every_option_in_a_sentence_exists() -> None:
+    known = {*list_option_names(root), *OPTIONS_OF_OTHER_PROGRAMS}
+    spans = [span for path in DOCS.rglob("*.md") for span in re.findall(r"`([^`]+)`", read_prose(path))]
+    commands = {"", *root.list_commands(click.Context(root)), *(action.name for action in ACTIONS)}
+    own_spans = [span for span in spans if re.split(r" |--", span)[0] in commands]
+    assert {name for span in own_spans for name in re.findall(r"--[\w-]+", span)} - known == set()
+
+
 def test_every_runbook_condition_and_selector_is_listed() -> None:
-    text = page("runbooks")
+    text = page("reference/runbooks")
     names = [path.stem for path in (ROOT / "console/runbooks").glob("*.toml")]
     assert [name for name in (*names, *CONDITIONS, *TARGET_CONDITIONS, *SELECTORS) if f"`{name}`" not in text] == []
 
 
 def test_the_runbook_example_is_valid() -> None:
-    [text] = re.findall(r"```toml\n(#:schema .*?)```", page("runbooks"), re.DOTALL)
+    [text] = re.findall(r"```toml\n(#:schema .*?)```", page("how-to/write-a-runbook"), re.DOTALL)
     Runbook.decode("example", text, Path("example.toml"))
     assert Draft202012Validator(make_schema()).is_valid(tomllib.loads(text))
 
 
 def test_the_cluster_file_example_is_valid() -> None:
-    text = re.findall(r"```toml\n(.*?)```", section("cluster-file", "## Example"), re.DOTALL)[0]
+    text = re.findall(r"```toml\n(.*?)```", section("reference/cluster-file", "## Example"), re.DOTALL)[0]
     file = ClusterFile.decode(text, Path("example.toml"), PLUGINS)
     assert file.layout.nodes
 
@@ -154,12 +207,12 @@ def rows(table: type[Any]) -> Iterator[str]:
     ("heading", "table"), [("## `[[nodes]]`", NodeTable), ("## `[watch]`", WatchTable), ("## `[safety]`", SafetyTable)]
 )
 def test_every_field_of_the_cluster_file_is_described(heading: str, table: type[Any]) -> None:
-    text = section("cluster-file", heading)
+    text = section("reference/cluster-file", heading)
     assert [row for row in rows(table) if row not in text] == []
 
 
 def test_every_table_of_the_cluster_file_is_described() -> None:
-    text = page("cluster-file")
+    text = page("reference/cluster-file")
     for field in msgspec.structs.fields(ClusterTable):
         assert re.search(rf"^(\| `|## .*\[){field.name}\b", text, re.MULTILINE), field.name
 
@@ -168,7 +221,7 @@ def test_every_table_of_the_cluster_file_is_described() -> None:
     ("port", "plugin", "table"), [pytest.param(*one, id=f"{one[1]}-{one[0]}") for one in settings()]
 )
 def test_every_setting_of_a_plugin_is_described(port: str, plugin: str, table: type[Any]) -> None:
-    text = page("cluster-file")
+    text = page("reference/cluster-file")
     parts = re.split(r"^##+ ", text, flags=re.MULTILINE)
     described = "".join(part for part in parts if f"`{plugin}`" in part.partition("\n")[0])
     assert [row for row in rows(table) if row not in described] == []
@@ -176,9 +229,13 @@ def test_every_setting_of_a_plugin_is_described(port: str, plugin: str, table: t
 
 def test_every_released_json_key_is_described() -> None:
     released = json.loads((ROOT / "tests/compat/released/d64401a/documents.json").read_text("utf-8"))
-    shared = "".join(section("json", f"### `{part}`") for part in ("check", "plan", "run"))  # parts of other documents
+    shared = "".join(
+        section("reference/json", f"### `{part}`") for part in ("check", "plan", "run")
+    )  # parts of other documents
     for name, keys in released.items():
         headings = (f"### `{name}`", f"### `{name.partition(' ')[0]}`")
-        text = shared + section("json", next(one for one in headings if f"\n{one}\n" in page("json")))
+        text = shared + section(
+            "reference/json", next(one for one in headings if f"\n{one}\n" in page("reference/json"))
+        )
         names = {re.sub(r"\[\]|^\$|\*", "", key).rpartition(".")[2] for key in keys if "libraries." not in key}
         assert [one for one in names if not re.search(rf"(?<!\w){re.escape(one)}(?!\w)", text)] == [], name
