@@ -1,31 +1,25 @@
 """The commands. Their modules are loaded when they are used."""
 
-COMMAND_MODULES = {
-    "status": "status",
-    "check": "status",
-    "advise": "advise",
-    "events": "status",
-    "topology": "topology",
-    "timeline": "timeline",
-    "record": "record",
-    "replay": "replay",
-    "report": "report",
-    "plan": "change",
-    "run": "change",
-    "runbook": "runbook",
-    "journal": "journal",
-    "lab": "lab",
-    "demo": "lab",
-    "info": "config",
-    "config": "config",
-    "hosts": "hosts",
-    "plugins": "plugins",
-    "raw": "logs",
-    "logs": "logs",
-    "operations": "operations",
-    "keys": "keys",
-    "fleet": "fleet",
-    "init": "init",
-    "serve": "serve",
+COMMAND_MODULES_BY_TASK = {
+    "Try it and set it up": {"demo": "lab", "lab": "lab", "init": "init", "config": "config", "hosts": "hosts"},
+    "See the cluster now": {
+        "status": "status",
+        "check": "status",
+        "events": "status",
+        "topology": "topology",
+        "advise": "advise",
+        "fleet": "fleet",
+    },
+    "Look into one node": {"logs": "logs", "operations": "operations", "raw": "logs"},
+    "Change the cluster": {"plan": "change", "run": "change", "runbook": "runbook"},
+    "Find out what happened": {"timeline": "timeline", "report": "report", "replay": "replay", "journal": "journal"},
+    "Run it as a service": {"record": "record", "serve": "serve"},
+    "About this installation": {
+        "info": "config",
+        "keys": "keys",
+        "plugins": "plugins",
+    },
 }
-"""Each command, and the module in `commands` that defines it."""
+"""The sections of the help: each command, and the module in `commands` that defines it."""
+
+COMMAND_MODULES = {name: module for modules in COMMAND_MODULES_BY_TASK.values() for name, module in modules.items()}

@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Any
 import click
 
 import console
-from console.cli.command_list import COMMAND_MODULES
+from console.cli.command_list import COMMAND_MODULES, COMMAND_MODULES_BY_TASK
+from console.cli.common.help import CommandGroup
 from console.cli.common.settings import Settings, UsageError, can_show_tui, get_settings, with_common_options
 from console.cluster.text import format_name_suggestion
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
@@ -19,11 +20,19 @@ if TYPE_CHECKING:
     from console.fleet import Fleet
 
 
-class LazyGroup(click.Group):
+class LazyGroup(CommandGroup):
     """Loads the module of a command only when it is used, so that the console opens faster."""
 
     def list_commands(self, context: click.Context) -> list[str]:
         return sorted(COMMAND_MODULES)
+
+    def list_sections(self, context: click.Context) -> dict[str, list[str]]:
+        return {task: list(modules) for task, modules in COMMAND_MODULES_BY_TASK.items()}
+
+    def format_options(self, context: click.Context, formatter: click.HelpFormatter) -> None:
+        """The commands come first."""
+        self.format_commands(context, formatter)
+        click.Command.format_options(self, context, formatter)
 
     def get_command(self, context: click.Context, name: str) -> click.Command | None:
         if name not in COMMAND_MODULES:
@@ -75,6 +84,7 @@ def root(
     """Monitor and maintain application servers, load balancers and a MongoDB replica set.
 
     Without a command, the console opens. Without a terminal, the status is printed once.
+    For the options of a command: watchkeeper COMMAND --help
     """
     context.ensure_object(Settings).read_only |= read_only
     if operator is not None:

@@ -10,6 +10,7 @@ from rich.text import Text
 
 from console.cli.commands.status import open_monitor, run_blocking
 from console.cli.common.echo import echo, echo_json
+from console.cli.common.help import NumberRange
 from console.cli.common.settings import JSON_OPTION, DurationRange, get_settings, with_common_options
 from console.cli.output.tables import make_text, print_line, print_rows
 from console.cluster.advice import recommendations
@@ -29,7 +30,7 @@ from console.recording.reader import Recording
 @JSON_OPTION
 @click.option(
     "--users",
-    type=click.IntRange(min=1),
+    type=NumberRange(min=1),
     metavar="N",
     help="Number of users, to compare the nodes with the vendor's table.",
 )
@@ -52,7 +53,7 @@ from console.recording.reader import Recording
 )
 @with_common_options
 def advise(as_json: bool, users: int | None, seconds: float, period_s: float) -> None:
-    """Show the headroom with one node lost; advise on scaling out or up."""
+    """Show the headroom with one node lost, and advise on scaling."""
     file = get_settings().read_cluster_file()
     watched, sizing = run_blocking(_watch(file, seconds))
     recorded = _read_recorded_peaks(file, watched.at, period_s)

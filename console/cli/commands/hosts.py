@@ -12,6 +12,7 @@ from console.change.journal import Journal
 from console.change.journal.events import HostKeyAccepted
 from console.cli.commands.status import ask_operator, run_blocking
 from console.cli.common.echo import echo, echo_json
+from console.cli.common.help import CommandGroup
 from console.cli.common.settings import JSON_OPTION, UsageError, get_settings, with_common_options
 from console.cluster.text import clean, format_name_suggestion
 from console.ports.capabilities import supports
@@ -30,7 +31,7 @@ from console.ports.protocols import HostKey, Refused, Route, ShellError, TrustsH
 EXIT_REFUSED = 3
 
 
-@click.group(invoke_without_command=True)
+@click.group(cls=CommandGroup, invoke_without_command=True)
 @JSON_OPTION
 @with_common_options
 @click.pass_context

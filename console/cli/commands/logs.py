@@ -8,6 +8,7 @@ import click
 
 from console.cli.commands.status import open_monitor, run_blocking
 from console.cli.common.echo import echo, echo_json
+from console.cli.common.help import NumberRange
 from console.cli.common.settings import JSON_OPTION, get_settings, with_common_options
 from console.cluster.base.times import format_time
 from console.cluster.text import clean
@@ -57,7 +58,7 @@ def raw(node: str, as_json: bool) -> None:
 @click.argument("node")
 @click.option(
     "--lines",
-    type=click.IntRange(1, MAX_LINES),
+    type=NumberRange(1, MAX_LINES),
     default=DEFAULT_LINE_COUNT,
     show_default=True,
     help="Number of lines to show.",

@@ -14,6 +14,7 @@ from console.change.journal import Journal
 from console.change.journal.events import PluginTried
 from console.cli.commands.status import run_blocking
 from console.cli.common.echo import echo, echo_json
+from console.cli.common.help import CommandGroup
 from console.cli.common.settings import JSON_OPTION, UsageError, get_settings, with_common_options
 from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
@@ -32,7 +33,7 @@ RESULT_LABELS = {
 }
 
 
-@click.group(invoke_without_command=True)
+@click.group(cls=CommandGroup, invoke_without_command=True)
 @JSON_OPTION
 @with_common_options
 @click.pass_context

@@ -38,6 +38,7 @@ from console.cli.commands.team import (
     read_shared_run_records,
 )
 from console.cli.common.echo import echo, echo_json
+from console.cli.common.help import CommandGroup
 from console.cli.common.settings import JSON_LINES_OPTION, UsageError, get_settings, with_common_options
 from console.cli.output.report_svg import render_html_report, write_screenshots
 from console.cli.output.tables import format_row, print_labelled_values, print_sections
@@ -55,9 +56,9 @@ CONFIRM_OPTION = click.option(
 )
 
 
-@click.group()
+@click.group(cls=CommandGroup)
 def runbook() -> None:
-    """Guided maintenance: a list of stages, each planned when it starts.
+    """Run maintenance in guided stages, such as a rolling restart.
 
     An interrupted run can be resumed at the stage where it stopped; `runbook resume` lists these runs.
     """

@@ -8,6 +8,7 @@ from pathlib import Path
 import click
 
 from console.cli.common.echo import echo
+from console.cli.common.help import NumberRange
 from console.cli.common.settings import UsageError, get_settings, with_common_options
 from console.ports.error_log import start_error_log
 from console.ports.secrets import resolve_secret
@@ -22,7 +23,7 @@ FILE_PATH_TYPE = click.Path(dir_okay=False, path_type=Path)
 @click.option(
     "--host", default="127.0.0.1", show_default=True, help="Address to listen on; other than loopback only with TLS."
 )
-@click.option("--port", default=8750, show_default=True, type=click.IntRange(1, 65535), help="Port to listen on.")
+@click.option("--port", default=8750, show_default=True, type=NumberRange(1, 65535), help="Port to listen on.")
 @click.option("--tls-cert", type=FILE_PATH_TYPE, help="TLS certificate chain (PEM).")
 @click.option("--tls-key", type=FILE_PATH_TYPE, help="Private key of the certificate (PEM).")
 @click.option(
@@ -35,7 +36,7 @@ FILE_PATH_TYPE = click.Path(dir_okay=False, path_type=Path)
     "--idle-min",
     default=60,
     show_default=True,
-    type=click.IntRange(1, 24 * 60),
+    type=NumberRange(1, 24 * 60),
     help="Minutes without input after which you must log in again.",
 )
 @click.option("--allow-changes", is_flag=True, help="Allow changes from the browser (default: read-only).")
