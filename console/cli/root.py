@@ -108,7 +108,7 @@ def root(
     context.exit(
         run_console(
             file,
-            get_settings().state_dir,
+            get_settings().main_state_dir,
             read_only=read_only,
             theme=theme,
             mouse=not no_mouse,

@@ -1,7 +1,7 @@
 """The lab: a real cluster on the loopback interface, started without root."""
 
 from console.lab.error import LabError
-from console.lab.faults import close, fail, heal, kill, lock, partition, pause, resume
+from console.lab.faults import close, fail, heal, kill, lock, partition, pause, resume, slow_query
 from console.lab.ledger import read_traffic_report, reset_write_gaps
 from console.lab.lifecycle import down, up
 from console.lab.status import LabStatus, NodeStatus, status, wait_until_healthy
@@ -21,6 +21,7 @@ __all__ = [
     "read_traffic_report",
     "reset_write_gaps",
     "resume",
+    "slow_query",
     "status",
     "up",
     "wait_until_healthy",

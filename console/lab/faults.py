@@ -13,6 +13,7 @@ from console.lab.error import LabError
 from console.lab.layout import Node, Role, get_lab_dir, list_initial_nodes
 from console.lab.record import LabRecord
 
+SLOW_QUERY_START_TIMEOUT_S = 30.0
 NOUN_BY_ROLE = {"app": "an application server", "member": "a member", "balancer": "a load balancer"}
 
 
@@ -53,6 +54,25 @@ def lock(name: str, state_dir: Path, node: str) -> None:
         record.layout.get_fault_file(target).touch()
 
 
+def slow_query(name: str, state_dir: Path, node: str) -> None:
+    """Start a query on a member that runs for ten minutes, unless one is running there already."""
+    with _lock_for_living_node(name, state_dir, node, "member") as (record, target):
+        layout = record.layout
+        if replica_set.is_slow_query_running(layout, target):
+            return
+        replica_set.store_slow_query_documents(layout)
+        job = _name_slow_client(target)
+        argv = processes.make_python_argv("slow_client", layout.dir, node)
+        record.processes[job] = processes.start(argv, layout.get_path(), job)
+        record.save()
+    for _ in processes.yield_until_timeout(SLOW_QUERY_START_TIMEOUT_S, 0.2):
+        if replica_set.is_slow_query_running(layout, target):
+            return
+        if not record.processes[job].is_alive():
+            break
+    raise LabError(f"The slow query did not start on {node}; see {layout.get_path(f'{job}.log')}")
+
+
 def close(name: str, state_dir: Path, node: str) -> None:
     """Disable the frontends of a load balancer: it refuses new connections."""
     with _lock_for_living_node(name, state_dir, node, "balancer") as (record, target):
@@ -72,7 +92,9 @@ def heal(name: str, state_dir: Path, node: str) -> None:
 
 
 def _end_fault(record: LabRecord, node: Node) -> None:
-    """Undo `fail`, `lock` or `close`."""
+    """End `slow_query`, `fail`, `lock` or `close`."""
+    if slow_client := record.processes.get(_name_slow_client(node)):
+        slow_client.terminate()  # mongod ends the query of a client that has gone
     fault_file = record.layout.get_fault_file(node)
     if not fault_file.exists():
         return
@@ -81,6 +103,10 @@ def _end_fault(record: LabRecord, node: Node) -> None:
     elif node.role == "balancer":
         control.set_frontends_enabled(record.layout, node, "enable")
     fault_file.unlink()
+
+
+def _name_slow_client(node: Node) -> str:
+    return f"slow-query-{node.name}"
 
 
 @contextmanager

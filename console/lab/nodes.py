@@ -13,6 +13,7 @@ from console.lab.record import LabRecord, load_record_in, lock_lab
 
 LISTEN_TIMEOUT_S = 30.0
 SHUTDOWN_QUIESCE_TIME_MS = 1000  # after SIGTERM a member waits this long for its clients to leave; 15 s by default
+OPLOG_RETENTION_HOURS = 24  # as recommended for a real set; the test traffic writes about 0.5 GB in that time
 SMALL_FILES_OPTIONS = ("--wiredTigerEngineConfigString", "log=(file_max=8MB)")  # two journal files of 100 MB by default
 
 
@@ -88,6 +89,7 @@ def _make_command(record: LabRecord, node: Node) -> list[str]:
                 "replSet": "rs0",
                 "keyFile": layout.get_path("keyfile"),
                 "oplogSize": 64,
+                "oplogMinRetentionHours": OPLOG_RETENTION_HOURS,
                 "wiredTigerCacheSizeGB": (record.sizes[node.name].cache_bytes or 0) / 2**30,
             }
             parameters = {

@@ -23,6 +23,10 @@ USER_ROLES: dict[str, list[tuple[str, str]]] = {
 # Elections and first heartbeats at these intervals take one second instead of ten.
 STARTUP_ELECTION_SETTINGS = {"electionTimeoutMillis": 1000, "heartbeatIntervalMillis": 100}
 LOCK_TIMEOUT_MS = 10_000
+RUNNING_MEMBER_HINT = "It must be a running member of the replica set; see `watchkeeper --cluster lab status`"
+SLOW_QUERY_APPLICATION = "monthly-report"
+SLOW_QUERY_DOCUMENTS = 3000
+SLOW_QUERY_FILTER = {"$where": "sleep(200) || false"}  # 10 minutes for all documents, without using the CPU
 WaitFunction = Callable[[str, Callable[[], object]], None]
 """Takes the description of a condition and its test, and waits until it is met. Raises LabError."""
 
@@ -86,16 +90,32 @@ def find_lost_writes(layout: Layout, entries: list[str]) -> list[str]:
 
 def set_backup_lock(layout: Layout, node: Node, *, locked: bool) -> None:
     """Lock a member as `db.fsyncLock()` does, or release all of its locks. Raises LabError."""
-    options = {
-        "username": "operator",
-        "password": layout.read_secret("operator.password"),
-        "socketTimeoutMS": LOCK_TIMEOUT_MS,
-        "failure": f"Cannot {'lock' if locked else 'unlock'} {node.name}: {{error}}. It must be a running member of "
-        "the replica set; see `watchkeeper --cluster lab status`",
-    }
-    with _connect_member(layout, node, LOCK_TIMEOUT_MS, **options) as client:
+    failure = f"Cannot {'lock' if locked else 'unlock'} {node.name}: {{error}}. {RUNNING_MEMBER_HINT}"
+    with _log_in_to_member(layout, node, "operator", failure=failure, socketTimeoutMS=LOCK_TIMEOUT_MS) as client:
         while bool(client.admin.command({"currentOp": 1, "op": "none"}).get("fsyncLock")) != locked:
             client.admin.command({"fsync": 1, "lock": True} if locked else {"fsyncUnlock": 1})
+
+
+def store_slow_query_documents(layout: Layout) -> None:
+    """Create the collection that the slow query reads, unless it exists. Raises LabError if there is no Primary."""
+    failure = "Cannot prepare the slow query: {error}. Repair the members first with `watchkeeper lab heal NODE`"
+    with _connect(layout, "app", failure=failure, w="majority") as client:
+        if not client["app"]["orders"].find_one():
+            client["app"]["orders"].insert_many({"_id": number} for number in range(SLOW_QUERY_DOCUMENTS))
+
+
+def run_slow_query(layout: Layout, node: Node) -> None:
+    """Scan a collection slowly. Raises LabError if the query fails or is ended."""
+    with _log_in_to_member(layout, node, "app", appname=SLOW_QUERY_APPLICATION, retryReads=False) as client:
+        client["app"]["orders"].find_one(SLOW_QUERY_FILTER)
+
+
+def is_slow_query_running(layout: Layout, node: Node) -> bool:
+    """Raises LabError if the member cannot be asked."""
+    failure = f"Cannot start a slow query on {node.name}: {{error}}. {RUNNING_MEMBER_HINT}"
+    with _log_in_to_member(layout, node, "monitor", failure=failure, socketTimeoutMS=LOCK_TIMEOUT_MS) as client:
+        query = {"currentOp": 1, "appName": SLOW_QUERY_APPLICATION, "command.find": "orders"}
+        return bool(client.admin.command(query)["inprog"])
 
 
 def _describe_failure(verb: str) -> str:
@@ -123,6 +143,11 @@ def _connect_member(
 ) -> AbstractContextManager[MongoClient]:
     address = f"{layout.get_listen_address(node)}:{layout.ports.mongodb}"
     return connect_to_mongodb(address, directConnection=True, serverSelectionTimeoutMS=timeout_ms, **options)
+
+
+def _log_in_to_member(layout: Layout, node: Node, user: str, **options: Any) -> AbstractContextManager[MongoClient]:
+    password = layout.read_secret(f"{user}.password")
+    return _connect_member(layout, node, LOCK_TIMEOUT_MS, username=user, password=password, **options)
 
 
 def _connect(layout: Layout, user: str, timeout_ms: int = 8000, **options: Any) -> AbstractContextManager[MongoClient]:

@@ -9,7 +9,7 @@ import asyncio
 import os
 import sys
 import threading
-from collections.abc import AsyncIterator, Callable, Mapping
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from functools import partial
 from importlib import import_module
@@ -20,6 +20,7 @@ from msgspec.structs import replace
 
 from console.cluster.text import make_printable
 from console.ports.config.clusterfile import ClusterFile
+from console.ports.config.locations import select_state_dir
 from console.ports.plugins import find_bundled_dir
 from console.tui.cluster_options import set_cluster_cli_options
 
@@ -33,6 +34,7 @@ if TYPE_CHECKING:
     from console.tui.app import Console, FirstReadHandler
     from console.tui.feed import SnapshotFeed
     from console.tui.screens.dashboard.parts import DashboardParts
+    from console.tui.tour import Tour
     from console.tui.view import Navigation, View
 
 _IMPORT_LOCK = threading.Lock()
@@ -48,15 +50,14 @@ def run_console(
     mouse: bool = True,
     ascii_only: bool = False,
     config_dir: Path,
-    faults: Mapping[str, Callable[[str], None]] | None = None,
+    tour: "Tour | None" = None,
     load_fleet: "Callable[[], Fleet] | None" = None,
     first_view: str = "dashboard",
 ) -> int:
     """Run the console for a cluster or a recording until the user quits, and return the exit code.
 
     An unknown `theme` ends it at once; an unknown theme from the cluster file or an earlier session is only reported.
-    `faults` break and heal the nodes of a lab; with them, a tour is offered. `load_fleet` reads the other
-    clusters that can be opened; `first_view` is the first view.
+    Only the demo has a `tour`. `load_fleet` reads the other clusters that can be opened.
     """
     if "SSH_CONNECTION" in os.environ:
         # Textual reads these at import. Over a slow connection, fewer frames leave room for what the user types.
@@ -76,18 +77,14 @@ def run_console(
             return 2
 
     start_error_log(state_dir)
-    tour = None
-    if faults is not None:
-        from console.tui.tour import Tour
-
-        tour = Tour(faults)
     next_file: ClusterFile | ReplayStart | None = file
     while next_file is not None:
         create_app: Callable[..., Console]
         cluster_file = next_file if isinstance(next_file, ClusterFile) else next_file.file
+        own_state_dir = select_state_dir(state_dir, cluster_file.path) if cluster_file else state_dir
         if isinstance(next_file, ClusterFile):
             # When the fleet view is shown first, the user has not chosen this cluster yet.
-            open_session = partial(_open_session, next_file, state_dir, read_only or first_view == "fleet")
+            open_session = partial(_open_session, next_file, own_state_dir, read_only or first_view == "fleet")
             name = next_file.table.name
             create_app = partial(Console, name, open_session, tour=tour)
             set_cluster_cli_options(next_file.path, config_dir)
@@ -99,7 +96,7 @@ def run_console(
         file_theme = cluster_file.table.theme if cluster_file else None
         theme_name, errors = themes.find_first_valid_name(theme, file_theme, read_saved_theme(config_dir, name))
         library = replace(themes, errors=(*themes.errors, *errors))
-        app = create_app(state_dir, library, config_dir=config_dir)
+        app = create_app(own_state_dir, library, config_dir=config_dir)
         app.load_fleet = load_fleet
         app.first_view = first_view
         app.charset = ASCII_CHARSET if ascii_only else CharacterSet.from_environment(os.environ)

@@ -2,10 +2,9 @@
 
 from pathlib import Path
 
-from console.ports.config.locations import find_clusters
+from console.ports.config.locations import LAB_CLUSTER_FILE, find_clusters
 
 CLUSTER_CLI_OPTIONS: list[str] = []
-LAB_CLUSTER_FILE = "labs/lab/cluster.toml"
 
 
 def set_cluster_cli_options(path: Path, config_dir: Path) -> None:

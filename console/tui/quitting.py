@@ -1,14 +1,9 @@
 """Quitting: asks first if something is running or stays changed, and stops a running change in a verified state."""
 
-from contextlib import suppress
-
 from rich.text import Text
 
-from console.change.engine.run import Run
 from console.change.reports.lasting_changes import describe_lasting_changes, describe_quit_effect
-from console.cluster.base.outcome import Outcome
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.system.error import OperatorError
 from console.session import Session
 from console.tui.app import Console
 from console.tui.runbook_driver import RunbookDriver
@@ -16,12 +11,12 @@ from console.tui.screens.text import QuestionDialog
 from console.tui.shutdown import stop_run
 
 MAX_LEFTOVER_LINES = 7
+LAB_END_WARNING = "If you leave, the lab is stopped and deleted, and nothing can be resumed."
 
 
 async def confirm_quit(app: Console, driver: RunbookDriver, next_cluster: ClusterFile | None) -> None:
     """End the console; ask first if a change or a runbook is running, or if this operator left something changed."""
-    # The cluster of the tour ends with the console.
-    leftovers = () if app.tour is not None else await _describe_changes_in_effect(app.live_feed.session)
+    leftovers = () if _ends_lab(app) else await _describe_changes_in_effect(app.live_feed.session)
     run = app.active_run
     if run is None and not driver.is_active and not leftovers:
         app.leave(next_cluster)
@@ -36,8 +31,10 @@ async def confirm_quit(app: Console, driver: RunbookDriver, next_cluster: Cluste
             app.run_worker(stop_and_leave())
 
     def make_question() -> str:
-        runbook = f"{driver.title} is not finished. If you leave, it stops and can be resumed later."
-        change = [] if run is None else [describe_quit_effect(run), *filter(None, [_describe_leftovers(app, run)])]
+        if _ends_lab(app):
+            return f"{run.plan.title if run else driver.title} is unfinished. {LAB_END_WARNING}"
+        runbook = f"{driver.title} is unfinished. If you leave, it stops and can be resumed later."
+        change = [] if run is None else [describe_quit_effect(run), *filter(None, [describe_lasting_changes(run)])]
         return "\n".join([*([runbook] if driver.is_active else []), *change, *leftovers])
 
     app.push_screen(QuestionDialog(make_question, "Leave", "Stay"), on_answer)
@@ -49,30 +46,19 @@ async def stop_runs(app: Console, driver: RunbookDriver, reason: str) -> str:
     if run := app.active_run:
         await stop_run(run, reason)
     await driver.wait_for_end()
-    if run is None:
+    if run is None or _ends_lab(app):
         return ""
-    if app.tour is not None:
-        return await _close_demo_run(app.live_feed.session, run)
     message = run.events[-1].message if run.events else ""
     summary = message if message.startswith(run.plan.title) else f"{run.plan.title}: {message}"
-    return "\n".join(filter(None, [summary, _describe_leftovers(app, run)]))
+    return "\n".join(filter(None, [summary, describe_lasting_changes(run)]))
 
 
-def _describe_leftovers(app: Console, run: Run) -> str:
-    return describe_lasting_changes(run) if app.tour is None else "The cluster of the demo ends with the console."
+def _ends_lab(app: Console) -> bool:
+    return app.tour is not None and app.tour.ends_lab
 
 
 async def _describe_changes_in_effect(session: Session) -> tuple[str, ...]:
     """What this operator has left changed, as far as it fits into a dialog."""
     lines = await session.describe_leftovers()
     more = len(lines) - MAX_LEFTOVER_LINES
-    return lines if more <= 0 else (*lines[:MAX_LEFTOVER_LINES], f"and {more} more: press j for the journal")
-
-
-async def _close_demo_run(session: Session, run: Run) -> str:
-    """Close a run that has not finished: the cluster of the demo ends, so it can never be resumed."""
-    finished = run.outcome not in (None, Outcome.PARTIAL, Outcome.UNKNOWN)
-    if not finished:
-        with suppress(OperatorError):
-            await session.close_run(run.id, "the cluster of the demo has ended")
-    return f"{run.plan.title}: {run.outcome if finished else 'not finished'}. The cluster of the demo has ended."
+    return lines if more <= 0 else (*lines[:MAX_LEFTOVER_LINES], f"and {more} more: see the history")

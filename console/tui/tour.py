@@ -14,8 +14,8 @@ if TYPE_CHECKING:
 
 MIN_TERMINAL_HEIGHT = 24
 """Lines of the terminal; the tour is hidden on a smaller one."""
-FaultCommand = Callable[[str], None]
-"""Breaks or heals a node of the lab. Raises OperatorError."""
+FaultCommand = Callable[[str], str]
+"""Breaks or heals a node of the lab, and returns the result as a sentence. Raises OperatorError."""
 
 
 class TourState(Immutable):
@@ -75,7 +75,9 @@ TOUR_STEPS = (
 class Tour:
     """The progress of the user on the tour."""
 
-    def __init__(self, fault_commands: Mapping[str, FaultCommand]) -> None:
+    def __init__(self, fault_commands: Mapping[str, FaultCommand], *, ends_lab: bool = True) -> None:
+        self.ends_lab = ends_lab
+        """Whether the lab was started for this demo, and is deleted after it."""
         self.fault_commands = fault_commands
         """Faults for the lab, by the command that causes or heals them."""
         self.used_faults: set[str] = set()

@@ -1,5 +1,6 @@
 """`watchkeeper demo` and a rehearsal: the lab stops with them, even if they are killed."""
 
+import json
 import os
 import signal
 import subprocess
@@ -11,6 +12,7 @@ import psutil
 import pytest
 
 from console import lab as labs
+from tests.cli.conftest import Typist, environment, watchkeeper
 from tests.conftest import RunningLab
 
 pytestmark = pytest.mark.live
@@ -90,3 +92,42 @@ def test_a_lab_that_was_already_running_keeps_running(lab: RunningLab) -> None:
     _, err = process.communicate()
     assert process.returncode == 0, err
     assert labs.status(lab.name, lab.state_dir) == before
+
+
+def start_plain_demo(home: Path) -> Typist:
+    demo = Typist([sys.executable, "-m", "console", "demo", "--plain"], environment(home))
+    demo.read_until("lab> ")
+    return demo
+
+
+def quit_plain_demo(demo: Typist) -> None:
+    demo.type("quit")
+    demo.read_until("The lab was stopped and deleted")
+    assert demo.ended() == 0
+
+
+def test_a_second_terminal_finds_a_demo_without_findings_and_the_next_demo_is_clean(short_dir: Path) -> None:
+    home = short_dir / "clean"
+    demo = start_plain_demo(home)
+    try:
+        code, out, err = watchkeeper(home, "status", "--json")
+        assert (code, json.loads(out)["findings"]) == (0, [])
+        assert "Using the running lab" in err
+
+        assert watchkeeper(home, "lab", "slow-query", "db2")[::2] == (0, "A slow query is running on db2\n")
+        assert "monthly-report" in watchkeeper(home, "operations", "db2")[1]
+        assert watchkeeper(home, "lab", "heal", "db2")[0] == 0
+        while "monthly-report" in watchkeeper(home, "operations", "db2")[1]:
+            time.sleep(0.2)
+        history = watchkeeper(home, "timeline")[1]
+        assert "lab slow-query db2" in history
+        assert "lab heal db2" in history
+    finally:
+        quit_plain_demo(demo)
+
+    demo = start_plain_demo(home)
+    try:
+        assert "db2" not in watchkeeper(home, "journal")[1]
+        assert "lab heal" not in watchkeeper(home, "timeline")[1]
+    finally:
+        quit_plain_demo(demo)

@@ -20,8 +20,8 @@ def load_fleet() -> Fleet:
     current = get_settings()
     paths = current.find_clusters()
     with suppress(OperatorError):  # the lab is not running
-        paths["lab"] = lab.status("lab", current.state_dir).cluster_file
-    return Fleet(paths, lambda path: ClusterFile.read(path, current.plugins), current.state_dir)
+        paths["lab"] = lab.status("lab", current.main_state_dir).cluster_file
+    return Fleet(paths, lambda path: ClusterFile.read(path, current.plugins), current.main_state_dir)
 
 
 @click.command()

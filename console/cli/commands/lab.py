@@ -2,31 +2,38 @@
 
 import asyncio
 import os
+import shutil
 from contextlib import aclosing, suppress
 from functools import partial
 
 import click
 
 from console import lab as cluster_lab
+from console.cli.commands.lab_faults import FAULTS, apply_fault
 from console.cli.commands.status import open_monitor, run_blocking
-from console.cli.common.echo import echo, echo_json
+from console.cli.common.echo import echo, echo_json, ignore_output_errors
+from console.cli.common.help import CommandGroup
 from console.cli.common.settings import JSON_OPTION, can_show_tui, get_settings, with_common_options
 from console.cli.output.tables import print_snapshot
 from console.cli.output.traffic import describe_failures, summarize_traffic
 from console.cluster.snapshot import Health, Snapshot
 from console.ports.config.clusterfile import ClusterFile
+from console.ports.config.locations import DEMO_MARKER_FILE, DEMO_STATE_DIR
 
 READY_TIMEOUT_S = 60.0
+LAB_ENDED_MESSAGE = "The lab was stopped and deleted. To connect your own cluster: watchkeeper init"
+LAB_CONTINUES_MESSAGE = "The lab keeps running, because this demo did not start it. To stop it: watchkeeper lab down"
 NAME_OPTION = click.option(
     "--name", default="lab", metavar="NAME", show_default=True, help="Name of the lab, if you run several."
 )
 
 
-@click.group()
+@click.group(cls=CommandGroup)
 def lab() -> None:
     """Run a real test cluster on this machine, without root.
 
-    It has three mongod, two haproxy and three application servers, a spare member and a spare server.
+    It has three MongoDB members, two HAProxy load balancers, three application servers, a spare member and a spare
+    server. Its faults are recorded in the journal, and shown in the history.
     """
 
 
@@ -36,7 +43,7 @@ def lab() -> None:
 @with_common_options
 def up(as_json: bool, name: str) -> None:
     """Start the lab, and wait until all of it is in service."""
-    started = cluster_lab.up(name, get_settings().state_dir, _print_progress)
+    started = cluster_lab.up(name, get_settings().main_state_dir, _print_progress)
     _print_status(started, as_json)
 
 
@@ -45,7 +52,7 @@ def up(as_json: bool, name: str) -> None:
 @with_common_options
 def down(name: str) -> None:
     """Stop the lab and delete its files."""
-    if not cluster_lab.down(name, get_settings().state_dir):
+    if not cluster_lab.down(name, get_settings().main_state_dir):
         echo(f"lab '{name}' is not running", err=True)
 
 
@@ -55,7 +62,7 @@ def down(name: str) -> None:
 @with_common_options
 def status(as_json: bool, name: str) -> None:
     """Show the nodes of the lab and their states."""
-    _print_status(cluster_lab.status(name, get_settings().state_dir), as_json)
+    _print_status(cluster_lab.status(name, get_settings().main_state_dir), as_json)
 
 
 @lab.command()
@@ -63,8 +70,8 @@ def status(as_json: bool, name: str) -> None:
 @NAME_OPTION
 @with_common_options
 def traffic(as_json: bool, name: str) -> None:
-    """Show results of the test traffic: failed requests, lost writes, longest write gap."""
-    report = cluster_lab.read_traffic_report(name, get_settings().state_dir)
+    """Show the failed requests, lost writes and longest write gap of the test traffic."""
+    report = cluster_lab.read_traffic_report(name, get_settings().main_state_dir)
     if as_json:
         echo_json(report)
     else:
@@ -72,28 +79,18 @@ def traffic(as_json: bool, name: str) -> None:
             echo(line)
 
 
-def _make_fault_command(verb: str, description: str) -> click.Command:
+def _make_fault_command(verb: str) -> click.Command:
     @click.argument("node")
     @NAME_OPTION
     @with_common_options
     def command(node: str, name: str) -> None:
-        getattr(cluster_lab, verb)(name, get_settings().state_dir, node)
+        echo(apply_fault(verb, name, get_settings().main_state_dir, node), err=True)
 
-    return click.command(verb, help=description)(command)
+    return click.command(verb, help=FAULTS[verb].description)(command)
 
 
-FAULT_COMMAND_HELP = {
-    "kill": "Kill the process of a node (SIGKILL).",
-    "pause": "Pause the process of a node (SIGSTOP).",
-    "resume": "Resume a paused node (SIGCONT).",
-    "partition": "Block all traffic to a node; connections hang without a reset.",
-    "fail": "Make an application server answer 500 while it passes its health check.",
-    "lock": "Lock a member for a backup (fsyncLock).",
-    "close": "Disable the frontends of a load balancer.",
-    "heal": "Repair a node: start or resume its process, and end its other faults.",
-}
-for _fault, _help in FAULT_COMMAND_HELP.items():
-    lab.add_command(_make_fault_command(_fault, _help))
+for _verb in FAULTS:
+    lab.add_command(_make_fault_command(_verb))
 
 
 @click.command()
@@ -102,33 +99,49 @@ for _fault, _help in FAULT_COMMAND_HELP.items():
 @with_common_options
 @click.pass_context
 def demo(context: click.Context, plain: bool, keep_going: bool) -> None:
-    """Start a lab and open the console on it.
+    """Start a lab and open the console on it, with a short tour.
 
-    When the console closes, the lab stops and its files are deleted, unless it was already running.
-    Without a terminal, the status is printed once.
+    Each demo starts with an empty journal and history. When the console closes, the lab stops and is deleted.
+    A lab that is already running is used with its history, and keeps running. Without a terminal, the status is
+    printed once.
     """
-    state_dir = get_settings().state_dir
-    config_dir = get_settings().config_dir
+    settings = get_settings()
+    state_dir = settings.main_state_dir
     full_screen = not plain and can_show_tui()
-    started = cluster_lab.up("lab", state_dir, _print_progress, owned=True)
+    owns_lab = cluster_lab.up("lab", state_dir, _print_progress, owned=True).owner_pid == os.getpid()
     try:
-        file = ClusterFile.read(started.cluster_file, get_settings().plugins)
+        if owns_lab:
+            shutil.rmtree(state_dir / DEMO_STATE_DIR, ignore_errors=True)
+            (state_dir / DEMO_MARKER_FILE).touch()
+        settings.cluster = "lab"
+        file = settings.read_cluster_file()
         if plain:
             from console.cli.commands.plain import run_plain_mode
 
-            code = run_plain_mode(file, get_settings(), context.find_root().command, keep_going=keep_going)
+            code = run_plain_mode(file, settings, context.find_root().command, keep_going=keep_going)
         elif full_screen:
-            from console.tui import run_console  # here, because other commands start faster without textual
-
-            faults = {name: partial(getattr(cluster_lab, name), "lab", state_dir) for name in FAULT_COMMAND_HELP}
-            code = run_console(file, state_dir, read_only=False, theme=None, config_dir=config_dir, faults=faults)
+            code = _run_console_with_tour(file, owns_lab)
         else:
             code = 0
             print_snapshot(run_blocking(_wait_until_ready(file)))
     finally:
-        if started.owner_pid == os.getpid():
+        if owns_lab:
             cluster_lab.down("lab", state_dir)
+    with ignore_output_errors():
+        echo(LAB_ENDED_MESSAGE if owns_lab else LAB_CONTINUES_MESSAGE, err=True)
     raise click.exceptions.Exit(code)
+
+
+def _run_console_with_tour(file: ClusterFile, owns_lab: bool) -> int:
+    from console.tui import run_console  # here, because other commands start faster without textual
+    from console.tui.tour import Tour
+
+    state_dir = get_settings().main_state_dir
+    faults = {verb: partial(apply_fault, verb, "lab", state_dir) for verb in FAULTS}
+    for verb, fault in faults.items():
+        fault.__doc__ = FAULTS[verb].description
+    tour = Tour(faults, ends_lab=owns_lab)
+    return run_console(file, state_dir, read_only=False, theme=None, config_dir=get_settings().config_dir, tour=tour)
 
 
 async def _wait_until_ready(file: ClusterFile) -> Snapshot:

@@ -38,7 +38,7 @@ async def run_rehearsal(runbook: Runbook, given: Mapping[str, ParameterValue], a
             f"Cannot rehearse {runbook.name}: the lab has only one version of MongoDB. Use --dry-run to check it on "
             "your cluster, or rehearse rolling-restart, which also restarts each member in turn."
         )
-    state_dir = get_settings().state_dir / "rehearsals"
+    state_dir = get_settings().main_state_dir / "rehearsals"
     started = lab.up(LAB_NAME, state_dir, lambda message: echo(message, err=True), owned=True)
     try:
         lab.reset_write_gaps(LAB_NAME, state_dir)

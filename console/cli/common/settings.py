@@ -11,9 +11,10 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import click
 import platformdirs
 
-from console.cluster.base.duration import DURATION_FORMAT_HINT, Duration
+from console.cli.common.echo import echo
+from console.cluster.base.duration import DURATION_FORMAT_HINT, Duration, format_rounded_duration
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.config.locations import find_clusters
+from console.ports.config.locations import LAB_CLUSTER_FILE, find_clusters, select_state_dir
 from console.ports.plugins import PluginLoader, find_bundled_dir
 
 if TYPE_CHECKING:
@@ -23,8 +24,8 @@ if TYPE_CHECKING:
 APP_NAME = "watchkeeper"
 CommandT = TypeVar("CommandT", bound=Callable[..., Any])
 PATH_OPTION_TYPE = click.Path(path_type=Path)
-CLUSTER_OPTION_HELP = "Cluster file, or its name (default: WATCHKEEPER_CLUSTER, or the only cluster file)."
-STATE_DIR_HELP = "Directory of the journal and the lab (default: WATCHKEEPER_STATE_DIR, or as `info` shows)."
+CLUSTER_OPTION_HELP = "Cluster file, or its name (default: WATCHKEEPER_CLUSTER, else the only one, else the lab)."
+STATE_DIR_HELP = "Directory of the journal and the lab (default: WATCHKEEPER_STATE_DIR, or as watchkeeper info shows)."
 JSON_OPTION = click.option("--json", "as_json", is_flag=True, help="Print one JSON document.")
 JSON_LINES_OPTION = click.option("--json", "as_json", is_flag=True, help="Print one JSON object per line.")
 
@@ -41,6 +42,9 @@ class DurationRange(click.FloatRange):
         except ValueError:
             self.fail(f"expected {DURATION_FORMAT_HINT}, got '{value}'", param, ctx)
         return float(super().convert(seconds, param, ctx))
+
+    def _describe_range(self) -> str:
+        return "from 0 s" if self.max is None else f"from 0 s to {format_rounded_duration(self.max)}"
 
 
 class UsageError(click.ClickException):
@@ -72,6 +76,8 @@ class Settings:
     """The session of that prompt; its commands use it instead of opening another one."""
     interactive: bool = False
     """That prompt is interactive: it asks for missing values."""
+    selected_path: Path | None = None
+    """The cluster file, once it has been found."""
 
     @property
     def config_dir(self) -> Path:
@@ -80,7 +86,17 @@ class Settings:
 
     @property
     def state_dir(self) -> Path:
-        """The directory of the journal and the lab."""
+        """The directory of the journal and the recording of the selected cluster."""
+        main = self.main_state_dir
+        if self.selected_path is not None:
+            return select_state_dir(main, self.selected_path)
+        lab_state_dir = select_state_dir(main, main / LAB_CLUSTER_FILE)
+        is_demo = lab_state_dir != main and (self._selection == "lab" or self._select_lab_by_default())
+        return lab_state_dir if is_demo else main
+
+    @property
+    def main_state_dir(self) -> Path:
+        """The directory of the labs, and of the journal unless the selected cluster is the lab of a demo."""
         given = self.state_dir_option or os.environ.get("WATCHKEEPER_STATE_DIR")
         return Path(given).expanduser().absolute() if given else platformdirs.user_state_path(APP_NAME)
 
@@ -96,9 +112,8 @@ class Settings:
     @property
     def cluster_files_to_choose_from(self) -> list[Path]:
         """The cluster files, if there are several and none was selected; else empty."""
-        selected = self.cluster or os.environ.get("WATCHKEEPER_CLUSTER")
         known = list(self.find_clusters().values())
-        return known if selected is None and len(known) > 1 else []
+        return known if self._selection is None and len(known) > 1 else []
 
     def read_cluster_file(self) -> ClusterFile:
         """The selected cluster file. Raises UsageError, ClusterFileError or LabError."""
@@ -114,23 +129,41 @@ class Settings:
         """The path of the selected cluster file. Raises UsageError or LabError."""
         if self.session is not None and self.cluster is None:
             return self.session.file.path
-        selected = self.cluster or os.environ.get("WATCHKEEPER_CLUSTER")
+        self.selected_path = self._find_named_path(self._selection) if self._selection else self._find_only_path()
+        return self.selected_path
+
+    @property
+    def _selection(self) -> str | None:
+        """The name or path that the user has given."""
+        return self.cluster or os.environ.get("WATCHKEEPER_CLUSTER")
+
+    def _select_lab_by_default(self) -> bool:
+        """Select the lab and say so, if it runs and there is no other cluster; returns whether it was selected."""
+        if self._selection or not (self.main_state_dir / LAB_CLUSTER_FILE).exists() or self.find_clusters():
+            return False
+        echo(f"Using the running lab, because there is no cluster file in {self.config_dir / 'clusters'}.", err=True)
+        self.cluster = "lab"
+        return True
+
+    def _find_only_path(self) -> Path:
+        if self._select_lab_by_default():
+            return self._find_named_path("lab")
         known = self.find_clusters()
-        if selected is None:
-            if len(known) == 1:
-                return next(iter(known.values()))
-            if known:
-                raise UsageError(
-                    f"Several clusters found. Select one with --cluster NAME; available: {', '.join(known)}"
-                )
-            raise UsageError(
-                f"No cluster file in {self.config_dir / 'clusters'}. Give one with --cluster FILE, "
-                "create one with `watchkeeper init`, or try `watchkeeper demo`"
-            )
+        if len(known) == 1:
+            return next(iter(known.values()))
+        if known:
+            raise UsageError(f"Several clusters found. Select one with --cluster NAME; available: {', '.join(known)}")
+        raise UsageError(
+            f"No cluster file in {self.config_dir / 'clusters'}. Give one with --cluster FILE, "
+            "create one with `watchkeeper init`, or try `watchkeeper demo`"
+        )
+
+    def _find_named_path(self, selected: str) -> Path:
         if selected == "lab":
             from console import lab  # here, because other clusters do not need it
 
-            return Path(lab.status("lab", self.state_dir).cluster_file)
+            return Path(lab.status("lab", self.main_state_dir).cluster_file)
+        known = self.find_clusters()
         if selected in known:
             return known[selected]
         path = Path(selected).expanduser()

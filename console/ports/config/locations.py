@@ -1,4 +1,4 @@
-"""Where cluster files and runbooks are found: in the operator's own directory, and in that of the site."""
+"""Where cluster files and runbooks are found, the operator's own and those of the site, and where state is kept."""
 
 import os
 from contextlib import suppress
@@ -7,6 +7,12 @@ from pathlib import Path
 SYSTEM_CONFIG_DIR = "/etc/watchkeeper"
 BUNDLED_RUNBOOKS_DIR = Path(__file__).resolve().parents[2] / "runbooks"
 RUNBOOK_SUFFIXES = (".toml", ".md")
+LAB_CLUSTER_FILE = "labs/lab/cluster.toml"
+"""In the state directory, while the lab exists."""
+DEMO_MARKER_FILE = "labs/lab/demo"
+"""Exists if that lab was started by a demo, and ends with it."""
+DEMO_STATE_DIR = "labs/demo.state"
+"""Journal and recording of the newest demo; the next one deletes them. No lab can have this name."""
 
 
 def get_system_config_dir() -> Path:
@@ -30,3 +36,9 @@ def find_runbooks(config_dir: Path) -> dict[str, Path]:
     """Paths by name; a bundled runbook has priority over one of the operator with the same name."""
     bundled = {path.stem: path for path in sorted(BUNDLED_RUNBOOKS_DIR.iterdir()) if path.suffix in RUNBOOK_SUFFIXES}
     return find_files(config_dir, "runbooks", RUNBOOK_SUFFIXES) | bundled
+
+
+def select_state_dir(state_dir: Path, cluster_file: Path) -> Path:
+    """The directory for the journal and the recording of a cluster: the lab of a demo has its own."""
+    is_demo = cluster_file.absolute() == state_dir / LAB_CLUSTER_FILE and (state_dir / DEMO_MARKER_FILE).exists()
+    return state_dir / DEMO_STATE_DIR if is_demo else state_dir
