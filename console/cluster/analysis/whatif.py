@@ -75,10 +75,10 @@ def assess_impact(before: Snapshot, after: Snapshot, tier: str = "app", absence_
     oplog_checks = _check_absent_members(before, after, absence_s)
     oplog_too_short = not all(check.ok for check in oplog_checks.values())
     if tier == "app":
-        summary = _describe_servers(then)
+        summary = describe_servers(then)
         considerations = (*_describe_peak(after, then.peak_load, further.peak_load), *exposed)
     else:
-        summary = _describe_members(then)
+        summary = describe_members(then)
         considerations = (*exposed, *describe_broken_links(after.replica_set).values())
     return Impact(
         grade=_grade(then, further, tier, exposed=bool(exposed) or oplog_too_short),
@@ -163,7 +163,7 @@ def _survives_domain_loss(snapshot: Snapshot, tier: str, domain: str) -> bool:
     return measure_quorum(simulate_member_absence(snapshot.replica_set, members)).can_write
 
 
-def _describe_servers(after: Redundancy) -> str:
+def describe_servers(after: Redundancy) -> str:
     backup_count = after.backup_server_count
     backups = inflect(backup_count, "a backup", f"{backup_count} backups")
     total = f"{after.non_backup_server_count} application servers"
@@ -177,7 +177,7 @@ def _describe_servers(after: Redundancy) -> str:
     return f"{left} {verb} in service{where}; {_describe_tolerance(after.servers_up - 1)}"
 
 
-def _describe_members(after: Redundancy) -> str:
+def describe_members(after: Redundancy) -> str:
     votes = pluralize(after.votes_up, "vote")
     needed = f"{format_count_with_verb(after.majority)} needed"
     if after.votes_up < after.majority:
