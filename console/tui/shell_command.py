@@ -20,7 +20,7 @@ REASON_PLACEHOLDER = "TEXT"
 
 def draw_wrapped_command(command: str, width: int) -> Content:
     """A command after a shell prompt, wrapped to a width."""
-    return draw_paragraph(Cell("  $ ", styles.MUTED), command, width)
+    return draw_paragraph(Cell("  $ ", styles.MUTED), command, width, verbatim=True)
 
 
 def draw_truncated_command(command: str, width: int) -> Content:

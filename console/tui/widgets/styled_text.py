@@ -1,5 +1,6 @@
 """Styled text: cells, lines, paragraphs and headings; it is never parsed as markup."""
 
+import re
 import textwrap
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
@@ -10,6 +11,8 @@ from textual.content import Content
 from console.cluster.base import duration
 from console.cluster.text import clean
 from console.tui.widgets import styles
+
+QUOTED_COMMAND_PATTERN = re.compile(r"`([^`]+)`")
 
 
 class Cell(NamedTuple):
@@ -36,9 +39,20 @@ def pad_to_width(text: str, width: int) -> str:
 
 
 def draw_paragraph(
-    prefix: str | Cell | Iterable[Cell], text: str, width: int, style: str = "", *, indent: int | None = None
+    prefix: str | Cell | Iterable[Cell],
+    text: str,
+    width: int,
+    style: str = "",
+    *,
+    indent: int | None = None,
+    verbatim: bool = False,
 ) -> Content:
-    """Wrap a text after a prefix; further lines are indented to the width of the prefix."""
+    """Wrap a text after a prefix; further lines are indented to the width of the prefix.
+
+    Commands in backticks are drawn in bold instead, unless the text is `verbatim`: a log line or a shell command.
+    """
+    commands = [] if verbatim else QUOTED_COMMAND_PATTERN.findall(text)
+    text = QUOTED_COMMAND_PATTERN.sub(r"\1", text) if commands else text
     prefix = Cell(prefix) if isinstance(prefix, str) else prefix
     cells = [prefix] if isinstance(prefix, Cell) else list(prefix)
     prefix_width = sum(len(cell.text) for cell in cells)
@@ -50,7 +64,11 @@ def draw_paragraph(
         subsequent_indent=" " * margin,
     ) or [""]
     first_line = draw_line(*cells, Cell(rows[0][prefix_width:], style))
-    return Content("\n").join([first_line, *(draw_line(" " * margin, Cell(row[margin:], style)) for row in rows[1:])])
+    lines = Content("\n").join([first_line, *(draw_line(" " * margin, Cell(row[margin:], style)) for row in rows[1:])])
+    for command in commands:
+        words = r"\s+".join(map(re.escape, command.split()))
+        lines = lines.highlight_regex(rf"(?<![\w-]){words}(?![\w-])", style="bold")
+    return lines
 
 
 def draw_heading(text: str, width: int) -> Content:

@@ -40,7 +40,9 @@ def format_log(log: LogTail, *, problems_only: bool = False) -> Iterator[tuple[i
 def draw_log_record(text: str, width: int) -> list[Content]:
     """A complete line of a log; JSON is indented."""
     return [
-        draw_paragraph(" " * (1 + len(row) - len(row.lstrip())), clean(row.strip(), MAX_LINE_LENGTH), width - 1)
+        draw_paragraph(
+            " " * (1 + len(row) - len(row.lstrip())), clean(row.strip(), MAX_LINE_LENGTH), width - 1, verbatim=True
+        )
         for row in _indent_json(text).splitlines()
     ]
 
