@@ -1,4 +1,4 @@
-"""Everything that a plugin imports; see docs/plugins.md. These names stay compatible between versions."""
+"""Everything that a plugin imports; see docs/how-to/write-a-plugin.md. These names stay compatible."""
 
 # isort: skip_file
 

@@ -1,4 +1,4 @@
-"""Input at the limits in docs/limits.md is read within a memory limit, and input just above them is refused or cut."""
+"""Input at the limits in docs/reference/limits.md is read within a memory limit; larger input is refused or cut."""
 
 from collections.abc import Callable
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The example in docs/plugins.md loads from the user's directory, and passes the contract tests."""
+"""The example in docs/how-to/write-a-plugin.md loads from the user's directory, and passes the contract tests."""
 
 import re
 from pathlib import Path
@@ -12,7 +12,7 @@ from console.ports.plugins import Context, PluginLoader, find_bundled_dir
 from console.ports.protocols import Completed
 from tests.contract.replay.host import ReplayHost, said
 
-PAGE = Path(__file__).parents[2] / "docs/plugins.md"
+PAGE = Path(__file__).parents[2] / "docs/how-to/write-a-plugin.md"
 
 
 class Supervised(ReplayHost):

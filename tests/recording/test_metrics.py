@@ -27,7 +27,7 @@ async def test_unknown_is_neither_up_nor_zero_and_every_metric_is_documented(tmp
     assert {sample.labels["health"] for sample in families["watchkeeper_node_health"] if sample.value} == {"unknown"}
     assert families["watchkeeper_member_lag_seconds"] == []
     assert set(re.findall(r"watchkeeper_\w+", RULES.read_text())) <= set(families)
-    assert set(re.findall(r"watchkeeper_\w+", (DOCS / "recording.md").read_text())) == set(families)
+    assert set(re.findall(r"watchkeeper_\w+", (DOCS / "reference/recording.md").read_text())) == set(families)
 
 
 @pytest.mark.live

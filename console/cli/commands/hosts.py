@@ -49,7 +49,7 @@ def hosts(context: click.Context, as_json: bool) -> None:
     for report in reports:
         echo(_format_host(report))
     if not reports:
-        echo("The cluster file names no hosts for SSH. To add them: [shell] in docs/cluster-file.md", err=True)
+        echo("The cluster file names no hosts for SSH. See [shell] in docs/reference/cluster-file.md", err=True)
 
 
 @hosts.command()

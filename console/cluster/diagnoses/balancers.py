@@ -77,7 +77,7 @@ def detect_balancer_reload(snapshot: Snapshot) -> Iterator[Finding]:
     "balancer-read-only",
     info=FindingRank.NOTICE + 90,
     step="allow changes on the socket of {subject}",
-    advice="[installation](installation.md#haproxy-socket)",
+    advice="[grant level admin](../how-to/grant-permissions.md#haproxy-socket)",
 )
 def detect_read_only_balancer(snapshot: Snapshot) -> Iterator[Finding]:
     """It can be read but not changed."""

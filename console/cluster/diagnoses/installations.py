@@ -21,7 +21,7 @@ DOCS_SECTION_TITLE = "Application servers and pools"
     "server-key-differs",
     critical=FindingRank.DATA_AT_RISK + 25,
     step="keep the server with the wrong key out of service",
-    advice="see [a different key](application-servers.md#a-different-key)",
+    advice="see [a different key](../how-to/add-a-node.md#a-different-key)",
 )
 def detect_key_file_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """Its encryption key is not that of the other servers."""

@@ -100,7 +100,7 @@ def detect_unavailable_failover(snapshot: Snapshot) -> Iterator[Finding]:
     "failover-misconfigured",
     warning=FindingRank.FUTURE_RISK + 15,
     step="correct the failover configuration of {subject}",
-    advice="see [a configuration that fails over](load-balancers.md#a-configuration-that-fails-over)",
+    advice="see [the guide](../how-to/maintain-a-load-balancer.md#a-configuration-that-fails-over)",
 )
 def detect_failover_misconfiguration(snapshot: Snapshot) -> Iterator[Finding]:
     """With the running configuration, a virtual address would not move after a failure."""

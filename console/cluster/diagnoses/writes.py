@@ -97,7 +97,7 @@ def detect_stalled_disk(snapshot: Snapshot) -> Iterator[Finding]:
     critical=FindingRank.OUTAGE,
     layer=Layer.MEMBER,
     step="find the oldest running operation on {subject} (`o`)",
-    advice="find the oldest [running operation](running-operations.md) and end it; if nothing runs, check the disk",
+    advice="[end the oldest running operation](../how-to/end-a-slow-query.md); if nothing runs, check the disk",
 )
 def detect_queued_operations(snapshot: Snapshot) -> Iterator[Finding]:
     """Operations queue on the Primary, and writes have stopped or no server answers in time. Its journal is current."""

@@ -35,7 +35,7 @@ class LinuxInstallation:
     """The application's files on one server."""
 
     class Settings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
-        """The `[application]` table; docs/application-servers.md explains it."""
+        """The `[application]` table; docs/reference/cluster-file.md explains it."""
 
         directory: str = ""
         key_files: tuple[str, ...] = ()

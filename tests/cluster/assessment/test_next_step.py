@@ -25,7 +25,7 @@ from tests.cluster.pictures import (
     with_spares,
 )
 
-DOCUMENTED = re.findall(r"^\| `([a-z-]+)` \|", Path("docs/findings.md").read_text(), re.MULTILINE)
+DOCUMENTED = re.findall(r"^\| `([a-z-]+)` \|", Path("docs/reference/findings.md").read_text(), re.MULTILINE)
 DOWN: dict[str, Any] = {"health": Health.DOWN, "reason": "connection refused"}
 NOT_FOUND: dict[str, Any] = {"health": Health.DOWN, "reason": "HTTP 404"}
 LOST: dict[str, Any] = {**DOWN, "state": MemberState.DOWN, "seen_by": ()}
