@@ -17,14 +17,14 @@ async def test_a_paused_screen_shows_for_how_long_and_can_be_resumed() -> None:
     app = console_on(session)
     async with drive(app) as pilot:
         before = session.snapshot
-        await pilot.press("p")
+        await pilot.press("Z")
         session.picture = replace(primary_lost(), at=calm().at + timedelta(seconds=12))
         app.feed.publish(session.picture)
         await pilot.pause()
         assert "PAUSED 12 s" in pilot.read("header")
         assert app.feed.snapshot == before
         assert any("db1" in change.message for change in app.feed.events)
-        await pilot.press("p")
+        await pilot.press("Z")
         assert app.feed.snapshot == session.picture
         assert "PAUSED" not in pilot.read("header")
 
@@ -34,6 +34,6 @@ async def test_opening_the_actions_resumes_live_updates() -> None:
     session = StillSession(calm())
     app = console_on(session)
     async with drive(app) as pilot:
-        await pilot.press("p", "a")
+        await pilot.press("Z", "a")
         await pilot.pause()
         assert not app.feed.paused

@@ -45,7 +45,7 @@ def draw_header(feed: SnapshotFeed, width: int, driver: "RunbookDriver | None") 
         cells += [
             Cell("  "),
             Cell(f" PAUSED {feed.paused_for_s:.0f} s ", styles.ALERT),
-            Cell(" p resumes", styles.WARNING),
+            Cell(" Z resumes", styles.WARNING),
         ]
     if feed.connected and feed.session.read_only:
         cells.append(Cell("  READ-ONLY", styles.WARNING + " bold"))

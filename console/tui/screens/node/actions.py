@@ -94,6 +94,8 @@ class ActionMenu(ModalScreen[str | None]):
             self.action_choose()
         elif event.key in LIST_ACTION_BY_KEY:
             await self._options.run_action(LIST_ACTION_BY_KEY[event.key])
+        elif event.key in ("j", "k") and not self._typed:  # no action starts with these letters
+            await self._options.run_action("cursor_down" if event.key == "j" else "cursor_up")
         elif event.key == "backspace":
             self._filter(self._typed[:-1])
         elif event.is_printable and (self._typed or event.key not in self.active_bindings):

@@ -170,7 +170,7 @@ class DetailScreen(View[None]):
         for change in self._changes[:MAX_RECENT_ITEMS]:
             lines += self._draw_change(change, width)
         if (more := len(self._changes) - MAX_RECENT_ITEMS) > 0:
-            lines.append(draw_note(f"  and {more} more: press j on the dashboard"))
+            lines.append(draw_note(f"  and {more} more: press e on the dashboard"))
         if not self._changes:
             lines.append(draw_note("  none in the newest journal records"))
         return lines
