@@ -84,8 +84,11 @@ async def _check_health(plugins: PluginInstances, node: NodeLine) -> str:
         raise CheckSkipped("not tested: the cluster file has no [health] table")
     view = await health.look(node.name, node.address, node.check_port)
     if view.health is not Health.UP:
-        rejected = classify(view.reason).code in (ReasonCode.HTTP_NOT_FOUND, ReasonCode.HTTP_CLIENT_ERROR)
-        raise CheckFailed(view.reason or str(view.health), default_fix=WRONG_PATH_FIX if rejected else DEFAULT_FIX_HINT)
+        reason = classify(view.reason or str(view.health))
+        if reason.code is ReasonCode.TLS and reason.fix:
+            raise CheckFailed(reason.problem, reason.fix[0].upper() + reason.fix[1:])
+        rejected = reason.code in (ReasonCode.HTTP_NOT_FOUND, ReasonCode.HTTP_CLIENT_ERROR)
+        raise CheckFailed(reason, default_fix=WRONG_PATH_FIX if rejected else DEFAULT_FIX_HINT)
     return "healthy" + (f", answered in {view.latency_ms:.0f} ms" if view.latency_ms is not None else "")
 
 
