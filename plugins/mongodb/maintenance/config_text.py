@@ -1,14 +1,14 @@
 """Reads and changes one number in a mongod.conf; comments and layout stay."""
 
-from collections.abc import Iterator, Sequence
-from typing import Any
+import re
+from collections.abc import Sequence
+from contextlib import suppress
 
 import yaml
 
 from console.api import Immutable, Refused
 from plugins._shared.host.textfile import TextFile
-
-UNKNOWN_LAYOUT_MESSAGE = "its layout is not understood: it must be YAML without anchors, repeated keys or `__exec`"
+from plugins._shared.mongod_config import Entry, compose_config, get_line, get_text, parse_nodes, walk_entries
 
 
 class StoredSetting(Immutable):
@@ -30,69 +30,67 @@ class StoredSetting(Immutable):
 
 def read_setting(text: str, name: str) -> float | None:
     """The number of a setting such as `storage.oplogMinRetentionHours`; None if it is missing. Raises Refused."""
-    value = parse_settings(text).get(name)
+    nodes = parse_nodes(text)
+    value = get_text(nodes, name)
     try:
-        return None if value is None else float(value)
-    except (TypeError, ValueError):
-        raise Refused(f"{name} is not a number") from None
+        return float(value) if value else None
+    except ValueError:
+        raise Refused(f"line {get_line(nodes[name])}: {name} is not a number") from None
 
 
 def replace_setting(text: str, name: str, value: float | None) -> str:
     """The text with this value; None removes the setting. Raises Refused if anything else would change."""
     if read_setting(text, name) == value:
         return text
-    number = None if value is None else repr(float(value)).removesuffix(".0")
-    edited = _edit(text, yaml.compose(text, yaml.BaseLoader), name.split("."), number)
-    expected = {key: item for key, item in {**parse_settings(text), name: number}.items() if item is not None}
-    if parse_settings(edited) != expected:
-        raise Refused(UNKNOWN_LAYOUT_MESSAGE)
-    return edited
+    if (root := compose_config(text)) is None:
+        raise Refused("it has no settings")
+    number = "" if value is None else repr(float(value)).removesuffix(".0")
+    edited = _set(text, root, name, number) if number else _remove(text, root, name)
+    expected = {key: item for key, item in {**parse_settings(text), name: number}.items() if item}
+    with suppress(Refused):
+        if parse_settings(edited) == expected:
+            return edited
+    line = get_line(parse_nodes(text).get(name, root))
+    raise Refused(f"line {line}: {name} cannot be changed without changing another setting; edit the file by hand")
 
 
-def parse_settings(text: str) -> dict[str, Any]:
-    """All values by their dotted names. Errors do not quote the file, which may contain passwords."""
-    try:
-        has_anchors = any(isinstance(token, yaml.AnchorToken) for token in yaml.scan(text))
-        root = yaml.compose(text, yaml.BaseLoader)
-    except (yaml.YAMLError, RecursionError):
-        raise Refused(UNKNOWN_LAYOUT_MESSAGE) from None
-    if has_anchors or not isinstance(root, yaml.MappingNode):
-        raise Refused(UNKNOWN_LAYOUT_MESSAGE)
-    return dict(_flatten(root, ""))
+def parse_settings(text: str) -> dict[str, str]:
+    """All values by their dotted names. Raises Refused."""
+    return {name: _format_value(node) for name, node in parse_nodes(text).items() if node.value != ""}
 
 
-def _flatten(mapping: yaml.MappingNode, prefix: str) -> Iterator[tuple[str, Any]]:
-    names = [str(key.value) for key, _ in mapping.value]
-    if len(set(names)) < len(names) or (not prefix and {"__exec", "__rest"} & set(names)):
-        raise Refused(UNKNOWN_LAYOUT_MESSAGE)
-    for name, (_, node) in zip(names, mapping.value, strict=True):
-        if isinstance(node, yaml.MappingNode):
-            yield from _flatten(node, f"{prefix}{name}.")
-        elif node.value != "":
-            yield prefix + name, str(node.value)
+def _format_value(node: yaml.Node) -> str:
+    return str(node.value if isinstance(node, yaml.ScalarNode) else yaml.serialize(node))
 
 
-def _edit(text: str, mapping: yaml.MappingNode, keys: Sequence[str], number: str | None) -> str:
-    for key, node in mapping.value:
-        own = key.value.split(".")  # mongod also accepts `storage.dbPath: …`
-        if own != keys[: len(own)]:
-            continue
-        rest = keys[len(own) :]
-        if number is None and (not rest or [name for name, _ in _flatten(node, "")] == [".".join(rest)]):
-            return _remove(text, mapping, key, node)
-        if not rest:
-            return _replace_value(text, node, str(number))
-        if isinstance(node, yaml.MappingNode):
-            return _edit(text, node, rest, number)
-        return _replace_value(text, node, f"{{{_format_flow(rest, number)}}}")  # a section without settings
+def _set(text: str, root: yaml.MappingNode, name: str, number: str) -> str:
+    """Change the setting, or add it to the innermost block that can contain it."""
+    mapping = root
+    prefix = ""
+    for entry in walk_entries(root):
+        if entry.name == name:
+            return _replace_value(text, entry.value, number)
+        if name.startswith(f"{entry.name}.") and len(entry.name) >= len(prefix):
+            if not isinstance(entry.value, yaml.MappingNode):
+                if entry.value.value:
+                    raise Refused(f"line {get_line(entry.key)}: {entry.name} is not a block of settings")
+                keys = name.removeprefix(f"{entry.name}.").split(".")
+                return _replace_value(text, entry.value, f"{{{_format_flow(keys, number)}}}")
+            mapping = entry.value
+            prefix = f"{entry.name}."
+    return _add(text, mapping, name.removeprefix(prefix).split("."), number)
+
+
+def _add(text: str, mapping: yaml.MappingNode, keys: Sequence[str], number: str) -> str:
+    """After the last line of the block, so that no comment is separated from the line below it."""
     if mapping.flow_style:
         start = mapping.start_mark.index + 1
         return text[:start] + _format_flow(keys, number) + (", " if mapping.value else "") + text[start:]
-    first = mapping.value[0][0].start_mark
+    column = mapping.value[0][0].start_mark.column
     newline = "\r\n" if "\r\n" in text else "\n"
-    lines = newline.join(f"{' ' * (first.column + 2 * depth)}{name}:" for depth, name in enumerate(keys))
-    start = first.index - first.column
-    return f"{text[:start]}{lines} {number}{newline}{text[start:]}"
+    lines = "".join(f"{newline}{' ' * (column + 2 * depth)}{name}:" for depth, name in enumerate(keys))
+    end = _find_line_end(text, mapping)
+    return f"{text[:end]}{lines} {number}{text[end:]}"
 
 
 def _replace_value(text: str, node: yaml.Node, value: str) -> str:
@@ -101,14 +99,27 @@ def _replace_value(text: str, node: yaml.Node, value: str) -> str:
     return text[:start] + (value if start < end else f" {value}") + text[end:]
 
 
-def _remove(text: str, mapping: yaml.MappingNode, key: yaml.Node, node: yaml.Node) -> str:
-    while isinstance(node, yaml.MappingNode) and not node.flow_style:  # a block ends after the comments below it
-        node = node.value[-1][1]
-    before = text[: key.start_mark.index]
-    after = text[node.end_mark.index :]
-    if mapping.flow_style:
-        return before + after.lstrip().removeprefix(",").lstrip(" ")
-    return before.rstrip(" ") + after.partition("\n")[2]
+def _remove(text: str, root: yaml.MappingNode, name: str) -> str:
+    """Also the blocks that have no other setting: mongod rejects an empty one."""
+    entry = next(entry for entry in walk_entries(root) if _list_setting_names(entry) == [name])
+    before = text[: entry.key.start_mark.index]
+    if entry.parent.flow_style:
+        return before + text[entry.value.end_mark.index :].lstrip().removeprefix(",").lstrip(" ")
+    _, newline, after = text[_find_line_end(text, entry.value) :].partition("\n")
+    return before.rstrip(" ") + after if newline else before.rstrip(" ").removesuffix("\n").removesuffix("\r")
+
+
+def _list_setting_names(entry: Entry) -> list[str]:
+    entries = walk_entries(entry.value, f"{entry.name}.") if isinstance(entry.value, yaml.MappingNode) else [entry]
+    return [inner.name for inner in entries if not isinstance(inner.value, yaml.MappingNode)]
+
+
+def _find_line_end(text: str, node: yaml.Node) -> int:
+    """Of its last value: for YAML, a block ends only after the comments below it."""
+    while isinstance(node, yaml.CollectionNode) and not node.flow_style:
+        node = node.value[-1][1] if isinstance(node, yaml.MappingNode) else node.value[-1]
+    end = len(text[: node.end_mark.index].rstrip())
+    return end + len(re.split(r"\r?\n", text[end:], maxsplit=1)[0])
 
 
 def _format_flow(keys: Sequence[str], number: str | None) -> str:

@@ -16,6 +16,10 @@ from plugins.mongodb.maintenance.config_text import read_setting, replace_settin
         "storage: {dbPath: /data}\n",
         '{"storage": {"dbPath": "/data"}}',
         "storage.dbPath: /data\n",
+        "storage:\t\n  dbPath:\t/data\t# SSD\n",
+        "storage:\n  dbPath: /data\nnet:\n  port: 1\nstorage:\n  engine: wiredTiger\n",
+        "storage:\n  dbPath: &data /data\nsystemLog:\n  path: /log\n",
+        "\ufeffstorage:\n  dbPath: >-\n    /data\n\n# \x85\nsecurity:\n  a:\n  - b\n...\n",
     ],
 )
 def test_a_setting_is_added_changed_and_removed(text: str, name: str) -> None:
@@ -32,9 +36,39 @@ def test_an_empty_section_and_a_dotted_name_are_used() -> None:
 
 @pytest.mark.parametrize(
     "text",
-    ["", "dbpath=/secret", "a: [secret", "a: &x {b: 1}\nstorage: *x", "a: 1\na: 2", "__exec: x", "storage: secret"],
+    [
+        "storage:\n  dbPath: /data\nstorage.wiredTiger.engineConfig.cacheSizeGB: 2\n",
+        "storage:\n  dbPath: /data\nstorage:\n  wiredTiger:\n    engineConfig:\n      cacheSizeGB: 2\n",
+        "storage:\n  dbPath: /data\n  wiredTiger.engineConfig:\n    cacheSizeGB: 2\t# half\n",
+    ],
 )
-def test_an_unknown_layout_is_refused_without_a_quote(text: str) -> None:
-    with pytest.raises(Refused, match="not understood") as refusal:
+def test_a_setting_is_changed_and_removed_where_it_is(text: str) -> None:
+    name = "storage.wiredTiger.engineConfig.cacheSizeGB"
+    assert replace_setting(text, name, 3) == text.replace("2", "3")
+    assert replace_setting(text, name, None) == "storage:\n  dbPath: /data\n"
+
+
+def test_a_new_setting_follows_the_last_one_of_its_block() -> None:
+    block = "storage:\n  # this disk is an SSD\n  dbPath: /d  # here\n"
+    rest = "\n# network\nnet:\n  port: 1\n"
+    assert replace_setting(block + rest, "storage.a", 24) == f"{block}  a: 24\n{rest}"
+
+
+@pytest.mark.parametrize(
+    ("text", "cause"),
+    [
+        ("", "it has no settings"),
+        ("# old\ndbpath=/secret", "line 2: name=value is the old format"),
+        ("a: [secret\n\n", "line 1: invalid YAML"),
+        ("b: 1\na: *secret", "line 2: invalid YAML"),
+        ("a: &x {b: 1}\nstorage: *x", "line 1: storage.a cannot be changed without changing another setting"),
+        ("a: secret\na: 2", "line 2: a is already set in line 1"),
+        ("__exec: secret", "line 1: the settings come from `__exec`"),
+        ("storage: secret", "line 1: storage is not a block"),
+        ("storage:\n  a: secret", "line 2: storage.a is not a number"),
+    ],
+)
+def test_a_refusal_has_line_and_cause_but_no_value(text: str, cause: str) -> None:
+    with pytest.raises(Refused, match=cause) as refusal:
         replace_setting(text, "storage.a", 1)
     assert "secret" not in str(refusal.value)
