@@ -1,0 +1,155 @@
+"""The virtual addresses in a keepalived.conf, with its includes, parameters and host conditions."""
+
+import posixpath
+import re
+from ipaddress import ip_address
+
+from msgspec.structs import replace
+
+from console import api
+from plugins._shared.host.output import TRUNCATION_MARK
+
+READ_FILES_SCRIPT = r"""IFS=
+for file in $1; do
+  [ -e "$file" ] && [ ! -d "$file" ] || continue
+  printf '\n#%s\n' "$file"
+  sed -E -e 's/[#!].*//; s/\s+$//; s/auth_pass.*[^\\]/auth_pass/' -e "$2"'!s/=.*[^\\]/=/' \
+    -e '/^\s*(@\S+\s+)*(include|virtual_ipaddress)/!s/^(\s*(@\S+\s+)*[A-Za-z_]\w*)\s.*[^\\]/\1/' "$file" || exit
+done"""
+"""Prints the files that match $1 without comments and arguments, and the value of a parameter only in line $2.
+
+So the VRRP password stays on the host, also if it is in a parameter.
+"""
+NO_LINE = 999_999_999
+MAX_FILE_READS = 100
+MAX_LINE_LENGTH = 1024
+MAX_STEPS = 50_000
+"""They end files that include themselves, and parameters that contain themselves."""
+CONDITION_PATTERN = re.compile(r"@(\^?)(\S*)\s*(.*)")
+DEFINITION_PATTERN = re.compile(r"\$([A-Za-z_]\w*)=")
+PARAMETER_PATTERN = re.compile(r"\$\{(\w+)\}|\$(\w+)(?!\S)")
+INCLUDE_PATTERN = re.compile(r"include[rmwba]?\s+\"?([^\"]+)\"?")
+BLOCK_KEYWORDS = ("virtual_ipaddress", "virtual_ipaddress_excluded")
+
+
+class _Line(api.Immutable):
+    path: str
+    number: int
+    text: str
+
+    @property
+    def place(self) -> str:
+        return f"{self.path}, line {self.number}"
+
+
+class AddressReader:
+    """Reads one configuration as keepalived does on the host with this `config_id`."""
+
+    def __init__(self, shell: api.Shell, config_id: str) -> None:
+        self.addresses: list[str] = []
+        self.notes: list[str] = []
+        """The lines that may have a virtual address which is not among `addresses`."""
+        self._shell = shell
+        self._config_id = config_id
+        self._definitions: dict[str, list[_Line]] = {}
+        self._full_texts: dict[_Line, str] = {}
+        self._is_in_block = False
+        self._file_reads = 0
+
+    async def read(self, path: str) -> None:
+        """Raises Refused if the files cannot be read completely."""
+        waiting = (await self._read_files(path))[::-1]
+        if not waiting:
+            raise api.Refused(f"{path} is missing, or this user cannot reach it")
+        for _ in range(MAX_STEPS):
+            line = waiting.pop()
+            body = _take_continued_lines(line, waiting)
+            waiting += reversed(await self._expand(replace(line, text=line.text.removesuffix("\\").strip()), body))
+            if not waiting:
+                return
+        raise api.Refused(f"{line.place}: a parameter contains itself, or the configuration is too long")
+
+    async def _expand(self, line: _Line, body: list[_Line]) -> list[_Line]:
+        """Take one step; returns the lines that replace this one."""
+        while condition := CONDITION_PATTERN.fullmatch(line.text):
+            is_negated, config_id, rest = condition.groups()
+            if (config_id == self._config_id) == bool(is_negated):
+                return []
+            line = replace(line, text=rest)
+        if definition := DEFINITION_PATTERN.match(line.text):
+            self._definitions[definition[1]] = [line, *body]
+        elif line.text.startswith("~"):
+            self.notes.append(f"{line.place}: lines that ~SEQ or ~LST repeats are not read")
+        elif substituted := await self._substitute(line):
+            return substituted
+        elif include := INCLUDE_PATTERN.fullmatch(line.text):
+            return await self._include(line, include[1])
+        else:
+            self._read_words(line)
+        return []
+
+    async def _substitute(self, line: _Line) -> list[_Line]:
+        """The lines that result from its first defined parameter; none if it has no such parameter."""
+        predefined = {"_PWD": posixpath.dirname(line.path), "_INSTANCE": self._config_id}
+        for use in PARAMETER_PATTERN.finditer(line.text):
+            name = use[1] or use[2]
+            if name in predefined:
+                return [replace(line, text=line.text.replace(use[0], predefined[name]))]
+            if name in self._definitions:
+                first, *body = self._definitions[name]
+                text = line.text[: use.start()] + await self._read_value(first) + line.text[use.end() :]
+                if len(text) > MAX_LINE_LENGTH:
+                    raise api.Refused(f"{line.place}: a parameter contains itself")
+                return [replace(line, text=text), *body]
+        return []
+
+    async def _read_value(self, definition: _Line) -> str:
+        if definition not in self._full_texts:
+            lines = await self._read_files(re.sub(r"[*?[]", r"[\g<0>]", definition.path), definition.number)
+            self._full_texts[definition] = next((line.text for line in lines if line.number == definition.number), "")
+        return self._full_texts[definition].partition("=")[2].removesuffix("\\").strip()
+
+    async def _include(self, line: _Line, pattern: str) -> list[_Line]:
+        lines = await self._read_files(posixpath.join(posixpath.dirname(line.path), pattern))
+        if "{" in pattern:
+            self.notes.append(f"{line.place}: an include with braces is not read")
+        elif not lines and not re.search(r"[*?[]", pattern):
+            self.notes.append(f"{line.place}: the included file is missing, or this user cannot reach it")
+        return lines
+
+    def _read_words(self, line: _Line) -> None:
+        """keepalived takes the first word of each line in the block; the others are options of that address."""
+        words = re.findall(r'[{}]|[^\s{}"]+', re.sub(r"\$\{(\w+)\}", r"$\1", line.text))
+        if words and words[0] in BLOCK_KEYWORDS:
+            self._is_in_block = True
+            words = words[1:]
+        words = [word for word in words if word != "{"]
+        if not words or not self._is_in_block:
+            return
+        self._is_in_block = "}" not in words
+        if words[0] != "}":
+            try:
+                self.addresses.append(str(ip_address(words[0].partition("/")[0])))
+            except ValueError:
+                self.notes.append(f"{line.place}: {api.clean(words[0])} is not an IP address")
+
+    async def _read_files(self, pattern: str, shown_number: int = NO_LINE) -> list[_Line]:
+        self._file_reads += 1
+        if self._file_reads > MAX_FILE_READS:
+            raise api.Refused(f"{pattern} includes itself, or there are too many files and parameters")
+        result = await self._shell.run(["sh", "-c", READ_FILES_SCRIPT, "sh", pattern, str(shown_number)])
+        if result.status:
+            raise api.Refused(f"this user cannot read {pattern}")
+        if TRUNCATION_MARK in result.stdout:
+            raise api.Refused(f"{pattern} is too large")
+        files = (part.partition("\n") for part in result.stdout.split("\n#")[1:])
+        return [_Line(path, *numbered) for path, _, text in files for numbered in enumerate(text.split("\n"), 1)]
+
+
+def _take_continued_lines(line: _Line, waiting: list[_Line]) -> list[_Line]:
+    """The further lines of a definition, each after a backslash."""
+    body = []
+    while line.text.endswith("\\") and waiting:
+        line = waiting.pop()
+        body.append(replace(line, text=line.text.removesuffix("\\")))
+    return body
