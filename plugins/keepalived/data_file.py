@@ -40,8 +40,10 @@ def parse_addresses(words: list[str]) -> tuple[str, ...]:
 def _parse_router(name: str, lines: str, groups: dict[str, str]) -> api.VirtualRouter:
     values = dict(re.findall(r"^   (\S.*?) = (.+)", lines, re.MULTILINE))
     with_group = lines + groups.get(values.get("Sync group", ""), "")
+    checks = [*_list_checks(with_group, "scripts"), *_list_checks(with_group, "process")]
+    weights = [weight for weight, is_reversed in checks if not is_reversed]
     # The weight of a file is multiplied by its content, which can be any number.
-    file_weights = [weight and -MAX_WEIGHT for weight in _list_weights(with_group, "files")]
+    file_weights = [weight and -MAX_WEIGHT for weight, _ in _list_checks(with_group, "files")]
     try:
         interval, _, unit = values["Advert interval"].partition(" ")
         return api.VirtualRouter(
@@ -51,7 +53,8 @@ def _parse_router(name: str, lines: str, groups: dict[str, str]) -> api.VirtualR
             priority=int(values["Priority"]),
             can_become_master=values["State"] in ELIGIBLE_VRRP_STATES,
             preempts=values.get("Preempt") != "disabled",
-            check_weights=tuple(_list_weights(with_group, "(?:scripts|processes)") or file_weights),
+            check_weights=tuple(weights or file_weights),
+            has_reversed_check=len(weights) < len(checks),
             advertisement_interval_s=int(interval[:6]) / (1000 if unit == "milli-sec" else 1),
         )
     except KeyError as missing:
@@ -62,5 +65,9 @@ def _join_items(lines: str, heading: str) -> str:
     return "".join(re.findall(rf"^   {heading}.*\n((?:     .*\n)*)", lines, re.MULTILINE))
 
 
-def _list_weights(lines: str, kind: str) -> list[int]:
-    return [int(weight) for weight in re.findall(r" weight (-?\d{1,3})", _join_items(lines, f"Tracked {kind}"))]
+def _list_checks(lines: str, kind: str) -> list[tuple[int, bool]]:
+    """The weight of each, and whether it has `reverse`; the line of a sync group replaces that of its instance."""
+    items = re.findall(
+        r"^ +(.+?),? weight (-?\d{1,10})( reverse)?$", _join_items(lines, f"Tracked {kind}"), re.MULTILINE
+    )
+    return list({name: (int(weight), bool(reverse)) for name, weight, reverse in items}.values())

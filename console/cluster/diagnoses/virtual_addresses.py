@@ -143,7 +143,9 @@ def _list_configuration_problems(shared: VirtualAddress) -> Iterator[str]:
 def _explain_missing_move(router: VirtualRouter, others: list[VirtualRouter]) -> str:
     """Why the address stays although all checks of its holder fail; empty if it moves, or if that is unknown."""
     if not router.check_weights:
-        return "no check tracks it"
+        return (
+            "with `reverse`, a failed check raises the priority" if router.has_reversed_check else "no check tracks it"
+        )
     if 0 in router.check_weights or not others:
         return ""
     rivals = [other.priority + sum(w for w in other.check_weights if w > 0) for other in others if other.preempts]

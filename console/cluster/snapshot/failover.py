@@ -20,6 +20,8 @@ class VirtualRouter(Immutable, kw_only=True):
     """It takes the addresses from a running host with a lower priority."""
     check_weights: tuple[int, ...] = ()
     """One for each check: negative is added to the priority on failure, positive on success; with 0 it withdraws."""
+    has_reversed_check: bool = False
+    """The failure of a check raises the priority, or ends a withdrawal; that check is not in `check_weights`."""
     advertisement_interval_s: float = field(name="interval_s", default=1.0)
     """The time between two announcements of the holder."""
 

@@ -78,6 +78,7 @@ async def test_the_next_step_ends_the_outage(tmp_path: Path, fault: Fault) -> No
         (split, "lb1 and lb2 have 192.0.2.100 at the same time"),
         (configure("lb2", can_become_master=False), "lb2 cannot take over"),
         (configure(check_weights=()), "lb1 and lb2 keep it if the load balancer stops"),
+        (configure(check_weights=(), has_reversed_check=True), "a failed check raises the priority"),
         (configure(check_weights=(-100,), preempts=False), "no effect with nopreempt"),
         (configure(check_weights=(2,)), "falls only to 150, not below 102"),
         (configure("lb2", router_id=52), "router IDs differ"),

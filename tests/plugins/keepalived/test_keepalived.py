@@ -9,6 +9,7 @@ import pytest
 from console import api
 from plugins._shared.host.local import LocalShell
 from plugins.keepalived import Keepalived
+from plugins.keepalived.data_file import parse_routers
 
 DATA = Path(__file__).with_name("keepalived.data").read_text()
 UNIT = "LoadState=loaded\nActiveState=active\nUnitFileState=enabled\nExecStart={ path=/usr/sbin/keepalived ; }\n"
@@ -50,6 +51,27 @@ async def test_the_routers_are_read(tmp_path: Path) -> None:
         name="front", addresses=view.addresses, router_id=51, priority=150, preempts=False, check_weights=(-20, 0, 5)
     )
     assert (grouped.preempts, grouped.check_weights, grouped.advertisement_interval_s) == (True, (0,), 0.5)
+
+
+@pytest.mark.parametrize(
+    ("own", "group", "weights", "has_reversed_check"),
+    [
+        ("   Tracked scripts :\n     lb weight 60 reverse\n", "", (), True),
+        ("   Tracked scripts :\n     lb weight -60\n     paused weight 0 reverse\n", "", (-60,), True),
+        ("   Tracked processes :\n     lb, weight -5 reverse\n", "", (), True),
+        ("", "   Tracked process :\n     lb, weight 0\n", (0,), False),
+        ("   Tracked scripts :\n     lb weight -5\n", "   Tracked scripts :\n     lb weight -20\n", (-20,), False),
+        ("", "   Tracked files :\n     lb, weight 3 reverse\n", (-253,), False),
+    ],
+    ids=["reverse", "beside another", "reversed process", "process of the group", "group overrides", "file"],
+)
+def test_checks_count_as_in_keepalived(
+    own: str, group: str, weights: tuple[int, ...], has_reversed_check: bool
+) -> None:
+    instance = " VRRP Instance = a\n   Sync group = g\n   State = BACKUP\n   Virtual Router ID = 1\n   Priority = 100\n"
+    text = f"{instance}   Advert interval = 1 sec\n{own} VRRP Sync Group = g, BACKUP\n{group}--< Interfaces >--\n"
+    [router] = parse_routers(text)
+    assert (router.check_weights, router.has_reversed_check) == (weights, has_reversed_check)
 
 
 @pytest.mark.parametrize("password", ["vrrp4711", "State x", "a dev b", "weight 1"])
