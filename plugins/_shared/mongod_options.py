@@ -1,10 +1,11 @@
 """Options of a mongod, by their names on the command line; they are read on its host, without a login."""
 
-from collections.abc import Sequence
+import re
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from itertools import pairwise
 
-from console.api import MALFORMED
+from console.api import Refused
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.processes import ProcessListError, list_processes
 
@@ -13,30 +14,39 @@ DEFAULT_DATA_PATH = "/data/db"
 DEFAULT_PORT = 27017
 COMMAND_TIMEOUT_S = 8.0
 DEFAULT_MONGOD_ARGUMENTS = ("--config", DEFAULT_CONFIG_PATH)
-CONFIG_KEY_BY_OPTION = {
-    "--port": ("net", "port"),
-    "--dbpath": ("storage", "dbPath"),
-    "--logpath": ("systemLog", "path"),
-}
+DEFAULT_PORT_BY_ROLE = {"shardsvr": 27018, "configsvr": 27019}
+SETTING_BY_OPTION = {"--port": "net.port", "--dbpath": "storage.dbPath", "--logpath": "systemLog.path"}
+ARGUMENT_PATTERN = re.compile(r"--?(?P<name>config|port|dbpath|logpath)(?:=(?P<value>.*))?|-f(?P<path>(?!ork$).+)?")
 
 
 def parse_arguments(arguments: Sequence[str]) -> dict[str, str]:
-    words = (word for argument in arguments for word in argument.split("=", 1))
-    return {"--config" if option == "-f" else option: value for option, value in pairwise(words)}
+    """The file, the port, the paths and the role in a sharded cluster."""
+    options = {}
+    for argument, following in pairwise([*arguments, ""]):
+        if match := ARGUMENT_PATTERN.fullmatch(argument):
+            options[f"--{match['name'] or 'config'}"] = match["value"] or match["path"] or following
+        elif argument.lstrip("-") in DEFAULT_PORT_BY_ROLE:
+            options["role"] = argument.lstrip("-")
+    return options
 
 
-def parse_config(text: str) -> dict[str, str] | None:
-    """Those of CONFIG_KEY_BY_OPTION in a mongod.conf; None if the text is not understood."""
-    import yaml  # here, to start the console faster
+def parse_config(text: str) -> dict[str, str]:
+    """Those of `parse_arguments` in a mongod.conf. Raises Refused with line and cause."""
+    from . import mongod_config  # here, to start the console faster
 
-    with suppress(yaml.YAMLError, *MALFORMED):
-        config = yaml.safe_load(text)
-        values = {
-            option: (config.get(section) or {}).get(key, config.get(f"{section}.{key}"))
-            for option, (section, key) in CONFIG_KEY_BY_OPTION.items()
-        }
-        return {option: str(value) for option, value in values.items() if isinstance(value, str | int)}
-    return None
+    if mongod_config.find_ini_line(text):
+        pairs = mongod_config.parse_ini(text).items()
+        return parse_arguments([f"--{name}" if value == "true" else f"--{name}={value}" for name, value in pairs])
+    settings = mongod_config.parse_nodes(text)
+    if not re.fullmatch(r"([1-9]\d*)?", mongod_config.get_text(settings, "net.port")):  # 027017 is octal
+        raise Refused(f"line {mongod_config.get_line(settings['net.port'])}: net.port is not a decimal number")
+    names = {**SETTING_BY_OPTION, "role": "sharding.clusterRole"}
+    return {option: value for option, name in names.items() if (value := mongod_config.get_text(settings, name))}
+
+
+def add_defaults(options: Mapping[str, str]) -> dict[str, str]:
+    port = DEFAULT_PORT_BY_ROLE.get(options.get("role", ""), DEFAULT_PORT)
+    return {"--port": str(port), "--dbpath": DEFAULT_DATA_PATH, **options}
 
 
 async def find_path_option(commands: CommandRunner, port: int, option: str) -> str:
@@ -48,7 +58,7 @@ async def find_path_option(commands: CommandRunner, port: int, option: str) -> s
         processes = []
     argvs = [p.arguments for p in processes if not p.in_container] if processes else [DEFAULT_MONGOD_ARGUMENTS]
     found = [await _read_options(commands, arguments) for arguments in argvs]
-    paths = [options.get(option, "") for options in found if options.get("--port", str(DEFAULT_PORT)) == str(port)]
+    paths = [options.get(option, "") for options in found if add_defaults(options)["--port"] == str(port)]
     return paths[0] if len(paths) == 1 and paths[0].startswith("/") else ""
 
 
@@ -57,4 +67,6 @@ async def _read_options(commands: CommandRunner, arguments: Sequence[str]) -> di
     if not options.get("--config", "").startswith("/"):
         return options
     text = (await commands.run(["cat", options["--config"]])).stdout
-    return (parse_config(text) or {}) | options
+    with suppress(Refused):
+        return parse_config(text) | options
+    return options

@@ -148,9 +148,10 @@ class NodeDisk:
             return self._node.data_path
         shell = self._commands.shell
         services = [*await list_units(shell), *(await list_containers(shell))[0]]
-        if path := (await find_mongod_service(shell, services, self._node.port))[1].get("data_path"):
-            return path
-        raise api.Refused("its data directory was not found: set `data_path` of the node")
+        _, paths, notes = await find_mongod_service(shell, services, self._node.port)
+        if "data_path" not in paths:
+            raise api.Refused(f"its data directory was not found: {next(iter(notes), 'set `data_path` of the node')}")
+        return paths["data_path"]
 
     async def _read_layout(self) -> api.DiskFacts:
         path = await self._find_path()

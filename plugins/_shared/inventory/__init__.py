@@ -2,23 +2,17 @@
 
 import re
 from collections.abc import Sequence
-from ipaddress import ip_address
 from typing import Any
 
 from console import api
 
 from . import mongod
+from .addresses import find_virtual_addresses, has_address
 from .services import Service, find_service_on_port, list_containers, list_units, read_command_stdout
 
 WEB_PROGRAM_PATTERNS = (r"php[\d.-]*(php-)?fpm[\d.]*|php", r"nginx|apache2|httpd|apachectl")
 """In the order in which they are started."""
 CPU_AND_MEMORY_SCRIPT = "nproc; grep MemTotal /proc/meminfo"
-LIST_ADDRESSES_SCRIPT = 'PATH="$PATH:/usr/sbin:/sbin" ip -o address show'
-KEEPALIVED_SCRIPT = (
-    "cat /etc/keepalived/*.conf /etc/keepalived/*/*.conf | sed 's/[#!].*//' | tr '\\n' ';' | "
-    "grep -o 'virtual_ipaddress[[:space:];]*{[^}]*'"
-)
-"""Prints only the addresses: the files also contain a password."""
 FIND_PASSWORK_SCRIPT = """for folder in /var/www /var/www/* /opt/* /srv/*; do
   if [ -e "$folder/init/config.env" ] || { [ -d "$folder/init" ] && [ ! -x "$folder/init" ]; }; then echo "$folder"; fi
 done"""
@@ -33,8 +27,10 @@ class InventoryReader:
         (containers, notes) = await list_containers(shell)
         candidates = [*units, *containers]
         paths = dict[str, str]()
+        virtual_addresses, file_notes = await find_virtual_addresses(shell, units if program else (), node.address)
         if "member" in node.roles:
-            services, paths = await mongod.find_mongod_service(shell, candidates, node.port)
+            services, paths, mongod_notes = await mongod.find_mongod_service(shell, candidates, node.port)
+            file_notes += mongod_notes
         elif "balancer" in node.roles:
             services = [service for service in candidates if service.matches_program(re.escape(program))]
             services = services if len(services) == 1 else []
@@ -43,15 +39,15 @@ class InventoryReader:
         notes = [] if services else [*notes, "no unit or container was identified: set `service` to stop and start it"]
         application = await _find_passwork(shell, services) if "app" in node.roles else {}
         return api.Inventory(
-            host_owns_node_address=await _has_address(shell, node.address),
+            host_owns_node_address=await has_address(shell, node.address),
             settings={**_make_settings(services, is_member="member" in node.roles), **paths},
             services=tuple(service.name for service in services),
             size=await _read_size(shell, services[0].limits if services else api.Size()),
-            virtual_addresses=await _find_virtual_addresses(shell, units, node.address) if program else (),
+            virtual_addresses=virtual_addresses,
             failover_settings=_find_failover_service(units) if program else {},
             health_plugin="passwork" if application else "",
             application_settings=application,
-            notes=tuple(notes),
+            notes=(*notes, *file_notes),
         )
 
 
@@ -90,36 +86,10 @@ async def _read_size(shell: api.Shell, limits: api.Size) -> api.Size:
     return api.Size(cpus=limits.cpus or int(host[1]), memory_bytes=limits.memory_bytes or int(host[2]) * 1024)
 
 
-async def _has_address(shell: api.Shell, address: str) -> bool:
-    """Whether the host itself has this name or address."""
-    own = re.findall(r"inet6? ([^\s/]+)", await read_command_stdout(shell, "sh", "-c", LIST_ADDRESSES_SCRIPT))
-    resolved = (await read_command_stdout(shell, "getent", "ahosts", address)).split()
-    return any(ip in own or ip.startswith("127.") for ip in (address, *resolved))
-
-
 def _find_failover_service(units: Sequence[Service]) -> dict[str, str]:
     """The plugin and its unit, if exactly one runs keepalived."""
     names = [unit.name for unit in units if unit.program == "keepalived"]
     return {"plugin": "keepalived", "unit": names[0]} if len(names) == 1 else {}
-
-
-async def _find_virtual_addresses(shell: api.Shell, units: Sequence[Service], own_address: str) -> tuple[str, ...]:
-    """From keepalived's configuration; if only root can read that, the additional addresses that the host has now."""
-    if not any(unit.matches_program("keepalived") for unit in units):
-        return ()
-    found = re.findall(r"[{;]\s*([\da-fA-F.:]+)", await read_command_stdout(shell, "sh", "-c", KEEPALIVED_SCRIPT))
-    if not found:
-        interfaces = await read_command_stdout(shell, "sh", "-c", LIST_ADDRESSES_SCRIPT)
-        found = re.findall(r"inet ([\d.]+)/(?:32 |.* secondary )", interfaces)
-    return tuple(address for address in found if address != own_address and _is_ip(address))
-
-
-def _is_ip(text: str) -> bool:
-    try:
-        ip_address(text)
-    except ValueError:
-        return False
-    return True
 
 
 async def _find_passwork(shell: api.Shell, services: Sequence[Service]) -> dict[str, Any]:

@@ -5,46 +5,56 @@ from collections.abc import Sequence
 from console import api
 from plugins._shared.mongod_options import (
     DEFAULT_CONFIG_PATH,
-    DEFAULT_DATA_PATH,
     DEFAULT_PORT,
+    add_defaults,
     parse_arguments,
     parse_config,
 )
 
-from .services import Service, read_command_stdout
+from .services import Service, read_arguments
 
 PROGRAM_NAME_PATTERN = r"mongo|mongod|mongodb|psmdb|percona-server-mongodb|mongodb-(community|enterprise)-server"
+OPTION_BY_SETTING = {"data_path": "--dbpath", "log_path": "--logpath"}
+SET_PATHS_FIX = "set `data_path` and `log_path` of the node"
 
 
 async def find_mongod_service(
     shell: api.Shell, services: Sequence[Service], port: int | None
-) -> tuple[list[Service], dict[str, str]]:
-    """The one mongod with this port, and the settings for its paths; nothing if it could be several."""
+) -> tuple[list[Service], dict[str, str], list[str]]:
+    """The one mongod with this port, the settings for its paths, and notes on unknown paths; none of several."""
     found = []
     port = port or DEFAULT_PORT
     for service in services:
         if service.matches_program(PROGRAM_NAME_PATTERN):
-            options = await _read_options(shell, service)
+            options, problem = await _read_options(shell, service)
             # A container may publish another port than mongod's own, as in `-p 27018:27017`.
             has_port = port in service.ports if service.ports else options.get("--port", str(port)) == str(port)
             if has_port:
-                found.append((service, options))
+                found.append((service, options, problem))
     if len(found) != 1:
-        return [], {}
-    [(service, options)] = found
-    paths = {"data_path": options.get("--dbpath", ""), "log_path": options.get("--logpath", "")}
-    return [service], {key: host_path for key, path in paths.items() if (host_path := service.to_host_path(path))}
+        return [], {}, [f"{problem}; {SET_PATHS_FIX}" for _, _, problem in found if problem]
+    [(service, options, problem)] = found
+    paths = {key: options[option] for key, option in OPTION_BY_SETTING.items() if option in options}
+    notes = [f"{problem}; {SET_PATHS_FIX}"] if problem else []
+    notes += [
+        f"mongod's path {api.clean(path)} is relative; set `{key}`" for key, path in paths.items() if path[:1] != "/"
+    ]
+    return [service], {key: on_host for key, path in paths.items() if (on_host := service.to_host_path(path))}, notes
 
 
-async def _read_options(shell: api.Shell, service: Service) -> dict[str, str]:
-    """From the command line and the configuration file; without defaults if that file cannot be read."""
-    pid = service.process_id
-    running = await read_command_stdout(shell, "cat", f"/proc/{pid}/cmdline") if pid else ""
-    arguments = running.split("\0") if running else service.arguments
+async def _read_options(shell: api.Shell, service: Service) -> tuple[dict[str, str], str]:
+    """From the command line and the configuration file; if that cannot be read, without defaults and with the cause."""
+    arguments = await read_arguments(shell, service)
     options = parse_arguments(arguments)
-    defaults = {"--port": str(DEFAULT_PORT), "--dbpath": DEFAULT_DATA_PATH}
     path = options.get("--config") or (DEFAULT_CONFIG_PATH if "$OPTIONS" in arguments else "")
     if not path:
-        return options if service.plugin == "systemd" else defaults | options
-    config = parse_config(await read_command_stdout(shell, "cat", "--", service.to_host_path(path)))
-    return options if config is None else defaults | config | options
+        return options if service.plugin == "systemd" else add_defaults(options), ""
+    if not (host_path := service.to_host_path(path)):
+        return options, f"{api.clean(path)} of {service.name} was not found on the host"
+    result = await shell.run(["cat", "--", host_path])
+    if result.status:
+        return options, f"this user cannot read {host_path}"
+    try:
+        return add_defaults(parse_config(result.stdout) | options), ""
+    except api.Refused as problem:
+        return options, f"{host_path}: {problem}"

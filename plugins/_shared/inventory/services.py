@@ -51,6 +51,13 @@ async def read_command_stdout(shell: api.Shell, *argv: str) -> str:
     return (await shell.run(argv)).stdout
 
 
+async def read_arguments(shell: api.Shell, service: Service) -> Sequence[str]:
+    """Those of its process if it runs, because a unit often takes them from a variable."""
+    pid = service.process_id
+    running = await read_command_stdout(shell, "cat", f"/proc/{pid}/cmdline") if pid else ""
+    return running.split("\0") if running else service.arguments
+
+
 async def list_units(shell: api.Shell) -> list[Service]:
     """Those that run, or that are started with the host."""
     text = await read_command_stdout(shell, "systemctl", "show", "--all", f"--property={UNIT_PROPERTIES}", "*.service")

@@ -13,7 +13,6 @@ from pymongo.errors import AutoReconnect
 from console.api import Context, MemberLog, NodeLine, ShellError
 from console.ports.inspection.logs import find_new_lines
 from plugins._shared.host.local import LocalShell
-from plugins._shared.mongod_options import parse_config
 from plugins.mongodb.log_file import LogFile
 from plugins.mongodb.member_logs import MemberLogs
 
@@ -71,11 +70,6 @@ def test_the_path_is_that_of_the_process_with_the_members_port(
     with subprocess.Popen([program, "-c", "read line", "mongod", "-f", config, *options], stdin=subprocess.PIPE):
         assert asyncio.run(LogFile(LocalShell(), "db1", unused_port, "").find_path()) == expected
         assert asyncio.run(LogFile(LocalShell(), "db1", 1, "").find_path()) == ""
-
-
-@pytest.mark.parametrize("config", ["", "[", "systemLog: 1", "- a", "systemLog: {path: {__exec: x}}"])
-def test_a_configuration_that_is_not_understood_has_no_path(config: str) -> None:
-    assert not parse_config(config)
 
 
 def test_following_repeats_nothing_if_a_line_is_merged_before_the_last_one() -> None:

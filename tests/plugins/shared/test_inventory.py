@@ -28,7 +28,8 @@ async def test_one_of_two_mongods_is_chosen_by_its_port_or_none() -> None:
     found = await read("member", 27018, units | files)
     assert (found.services, found.settings["data_path"]) == (("b.service",), "/b")
     unreadable = await read("member", 27018, units | {"/a.conf": "{[", "/b.conf": "text"})
-    assert (unreadable.settings, len(unreadable.notes)) == ({}, 1)
+    assert unreadable.settings == {}
+    assert [note[:15] for note in unreadable.notes] == ["no unit or cont", "/a.conf: line 1", "/b.conf: line 1"]
 
 
 async def test_containers_give_the_paths_on_the_host() -> None:
