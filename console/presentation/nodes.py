@@ -87,7 +87,7 @@ def _collect_facts(part: ClusterComponent, health_label: str, facts: dict[str, o
 
 def _present_server(server: AppServer) -> list[Section]:
     facts: dict[str, object] = {
-        "latency": format_number(server.response_ms, "{:.0f} ms for clients", "not measured"),
+        "response time": format_number(server.response_ms, "{:.0f} ms for clients", "not measured"),
         "health check": format_number(server.latency_ms, "{:.0f} ms"),
         "database": server.database_health,
     }

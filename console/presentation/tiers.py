@@ -3,15 +3,18 @@
 The dashboard has little room, so it shows the short form of a value. Text has the long one, with reasons and units.
 """
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import groupby
 from typing import Any, NamedTuple
 
 from console.cluster.analysis.oplog import get_full_oplog_window_s
-from console.cluster.analysis.serving import find_unusual_weights, format_weight, group_by_state
+from console.cluster.analysis.serving import find_unusual_weights, format_weight
 from console.cluster.base.duration import format_rounded_duration
+from console.cluster.history.samples import sum_known_values
 from console.cluster.snapshot import Admin, AppServer, Balancer, Fault, Health, Member, Node, Snapshot, SpareMember
+from console.cluster.snapshot.outcomes import add_up
+from console.presentation.replication_tree import draw_replication_tree
 from console.presentation.rows import Status, StatusLevel, format_number, format_value
 from console.presentation.states import (
     SPARE_NODE_STATUS,
@@ -39,18 +42,21 @@ class Usage(NamedTuple):
     """How much of a resource is used."""
 
     used: float | None
-    total: int | None
+    total: float | None
+    is_limit: bool = True
+    """Whether it is a problem to come near the total."""
 
 
 TableValue = str | Phrase | Status | Usage
 ObservedNode = AppServer | Balancer | Member | SpareMember
 NO_VALUE = Phrase("-", StatusLevel.QUIET)
-LEVEL_BY_FAILOVER_ROLE = {
-    "holder": StatusLevel.PROMINENT,
-    "stopped": StatusLevel.WARNING,
-    "fault": StatusLevel.WARNING,
-    "unknown": StatusLevel.UNKNOWN,
+PHRASE_BY_FAILOVER_ROLE = {
+    "holder": Phrase("◆ IP", StatusLevel.PROMINENT),
+    "stopped": Phrase("▲ IP", StatusLevel.WARNING),
+    "fault": Phrase("▲ IP", StatusLevel.WARNING),
+    "unknown": Phrase("? IP", StatusLevel.UNKNOWN),
 }
+"""It holds the virtual address, could not take it, or that is unknown."""
 
 
 class ShortForm(NamedTuple):
@@ -84,28 +90,37 @@ class TierTable(NamedTuple):
     columns: Sequence[TierColumn]
 
 
+AGE_COLUMN = TierColumn(long=LongForm("seen", lambda node: format_age(node.age_s)))
+
+
 def present_servers(snapshot: Snapshot) -> TierTable:
-    """Each server's own health check, its state on every balancer, sessions and latency."""
+    """Each server's own health check, its state on every balancer, and what becomes of its requests."""
     reweighted = find_unusual_weights(snapshot)
 
     def present_weight(server: AppServer) -> Phrase:
         return Phrase(format_weight(server), StatusLevel.WARNING if server.name in reweighted else StatusLevel.PLAIN)
 
     def present_state(server: AppServer, balancer: str) -> TableValue:
-        return present_pool_state(server, balancer) if server.entries else SPARE_NODE_STATUS
+        return "" if server in snapshot.spare_servers else present_pool_state(server, balancer)
 
-    balancers = list_balancer_names(group[0] for group in group_by_state(snapshot.app_servers))
+    def present_health(server: AppServer) -> Status:
+        return _present_spare(server) if server in snapshot.spare_servers else _present_health(server)
+
+    def present_share(server: AppServer) -> TableValue:
+        return Usage(_sum_requests_per_s(server), snapshot.load.requests_per_s, is_limit=False)
+
     columns = [
-        _make_health_column("health"),
-        *(TierColumn(ShortForm(name, partial(present_state, balancer=name))) for name in balancers),
+        TierColumn(ShortForm("health", present_health), LongForm("health", _describe_health)),
+        *(TierColumn(ShortForm(name, partial(present_state, balancer=name))) for name in list_balancer_names(snapshot)),
         TierColumn(long=LongForm("pools", partial(_describe_pools, show_weight=bool(reweighted)))),
-        TierColumn(
-            ShortForm("sess", _present_sessions),
-            LongForm("sessions", lambda server: format_number(server.sessions, "{}", "-")),
-        ),
-        _make_latency_column(snapshot),
+        TierColumn(long=LongForm("sessions", lambda server: format_number(server.sessions, "{}", "-"))),
+        TierColumn(ShortForm("req/s", lambda server: _present_number(_sum_requests_per_s(server)))),
+        TierColumn(ShortForm("err", _present_errors)),
+        _make_response_time_column(snapshot),
+        TierColumn(ShortForm("sess", _present_sessions)),
         TierColumn(ShortForm("wgt", present_weight) if reweighted else None),
-        _make_age_column((*snapshot.app_servers, *snapshot.spare_servers)),
+        TierColumn(ShortForm("share", present_share)),
+        AGE_COLUMN,
     ]
     return TierTable("application server", snapshot.app_servers, snapshot.spare_servers, columns)
 
@@ -113,41 +128,35 @@ def present_servers(snapshot: Snapshot) -> TierTable:
 def present_balancers(snapshot: Snapshot) -> TierTable:
     """Each balancer process, and its virtual address if any of them has one."""
     failover = TierColumn(
-        ShortForm("address", _present_failover_role),
+        ShortForm("IP", _present_failover_role),
         LongForm("virtual address", lambda balancer: balancer.failover.describe() if balancer.failover else ""),
     )
     columns = [
         TierColumn(ShortForm("health", present_balancer_state), LongForm("health", _describe_health)),
         *([failover] if any(balancer.failover for balancer in snapshot.balancers) else []),
-        TierColumn(
-            ShortForm("version", lambda balancer: balancer.version or "-"),
-            LongForm("version", lambda balancer: balancer.version),
-        ),
-        TierColumn(
-            ShortForm("up for", _format_uptime),
-            LongForm("up for", lambda balancer: format_number(balancer.uptime_s, "{} s", "")),
-        ),
-        _make_age_column(snapshot.balancers),
+        TierColumn(ShortForm("req/s", _present_balancer_requests)),
+        TierColumn(long=LongForm("version", lambda balancer: balancer.version)),
+        TierColumn(long=LongForm("up for", lambda balancer: format_number(balancer.uptime_s, "{} s", ""))),
+        AGE_COLUMN,
     ]
     return TierTable("balancer", snapshot.balancers, (), columns)
 
 
 def present_members(snapshot: Snapshot) -> TierTable:
-    """Each member of the replica set: state, vote, priority, replication lag and oplog window."""
+    """Each member of the replica set: from whom it copies, its state, replication lag and oplog window."""
+    tree = draw_replication_tree(snapshot.replica_set)
     columns = [
+        TierColumn(ShortForm("", lambda member: Phrase(tree.get(member.name, ""), StatusLevel.QUIET))),
         TierColumn(ShortForm("state", present_member_state), LongForm("state", _describe_member_state)),
         TierColumn(long=LongForm("health", _describe_health)),
-        TierColumn(_unless_spare("vote", present_vote), LongForm("votes", lambda member: str(member.votes))),
-        TierColumn(_unless_spare("prio", lambda member: f"{member.priority:g}")),
+        TierColumn(long=LongForm("votes", lambda member: str(member.votes))),
         TierColumn(
             _unless_spare("lag", _present_lag), LongForm("lag", lambda member: format_number(member.lag_s, "{:.0f} s"))
         ),
         TierColumn(_unless_spare("oplog", _present_oplog_window)),
-        TierColumn(
-            ShortForm("version", lambda member: member.version or NO_VALUE),
-            LongForm("version", lambda member: member.version),
-        ),
-        _make_age_column((*snapshot.replica_set.members, *snapshot.spare_members)),
+        TierColumn(_unless_spare("domain", lambda member: Phrase(member.domain or "-", StatusLevel.QUIET))),
+        TierColumn(long=LongForm("version", lambda member: member.version)),
+        AGE_COLUMN,
     ]
     return TierTable("member", snapshot.replica_set.members, snapshot.spare_members, columns)
 
@@ -155,7 +164,7 @@ def present_members(snapshot: Snapshot) -> TierTable:
 def present_hosts(snapshot: Snapshot) -> TierTable:
     """Each host with its size and load."""
     columns = [
-        _make_health_column("host"),
+        TierColumn(ShortForm("host", lambda node: STATUS_BY_HEALTH[node.health]), LongForm("health", _describe_health)),
         TierColumn(long=LongForm("roles", lambda node: format_value(node.roles))),
         TierColumn(
             ShortForm("domain", lambda node: Phrase(node.domain or "-", StatusLevel.QUIET)),
@@ -168,7 +177,7 @@ def present_hosts(snapshot: Snapshot) -> TierTable:
         TierColumn(ShortForm("memory", lambda node: Usage(node.memory_used_bytes, node.memory_bytes))),
         TierColumn(ShortForm("disk", lambda node: Usage(node.disk_used_bytes, node.disk_bytes))),
         TierColumn(long=LongForm("service", lambda node: str(node.service_state))),
-        _make_age_column(()),
+        AGE_COLUMN,
     ]
     return TierTable("node", snapshot.nodes, (), columns)
 
@@ -181,48 +190,48 @@ TABLE_BY_TIER = {
 }
 
 
-def list_balancer_names(servers: Iterable[AppServer]) -> list[str]:
-    """The balancers that have one of these servers in a backend, as far as there is room for their columns."""
-    return sorted({pool.balancer for server in servers for pool in server.entries})[:MAX_BALANCER_COLUMNS]
+def list_balancer_names(snapshot: Snapshot) -> list[str]:
+    """The load balancers for whose columns there is room."""
+    return [balancer.name for balancer in snapshot.balancers[:MAX_BALANCER_COLUMNS]]
 
 
 def present_pool_state(server: AppServer, balancer: str) -> TableValue:
     """The state of one server on one balancer, over all backends."""
     pools = [pool for pool in server.entries if pool.balancer == balancer]
     if not pools:
-        return Phrase("absent", StatusLevel.QUIET)
+        return Phrase("absent", StatusLevel.QUIET) if server.entries else NO_VALUE
     if not all(pool.known for pool in pools):
-        return STATUS_BY_HEALTH[Health.UNKNOWN]
+        return Phrase("unknown", StatusLevel.UNKNOWN)
     if impaired := [pool for pool in pools if pool.serving and pool.is_impaired]:
         if all(pool.fault is Fault.STALLED for pool in impaired):
-            return Status("waiting", StatusLevel.WARNING)
+            return Phrase("waiting", StatusLevel.WARNING)
         is_failing = any(pool.fault for pool in impaired)
-        return Status("failing", StatusLevel.FAILED) if is_failing else Status("full", StatusLevel.WARNING)
+        return Phrase("failing", StatusLevel.FAILED) if is_failing else Phrase("full", StatusLevel.WARNING)
     states = {present_server_state(pool.admin, pool.check) for pool in pools}
     return states.pop() if len(states) == 1 else Phrase("differs", StatusLevel.WARNING)
 
 
 def present_server_state(admin: Admin, check: Health) -> Phrase:
-    """The state of a server in one backend: `ready up`, `drain ?`."""
+    """The state of a server in one backend; its check is named only if it does not pass: `DOWN`, `drain ?`."""
     level = classify_pool_member(admin, check)
-    text = f"{admin} {'?' if check is Health.UNKNOWN else check}"
-    return Phrase(text) if level is StatusLevel.OK else Phrase(text, level)
+    if level is StatusLevel.FAILED:
+        return Phrase("DOWN" if admin is Admin.READY else f"{admin} ■", level)
+    text = f"{admin} ?" if check is Health.UNKNOWN else str(admin)
+    return Phrase(text, StatusLevel.QUIET if level is StatusLevel.OK else level)
 
 
 def present_balancer_state(balancer: Balancer) -> Status:
     """Its health, or why it takes no clients."""
     blocked = next((frontend for frontend in balancer.facts.frontends if frontend.is_blocking_clients), None)
     if blocked is None:
-        return STATUS_BY_HEALTH[balancer.health]
+        return _present_health(balancer)
     return Status("closed" if blocked.closed else "full", StatusLevel.FAILED)
 
 
 def present_member_state(member: Member | SpareMember) -> Status:
-    if isinstance(member, Member):
-        return classify_member(member.state, member.health)
-    if member.health is Health.UP:
-        return SPARE_NODE_STATUS
-    return Status(f"spare {member.health}", STATUS_BY_HEALTH[member.health].severity)
+    if isinstance(member, SpareMember):
+        return _present_spare(member)
+    return _present_old_data(member) or classify_member(member.state, member.health)
 
 
 def present_vote(member: Member) -> TableValue:
@@ -234,25 +243,26 @@ def is_stale(node: ObservedNode) -> bool:
     return node.age_s is None or node.age_s > max(STALE_AFTER_S, STALE_AFTER_INTERVALS * interval_s)
 
 
-def _make_health_column(short_title: str) -> TierColumn:
-    short = ShortForm(short_title, lambda node: STATUS_BY_HEALTH[node.health])
-    return TierColumn(short, LongForm("health", _describe_health))
+def _present_old_data(node: ObservedNode) -> Status | None:
+    """A node is not shown as up from data that is old."""
+    if node.health is Health.UP and node.age_s is not None and is_stale(node):
+        return Status(f"{format_rounded_duration(node.age_s)} old", StatusLevel.UNKNOWN)
+    return None
+
+
+def _present_health(node: AppServer | Balancer) -> Status:
+    return _present_old_data(node) or STATUS_BY_HEALTH[node.health]
+
+
+def _present_spare(node: AppServer | SpareMember) -> Status:
+    if node.health is Health.UP:
+        return SPARE_NODE_STATUS
+    return Status(f"spare {node.health}", STATUS_BY_HEALTH[node.health].severity)
 
 
 def _describe_health(node: ObservedNode | Node) -> Phrase:
     text = f"{node.health}: {node.reason}" if node.reason and node.health is not Health.UP else str(node.health)
     return Phrase(text, STATUS_BY_HEALTH[node.health].severity)
-
-
-def _make_age_column(watched: Iterable[ObservedNode]) -> TierColumn:
-    """The dashboard has it only while the data of one of these nodes is old."""
-    short = ShortForm("seen", _present_age) if any(map(is_stale, watched)) else None
-    return TierColumn(short, LongForm("seen", lambda node: format_age(node.age_s)))
-
-
-def _present_age(node: ObservedNode) -> TableValue:
-    age = "never" if node.age_s is None else format_rounded_duration(node.age_s)
-    return Phrase(age, StatusLevel.UNKNOWN) if is_stale(node) else ""
 
 
 def _describe_pools(server: AppServer, show_weight: bool) -> str:
@@ -266,37 +276,60 @@ def _describe_pools(server: AppServer, show_weight: bool) -> str:
     return ", ".join(pools) or "in no pool"
 
 
-def _present_sessions(server: AppServer) -> TableValue:
-    is_known = server.sessions is not None and any(pool.known for pool in server.entries)
-    return str(server.sessions) if is_known else NO_VALUE
+def _present_number(value: float | None, level: StatusLevel = StatusLevel.PLAIN) -> Phrase:
+    return NO_VALUE if value is None else Phrase(f"{value:.0f}", level)
 
 
-def _make_latency_column(snapshot: Snapshot) -> TierColumn:
-    """The response time for clients; while none is measured, that of the health checks."""
+def _sum_requests_per_s(server: AppServer) -> float | None:
+    return sum_known_values(entry.requests_s for entry in server.known_pool_entries)
+
+
+def _present_balancer_requests(balancer: Balancer) -> Phrase:
+    return _present_number(sum_known_values(backend.requests_s for backend in balancer.facts.backends))
+
+
+def _present_sessions(server: AppServer) -> Phrase:
+    return _present_number(server.sessions if server.known_pool_entries else None)
+
+
+def _present_errors(server: AppServer) -> Phrase:
+    """The share of its answers that are errors; a single one is not rounded to 0."""
+    traffic = add_up([entry.traffic for entry in server.known_pool_entries if entry.traffic])
+    if not traffic.failed:
+        return Phrase("0 %", StatusLevel.QUIET) if traffic.answered else NO_VALUE
+    level = StatusLevel.FAILED if _has_fault(server, Fault.ERRORS) else StatusLevel.PLAIN
+    return Phrase(f"{max(1, round(100 * traffic.failure_ratio))} %", level)
+
+
+def _has_fault(server: AppServer, fault: Fault) -> bool:
+    return any(entry.fault is fault for entry in server.known_pool_entries)
+
+
+def _make_response_time_column(snapshot: Snapshot) -> TierColumn:
+    """The response time for clients; where the load balancers do not measure it, that of the health checks."""
     is_measured = snapshot.availability.requests.traffic.response_ms is not None
+    counters = (route.answers for balancer in snapshot.balancers for route in balancer.facts.backends)
+    is_measurable = is_measured or any(answers and answers.mean_response_ms is not None for answers in counters)
 
-    def format_latency(server: AppServer) -> str:
+    def present_time(server: AppServer) -> Phrase:
+        level = StatusLevel.WARNING if _has_fault(server, Fault.STALLED) else StatusLevel.PLAIN
+        return _present_number(server.response_ms if is_measurable else server.latency_ms, level)
+
+    def format_time(server: AppServer) -> str:
         return format_number(server.response_ms if is_measured else server.latency_ms, "{:.0f}", "")
 
     return TierColumn(
-        ShortForm("ms" if is_measured else "check ms", lambda server: format_latency(server) or NO_VALUE),
-        LongForm("ms" if is_measured else "health check ms", format_latency),
+        ShortForm("ms" if is_measurable else "check", present_time),
+        LongForm("ms" if is_measured else "health check ms", format_time),
     )
 
 
 def _present_failover_role(balancer: Balancer) -> Phrase:
-    role = balancer.failover.role if balancer.failover else "-"
-    return Phrase(role, LEVEL_BY_FAILOVER_ROLE.get(role, StatusLevel.QUIET))
-
-
-def _format_uptime(balancer: Balancer) -> str:
-    if balancer.health is not Health.UP or balancer.uptime_s is None:
-        return "-"
-    return format_rounded_duration(balancer.uptime_s)
+    return PHRASE_BY_FAILOVER_ROLE.get(balancer.failover.role if balancer.failover else "", Phrase(""))
 
 
 def _unless_spare(title: str, read: Callable[[Member], TableValue]) -> ShortForm:
-    return ShortForm(title, lambda node: read(node) if isinstance(node, Member) else NO_VALUE)
+    return ShortForm(title, lambda node: read(node) if isinstance(node, Member) else "")
 
 
 def _describe_member_state(member: Member) -> Phrase:
@@ -308,9 +341,10 @@ def _present_lag(member: Member) -> Phrase:
         return Phrase("locked", StatusLevel.WARNING)
     if member.lag_s is None:
         return NO_VALUE
-    return Phrase(f"{member.lag_s:.0f} s", StatusLevel.WARNING if member.lag_s > LAG_WARNING_S else StatusLevel.PLAIN)
+    level = StatusLevel.WARNING if member.lag_s > LAG_WARNING_S + member.delay_s else StatusLevel.QUIET
+    return Phrase("" if member.writable else format_rounded_duration(member.lag_s), level)
 
 
 def _present_oplog_window(member: Member) -> TableValue:
     window_s = get_full_oplog_window_s(member)
-    return NO_VALUE if window_s is None else format_rounded_duration(window_s)
+    return NO_VALUE if window_s is None else Phrase(format_rounded_duration(window_s), StatusLevel.QUIET)

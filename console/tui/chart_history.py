@@ -17,6 +17,8 @@ if TYPE_CHECKING:
 TIME_SPAN_LABELS = {900: "15 min", 3600: "1 h", 6 * 3600: "6 h", 86400: "24 h", 7 * 86400: "7 days"}
 """By length in seconds."""
 SHORTEST_SPAN_S = min(TIME_SPAN_LABELS)
+GROWING_SPANS_S = (60, 120, 300, 600)
+"""Until the data fills the shortest period, the charts show the first of these that holds it."""
 RELOAD_INTERVAL_S = 600.0
 """Less than the time for which a session keeps its own samples."""
 
@@ -34,6 +36,11 @@ class ChartHistory:
     @property
     def span_label(self) -> str:
         return TIME_SPAN_LABELS[self.span_s]
+
+    def fit_span_s(self, samples: "Sequence[Sample]") -> int:
+        """The period that is drawn: a longer one as chosen, the shortest one growing with the data."""
+        age_s = samples[-1].at_s - samples[0].at_s if samples and self.span_s == SHORTEST_SPAN_S else self.span_s
+        return next((span_s for span_s in GROWING_SPANS_S if span_s >= age_s), self.span_s)
 
     @property
     def is_outdated(self) -> bool:

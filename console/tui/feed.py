@@ -36,7 +36,7 @@ class InterruptedRunNotice(Immutable):
 
     title: str
     shortcut_key: str
-    state: str = "not finished"
+    state: str = "unfinished"
 
     @property
     def text(self) -> str:

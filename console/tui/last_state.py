@@ -49,7 +49,7 @@ class LastState(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     @property
     def tiers(self) -> tuple[tuple[str, NodeStates], ...]:
         """Title and nodes of each tier that has nodes."""
-        titled = (("BALANCERS", self.balancers), ("APP SERVERS", self.app_servers), ("REPLICA SET", self.members))
+        titled = (("BALANCERS", self.balancers), ("SERVERS", self.app_servers), ("REPLICA SET", self.members))
         return tuple((title, tier) for title, tier in titled if tier)
 
 

@@ -97,7 +97,7 @@ def _measure_command(argv: Sequence[str]) -> Cost:
 
 def _measure_start(argv: Sequence[str]) -> Cost:
     with closing(Terminal(argv)) as terminal:
-        terminal.until(b"not finished", 60)
+        terminal.until(b"unfinished", 60)
         process = psutil.Process(terminal.process.pid)
         return sum(process.cpu_times()[:2]), process.memory_info().rss / 2**20
 

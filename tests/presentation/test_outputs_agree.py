@@ -110,8 +110,8 @@ async def test_a_hold_has_one_wording_and_its_date_if_that_is_not_today(
     assert Row("hold", expected) in present_node(snapshot, "app", "app2")[0].rows
     assert status_to_json(snapshot)["holds"][0]["says"].replace("2026-11-23 ", "") == expected
     async with opened(StillSession(snapshot)) as pilot:
-        assert keep_words(expected) in keep_words(pilot.read("now"))
-        assert pilot.app.screen.query_one("#now").content_size.height >= len(pilot.read("now").splitlines())
+        assert keep_words(expected) in keep_words(pilot.read("findings"))
+        assert pilot.app.screen.query_one("#findings").content_size.height >= len(pilot.read("findings").splitlines())
 
 
 def test_a_time_of_another_zone_is_shown_in_utc() -> None:

@@ -34,7 +34,6 @@ SCREENS = (*FLOW, "replay-damaged-file")
 async def test_from_an_incident_to_its_replay_and_report(
     size: tuple[int, int], as_approved: Gallery, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("console.tui.screens.dashboard.parts.get_time", lambda: 0.0)  # panels shrink after a while
     app = console_on(StillSession(make_snapshot(END_S)), tmp_path)
     app.feed.tracker = IncidentTracker(record_failover(tmp_path).recording.read_incidents())
     async with drive(app, size) as pilot:

@@ -19,6 +19,7 @@ from console.tui.screens.text import QuestionDialog
 from console.tui.tour import Tour
 from console.tui.widgets.table import Table
 from tests.change.nodes.stopped_nodes import stopped
+from tests.cluster.faults import FAULTS, electing, healthy, taken_over
 from tests.cluster.pictures import (
     AT,
     begun,
@@ -203,7 +204,9 @@ UNDONE: tuple[Told, ...] = (
     (EventKind.UNDONE, 1, "ready on lb1 and lb2, 4 of 4 places", ()),
 )
 SCREENS: dict[str, State] = {
-    "dashboard-calm": (calm(), keys()),
+    "dashboard-calm": (healthy(), keys()),
+    **{f"dashboard-fault-{name}": (make(), events(healthy())) for name, make in FAULTS.items()},
+    "dashboard-taken-over": (taken_over(), events(healthy())),
     "dashboard-primary-lost": (primary_lost(), events(calm())),
     "dashboard-draining": (draining(), events(calm())),
     "dashboard-unknown": (unknown(), keys()),
@@ -246,7 +249,7 @@ SCREENS: dict[str, State] = {
     "menu-marked": (calm(), marked_menu),
     "menu-balancer": (calm(), keys("shift+tab", "a")),
     "runbook-reading-marked": (calm(), together),
-    "findings": (primary_lost(), keys("f")),
+    "findings": (electing(), keys("f")),
     "findings-mended": (ALONE, keys("f")),
     "findings-filter": (unknown(), keys("f", "slash", *"db3", "enter")),
     "findings-none": (calm(), keys("f")),
@@ -277,8 +280,8 @@ SCREENS: dict[str, State] = {
     "palette": (calm(), palette),
     "quit-while-running": (calm(), leave_while_running),
     "quit-with-changes": (draining(), leave_with_changes),
-    **{f"dashboard-{name}": (primary_lost(), theme(name)) for name in OTHER_THEMES},
-    "dashboard-tour": (calm(), a_tour),
+    **{f"dashboard-{name}": (electing(), theme(name)) for name in OTHER_THEMES},
+    "dashboard-tour": (healthy(), a_tour),
     "too-small": (calm(), keys()),
 }
 CONNECTING = ("dashboard", "topology")

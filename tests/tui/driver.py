@@ -17,8 +17,7 @@ from console.tui.themes import ThemeLibrary
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.fields import CONFIRM_DELAY_S
 from console.tui.widgets.pager import Pager
-from console.tui.widgets.panel import has_frame
-from console.tui.widgets.table import HEADER_HEIGHT, Table
+from console.tui.widgets.table import Table
 
 TIMEOUT_S = 60.0
 POLL_INTERVAL_S = 0.05
@@ -90,7 +89,7 @@ class Driver(Pilot[int]):
     def read_rows(self, id: str = "records") -> list[str]:
         """The visible rows of a table; the first character of each is its mark."""
         table = self.app.screen.query_one(f"#{id}", Table)
-        lines = (table.render_line(y).text for y in range(HEADER_HEIGHT - has_frame(table), table.size.height))
+        lines = (table.render_line(y).text for y in range(table._header_height, table.size.height))
         return [line.rstrip() for line in lines if line.strip()]
 
     def read_names(self, id: str) -> list[str]:

@@ -1,10 +1,14 @@
+import pytest
+
 from console.cluster.history.samples import RETENTION_S, SAMPLE_INTERVAL_S
 from console.cluster.history.series import Series
+from console.tui.chart_history import ChartHistory
 from console.tui.terminal.glyphs import ASCII_CHARSET
-from console.tui.widgets.chart import compute_min_max_per_column, draw_chart, format_number, round_axis_max
+from console.tui.widgets.chart import compute_column_peaks, draw_chart, draw_time_axis, format_number, round_axis_max
+from tests.cluster.pictures import calm
+from tests.tui.samples import samples
 
 NOW_S = 1000.0
-DOTS, BLOCKS = True, False
 
 
 def series(*values: float | None, most: float | None = None, unit: str = "ms") -> Series:
@@ -14,68 +18,77 @@ def series(*values: float | None, most: float | None = None, unit: str = "ms") -
     return Series(title="latency", unit=unit, points=points, maximum=most)
 
 
-def drawn(one: Series, width: int, height: int, by: bool) -> list[str]:
-    return ["".join(cell.text for cell in row) for row in draw_chart(one, NOW_S, width, height, by)]
+def drawn(one: Series, width: int, height: int) -> list[str]:
+    return ["".join(cell.text for cell in row) for row in draw_chart(one, NOW_S, width, height)]
 
 
 def test_every_line_is_as_wide_as_asked_for() -> None:
-    for by in (DOTS, BLOCKS):
-        for one in (series(), series(1.0), series(*[3.0] * 180), series(None, 12_345.0)):
-            assert {len(row) for row in drawn(one, 38, 4, by)} == {38}
-            assert len(drawn(one, 38, 4, by)) == 5
+    for one in (series(), series(1.0), series(*[3.0] * 180), series(None, 12_345.0)):
+        assert {len(row) for row in drawn(one, 38, 4)} == {38}
+        assert len(drawn(one, 38, 4)) == 5
 
 
-def test_the_title_shows_the_current_value_with_its_unit_and_the_range() -> None:
-    assert drawn(series(2.0, 8.0, 4.0), 50, 3, DOTS)[0].startswith("latency  4 ms   min 2, max 8")
-    assert drawn(series(40.0, unit="/s"), 50, 3, DOTS)[0].startswith("latency  40/s")
+def test_the_title_shows_the_current_value_with_its_unit_and_the_peak() -> None:
+    assert drawn(series(2.0, 8.0, 4.0), 50, 3)[0].startswith("latency 4 ms  max 8")
+    assert drawn(series(40.0, unit="/s"), 50, 3)[0].startswith("latency 40/s")
 
 
 def test_an_unknown_last_value_is_shown_as_unknown_not_as_0() -> None:
-    assert drawn(series(2.0, None), 50, 3, DOTS)[0].startswith("latency  unknown")
-    assert drawn(series(), 50, 3, DOTS)[0].startswith("latency  unknown")
+    assert drawn(series(2.0, None), 50, 3)[0].startswith("latency unknown")
+    assert drawn(series(), 50, 3)[0].startswith("latency unknown")
 
 
 def test_the_y_axis_begins_at_0_and_ends_at_a_round_number() -> None:
-    rows = drawn(series(3.0, 41.0), 40, 3, DOTS)
-    assert [row[:7] for row in rows[1:]] == ["    50┤", "      ┤", "     0┤"]
-    assert drawn(series(37.5, most=100.0), 40, 3, DOTS)[1].startswith("   100┤")
+    rows = drawn(series(3.0, 41.0), 40, 3)
+    assert [row[:5] for row in rows[1:]] == ["  50┤", "    │", "   0┤"]
+    assert drawn(series(37.5, most=100.0), 40, 3)[1].startswith(" 100┤")
+    assert drawn(series(12_000.0), 40, 3)[1].startswith(" 20k┤")
 
 
 def test_0_is_drawn_at_the_bottom_and_a_gap_is_empty() -> None:
-    width = 7 + 90  # 180 columns of dots: one for each sample
     values: list[float | None] = [0.0] * 180
     values[60:100] = [None] * 40
-    bottom = drawn(series(*values), width, 2, DOTS)[-1][7:]
-    assert set(bottom[:29]) == {"⣀"}
+    bottom = drawn(series(*values), 5 + 90, 2)[-1][5:]
+    assert set(bottom[:29]) == {"▁"}
     assert bottom[31:49].strip() == ""
-    assert set(bottom[51:]) == {"⣀"}
+    assert set(bottom[51:]) == {"▁"}
 
 
 def test_a_peak_is_not_lost_between_columns() -> None:
     values = [1.0] * 180
     values[100] = 90.0
-    top = drawn(series(*values), 7 + 20, 4, DOTS)[1]
-    assert top[7:].strip()
+    assert drawn(series(*values), 5 + 20, 4)[1][5:].strip()
 
 
-def test_the_line_is_interpolated_between_near_samples() -> None:
-    points = series(*[5.0] * 180).points
-    found = compute_min_max_per_column(points, NOW_S, 360)
-    assert all(found[4:])
-    assert compute_min_max_per_column(((0.0, 1.0), (RETENTION_S, 1.0)), RETENTION_S, 100)[50] is None
+def test_the_area_is_interpolated_between_near_samples() -> None:
+    assert all(compute_column_peaks(series(*[5.0] * 180).points, NOW_S, 360)[4:])
+    assert compute_column_peaks(((0.0, 1.0), (RETENTION_S, 1.0)), RETENTION_S, 100)[50] is None
 
 
-def test_a_column_shows_the_lowest_and_highest_of_its_samples() -> None:
-    assert compute_min_max_per_column(series(1.0, 9.0, 4.0).points, NOW_S, 10)[-1] == (1.0, 9.0)
+def test_a_column_shows_the_highest_of_its_samples() -> None:
+    assert compute_column_peaks(series(1.0, 9.0, 4.0).points, NOW_S, 10)[-1] == 9.0
 
 
-def test_without_braille_bars_are_half_blocks_or_ascii() -> None:
-    values = [10.0] * 180
-    assert set("".join(row[7:] for row in drawn(series(*values), 30, 2, BLOCKS)[1:])) == {"█"}
-    assert set("".join(row[7:] for row in drawn(series(*[0.0] * 180), 30, 2, BLOCKS)[1:])) == {" ", "▄"}
-    assert all(
-        ASCII_CHARSET.replace_unsupported(row).isascii() for row in drawn(series(*values, None, 0.0), 30, 2, BLOCKS)
-    )
+def test_a_chart_can_be_drawn_in_ascii() -> None:
+    rows = drawn(series(*map(float, range(180)), None, 0.0), 60, 2)
+    assert "?" not in "".join(map(ASCII_CHARSET.replace_unsupported, rows))
+
+
+@pytest.mark.parametrize("width", range(6, 60))
+def test_the_time_axis_is_as_wide_as_its_chart(width: int) -> None:
+    assert len("".join(cell.text for cell in draw_time_axis(900, width, "now", (0, 450, 900, 2000)))) == width
+
+
+def test_the_time_axis_marks_events_at_their_time() -> None:
+    assert "".join(cell.text for cell in draw_time_axis(60, 25, "now", (30,))) == "    ╰-60 s ────▲───── now"
+
+
+@pytest.mark.parametrize(("count", "span_s"), [(1, 60), (13, 60), (14, 120), (100, 600), (180, 900)])
+def test_the_period_grows_with_the_data(count: int, span_s: int) -> None:
+    history = ChartHistory()
+    assert history.fit_span_s(samples(calm(), count)) == span_s
+    history.select_next_span()
+    assert history.fit_span_s(samples(calm(), count)) == 3600
 
 
 def test_round_numbers_are_1_2_and_5() -> None:

@@ -9,14 +9,16 @@ from console.change.engine.run import Confirmation
 from console.change.model.events import Event, EventKind
 from console.change.reports.aftercare import Baseline
 from console.cluster.base.outcome import Outcome
+from console.cluster.snapshot import Admin
 from console.tui.screens.dashboard.running import estimate_drain_time_s
-from tests.cluster.pictures import AT, calm, draining, primary_lost, unknown
+from tests.cluster.faults import FAILED, with_traffic
+from tests.cluster.pictures import AT, calm, draining, primary_lost, unknown, with_member, with_pools
 from tests.tui.fakes import StillSession, opened
 from tests.tui.samples import samples
 
 pytestmark = pytest.mark.virtual_time
 
-TRENDS = ["requests", "errors", "latency", "lag"]
+TRENDS = ["requests 238/s", "errors 0/s", "response time 6 ms", "lag 0 s"]
 
 
 @pytest.mark.thorough
@@ -37,7 +39,7 @@ async def test_the_seconds_without_a_primary_are_counted_on_every_screen() -> No
 async def test_a_running_change_has_its_step_and_the_sessions_that_are_left() -> None:
     session = StillSession(calm())
     async with opened(session) as pilot:
-        assert "nothing is running" in pilot.read("now")
+        assert not pilot.app.screen.query_one("#now").display
         run = session.start(session.make_plan("drain", "app2"), Confirmation("kernel update"))
         run.events.append(
             Event(at=AT, run_id=run.id, kind=EventKind.STEP_STARTED, step=2, message="waiting for sessions")
@@ -61,8 +63,9 @@ async def test_a_running_change_has_its_step_and_the_sessions_that_are_left() ->
 @pytest.mark.thorough
 async def test_what_is_in_service_is_unknown_without_the_load_balancers() -> None:
     async with opened(StillSession(unknown())) as pilot:
-        assert "what is in service is unknown" in pilot.read("now")
-        assert "nothing is" not in pilot.read("now")
+        assert "SERVERS  unknown" in "".join(pilot.lines)
+        assert all(row.split()[1:5] == ["?", "unknown", "unknown", "unknown"] for row in pilot.read_rows("app"))
+        assert "0 test the connections" in pilot.read("findings")
 
 
 @pytest.mark.thorough
@@ -72,9 +75,31 @@ async def test_trends_have_current_values_and_mark_changes() -> None:
     async with opened(session) as pilot:
         pilot.app.feed.publish(draining())
         await pilot.pause()
-        told = pilot.read("trends").splitlines()
-        assert [word for word in told[0].split() if len(word) > 2 and word.isalpha()] == TRENDS
-        assert told[-1].count("▲") == 4
+        trends = pilot.read("trends")
+        assert all(title in trends for title in TRENDS)
+        assert trends.count("-15 min") == trends.count("▲ now") == 4
+
+
+async def test_a_tip_is_counted_beside_its_key_and_f_selects_the_finding_of_the_card() -> None:
+    with_tip = with_member(calm(), "db2", oplog_full_s=1800.0)
+    async with opened(StillSession(with_tip)) as pilot:
+        assert "f findings (1 warning)" in pilot.read("keys")
+        assert "oplog of db2" not in "".join(pilot.lines)
+        pilot.app.feed.publish(with_pools(with_tip, "app2", admin=Admin.DRAIN))
+        await pilot.pause()
+        assert "app2 is out of service" in pilot.read("findings")
+        await pilot.press("f")
+        await pilot.pause()
+        assert [row[0] for row in pilot.read_rows()] == [" ", "▌"]
+        assert "app2 is out of service" in pilot.read("whole")
+
+
+async def test_each_server_has_its_requests_errors_and_response_time() -> None:
+    async with opened(StillSession(with_traffic(calm(), app2=FAILED))) as pilot:
+        assert [" ".join(row[1:].split()[:9]) for row in pilot.read_rows("app")[:2]] == [
+            "app1 ● up ready ready 80 0 % 41",
+            "app2 ● up failing failing 80 100 % 3",
+        ]
 
 
 def test_the_time_until_a_server_has_no_sessions_is_estimated_from_their_decrease() -> None:

@@ -1,41 +1,134 @@
-"""The parts of the dashboard fit into every size, the most important first."""
+"""The three tiers are always visible and never move; the other parts share what is left."""
 
-from collections.abc import Callable
 from itertools import product
+from types import SimpleNamespace
+from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
-from console.tui.screens.dashboard.layout import (
-    PANEL_SHRINK_DELAY_S,
-    HeightStabilizer,
-    compute_narrow_layout,
-    compute_wide_layout,
+from console.cluster.snapshot import Health, Snapshot
+from console.presentation.card import present_card
+from console.tui.screens.dashboard.card import draw_card
+from console.tui.screens.dashboard.layout import TIERS, compute_panel_heights, compute_tier_heights
+from console.tui.tour import Tour
+from console.tui.widgets.table import Table
+from tests.cluster.faults import FAULTS, electing, healthy, taken_over
+from tests.cluster.pictures import calm, with_member, with_server, with_spares
+from tests.cluster.situations import one_member_left
+from tests.tui.driver import Driver, drive
+from tests.tui.fakes import StillSession, console_on
+from tests.tui.samples import samples
+
+pytestmark = pytest.mark.virtual_time
+
+SERVING_NODES = ["lb1", "lb2", "app1", "app2", "app3", "db1", "db2", "db3"]
+INCIDENT = "03:02 db1 failed, db2 took over"
+LINES = {"findings": 6, "now": 2, "grid": 0, "trends": 1, "below": 11}
+
+
+def like_lab(snapshot: Snapshot) -> Snapshot:
+    spares = with_spares(calm())
+    return replace(snapshot, spare_servers=spares.spare_servers, spare_members=spares.spare_members)
+
+
+def find_rows(pilot: Driver) -> dict[str, tuple[int, int]]:
+    """Line and column of each serving node that the terminal shows in the table of its tier."""
+    lines = pilot.lines
+    regions = [pilot.app.screen.query_one(f"#{tier}", Table).region for tier in TIERS]
+    rows = ((y, region.x, lines[y][region.x : region.right]) for region in regions for y in region.line_range)
+    return {name: (y, x + text.index(name)) for y, x, text in rows for name in SERVING_NODES if name in text[:7]}
+
+
+def list_columns(pilot: Driver) -> list[object]:
+    tables = (pilot.app.screen.query_one(f"#{tier}", Table) for tier in TIERS)
+    return [(table.region, table._columns.widths, table._columns.gap) for table in tables]
+
+
+def show_incident_and_tour(pilot: Driver, monkeypatch: pytest.MonkeyPatch) -> None:
+    tracker: Any = SimpleNamespace(incidents=())
+    monkeypatch.setattr("console.tui.screens.dashboard.text.describe_recent_incident", lambda *_: (INCIDENT, 0))
+    pilot.app.feed.tracker = tracker
+    pilot.app.tour = Tour({})
+    pilot.app.redraw_key_bar()
+
+
+@pytest.mark.parametrize("size", [(60, 20), (80, 24), (120, 40)])
+async def test_no_row_or_column_of_the_tiers_moves(size: tuple[int, int], monkeypatch: pytest.MonkeyPatch) -> None:
+    session = StillSession(like_lab(healthy()))
+    async with drive(console_on(session), size) as pilot:
+        await pilot.press("down")
+        rows, columns = find_rows(pilot), list_columns(pilot)
+        assert list(rows) == SERVING_NODES
+        session.samples = samples(healthy())
+        show_incident_and_tour(pilot, monkeypatch)
+        pilot.app.notify("a notice")
+        old_data = with_server(healthy(), "app1", age_s=30.0)
+        for snapshot in (electing(), taken_over(), healthy(), old_data, *(make() for make in FAULTS.values())):
+            pilot.app.feed.publish(like_lab(snapshot))
+            await pilot.pause()
+            assert (find_rows(pilot), list_columns(pilot)) == (rows, columns)
+            assert isinstance(pilot.app.focused, Table)
+            assert pilot.app.focused.selected_key == "app2"
+
+
+async def test_80x24_shows_all_serving_nodes_with_incident_card_and_tour(monkeypatch: pytest.MonkeyPatch) -> None:
+    async with drive(console_on(StillSession(like_lab(healthy()))), (80, 24)) as pilot:
+        show_incident_and_tour(pilot, monkeypatch)
+        pilot.app.feed.publish(like_lab(taken_over()))
+        await pilot.press(*["down"] * 7)
+        assert list(find_rows(pilot)) == SERVING_NODES
+        for text in (INCIDENT, "db1 is down: connection refused", "not affected", "start db1", "TOUR"):
+            assert text in "\n".join(pilot.lines)
+
+
+async def test_a_spare_without_room_is_counted_and_hides_no_server_once_it_is_left() -> None:
+    async with drive(console_on(StillSession(like_lab(healthy()))), (60, 20)) as pilot:
+        assert "SERVERS  ▼ 1 more" in "".join(pilot.lines)
+        await pilot.press("end")
+        assert "SERVERS  ▲ 1 more" in "".join(pilot.lines)
+        await pilot.press("down")
+        assert list(find_rows(pilot)) == SERVING_NODES
+
+
+@pytest.mark.parametrize("wide", [True, False])
+def test_the_panels_never_take_more_than_the_room(wide: bool) -> None:
+    for room, card, grid in product(range(60), (0, 1, 6, 60), (0, 3, 50)):
+        heights = compute_panel_heights(room, LINES | {"findings": card, "grid": grid}, wide=wide)
+        assert min(heights.values()) >= 0
+        assert sum(heights.values()) <= room
+        assert heights["findings"] == min(room, card)
+
+
+def test_a_panel_without_content_is_not_drawn() -> None:
+    assert not any(compute_panel_heights(30, dict.fromkeys(LINES, 0), wide=True).values())
+
+
+def test_many_servers_leave_room_for_the_other_tiers() -> None:
+    heights = compute_tier_heights(24, {"balancer": 3, "app": 152, "replica_set": 4}, {}, wide=False)
+    assert [heights[tier] for tier in TIERS] == [3, 7, 4]
+
+
+@pytest.mark.parametrize(
+    ("height", "shown"),
+    [
+        (1, ["No Primary and no majority"]),
+        (2, ["No Primary and no majority", "check the network"]),
+        (3, ["No Primary and no majority", "writes fail", "check the network"]),
+        (9, ["╭─ ■ No Primary and no majority", "is up, 2 are needed", "writes fail", "check the network", "╰─"]),
+    ],
 )
-
-LINES = {"balancer": 4, "app": 5, "replica_set": 5, "node": 11}
-BESIDE = ("balancer", "app", "replica_set")
-
-
-@pytest.mark.parametrize("arrange", [compute_wide_layout, compute_narrow_layout])
-def test_the_parts_take_exactly_the_room(arrange: Callable[..., dict[str, int]]) -> None:
-    for room, findings, grid in product(range(12, 80), (0, 1, 4, 60), (0, 3, 50)):
-        found = arrange(room, LINES, findings, grid)
-        assert sum(height for name, height in found.items() if name not in BESIDE) == room, (room, findings, grid)
-        assert min(found.values()) >= 0
+def test_a_low_card_keeps_its_cause_and_its_step(height: int, shown: list[str]) -> None:
+    card = present_card(one_member_left(Health.DOWN))
+    assert card
+    assert all(text in line.plain for text, line in zip(shown, draw_card(card, 80, height), strict=True))
 
 
-def test_a_small_terminal_shows_all_tiers_the_worst_finding_and_the_current_values() -> None:
-    found = compute_narrow_layout(21, LINES, 4, 0)
-    assert [found[tier] for tier in BESIDE] == [4, 5, 5]
-    assert found["findings"] >= 3
-    assert found["trends"] == 1
-
-
-def test_a_large_terminal_shows_every_part() -> None:
-    assert all(compute_wide_layout(37, LINES, 2, 3).values())
-
-
-def test_a_part_grows_at_once_and_shrinks_after_a_while() -> None:
-    steady = HeightStabilizer()
-    assert [steady.get_height("findings", lines, now_s) for lines, now_s in ((2, 0.0), (5, 1.0), (3, 2.0))] == [2, 5, 5]
-    assert steady.get_height("findings", 3, 1.0 + PANEL_SHRINK_DELAY_S) == 3
+@pytest.mark.parametrize("width", [60, 80, 120])
+def test_the_card_wraps_its_text_while_there_is_room(width: int) -> None:
+    card = present_card(with_member(calm(), "db1", backup_lock=True))
+    assert card
+    lines = draw_card(card, width, 20)
+    words = " ".join(word for line in lines for word in line.plain.strip("│").split())
+    assert {line.cell_length for line in lines} == {width}
+    assert all(text.replace("`", "") in words for text in card.texts.values())

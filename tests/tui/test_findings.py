@@ -26,7 +26,7 @@ def majority_lost() -> Snapshot:
 @pytest.mark.parametrize(
     ("snapshot", "says", "screen", "title"),
     [
-        (draining(), "next      ready app2", PlanScreen, "Make app2 ready"),
+        (draining(), "put app2 back into service", PlanScreen, "Make app2 ready"),
         (majority_lost(), "or else recover-majority", RunbookPreviewScreen, "Recover from a lost majority"),
         (primary_lost(), "wait 10 s for the election", DetailScreen, "db1"),
     ],

@@ -48,7 +48,7 @@ def test_the_first_frame_needs_neither_vendor_libraries_nor_the_core(tmp_path: P
     options = ["--cluster", str(tmp_path / "nowhere.toml"), "--state-dir", str(tmp_path / "state")]
     terminal = Terminal([sys.executable, "-c", TELLING, str(tmp_path / "told"), *options])
     try:
-        terminal.until(b"APP SERVERS")
+        terminal.until(b"SERVERS")
     finally:
         terminal.close()
     there = json.loads((tmp_path / "told").read_text())

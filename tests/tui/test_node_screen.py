@@ -90,7 +90,7 @@ async def test_a_run_that_ends_is_there_without_opening_the_screen_again(tmp_pat
 
 
 @pytest.mark.thorough
-async def test_charts_grow_with_the_samples_and_say_since_when() -> None:
+async def test_charts_grow_with_the_samples_and_have_a_time_axis() -> None:
     session = StillSession(calm(), journal())
     async with opened(session) as pilot:
         await on(pilot, "app", "app1")
@@ -99,7 +99,7 @@ async def test_charts_grow_with_the_samples_and_say_since_when() -> None:
         pilot.app.feed.refresh()
         await pilot.pause()
         assert "requests" in pilot.read("charts")
-        assert "data since 02:59:00 UTC, 60 s ago" in pilot.read("charts")
+        assert "-60 s ─" in pilot.read("charts")
         session.samples = samples(session.picture)
         pilot.app.feed.refresh()
         await pilot.pause()

@@ -45,7 +45,7 @@ async def test_a_long_notice_on_a_small_terminal_leaves_the_focus_in_its_table()
         await pilot.resize_terminal(60, 20)
         await pilot.pause()
         pilot.app.show_notice("a long reason " * 25, "error")
-        await pilot.until(lambda: pilot.app.screen.query_one(KeyBar).region.height > 5)
+        await pilot.until(lambda: pilot.app.screen.query_one(KeyBar).region.height > 4)
         await pilot.pause()
         assert isinstance(pilot.app.focused, Table)
         assert pilot.app.focused.id == "app"

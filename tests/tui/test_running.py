@@ -110,7 +110,7 @@ async def test_the_dashboard_names_interrupted_work_until_it_is_closed(tmp_path:
         pilot.app.feed.refresh()
         await pilot.pause()
         assert "restart db3 by" in pilot.read("now")
-        assert "1 not finished (u)" in pilot.read("header")
+        assert "1 unfinished (u)" in pilot.read("header")
         journal.append_blocking("plan.abandoned", **restart, reason="done by hand")
         await pilot.press("6")
         await pilot.press("escape")

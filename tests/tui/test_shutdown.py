@@ -26,7 +26,7 @@ name = "app1"
 address = "127.0.0.1"
 roles = ["app"]
 """
-DRAWN = b"APP SERVERS"
+DRAWN = b"SERVERS"
 RESTORED = b"\x1b[?1049l"
 FAILING = """
 import sys

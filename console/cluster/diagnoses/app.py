@@ -269,6 +269,7 @@ def _may_be_served(entries: Sequence[ServerEntry]) -> bool:
 
 @register_diagnosis(
     "last-serving-server",
+    title="{subject} is the only server in service",
     warning=FindingRank.REDUNDANCY,
     layer=Layer.POOL,
     step="repair another server before you change {subject}",

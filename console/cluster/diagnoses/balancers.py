@@ -57,6 +57,7 @@ def detect_balancer_unknown(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "balancer-reloaded",
+    title="{subject} was reloaded or restarted",
     info=FindingRank.NOTICE + 30,
     step="check that drained servers are still drained",
     advice="check drained servers",

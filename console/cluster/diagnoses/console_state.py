@@ -38,7 +38,12 @@ def detect_console_suspended(snapshot: Snapshot) -> Iterator[Finding]:
         yield make_warning(snapshot.cluster, message)
 
 
-@register_diagnosis("console-starved", warning=FindingRank.OUTAGE + 1, step="reduce the load on this machine")
+@register_diagnosis(
+    "console-starved",
+    title="This console gets too little CPU time",
+    warning=FindingRank.OUTAGE + 1,
+    step="reduce the load on this machine",
+)
 def detect_console_cpu_starvation(snapshot: Snapshot) -> Iterator[Finding]:
     """This console misses answers while it gets too little CPU time. Findings on missing answers are left out."""
     if snapshot.console_state.is_cpu_starved and is_console_impaired(snapshot):
@@ -71,7 +76,12 @@ def detect_lost_tunnel(snapshot: Snapshot) -> Iterator[Finding]:
         yield make_warning(snapshot.cluster, f"This console cannot see {_shorten(names)}: {reasons[names[0]]}.")
 
 
-@register_diagnosis("console-task-failed", warning=FindingRank.CONSOLE_IMPAIRED, step=REPORT_BUG_STEP)
+@register_diagnosis(
+    "console-task-failed",
+    title="A background task of this console has failed",
+    warning=FindingRank.CONSOLE_IMPAIRED,
+    step=REPORT_BUG_STEP,
+)
 def detect_failed_tasks(snapshot: Snapshot) -> Iterator[Finding]:
     """A background task of this console or of a plugin had an unexpected error. Repeated work starts again."""
     if failures := snapshot.console_state.failures:
@@ -79,7 +89,12 @@ def detect_failed_tasks(snapshot: Snapshot) -> Iterator[Finding]:
         yield make_warning(snapshot.cluster, f"This console failed at {failures[0].rstrip('.')}.{more}")
 
 
-@register_diagnosis("console-not-reading", critical=FindingRank.OUTAGE + 2, step=REPORT_BUG_STEP)
+@register_diagnosis(
+    "console-not-reading",
+    title="An error keeps this console from reading nodes",
+    critical=FindingRank.OUTAGE + 2,
+    step=REPORT_BUG_STEP,
+)
 def detect_neglected_nodes(snapshot: Snapshot) -> Iterator[Finding]:
     """Such errors keep this console from reading nodes. Findings on their missing answers are left out."""
     if names := list_neglected_nodes(snapshot):
@@ -123,6 +138,7 @@ def detect_nodes_not_read_yet(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "cluster-file-changed",
+    title="The cluster file has changed",
     warning=FindingRank.CONSOLE_IMPAIRED + 20,
     step="finish the running change, or restart this console",
     advice="it is used when the change or runbook has ended; a new `name` needs a restart",
@@ -135,6 +151,7 @@ def report_cluster_file_changed(cluster: str, path: Path, until: str) -> Iterato
 
 @register_diagnosis(
     "cluster-file-invalid",
+    title="The cluster file has an error",
     warning=FindingRank.CONSOLE_IMPAIRED + 21,
     step="correct the cluster file",
     scope=DiagnosisScope.ON_DEMAND,

@@ -84,6 +84,11 @@ class NextStep(Immutable, kw_only=True):
     member_to_adopt: str = ""
     """The address of a member to add to the cluster file."""
 
+    @property
+    def can_be_opened(self) -> bool:
+        """The console can do it; it is no instruction."""
+        return bool(self.action or self.runbook or self.member_to_adopt)
+
 
 NextStepChooser = Callable[[Finding, Snapshot], NextStep | None]
 
@@ -92,6 +97,7 @@ class FindingType(Immutable, kw_only=True):
     """Everything about one kind of finding; see `register_diagnosis`."""
 
     code: str
+    title: str
     rank_by_severity: Mapping[Severity, int]
     layer: Layer | None
     next_step_text: str
@@ -109,6 +115,7 @@ FINDING_TYPES: dict[str, FindingType] = {}
 def register_diagnosis(
     code: str,
     *,
+    title: str = "",
     critical: int | None = None,
     warning: int | None = None,
     info: int | None = None,
@@ -121,6 +128,7 @@ def register_diagnosis(
 ) -> Callable[[Callable[DetectorParams, Iterator[Finding]]], Callable[DetectorParams, Iterator[Finding]]]:
     """Declare a finding at the function that detects it, with a rank for each severity that it can have.
 
+    `title`: only needed if the first clause of the message is no title of at most 60 characters.
     `layer`: only a finding with a layer can be a cause or a consequence of another one.
     The next step is the finding's own action, else the first of `preferred_steps` that applies, else `step`.
     The manual shows the function's docstring and `advice` (default: `step`) in its module's `DOCS_SECTION_TITLE`.
@@ -138,6 +146,7 @@ def register_diagnosis(
             raise ValueError(f"the finding {code} is declared twice")
         FINDING_TYPES[code] = FindingType(
             code=code,
+            title=title,
             rank_by_severity={severity: rank for severity, rank in ranks.items() if rank is not None},
             layer=layer,
             next_step_text=step,
@@ -198,6 +207,14 @@ def _make_sort_key(finding: Finding) -> tuple[int, int, int, str, str, str]:
 def affects_verdict(finding: Finding) -> bool:
     """Something has stopped, is at risk, or has lost its redundancy; not only after a later event."""
     return finding.severity is not Severity.INFO and _get_rank(finding) < FindingRank.FUTURE_RISK
+
+
+def is_tip(finding: Finding) -> bool:
+    """Nothing is wrong or unfinished now: it is about a later event, or only worth knowing."""
+    rank = _get_rank(finding)
+    if finding.severity is Severity.INFO:
+        return not FindingRank.WAITING <= rank < FindingRank.NOTICE
+    return FindingRank.FUTURE_RISK <= rank < FindingRank.CONSOLE_IMPAIRED
 
 
 def get_layer(finding: Finding) -> Layer | None:

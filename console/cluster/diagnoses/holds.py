@@ -29,6 +29,7 @@ def detect_expired_hold(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "hold-not-kept",
+    title="{subject} takes traffic despite its hold",
     critical=FindingRank.DATA_AT_RISK + 40,
     warning=FindingRank.DATA_AT_RISK + 40,
     advice="repeat `maint` or `drain`, or `ready` to end it",
@@ -78,6 +79,7 @@ def detect_stopped_node(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "approval-wanted",
+    title="A runbook waits for another operator's approval",
     info=FindingRank.WAITING + 10,
     step="run `watchkeeper runbook approve {subject}`",
     advice="`watchkeeper runbook approve RUN`",

@@ -19,6 +19,7 @@ DOCS_SECTION_TITLE = "Application servers and pools"
 
 @register_diagnosis(
     "server-key-differs",
+    title="{subject} has another key than the other servers",
     critical=FindingRank.DATA_AT_RISK + 25,
     step="keep the server with the wrong key out of service",
     advice="see [a different key](../how-to/add-a-node.md#a-different-key)",
@@ -32,7 +33,10 @@ def detect_key_file_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 @register_diagnosis(
-    "server-files-differ", warning=FindingRank.FUTURE_RISK + 35, step="compare {subject} with the other servers"
+    "server-files-differ",
+    title="{subject} differs from the other servers",
+    warning=FindingRank.FUTURE_RISK + 35,
+    step="compare {subject} with the other servers",
 )
 def detect_file_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """Its version, or a file that must be equal, is not that of the other servers."""

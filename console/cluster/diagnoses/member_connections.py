@@ -21,6 +21,7 @@ ROTATE_CERT_FIX = (
 
 @register_diagnosis(
     "connections-used-up",
+    title="{subject} takes no new connections",
     critical=FindingRank.OUTAGE,
     warning=FindingRank.REDUNDANCY,
     layer=Layer.MEMBER,

@@ -195,6 +195,7 @@ def detect_missing_heartbeats(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "member-key-refused",
+    title="The other members refuse the key of {subject}",
     critical=FindingRank.OUTAGE,
     warning=FindingRank.REDUNDANCY,
     layer=Layer.MEMBER,
@@ -238,7 +239,12 @@ def detect_wrong_clock(snapshot: Snapshot) -> Iterator[Finding]:
             yield make_warning(name or snapshot.cluster, f"The clock of {name or 'this machine'} is {error}: {effect}.")
 
 
-@register_diagnosis("member-old-data", info=FindingRank.NOTICE, advice="run `delete-old-data` once the member works")
+@register_diagnosis(
+    "member-old-data",
+    title="The old data of {subject} still uses disk space",
+    info=FindingRank.NOTICE,
+    advice="run `delete-old-data` once the member works",
+)
 def detect_old_data(snapshot: Snapshot) -> Iterator[Finding]:
     """The data that a resync has moved aside is still on its disk."""
     for member in _list_diagnosable(snapshot):

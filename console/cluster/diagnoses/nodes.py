@@ -97,7 +97,12 @@ def detect_oversized_cache(snapshot: Snapshot) -> Iterator[Finding]:
         yield make_warning(node.name, message)
 
 
-@register_diagnosis("looks-alike", warning=FindingRank.CONSOLE_IMPAIRED + 50, step="rename {subject}")
+@register_diagnosis(
+    "looks-alike",
+    title="A name may be mistaken for another one",
+    warning=FindingRank.CONSOLE_IMPAIRED + 50,
+    step="rename {subject}",
+)
 def detect_confusable_name(snapshot: Snapshot) -> Iterator[Finding]:
     """A name has unusual characters and may be mistaken for another."""
     tiers = (snapshot.app_servers, snapshot.balancers, snapshot.replica_set.members, snapshot.nodes)
@@ -126,6 +131,7 @@ def detect_unidentified_node(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "member-name-wrong",
+    title="The name of {subject} does not resolve to it",
     warning=FindingRank.CONSOLE_IMPAIRED + 40,
     step="correct the address of {subject} in DNS",
     advice="correct DNS or `/etc/hosts` on the members, or its `host` in the configuration",

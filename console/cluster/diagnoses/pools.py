@@ -20,6 +20,7 @@ DOCS_SECTION_TITLE = "Application servers and pools"
 
 @register_diagnosis(
     "drain-lost",
+    title="{subject} takes traffic again after a reload",
     critical=FindingRank.DATA_AT_RISK + 30,
     warning=FindingRank.DATA_AT_RISK + 30,
     advice="repeat `maint` or `drain`, or `ready` to accept it",

@@ -30,6 +30,7 @@ def check_requirements(snapshot: Snapshot) -> tuple[Finding, ...]:
 
 @register_diagnosis(
     "requires-app-servers",
+    title="There are too few application servers",
     warning=FindingRank.NOT_FAULT_TOLERANT + 30,
     step="add an application server",
     preferred_steps=(suggest_adding_server,),
@@ -60,6 +61,7 @@ def detect_too_few_balancers(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "requires-members",
+    title="There are too few voting members with data",
     warning=FindingRank.NOT_FAULT_TOLERANT + 20,
     step="add a member",
     preferred_steps=(suggest_adding_member,),
@@ -136,6 +138,7 @@ def detect_shared_failure_domain(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "requires-domain-loss",
+    title="Writes would stop if {subject} failed",
     warning=FindingRank.NOT_FAULT_TOLERANT + 50,
     step="move a member out of {subject}",
     scope=DiagnosisScope.REQUIREMENT,
@@ -168,6 +171,7 @@ def detect_server_without_health_check(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "requires-check-of-body",
+    title="The health check of {subject} may not test the body",
     warning=FindingRank.NOT_FAULT_TOLERANT + 90,
     info=FindingRank.NOTICE + 110,
     step="let the health check of {subject} test the body",
@@ -199,6 +203,7 @@ def _suggest_adding_shell(_: Finding, snapshot: Snapshot) -> NextStep | None:
 
 @register_diagnosis(
     "requires-monitoring",
+    title="This console cannot read every host",
     info=FindingRank.NOTICE + 120,
     step="test the SSH connections",
     preferred_steps=(_suggest_adding_shell,),

@@ -40,6 +40,7 @@ def detect_old_compatibility_version(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "version-end-of-life",
+    title="This MongoDB version gets no security fixes",
     warning=FindingRank.FUTURE_RISK + 90,
     step="upgrade-mongodb",
     preferred_steps=(lambda *_: NextStep(label="upgrade-mongodb", runbook="upgrade-mongodb"),),
@@ -87,6 +88,7 @@ def detect_no_access_control(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "not-measured",
+    title="A database user lacks a privilege",
     info=FindingRank.NOTICE + 110,
     step="grant the missing privilege",
     advice="run the command that the finding shows, or those that `watchkeeper config roles` prints",

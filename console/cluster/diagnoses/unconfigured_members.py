@@ -24,6 +24,7 @@ def _suggest_deleting_node(finding: Finding, _: Snapshot) -> NextStep | None:
 
 @register_diagnosis(
     "member-outside",
+    title="{subject} is not in the replica set's configuration",
     critical=FindingRank.DATA_AT_RISK + 20,
     warning=FindingRank.DATA_AT_RISK + 20,
     info=FindingRank.NOTICE + 10,

@@ -155,6 +155,7 @@ def detect_failing_write_probe(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "writes-rolled-back",
+    title="{subject} has rolled back writes",
     warning=FindingRank.DATA_AT_RISK + 5,
     info=FindingRank.NOTICE + 5,
     step="read the rollback files on {subject}",

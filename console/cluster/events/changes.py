@@ -7,6 +7,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from console.cluster.base.times import format_time
+from console.cluster.diagnoses.titles import make_title
 from console.cluster.events.kinds import SERVING_STATES
 from console.cluster.events.sight import ClusterComponent, is_finding_source_unreadable
 from console.cluster.events.timeline_entry import TimelineEntry
@@ -222,7 +223,7 @@ def _diff_tolerance(before: FaultTolerance, after: FaultTolerance) -> Iterator[_
         ("members", "member", before.members, after.members),
     ):
         if old != new:
-            message = f"{pluralize(new, label)} can be lost without an outage, was {old}"
+            message = f"the cluster can lose {pluralize(new, label)}, was {old}"
             yield _Difference("tolerates", "cluster", subject, old, new, message)
 
 
@@ -235,7 +236,7 @@ def _diff_findings(before: Iterable[Finding], after: Iterable[Finding]) -> Itera
             yield _Difference("finding", "cluster", finding.subject, None, finding.code, finding.message)
     for key, finding in was.items():
         if key not in now:
-            message = f"{finding.code} of {finding.subject} is resolved"
+            message = f"Resolved: {make_title(finding)}"
             yield _Difference("finding", "cluster", finding.subject, finding.code, None, message)
 
 

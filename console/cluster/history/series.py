@@ -41,7 +41,10 @@ class _Metric(Immutable):
 def _make_latency_metric(fallback_title: str) -> _Metric:
     """The response time for clients; without it, that of the health checks under another title."""
     return _Metric(
-        "latency", "ms", lambda row: row.response_ms, fallback=_Metric(fallback_title, "ms", lambda row: row.latency_ms)
+        "response time",
+        "ms",
+        lambda row: row.response_ms,
+        fallback=_Metric(fallback_title, "ms", lambda row: row.latency_ms),
     )
 
 
@@ -49,7 +52,7 @@ METRICS_BY_TIER: dict[str, tuple[_Metric, ...]] = {
     "app": (
         _Metric("sessions", "", lambda row: row.sessions),
         _Metric("requests", "/s", lambda row: row.requests_per_s),
-        _make_latency_metric("health check latency"),
+        _make_latency_metric("health check"),
         _Metric("errors", "/s", lambda row: row.errors_per_s),
     ),
     "balancer": (

@@ -6,29 +6,32 @@ from textual.app import ComposeResult
 from textual.content import Content
 
 from console.cluster.assessment.next_step import suggest_next_step
-from console.cluster.diagnoses.finding import NextStep
+from console.cluster.diagnoses.finding import NextStep, is_tip
 from console.cluster.diagnoses.requirements import check_requirements
-from console.cluster.snapshot import Finding, Snapshot
+from console.cluster.diagnoses.titles import MAX_TITLE_LENGTH, make_explanation, make_title
+from console.cluster.snapshot import Finding, Severity, Snapshot
 from console.cluster.text import pluralize
-from console.presentation.states import present_availability, present_finding
+from console.presentation.card import describe_step, list_causes
+from console.presentation.rows import Row as Fact
+from console.presentation.rows import Status, StatusLevel
+from console.presentation.states import present_availability
 from console.tui.feed import SnapshotFeed
 from console.tui.list_view import ListView
 from console.tui.screens.title import compose_header
 from console.tui.view import get_navigator
 from console.tui.widgets import styles
-from console.tui.widgets.common import TextBlock, redraw_text_blocks
 from console.tui.widgets.rows import draw_rows
-from console.tui.widgets.styled_text import Cell, draw_heading, draw_paragraph
+from console.tui.widgets.styled_text import Cell, draw_heading
 from console.tui.widgets.symbols import CELL_BY_SEVERITY
+from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
 
 COLUMNS = (
-    Column("severity", 11),
-    Column("about", 4, 18, priority=5),
-    Column("message", 30, expands=True),
-    Column("next step", 9, 26),
+    Column("severity", 10),
+    Column("finding", 7, MAX_TITLE_LENGTH + 2),
+    Column("next step", 20, priority=5, expands=True),
 )
-"""Where there is little room, `about` is hidden: the messages name their subject."""
+"""Where there is little room, only the selected finding has its next step, below the list."""
 
 
 class FindingsScreen(ListView[Finding]):
@@ -46,18 +49,25 @@ class FindingsScreen(ListView[Finding]):
     def compose(self) -> ComposeResult:
         """The list, and the complete message of the selected finding."""
         yield from compose_header(self._feed, "Findings, worst first")
-        yield TextBlock(self._draw_service, id="evidence")
         yield from self.compose_list()
 
     def on_mount(self) -> None:
         self._feed.change_signal.subscribe(self, self._show)
         if self._feed.snapshot is not None:
             self._show(self._feed.snapshot)
+            for cause in list_causes(self._feed.snapshot)[:1]:  # the one on the card of the dashboard
+                self.query_one(Table).select(self._feed.snapshot.findings.index(cause))
 
     def action_open_next_step(self) -> None:
         """Open the next step; this changes nothing."""
         if self.selected_item:
             get_navigator(self.app).open_next_step(self.selected_item)
+
+    @property
+    def key_titles(self) -> dict[str, str]:
+        """Enter opens the details, unless the step has a plan, a runbook or a dialog."""
+        step = self._steps[self.selected_item] if self.selected_item else None
+        return {"findings.mend": "details"} if step and not step.can_be_opened else {}
 
     @property
     def clipboard_text(self) -> str:
@@ -69,25 +79,35 @@ class FindingsScreen(ListView[Finding]):
         # Not by message: its numbers change, and the cursor must stay on the finding.
         groups = groupby((*snapshot.findings, *unmet), lambda item: f"{item.code} {item.severity} {item.subject}")
         self.items = {f"{key} {index}": item for key, group in groups for index, item in enumerate(group)}
-        redraw_text_blocks(self, "evidence")
-        self._steps = {finding: suggest_next_step(finding, snapshot) for finding in self.items.values()}
+        causes = {finding.key: finding for finding in snapshot.findings}
+        self._steps = {f: suggest_next_step(causes.get(f.cause or ("", ""), f), snapshot) for f in self.items.values()}
         rows = tuple(Row(key, _make_cells(finding, self._steps[finding])) for key, finding in self.items.items())
         counts = f"{pluralize(len(snapshot.findings), 'finding')}, {pluralize(len(unmet), 'unmet requirement')}"
         style = styles.WARNING if snapshot.findings else styles.MUTED
         summary = Cell(counts, style if rows else styles.UP)
         self.show_table(TableData("FINDINGS", summary, COLUMNS, rows, "● no findings, all requirements met"))
 
-    def _draw_service(self, width: int) -> list[Content]:
-        return draw_rows(present_availability(self._feed.snapshot.availability), width) if self._feed.snapshot else []
-
     def draw_item(self, item: Finding, width: int) -> list[Content]:
-        """Its complete message, and its next step."""
-        step = draw_paragraph(Cell(" ► next      ", styles.CHANGING), self._steps[item].label, width, styles.CHANGING)
-        return [draw_heading(item.code, width), *draw_rows([present_finding(item)], width, 1), step]
+        """Its complete message, its next step, and the evidence on what clients get."""
+        rows = [
+            Fact("details", make_explanation(item)),
+            Fact("next step", describe_step(self._steps[item]), Status(severity=StatusLevel.PROMINENT)),
+        ]
+        rows += present_availability(self._feed.snapshot.availability) if self._feed.snapshot else []
+        return [draw_heading(make_title(item), width), *draw_rows([row for row in rows if row.value], width, 1)]
 
 
 def _make_cells(finding: Finding, step: NextStep) -> tuple[Cell, ...]:
-    severity = CELL_BY_SEVERITY[finding.severity]
-    style = styles.CHANGING if step.action or step.runbook or step.member_to_adopt else ""
-    message = Cell(present_finding(finding).value, styles.DOWN if severity.style == styles.DOWN else "")
-    return severity, Cell(finding.subject), message, Cell(step.label, style)
+    """A consequence is below its cause, which has the next step."""
+    severity = (
+        Cell("· tip", styles.MUTED)
+        if is_tip(finding) and finding.severity is Severity.INFO
+        else CELL_BY_SEVERITY[finding.severity]
+    )
+    if finding.cause:
+        return Cell(severity.text, styles.MUTED), Cell(f"╰ {make_title(finding)}", styles.MUTED), Cell("")
+    return (
+        severity,
+        Cell(make_title(finding)),
+        Cell(describe_step(step).replace("`", ""), styles.KEY_HINT if step.can_be_opened else ""),
+    )

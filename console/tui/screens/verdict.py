@@ -5,8 +5,12 @@ from collections.abc import Callable
 from textual.content import Content
 
 from console.cluster.assessment.verdict import Condition
+from console.cluster.diagnoses.finding import affects_verdict
+from console.cluster.diagnoses.titles import make_title
 from console.cluster.snapshot import Availability, FaultTolerance, ServiceAvailability, SuccessState
 from console.cluster.text import pluralize
+from console.presentation.card import list_causes
+from console.presentation.rows import format_number
 from console.tui.feed import SnapshotFeed
 from console.tui.widgets import styles
 from console.tui.widgets.common import TextBlock
@@ -58,27 +62,24 @@ class VerdictLine(AutoRefreshLine):
         super().__init__(feed, lambda width: draw_verdict(feed, width), "verdict-line")
 
 
-def draw_verdict(feed: SnapshotFeed, width: int) -> Content:
-    """The state and both answers; then why, and what can still be lost, as far as there is room."""
-    if feed.verdict is None or feed.newest_snapshot is None:
+def draw_verdict(feed: SnapshotFeed, width: int, *, has_card: bool = False) -> Content:
+    """The state and both answers; then why, unless a card says it, and what the cluster can lose, if there is room."""
+    snapshot = feed.newest_snapshot
+    if feed.verdict is None or snapshot is None:
         return draw_line(Cell(" connecting…", styles.CHANGING))
-    condition = feed.verdict.condition
-    reason = feed.verdict.message
-    if condition is Condition.READING:
-        return _join([format_cluster_condition(feed), Cell(reason)])
-    detailed, brief = (
-        [format_cluster_condition(feed), *_describe_service(feed.newest_snapshot.availability, figures)]
-        for figures in (True, False)
-    )
-    losses = [Cell(text, styles.MUTED) for text in _describe_losses(feed.newest_snapshot.fault_tolerance)]
-    choices = [[*detailed, Cell(reason), losses[0]]]
-    if condition is Condition.HEALTHY:
-        choices += [[*brief, Cell(reason), loss] for loss in losses if feed.verdict.has_informative_message]
-        choices += [[*answers, loss] for loss in losses for answers in (detailed, brief)]
-    else:
-        room = width - _join(brief).cell_length - 3
-        choices += [[*brief, Cell(reason if len(reason) <= room else f"{reason[: max(0, room - 1)]}…", styles.BOLD)]]
-    return next((content for content in map(_join, choices) if content.cell_length < width), _join(brief))
+    condition = format_cluster_condition(feed)
+    if feed.verdict.is_reading:
+        return _join([condition, Cell(feed.verdict.message)])
+    worst = next(filter(affects_verdict, snapshot.findings), None)
+    reason = Cell(feed.verdict.message if feed.verdict.has_informative_message else "")
+    if worst or (has_card and list_causes(snapshot)):
+        reason = Cell(make_title(worst) if worst and not has_card else "", styles.BOLD)
+    detailed, brief = ([condition, *_describe_service(snapshot.availability, figures)] for figures in (True, False))
+    is_serving = feed.verdict.condition in (Condition.HEALTHY, Condition.DEGRADED)
+    losses = _describe_losses(snapshot.fault_tolerance) if is_serving else []
+    endings = [*([reason, loss] for loss in losses), [reason], *([loss] for loss in losses)]
+    choices = (_join([*answers, *ending]) for ending in endings for answers in (detailed, brief))
+    return next((content for content in choices if content.cell_length < width), _join(brief))
 
 
 def _describe_answer(name: str, answer: Availability, figures: bool = False) -> Cell:
@@ -86,7 +87,9 @@ def _describe_answer(name: str, answer: Availability, figures: bool = False) -> 
     verb = "wait" if answer.is_waiting else "fail"
     match answer.result:
         case SuccessState.YES:
-            return Cell(f"{name} ok {answer.headline_value if figures else ''}".rstrip(), styles.UP)
+            response_ms = answer.traffic.response_ms if name == "requests" else None
+            values = filter(None, (answer.headline_value, format_number(response_ms, "{:.0f} ms", "")))
+            return Cell(f"{name} ok {', '.join(values) if figures else ''}".rstrip())
         case SuccessState.PARTLY:
             share = f"{answer.headline_value} of" if answer.headline_value else "some"
             return Cell(f"{share} {name} {verb}", styles.DOWN)
@@ -104,12 +107,14 @@ def _describe_service(service: ServiceAvailability, figures: bool) -> list[Cell]
     return [_describe_answer(name, answer, figures) for name, answer in service.by_name.items()]
 
 
-def _describe_losses(limit: FaultTolerance) -> tuple[str, ...]:
-    """The longest form first."""
+def _describe_losses(limit: FaultTolerance) -> list[Cell]:
+    """All tiers, and only the weakest one."""
     counts = {"balancer": limit.balancers, "server": limit.app_servers, "member": limit.members}
-    tiers = ", ".join(pluralize(count, noun) for noun, count in counts.items())
-    return f"can lose now: {tiers}", f"can lose: {tiers}", f"can lose: {limit.short_description}"
+    forms = counts, [min(reversed(counts), key=counts.__getitem__)]
+    return [
+        Cell(f"can lose {', '.join(pluralize(counts[tier], tier) for tier in form)}", styles.MUTED) for form in forms
+    ]
 
 
 def _join(cells: list[Cell]) -> Content:
-    return draw_line(Cell(" "), cells[0], *(part for cell in cells[1:] for part in (Cell("  "), cell)))
+    return draw_line(" ", cells[0], *(part for cell in cells[1:] if cell.text for part in ("   ", cell)))

@@ -28,14 +28,13 @@ ASCII_FALLBACKS = {
     "│": "|",
     "┃": "|",
     "┤": "|",
-    **dict.fromkeys("╭╮╰╯┌┐└┘", "+"),
+    **dict.fromkeys("╭╮╰╯┌┐└┘├┬┴┼", "+"),
     **dict.fromkeys("█▉▊▋▇▆▅▐▀", "#"),
     **dict.fromkeys("▄▃▂▍▎▏▕░", "."),
-    "⣿": "#",  # also for all other braille patterns
     "🔎": "/ ",
 }
 """Replacements have the same width. Those of states differ from each other; those of scroll bars need not."""
-LINUX_CONSOLE_GLYPHS = frozenset("■▲▼·─│┤█┌┐└┘")
+LINUX_CONSOLE_GLYPHS = frozenset("■▲▼·─│┤█┌┐└┘├┬┴┼")
 """
 Characters in all fonts of a Linux console: the kernel's own (drivers/tty/vt/cp437.uni) and those of Debian's
 console-setup. The kernel's font draws ■ for missing characters such as ●: `up` would look like `down`.
@@ -78,8 +77,3 @@ class CharacterSet(Immutable):
 
 
 ASCII_CHARSET = CharacterSet(frozenset(ASCII_FALLBACKS), ascii_only=True)
-
-
-def has_braille(app: object) -> bool:
-    """Whether the terminal of an app can show braille patterns, which charts prefer."""
-    return "⣿" not in getattr(app, "charset", CharacterSet()).unsupported

@@ -2,7 +2,6 @@
 
 from textual._compositor import ChopsUpdate, CompositorUpdate, LayoutUpdate
 from textual._context import active_message_pump
-from textual._time import get_time
 from textual.keys import _character_to_key as character_to_key
 
-__all__ = ["ChopsUpdate", "CompositorUpdate", "LayoutUpdate", "active_message_pump", "character_to_key", "get_time"]
+__all__ = ["ChopsUpdate", "CompositorUpdate", "LayoutUpdate", "active_message_pump", "character_to_key"]

@@ -4,10 +4,12 @@ from collections.abc import Sequence
 
 from rich.cells import cell_len
 
-from console.tui.widgets.table_data import Column, LazyRows, Row, list_row_keys
+from console.tui.widgets.table_data import Column, LazyRows, Row, TableData, list_row_keys
 
 MAX_ROWS_FOR_COLUMN_SIZING = 50
 """In larger tables whose rows are made when they are needed, only the visible ones decide how wide the columns are."""
+MAX_OPTIONAL_PRIORITY = 2
+"""Such a column is hidden before the others move closer together."""
 
 
 class ColumnLayout:
@@ -22,13 +24,18 @@ class ColumnLayout:
         """The widest cell of each column of a large table so far."""
 
     def fit_to_width(
-        self, columns: Sequence[Column], headings: Sequence[str], rows: Sequence[Row], visible: Sequence[Row], room: int
+        self, data: TableData, headings: Sequence[str], visible: Sequence[Row], room: int, title_width: int
     ) -> bool:
-        """Set the columns and their widths; return whether they have changed."""
+        """Set the columns and their widths, with `title_width` for those below the title; True if they have changed."""
         before = (self.widths, self.gap)
-        widths = {n: self._measure(n, column, headings[n], rows, visible) for n, column in enumerate(columns)}
+        columns = data.columns
+        widths = {n: self._measure(n, column, headings[n], data.rows, visible) for n, column in enumerate(columns)}
+        if title_width:
+            widths[data.title_columns - 1] += max(
+                0, title_width - sum(widths[n] + 1 for n in range(data.title_columns))
+            )
         shown = list(widths)
-        self.gap = 2 if sum(widths.values()) + 2 * len(shown) <= room else 1
+        self.gap = 2 if sum(widths[n] + 2 for n in shown if columns[n].priority > MAX_OPTIONAL_PRIORITY) <= room else 1
         while len(shown) > 1 and sum(widths[n] + self.gap for n in shown) - self.gap > room:
             shown.remove(min(shown, key=lambda n: (columns[n].priority, -n)))
         free = room - sum(widths[n] + self.gap for n in shown) + self.gap
@@ -45,4 +52,4 @@ class ColumnLayout:
         else:  # a column gets wider with what comes into view, and never narrower again
             cells = [self._widest.get(column.title, 0), *(cell_len(row.cells[index].text) for row in visible)]
             self._widest[column.title] = max(cells)
-        return min(column.max_width, max(column.min_width, len(heading), *cells, 1))
+        return max(len(heading), min(column.max_width, max(column.min_width, *cells, 1)))

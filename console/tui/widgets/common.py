@@ -28,8 +28,8 @@ from console.tui.widgets.styled_text import Cell, cut_lines, draw_line, draw_par
 PROMPT_KEYS = (("enter", "accept"), ("tab", "complete"), ("esc", "cancel"))
 DrawFunction = Callable[[int], Sequence[Content]]
 """Returns the lines for a width."""
-NOTICE_MAX_HEIGHT_DIVISOR = 4
-"""Notices take at most one of so many parts of the height: findings and the selected row stay visible."""
+NOTICE_MAX_HEIGHT_DIVISOR = 5
+"""Notices take at most one of so many parts of the height: the tiers and the card stay visible."""
 NOTICE_PREFIXES = {
     "information": Cell(" ► ", styles.CHANGING),
     "warning": Cell(" ▲ ", styles.WARNING),

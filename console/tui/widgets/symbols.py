@@ -26,7 +26,7 @@ SYMBOL_BY_STATUS_LEVEL = {
     StatusLevel.UNKNOWN: Cell("?", styles.UNKNOWN),
 }
 MEMBER_STATE_SYMBOLS: dict[str, Cell] = {
-    MemberState.PRIMARY: Cell("◆", styles.UP + " bold"),
+    MemberState.PRIMARY: Cell("◆", styles.KEY_HINT),
     MemberState.ARBITER: Cell("○", styles.UP),
     "spare down": Cell("○", styles.DOWN),
     "spare unknown": Cell("○", styles.UNKNOWN),
@@ -51,7 +51,7 @@ CELL_BY_EVENT_KIND = {
     EventKind.STEP_VERIFIED: Cell("● proved", styles.UP),
     EventKind.FAILED: Cell("■ failed", styles.DOWN),
     EventKind.UNDOING: Cell("◄ rollback", styles.CHANGING),
-    EventKind.UNDONE: Cell("○ undone", styles.INACTIVE),
+    EventKind.UNDONE: Cell("○ rolled back", styles.INACTIVE),
     EventKind.DONE: Cell("● done", styles.UP),
     EventKind.UNKNOWN: Cell("? unknown", styles.UNKNOWN),
 }
@@ -64,7 +64,7 @@ CELL_BY_OUTCOME = {
 }
 
 CELL_BY_JOURNAL_OUTCOME = {
-    "": Cell("◎ not finished", styles.CHANGING),
+    "": Cell("◎ unfinished", styles.CHANGING),
     "done": Cell("● done", styles.UP),
     "failed": Cell("○ failed, rolled back", styles.WARNING),
     "partial": Cell("▲ stopped", styles.WARNING),
@@ -73,7 +73,7 @@ CELL_BY_JOURNAL_OUTCOME = {
     "taken over": Cell("· taken over", styles.INACTIVE),
     "closed": Cell("· closed", styles.INACTIVE),
     "rolled back": Cell("○ rolled back", styles.INACTIVE),
-    "interrupted": Cell("▲ INTERRUPTED", styles.WARNING),
+    "interrupted": Cell("▲ UNFINISHED", styles.WARNING),
     "recorded": Cell("· recorded", styles.INACTIVE),
     "CORRUPT": Cell("■ CORRUPT", styles.DOWN),
 }

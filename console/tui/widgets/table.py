@@ -19,6 +19,7 @@ from textual.timer import Timer
 from console.cluster.base.row_filter import find_pattern_error, make_matcher
 from console.cluster.text import clean
 from console.tui.commands import make_bindings
+from console.tui.widgets import styles
 from console.tui.widgets.columns import ColumnLayout
 from console.tui.widgets.panel import has_frame
 from console.tui.widgets.styled_text import Cell, draw_line
@@ -29,6 +30,8 @@ CURSOR_SYMBOL = "▌"
 MARKED_ROW_SYMBOL = "*"
 CHANGED_ROW_SYMBOL = "~"
 HIGHLIGHT_DURATION_S = 5.0
+COLLAPSED_ROW_COUNT = 6
+"""The lines of a table that lists only the rows that differ; there are always as many, so that nothing moves."""
 
 
 class Table(ScrollView, can_focus=True):
@@ -78,14 +81,19 @@ class Table(ScrollView, can_focus=True):
 
     @property
     def full_height(self) -> int:
-        """The height that shows all rows, in lines; a frame has one more below."""
-        rows = self._rows if self._data.hide_normal_rows else self._data.rows
-        return HEADER_HEIGHT + max(1, len(rows)) + self._framed
+        """The height that shows all rows, in lines; a frame has two more."""
+        rows = COLLAPSED_ROW_COUNT if self._data.hide_normal_rows else max(1, len(self._data.rows))
+        return self._header_height + rows + 2 * self._framed
 
     @property
     def _header_height(self) -> int:
         """The lines above the first row, without a frame."""
-        return HEADER_HEIGHT - self._framed
+        return 1 if self._framed or self._data.title_columns else HEADER_HEIGHT
+
+    @property
+    def _title_width(self) -> int:
+        """The room for the title in the line of the headings; 0 if it is not there."""
+        return 0 if self._framed or not self._data.title_columns else max(24, min(32, self.size.width * 2 // 5))
 
     def show(self, data: TableData) -> None:
         """Show other contents; only the differences are drawn."""
@@ -93,7 +101,7 @@ class Table(ScrollView, can_focus=True):
         rows = self._rows
         key = self.selected_key
         self._data = data
-        if self.row_order is not None and self.row_order.column >= len(data.columns):  # `seen` exists only for old data
+        if self.row_order is not None and self.row_order.column >= len(data.columns):  # `wgt` exists only at times
             self.set_reactive(Table.row_order, None)
         self._rows = self._filter_rows(data)
         self._highlight_changes(old, rows)
@@ -103,7 +111,13 @@ class Table(ScrollView, can_focus=True):
         self.set_reactive(Table.cursor, keys.index(key) if key in keys else min(self.cursor, max(0, len(keys) - 1)))
         if self.selected_key != key:  # the selected row has disappeared
             self.post_message(self.CursorMoved())
-        if self._fit_columns() or len(rows) != len(self._rows) or not keys or key != self.selected_key:
+        if (
+            self._fit_columns()
+            or old.columns != data.columns
+            or len(rows) != len(self._rows)
+            or not keys
+            or key != self.selected_key
+        ):
             self._strips.clear()
             self._set_height()
             self._show_title()
@@ -233,9 +247,12 @@ class Table(ScrollView, can_focus=True):
 
     def on_focus(self) -> None:
         """Only the table with the focus shows its cursor."""
+        self._scroll_to_row(self.cursor)
         self._clear_strips()
 
     def on_blur(self) -> None:
+        if self._data.title_columns:  # the spares at its end must not hide the first rows
+            self._scroll_to_row(0)
         self._clear_strips()
 
     def _set_height(self) -> None:
@@ -262,10 +279,9 @@ class Table(ScrollView, can_focus=True):
     def render_line(self, y: int) -> Strip:
         """Draw one line, from the cache if possible."""
         if y == 0 and not self._framed:
-            return self._make_strip(self._draw_title(), "table--here" if self.has_focus else "table--title")
+            return self._draw_title_line()
         if y == self._header_height - 1:
-            titles = [Cell(self._format_heading(index)) for index in range(len(self._data.columns))]
-            return self._draw_row(titles, "table--columns", " ")
+            return self._draw_headings("table--columns")
         index = y - self._header_height + self.scroll_offset.y
         if index >= len(self._rows):
             text = self._data.empty_text
@@ -286,6 +302,19 @@ class Table(ScrollView, can_focus=True):
             self._strips[index] = self._draw_row(row.cells, "table--cursor" if is_selected else "", mark)
         return self._strips[index]
 
+    def _draw_headings(self, component: str) -> Strip:
+        titles = [Cell(self._format_heading(index), styles.MUTED) for index in range(len(self._data.columns))]
+        return self._draw_row(titles, component, " ")
+
+    def _draw_title_line(self) -> Strip:
+        component = "table--here" if self.has_focus else "table--title"
+        cells = self._draw_title()
+        title = self._make_strip(cells, component)
+        if not self._title_width:
+            return title
+        end = max(self._title_width, sum(cell_len(cell.text) for cell in cells))
+        return Strip.join([title.crop(0, end), self._draw_headings(component).crop(end)])
+
     def _show_title(self) -> None:
         """Write the title into the frame."""
         title = tuple(self._draw_title()) if self._framed else ()
@@ -304,11 +333,15 @@ class Table(ScrollView, can_focus=True):
         if self.filter_text:
             error = find_pattern_error(self.filter_text)
             flags.append(Cell(f"/{clean(self.filter_text)}{f' ({error})' if error else ''}  ", "$warning bold"))
+        if self._title_width and self.row_order and self.row_order.column < data.title_columns:
+            flags.append(Cell(f"{self._format_heading(self.row_order.column)}  ", styles.MUTED))
+        hidden = {"▲": self._visible_rows.start, "▼": len(self._rows) - self._visible_rows.stop}
+        more = [Cell(f"{arrow} {count} more  ", "bold") for arrow, count in hidden.items() if count > 0]
         margin = "" if self._framed else " "
         pointer = "►" if self.has_focus else margin
-        below = len(self._rows) - self._visible_rows.stop
-        more = [Cell(f"  ▼ {below} more", "bold")] if below > 0 and self.size.height > self._header_height else []
-        return [Cell(f"{pointer}{data.title}  ", "bold"), *flags, data.summary, *more]
+        summary = [] if self._title_width and (flags or more) else [Cell(f"{data.summary.text}  ", data.summary.style)]
+        *cells, last = Cell(f"{pointer}{data.title}  ", "bold"), *flags, *summary, *more
+        return [*cells, Cell(last.text.rstrip(), last.style)]
 
     def _format_heading(self, index: int) -> str:
         """The title of a column, with an arrow if the rows are sorted by it."""
@@ -325,7 +358,11 @@ class Table(ScrollView, can_focus=True):
                 text = set_cell_size(text, width - 1) + "…"
             space = " " * (width - cell_len(text))
             padded = space + text if self._data.columns[index].align_right else text + space
-            parts += [Cell(padded, cells[index].style), Cell(" " * self._columns.gap)]
+            cell = Cell(padded, cells[index].style)
+            if cell.style == styles.UP and padded.startswith("●"):  # what is normal is grey, apart from its symbol
+                parts.append(Cell("●", styles.UP))
+                cell = Cell(padded[1:], styles.MUTED)
+            parts += [cell, Cell(" " * self._columns.gap)]
         return self._make_strip(parts, component)
 
     def _make_strip(self, cells: Sequence[Cell], component: str) -> Strip:
@@ -340,12 +377,12 @@ class Table(ScrollView, can_focus=True):
 
     def _fit_columns(self) -> bool:
         """Set the widths of the columns that fit; returns whether they have changed."""
-        columns = self._data.columns
-        rows = self._data.rows
-        headings = [self._format_heading(index) for index in range(len(columns))]
+        headings = [self._format_heading(index) for index in range(len(self._data.columns))]
         visible = self._rows[self._visible_rows.start : self._visible_rows.stop]
-        scrolls = self._header_height + len(self._rows) > self.size.height > 0
-        return self._columns.fit_to_width(columns, headings, rows, visible, self.size.width - 1 - scrolls)
+        scrolls = self._header_height + len(self._data.rows) > self.size.height > 0
+        return self._columns.fit_to_width(
+            self._data, headings, visible, self.size.width - 1 - scrolls, self._title_width
+        )
 
     def _repaint(self, index: int) -> None:
         self._strips.pop(index, None)

@@ -33,8 +33,8 @@ class Column(Immutable):
 
     @property
     def highlights_changes(self) -> bool:
-        """Whether a new value means an event; numbers and ages change all the time."""
-        return not self.align_right and not self.expands
+        """Whether a new value means an event; numbers and ages change all the time, and a drawing has no title."""
+        return bool(self.title) and not self.align_right and not self.expands
 
 
 class Row(Immutable):
@@ -100,6 +100,8 @@ class TableData(Immutable):
     """Only rows that differ are shown until the table is filtered or sorted."""
     abnormal_row_keys: frozenset[str] | None = None
     """The keys of the rows that may differ from normal operation; None: any row may."""
+    title_columns: int = 0
+    """Without a frame, the title takes the place of the headings of so many columns; 0: it has a line of its own."""
 
 
 class SortOrder(NamedTuple):
@@ -124,7 +126,7 @@ def _make_sort_key(text: str) -> tuple[tuple[int, float, str], ...]:
     """The sort key of a cell: numbers and times by value; names by their digits, so that app10 follows app9."""
     if time := DURATION_PATTERN.fullmatch(text.strip()):
         return ((0, float(time[1]) * SECONDS_PER_UNIT[time[2]], ""),)
-    if amount := NUMBER_PATTERN.match(text.lstrip("█░ ")):  # a meter has a bar before its number
+    if amount := NUMBER_PATTERN.match(text.lstrip()):
         return ((0, float(amount[0]), ""),)
     parts = [part for part in DIGITS_PATTERN.split(text.lower()) if part]
     return tuple((0, float(part), "") if part.isdigit() else (1, 0.0, part) for part in parts)

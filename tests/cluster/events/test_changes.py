@@ -100,7 +100,7 @@ def test_a_lost_primary_is_reported_with_the_tolerated_losses() -> None:
     assert lines(calm(), primary_lost(), "primary", "state", "tolerates") == [
         ("state", "replica_set", "db1", "PRIMARY", "DOWN", "db1 is DOWN, was PRIMARY"),
         ("primary", "replica_set", "rs0", "db1", None, "no Primary (was db1)"),
-        ("tolerates", "cluster", "members", "1", "0", "0 members can be lost without an outage, was 1"),
+        ("tolerates", "cluster", "members", "1", "0", "the cluster can lose 0 members, was 1"),
     ]
 
 
@@ -136,7 +136,14 @@ def test_new_and_resolved_findings_are_reported() -> None:
     says = "app2 is out of service (drain) on lb1 and lb2: 8 sessions left."
     assert lines(calm(), draining(), "finding") == [("finding", "cluster", "app2", None, "server-drained", says)]
     assert lines(draining(), calm(), "finding") == [
-        ("finding", "cluster", "app2", "server-drained", None, "server-drained of app2 is resolved")
+        (
+            "finding",
+            "cluster",
+            "app2",
+            "server-drained",
+            None,
+            "Resolved: app2 is out of service (drain) on lb1 and lb2",
+        )
     ]
 
 

@@ -25,7 +25,7 @@ def of(found: tuple[Series, ...]) -> dict[str, float | None]:
 def test_a_server_has_sessions_rates_and_latency() -> None:
     rated = with_pools(calm(), "app1", requests_s=2.0, errors_s=0.5, sessions=3)
     told = of(make_node_series([make_sample(rated, 5.0)], "app", "app1"))
-    assert told == {"sessions": 12, "requests": 8.0, "latency": 5.0, "errors": 2.0}
+    assert told == {"sessions": 12, "requests": 8.0, "response time": 5.0, "errors": 2.0}
 
 
 def test_latency_is_the_response_time_for_clients_and_never_mixed_with_health_checks() -> None:
@@ -34,7 +34,7 @@ def test_latency_is_the_response_time_for_clients_and_never_mixed_with_health_ch
     slow = with_pools(untimed, "app1", traffic=Traffic(timed=2, total_response_ms=16_000))
     samples = [make_sample(untimed, 5.0), make_sample(slow, 10.0)]
     for series in (make_cluster_series(samples), make_node_series(samples, "app", "app1")):
-        assert (series[2].title, series[2].known_values) == ("latency", (8000,))
+        assert (series[2].title, series[2].known_values) == ("response time", (8000,))
     assert make_cluster_series(samples[:1])[2].title == "health check"
 
 

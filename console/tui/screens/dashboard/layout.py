@@ -1,30 +1,15 @@
-"""The heights of the parts of the dashboard."""
+"""The heights of the parts of the dashboard. Those of the tiers depend only on the terminal and the number of nodes."""
 
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 TIERS = ("balancer", "app", "replica_set")
 """The path of a request."""
-PANEL_BORDER_HEIGHT = 2
-MIN_GRAPH_HEIGHT = 4
-PANEL_SHRINK_DELAY_S = 10.0
-"""A part that needs fewer lines keeps its height for this time: each new height costs a new layout of the screen."""
-
-
-class HeightStabilizer:
-    """The lines that parts need, or needed a short time ago."""
-
-    def __init__(self) -> None:
-        self._heights: dict[str, tuple[int, float]] = {}
-        """The lines, and when so many were last needed."""
-
-    def get_height(self, name: str, needed: int, now_s: float) -> int:
-        """The lines for a part, at a second of the monotonic clock."""
-        lines, needed_s = self._heights.get(name, (0, now_s))
-        if needed < lines and now_s - needed_s < PANEL_SHRINK_DELAY_S:
-            return lines
-        self._heights[name] = needed, now_s
-        return needed
+FIXED_LINES = 4
+"""Header, verdict, the recent incident, and the keys."""
+FRAME_HEIGHT = 2
+MIN_CHART_HEIGHT = 4
+MAX_HOSTS_HEIGHT = 13
 
 
 class PanelSize(NamedTuple):
@@ -33,63 +18,46 @@ class PanelSize(NamedTuple):
     name: str
     min_height: int
     preferred_height: int
-    expands: bool = False
-    """Whether it takes the lines that no other part needs."""
 
 
-def compute_wide_layout(room: int, lines: Mapping[str, int], findings: int, grid: int) -> dict[str, int]:
-    """The parts in frames: the tiers side by side, then what is wrong, trends, and nodes beside events.
-
-    `findings` and `grid` are the numbers of their lines; 0: there are none.
-    """
-    tiers = max(lines[tier] for tier in TIERS)
-    frame = PANEL_BORDER_HEIGHT
-    parts = [
-        PanelSize("tiers", min(tiers, 7), min(tiers, max(7, room // 2))),
-        *([PanelSize("findings", min(findings, 3) + frame, findings + frame)] if findings else []),
-        *([PanelSize("grid", min(grid, 5) + frame, min(grid + frame, room // 3))] if grid else []),
-        PanelSize("below", 7, max(9, min(lines["node"], room // 3))),
-        PanelSize("trends", 7, 9, expands=True),
-        PanelSize("domains", 3 + frame, 3 + frame),
-    ]
-    heights = allocate_heights(room, parts)
-    return {"findings": 0, "grid": 0} | heights | dict.fromkeys(TIERS, heights["tiers"])
-
-
-def compute_narrow_layout(
-    room: int, lines: Mapping[str, int], findings: int, grid: int, focused: str = ""
+def compute_tier_heights(
+    height: int, lines: Mapping[str, int], spares: Mapping[str, int], *, wide: bool
 ) -> dict[str, int]:
-    """The parts one below the other, without frames; the table with the focus is hidden last, as keys act on it."""
+    """A quarter of the terminal is kept free for the card, notices and the tour. Spares get their lines last."""
+    room = height - FIXED_LINES - height // 4
+    if wide:
+        return dict.fromkeys((*TIERS, "tiers"), min(max(lines.values()), room, max(8, height * 2 // 5)))
+    heights = dict.fromkeys(TIERS, 0)
+    for _ in range(min(room, sum(lines.values()))):
+        short = (tier for tier in TIERS if heights[tier] < lines[tier])
+        heights[min(short, key=lambda tier: (heights[tier] >= lines[tier] - spares.get(tier, 0), heights[tier]))] += 1
+    return heights | {"tiers": sum(heights.values())}
+
+
+def compute_panel_heights(room: int, lines: Mapping[str, int], *, wide: bool) -> dict[str, int]:
+    """The parts below the tiers, from the lines of their contents; the charts get what the others leave."""
+    border = FRAME_HEIGHT if wide else 1
+    below = min(max(lines["below"], 9), room // 2, MAX_HOSTS_HEIGHT) if wide else room // 3
     parts = [
-        PanelSize("replica_set", lines["replica_set"], lines["replica_set"]),
-        *([PanelSize("findings", 2, max(2, 1 + min(findings, room // 4)))] if findings else []),
-        PanelSize("balancer", lines["balancer"], lines["balancer"]),
-        PanelSize("app", min(lines["app"], 5), lines["app"]),
-        *([PanelSize("grid", min(grid, 5), min(grid, room // 4))] if grid else []),
-        PanelSize("below", 1, 3, expands=True),
-        PanelSize("trends", 1, MIN_GRAPH_HEIGHT),
+        PanelSize("findings", 1, lines["findings"]),
+        PanelSize("now", 1 + border, lines["now"] + border),
+        PanelSize("grid", min(lines["grid"], 3) + border, min(lines["grid"] + border, room // 2)),
+        PanelSize("below", 5 if wide else 2, below),
     ]
-    heights = allocate_heights(room, sorted(parts, key=lambda part: part.name != focused))
-    if 1 < heights["trends"] < MIN_GRAPH_HEIGHT:  # one line, as there is no room for graphs
-        heights["below"] += heights["trends"] - 1
-        heights["trends"] = 1
-    return {"findings": 0, "grid": 0, "domains": 0} | heights | {"tiers": sum(heights[tier] for tier in TIERS)}
+    heights = {}
+    for part in parts:
+        height = min(room, part.preferred_height)
+        heights[part.name] = height if lines[part.name] and height >= part.min_height else 0
+        room -= heights[part.name]
+    return heights | {"trends": room if lines["trends"] and (room > border or not wide) else 0}
 
 
 def allocate_heights(room: int, parts: Sequence[PanelSize]) -> dict[str, int]:
     """Give each part its minimum height, in this order, then its preferred height."""
-    heights = dict.fromkeys((part.name for part in parts), 0)
+    heights = {part.name: part.min_height for part in parts}
+    room -= sum(heights.values())
     for part in parts:
-        if part.min_height <= room:
-            heights[part.name] = part.min_height
-            room -= part.min_height
-    for part in parts:
-        if heights[part.name]:
-            extra = min(room, max(0, part.preferred_height - part.min_height))
-            heights[part.name] += extra
-            room -= extra
-    shown = [part for part in parts if heights[part.name]]
-    growing = [part for part in shown if part.expands] or shown[-1:]
-    for part in growing[:1]:
-        heights[part.name] += room
+        extra = max(0, min(room, part.preferred_height - part.min_height))
+        heights[part.name] += extra
+        room -= extra
     return heights

@@ -1,79 +1,81 @@
-"""The lines of the dashboard's panels: trends, the grid of servers, and the impact of losing a failure domain."""
+"""The lines of the dashboard's panels: trends, and the grid of servers."""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from math import ceil
 
-from msgspec.structs import replace
 from textual.content import Content
 
 from console.cluster.analysis.serving import group_by_state
-from console.cluster.assessment.topology import list_failure_domains, sort_by_domain
+from console.cluster.assessment.topology import sort_by_domain
 from console.cluster.assessment.verdict import Condition
+from console.cluster.base.duration import format_rounded_duration
 from console.cluster.base.times import format_time_of_day
 from console.cluster.history.samples import RETENTION_S, SAMPLE_INTERVAL_S
 from console.cluster.history.series import Series, make_cluster_series
 from console.cluster.snapshot import Admin, AppServer, Health, Snapshot
 from console.tui.feed import SnapshotFeed
-from console.tui.screens.dashboard.layout import MIN_GRAPH_HEIGHT
+from console.tui.screens.dashboard.layout import MIN_CHART_HEIGHT
 from console.tui.screens.dashboard.tables import MIN_SERVERS_FOR_GRID
 from console.tui.widgets import styles
-from console.tui.widgets.chart import EVENT_MARKER_SYMBOL, draw_sparkline, draw_trend, format_latest_value
+from console.tui.widgets.chart import CHART_STYLE, draw_chart_grid, draw_time_axis, format_latest_value, plot_series
 from console.tui.widgets.panel import PanelContent
-from console.tui.widgets.styled_text import Cell, draw_line, draw_note
-from console.tui.widgets.symbols import CELL_BY_HEALTH, format_domain_failure_impact
+from console.tui.widgets.styled_text import Cell, draw_line
+from console.tui.widgets.symbols import CELL_BY_HEALTH
 
-COLUMNS_BETWEEN_GRAPHS = 3
-"""Columns between two graphs."""
 MIN_SPARKLINE_WIDTH = 4
 CHART_MARKER_EVENT_KINDS = ("admin", "weight", "reload", "primary", "config", "lease")
 """The kinds of events that are marked below the graphs: changes by operators, and new Primaries."""
-HEALTHY_REDRAW_INTERVAL_S = 20.0
-"""How often the trends of a healthy cluster change: the bytes count on a slow line."""
+HEALTHY_REDRAWS_PER_SPAN = 45
+"""How often the trends of a healthy cluster change, every 20 s for 15 minutes: the bytes count on a slow line."""
+MIN_HEIGHT_FOR_TWO_ROWS = 10
 NO_DOMAIN_LABEL = "no domain"
-SERVER_GRID_TITLE = "APP SERVERS BY FAILURE DOMAIN"
-MAX_LISTED_NODES = 5
+SERVER_GRID_TITLE = "SERVERS BY FAILURE DOMAIN"
 
 
-def draw_trends(feed: SnapshotFeed, width: int, height: int, braille: bool) -> PanelContent:
-    """Requests, errors, latency and lag of the last minutes side by side; in one line if there is no room for more."""
-    title = f"LAST {feed.charts.span_label.upper()} (z)"
-    samples = feed.chart_samples
-    if not samples:
-        message = f"the first measurement follows after {SAMPLE_INTERVAL_S:g} s"
-        return title if height > 1 else "", [draw_note(f" {message}"[:width])]
+def draw_trends(feed: SnapshotFeed, width: int, height: int) -> PanelContent:
+    """Requests, errors, response time and lag; in one line if there is no room for charts."""
+    if not (samples := feed.chart_samples):
+        return "", []
+    span_s = feed.charts.fit_span_s(samples)
     if feed.verdict and feed.verdict.condition is Condition.HEALTHY and not feed.is_replay:
-        ends_s = samples[-1].at_s // HEALTHY_REDRAW_INTERVAL_S * HEALTHY_REDRAW_INTERVAL_S
+        interval_s = min(span_s, RETENTION_S) / HEALTHY_REDRAWS_PER_SPAN
+        ends_s = samples[-1].at_s // interval_s * interval_s
         earlier = tuple(sample for sample in samples if sample.at_s <= ends_s)
-        samples = earlier if earlier and ends_s - earlier[-1].at_s < HEALTHY_REDRAW_INTERVAL_S else samples
-    curves = make_cluster_series(samples, feed.charts.span_s)
-    now_s = samples[-1].at_s
-    if height <= MIN_GRAPH_HEIGHT and feed.charts.span_s > RETENTION_S:  # there is no line for the title
-        curves = (replace(curves[0], title=f"{feed.charts.span_label}: {curves[0].title}"), *curves[1:])
-    if height < MIN_GRAPH_HEIGHT:
-        return "", [_draw_sparklines(curves, now_s, width)]
-    graph_width = (width - COLUMNS_BETWEEN_GRAPHS * (len(curves) - 1)) // len(curves)
-    changed = [change for change in feed.events if change.kind in CHART_MARKER_EVENT_KINDS]
-    marks = [samples[-1].at_s - (feed.newest_snapshot_time - change.at).total_seconds() for change in changed]
-    if changed and height > MIN_GRAPH_HEIGHT:
-        newest = changed[0]
-        title += f"   {EVENT_MARKER_SYMBOL} {format_time_of_day(newest.at, 'minutes', zone=False)} {newest.message}"
-    columns = [draw_trend(curve, now_s, graph_width, height - 2, braille, marks) for curve in curves]
-    gap = Cell(" " * COLUMNS_BETWEEN_GRAPHS)
-    lines = [draw_line(*[cell for part in row for cell in (*part, gap)][:-1]) for row in zip(*columns, strict=True)]
-    return title if height != MIN_GRAPH_HEIGHT else "", lines
+        samples = (
+            earlier
+            if interval_s > SAMPLE_INTERVAL_S and earlier and ends_s - earlier[-1].at_s < interval_s
+            else samples
+        )
+    curves = make_cluster_series(samples, span_s)
+    title = f"LAST {format_rounded_duration(span_s).upper()}"
+    if height < MIN_CHART_HEIGHT:
+        return title, [_draw_sparklines(curves, samples[-1].at_s, width)]
+    rows = 2 if height >= MIN_HEIGHT_FOR_TWO_ROWS else 1
+    columns = len(curves) // rows
+    size = (width - 1) // columns - 1, height // rows - 2
+    return title, draw_chart_grid(curves, samples[-1].at_s, size, columns, draw_axis(feed, span_s, size[0]))
+
+
+def draw_axis(feed: SnapshotFeed, span_s: float, width: int) -> list[Cell]:
+    """The time axis of a chart, with the changes and elections."""
+    now = feed.newest_snapshot_time
+    ages_s = [(now - event.at).total_seconds() for event in feed.events if event.kind in CHART_MARKER_EVENT_KINDS]
+    return draw_time_axis(
+        span_s, width, format_time_of_day(now, "minutes", zone=False) if feed.is_replay else "now", ages_s
+    )
 
 
 def _draw_sparklines(curves: Sequence[Series], now_s: float, width: int) -> Content:
     """One line with the current values and small graphs."""
-    labels = [(f" {curve.title} ", format_latest_value(curve)) for curve in curves]
+    labels = [(f" {curve.title.split()[0]} ", format_latest_value(curve)) for curve in curves]
     room = (width - sum(len(title) + len(value.text) + 2 for title, value in labels)) // len(curves)
     cells: list[Cell] = []
     for (title, value), curve in zip(labels, curves, strict=True):
         cells += [Cell(title, styles.MUTED), value, Cell(" ")]
         if room >= MIN_SPARKLINE_WIDTH:
-            cells += [Cell(draw_sparkline(curve, now_s, room), "$primary"), Cell(" ")]
+            cells += [Cell(plot_series(curve, now_s, room, 1)[0], CHART_STYLE), Cell(" ")]
     return draw_line(*cells)
 
 
@@ -132,21 +134,3 @@ def _merge_cells(marks: Sequence[Cell]) -> Iterator[Cell]:
     """One cell for equal characters that follow each other."""
     for mark, repeats in groupby(marks):
         yield Cell(mark.text * len(list(repeats)), mark.style)
-
-
-def draw_failure_domain_impact(snapshot: Snapshot) -> PanelContent:
-    """What would happen if a failure domain were lost."""
-    title = "IF A FAILURE DOMAIN WERE LOST"
-    declared = [domain for domain in list_failure_domains(snapshot) if domain.name]
-    if not declared:
-        return title, [draw_note(" no failure domains in the cluster file")]
-    rows = []
-    for domain in declared:
-        names = (*domain.balancers, *domain.app_servers, *domain.members)
-        nodes = " ".join(names) if len(names) <= MAX_LISTED_NODES else f"{len(names)} nodes"
-        rows.append((domain.name, nodes, format_domain_failure_impact(domain)))
-    name_width, nodes_width = (max(len(row[column]) for row in rows) + 2 for column in (0, 1))
-    return title, [
-        draw_line(Cell(f" {name:<{name_width}}", styles.BOLD), Cell(f"{nodes:<{nodes_width}}", styles.MUTED), impact)
-        for name, nodes, impact in rows
-    ]

@@ -7,32 +7,35 @@ from textual.containers import Container
 from textual.content import Content
 from textual.widget import Widget
 
-from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot import Health, Snapshot
+from console.cluster.text import pluralize
+from console.presentation.card import Card, count_tips, present_card
+from console.tui.commands import list_commands
 from console.tui.feed import SnapshotFeed
+from console.tui.keymap import get_keymap
+from console.tui.screens.dashboard.card import draw_card
 from console.tui.screens.dashboard.layout import (
-    PANEL_BORDER_HEIGHT,
+    FIXED_LINES,
+    FRAME_HEIGHT,
     TIERS,
-    HeightStabilizer,
-    compute_narrow_layout,
-    compute_wide_layout,
+    compute_panel_heights,
+    compute_tier_heights,
 )
 from console.tui.screens.dashboard.panels import (
     CHART_MARKER_EVENT_KINDS,
     SERVER_GRID_TITLE,
-    draw_failure_domain_impact,
     draw_server_grid,
     draw_trends,
     measure_grid_height,
 )
 from console.tui.screens.dashboard.running import draw_activity
 from console.tui.screens.dashboard.tables import TABLE_BUILDERS
-from console.tui.screens.dashboard.text import FindingsText, draw_events_panel, draw_header, draw_recent_incident
+from console.tui.screens.dashboard.text import draw_events_panel, draw_header, draw_recent_incident
 from console.tui.screens.verdict import draw_verdict
-from console.tui.terminal.glyphs import has_braille
-from console.tui.terminal.internals import get_time
 from console.tui.view import View
 from console.tui.widgets.common import KeyBar, TextBlock
 from console.tui.widgets.panel import Panel, PanelContent
+from console.tui.widgets.styled_text import Cell, make_key_hint
 from console.tui.widgets.table import Table
 
 if TYPE_CHECKING:
@@ -45,28 +48,32 @@ class DashboardParts:
     def __init__(self, screen: View[None], feed: SnapshotFeed) -> None:
         self.driver: RunbookDriver | None = None
         """None as long as no runbook can have been started, and in a replay."""
-        self.stabilizer = HeightStabilizer()
         self._screen = screen
         self._feed = feed
         self._heights: dict[str, int] = {}
 
     def make_widgets(self) -> tuple[Widget, ...]:
-        side = Container(Panel(id="now"), Panel(id="events"), id="side")
         return (
             TextBlock(id="incident", fixed=True),
             Container(*(Table(tier, mark_changes=True) for tier in TIERS), id="tiers"),
+            TextBlock(id="findings", fixed=True),
+            Panel(id="now"),
             Panel(id="grid"),
-            Panel(id="findings"),
             Panel(id="trends"),
-            Container(Table("node", mark_changes=True), side, id="below"),
-            Panel(id="domains"),
+            Container(Table("node", mark_changes=True), Panel(id="events"), id="below"),
         )
+
+    @property
+    def key_titles(self) -> dict[str, str]:
+        """Tips are only counted, beside the key that lists them."""
+        tips = count_tips(self._feed.snapshot) if self._feed.snapshot else ""
+        return {"view.findings": f"findings ({tips})"} if tips else {}
 
     def draw_header(self, width: int) -> Content:
         return draw_header(self._feed, width, self.driver)
 
     def draw_status(self, width: int) -> Content:
-        return draw_verdict(self._feed, width)
+        return draw_verdict(self._feed, width, has_card=not self._feed.paused)
 
     def fill_tables(self, snapshot: Snapshot) -> None:
         for tier, make_table in TABLE_BUILDERS.items():
@@ -75,60 +82,70 @@ class DashboardParts:
     def arrange(self) -> None:
         """Set the height of every part, and fill the panels."""
         screen = self._screen
-        snapshot = self._feed.snapshot
-        if snapshot is None:
+        feed = self._feed
+        if (snapshot := feed.snapshot) is None:
             return
-        now_s = get_time()
-        tables = {tier: screen.query_one(f"#{tier}", Table).full_height for tier in TABLE_BUILDERS}
-        lines = {tier: self.stabilizer.get_height(tier, needed, now_s) for tier, needed in tables.items()}
-        incident = draw_recent_incident(self._feed, screen.size.width)
-        screen.query_one("#incident", TextBlock).show(lambda _: incident)
-        room = screen.size.height - 2 - len(incident) - screen.query_one(KeyBar).line_count
-        text = FindingsText(snapshot, screen.size.width - 2)
-        findings_height = len(text.draw_panel(room)[1]) if snapshot.findings else 0
-        findings = self.stabilizer.get_height("findings", findings_height, now_s)
-        grid = measure_grid_height(snapshot, screen.size.width - 2)
-        if screen.has_class("wide"):
-            heights = compute_wide_layout(room, lines, findings, grid)
-        else:
-            focused = screen.active_table
-            heights = compute_narrow_layout(room, lines, findings, grid, (focused and focused.id) or "")
-        heights["incident"] = len(incident)
-        for name, height in heights.items() - self._heights.items():
+        wide = screen.has_class("wide")
+        width, height = screen.size
+        tiers = {tier: screen.query_one(f"#{tier}", Table).full_height for tier in TIERS}
+        spares = {"app": len(snapshot.spare_servers), "replica_set": len(snapshot.spare_members)}
+        heights = compute_tier_heights(height, tiers, spares, wide=wide)
+        room = max(0, height - FIXED_LINES - heights["tiers"] - (screen.query_one(KeyBar).line_count - 1))
+        card = present_card(snapshot)
+        card_lines = draw_card(card, width, room, self._list_card_keys(card, snapshot)) if card else []
+        inner_width = width - FRAME_HEIGHT if wide else width
+        has_events = len(feed.events) > 0 and (wide or card is None)
+        lines = {
+            "findings": len(card_lines),
+            "now": len(draw_activity(feed, self.driver, inner_width)[1]),
+            "grid": measure_grid_height(snapshot, inner_width),
+            "trends": len(feed.chart_samples),
+            "below": screen.query_one("#node", Table).full_height if wide and snapshot.nodes else int(has_events),
+        }
+        heights |= compute_panel_heights(room, lines, wide=wide)
+        heights["node"] = heights["below"] if wide else 0
+        heights["events"] = heights["below"] if has_events else 0
+        for name, part_height in heights.items() - self._heights.items():
             part = screen.query_one(f"#{name}")
-            part.display = height > 0
-            part.styles.height = height
+            part.display = part_height > 0
+            part.styles.height = part_height
         self._heights = heights
-        self._fill_panels(snapshot, heights, text)
+        history_key = self._get_key("view.timeline")
+        screen.query_one("#incident", TextBlock).show(lambda _: draw_recent_incident(feed, width, history_key))
+        screen.query_one("#findings", TextBlock).show(lambda _: card_lines)
+        self._fill_panels(snapshot, heights)
 
-    def _fill_panels(self, snapshot: Snapshot, heights: Mapping[str, int], findings: FindingsText) -> None:
+    def _list_card_keys(self, card: Card, snapshot: Snapshot) -> list[Cell]:
+        related = f", {pluralize(card.consequence_count, 'consequence')}" if card.consequence_count else ""
+        keys = [*make_key_hint(self._get_key("view.findings"), f"details and next step{related}")]
+        if all(node.health is not Health.UP for node in (*snapshot.balancers, *snapshot.replica_set.members)):
+            keys += make_key_hint(self._get_key("view.connections"), "test the connections")
+        return keys
+
+    def _get_key(self, command_id: str) -> str:
+        command = next(command for command in list_commands("view") if command.id == command_id)
+        return get_keymap(self._screen.app).format_keys(command).split()[0]
+
+    def _fill_panels(self, snapshot: Snapshot, heights: Mapping[str, int]) -> None:
         screen = self._screen
         feed = self._feed
-        frame = PANEL_BORDER_HEIGHT if screen.has_class("wide") else 0
-        now_panel = screen.query_one("#now", Panel)
-        now_width = now_panel.content_size.width or screen.size.width // 2
-        running = draw_activity(feed, self.driver, now_width) if frame else ("", ())
-        now_height = min(heights["below"] // 2, 2 + len(running[1])) if frame else 0
-        now_panel.styles.height = now_height
-        now_panel.display = now_height > 0
-        screen.query_one("#node").display = frame > 0
-        findings_height = max(1, heights["findings"] - (frame or 1))
-        events_height = max(0, heights["below"] - now_height - (frame or 1))
-        grid_title = SERVER_GRID_TITLE if frame else ""
+        wide = screen.has_class("wide")
+        border = FRAME_HEIGHT if wide else 1
+
+        def draw_charts(width: int) -> PanelContent:
+            title, lines = draw_trends(feed, width, heights["trends"] - (border if wide else 0))
+            return title if wide else "", lines
+
         samples = feed.chart_samples
-        sample_key = frame, feed.charts.revision, samples[-1].at_s if samples else None
         marked_at = next((change.at for change in feed.events if change.kind in CHART_MARKER_EVENT_KINDS), None)
-        cache_keys = {
-            "trends": (*sample_key, heights["trends"], marked_at, feed.verdict and feed.verdict.condition),
-            "domains": (*sample_key, snapshot.fault_tolerance, feed.verdict),
-        }
+        condition = feed.verdict and feed.verdict.condition
+        chart_key = wide, feed.charts.revision, samples and samples[-1].at_s, heights["trends"], marked_at, condition
         parts: dict[str, Callable[[int], PanelContent]] = {
-            "findings": lambda width: findings.with_width(width).draw_panel(findings_height),
-            "grid": lambda width: (grid_title, draw_server_grid(snapshot, width, heights["grid"] - frame)),
-            "trends": lambda width: draw_trends(feed, width, heights["trends"] - frame, has_braille(screen.app)),
-            "now": lambda width: running if width == now_width else draw_activity(feed, self.driver, width),
-            "events": lambda width: draw_events_panel(feed.events, width, events_height, feed.no_events_text),
-            "domains": lambda _: draw_failure_domain_impact(snapshot),
+            "grid": lambda width: (SERVER_GRID_TITLE, draw_server_grid(snapshot, width, heights["grid"] - border)),
+            "trends": draw_charts,
+            "now": lambda width: draw_activity(feed, self.driver, width),
+            "events": lambda width: draw_events_panel(feed.events, width, heights["events"] - border, ""),
         }
         for name, draw in parts.items():
-            screen.query_one(f"#{name}", Panel).set_content(draw, cache_keys.get(name))
+            if heights[name]:
+                screen.query_one(f"#{name}", Panel).set_content(draw, chart_key if name == "trends" else None)

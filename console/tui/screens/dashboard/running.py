@@ -1,14 +1,12 @@
-"""The panel with what is running now, what can follow the last change, and what is out of service."""
+"""The panel with what is running now, and what can follow the last change."""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from textual.content import Content
 
-from console.cluster.analysis.serving import group_by_state
 from console.cluster.base.outcome import Outcome
 from console.cluster.history.samples import Sample
-from console.cluster.snapshot import Admin, AppServer, Snapshot
 from console.cluster.text import pluralize
 from console.tui.feed import SnapshotFeed
 from console.tui.widgets import styles
@@ -87,36 +85,7 @@ def estimate_drain_time_s(samples: Sequence[Sample], server: str) -> float | Non
 
 
 def draw_activity(feed: SnapshotFeed, driver: "RunbookDriver | None", width: int) -> PanelContent:
-    """What is running, by whom, and what is out of service by plan."""
-    snapshot = feed.snapshot
+    """What is running and by whom, the result of the last change, and unfinished work; no lines if there is none."""
     lines = _draw_current_run(feed, driver, width)
     lines += [draw_warning(notice.text, width) for notice in feed.interrupted_notices]
-    holds = {hold.target: hold for hold in snapshot.holds} if snapshot else {}
-    for server in _list_out_of_service(snapshot) if snapshot else ():
-        admins = sorted({str(pool.admin) for pool in server.entries if pool.admin is not Admin.READY})
-        message = f"in {' and '.join(admins)}"
-        if hold := holds.pop(server.name, None):
-            held = hold.describe(feed.newest_snapshot_time)
-            message = held if admins == [hold.admin] else f"{message}; {held}"
-        lines.append(draw_paragraph(Cell(f" {server.name}  ", styles.BOLD), message, width))
-    for name, hold in holds.items():
-        if hold.stop:
-            lines.append(
-                draw_paragraph(Cell(f" {name}  ", styles.BOLD), hold.describe(feed.newest_snapshot_time), width)
-            )
-    if snapshot and any(not pool.known for group in group_by_state(snapshot.app_servers) for pool in group[0].entries):
-        lines.append(
-            draw_line(Cell(" ? ", styles.UNKNOWN), "some load balancers do not answer: what is in service is unknown")
-        )
-    if snapshot and not snapshot.has_been_read:
-        lines.append(draw_line(Cell(" reading…", styles.CHANGING)))
-    if not lines:
-        lines = [draw_line(Cell(" ● ", styles.UP), "nothing is running, nothing was taken out of service")]
     return feed.now_title, [row for text in lines for row in text.split("\n")]  # the panel's height is their number
-
-
-def _list_out_of_service(snapshot: Snapshot) -> list[AppServer]:
-    """The servers that are in drain or in maintenance anywhere."""
-    groups = (group for group in group_by_state(snapshot.app_servers) if group[0].admin_states - {Admin.READY})
-    names = {server.name for group in groups for server in group}
-    return [server for server in snapshot.app_servers if server.name in names] if names else []

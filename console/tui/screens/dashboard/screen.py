@@ -1,4 +1,4 @@
-"""The dashboard: application servers, load balancers, replica set, nodes, findings and events.
+"""The dashboard: the three tiers, the card in trouble, then charts, hosts and history.
 
 The first frame appears before the first snapshot, so the parts for a snapshot are loaded later.
 """
@@ -16,7 +16,6 @@ from console.ports.system.error import OperatorError
 from console.tui import create_dashboard_parts
 from console.tui.feed import SnapshotFeed
 from console.tui.last_state import LastState, draw_last_state
-from console.tui.screens.dashboard.layout import HeightStabilizer
 from console.tui.unfinished_work import describe_interrupted_runs
 from console.tui.view import NodesView
 from console.tui.widgets import styles
@@ -78,8 +77,6 @@ class Dashboard(NodesView):
         driver.change_signal.subscribe(self, lambda _: redraw_text_blocks(self, "header"))
 
     def on_resize(self) -> None:
-        if self._is_built:
-            self._parts.stabilizer = HeightStabilizer()
         # Also before the parts exist: otherwise each is styled twice.
         self.set_class(self.size.width >= WIDE_LAYOUT_MIN_WIDTH, "wide")
         self._arrange()
@@ -108,6 +105,10 @@ class Dashboard(NodesView):
         return super().check_action(action, parameters)
 
     @property
+    def key_titles(self) -> dict[str, str]:
+        return self._parts.key_titles if self._is_built else {}
+
+    @property
     def selected_time(self) -> datetime | None:
         return next((event.at for event in self._feed.events), None)
 
@@ -117,7 +118,7 @@ class Dashboard(NodesView):
                 await self._mount_parts()
             self._parts.fill_tables(snapshot)
             redraw_text_blocks(self, "header", "standing")
-            key_state = self._feed.run, self._feed.last_change_reversal
+            key_state = self._feed.run, self._feed.last_change_reversal, self.key_titles
             if key_state != self._key_state or self._feed.is_replay:
                 self._key_state = key_state
                 self.query_one(KeyBar).redraw()

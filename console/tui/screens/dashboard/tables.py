@@ -28,33 +28,35 @@ from console.tui.widgets.table_data import Column, LazyRows, Row, TableData
 
 MIN_SERVERS_FOR_GRID = 200
 """From this number of application servers on, only those that differ have rows; all are shown as one character."""
+MAX_ROWS_BELOW_ONE_LINE = 8
+"""The title of a longer table needs a line of its own, for the number of rows that are not visible."""
 BAR_WIDTH = 6
 USAGE_METER_WIDTH = BAR_WIDTH + 6
 """The width of a bar with its percentage."""
 COLUMN_BY_TITLE = {
     column.title: column
     for column in (
-        Column("health", 9),
-        Column("sess", align_right=True, priority=5),
-        Column("ms", 2, align_right=True, priority=3),
-        Column("check ms", 2, align_right=True, priority=3),
-        Column("wgt", align_right=True, priority=7),
-        Column("seen", 4, align_right=True, priority=8),
-        Column("address", 7, priority=7),
-        Column("version", 3, 8, priority=3),
-        Column("up for", align_right=True, priority=2),
-        Column("state", 11),
-        Column("vote", align_right=True, priority=5),
-        Column("prio", align_right=True, priority=4),
-        Column("lag", 4, align_right=True, priority=8),
-        Column("oplog", align_right=True, priority=6),
+        Column(""),
+        Column("health", 9, 9),
+        Column("IP", 4),
+        Column("req/s", 5, 5, align_right=True, priority=8),
+        Column("err", 5, 5, align_right=True, priority=8),
+        Column("ms", 5, 5, align_right=True, priority=8),
+        Column("check", 5, 5, align_right=True, priority=8),
+        Column("sess", 4, 4, align_right=True, priority=5),
+        Column("wgt", align_right=True, priority=6),
+        Column("share", USAGE_METER_WIDTH, align_right=True, priority=2),
+        Column("state", 12, 12),
+        Column("lag", 6, 6, align_right=True, priority=8),
+        Column("oplog", 6, 6, align_right=True, priority=4),
         Column("host", 9),
-        Column("domain", 4, 10, priority=5),
+        Column("domain", 4, 10, priority=3),
         Column("load per cpu", USAGE_METER_WIDTH, align_right=True, priority=6),
         Column("memory", USAGE_METER_WIDTH, align_right=True, priority=7),
         Column("disk", USAGE_METER_WIDTH, align_right=True, priority=7),
     )
 }
+"""Each is as wide as its widest possible value, so that none moves when a state or a number changes."""
 
 
 def make_server_table(snapshot: Snapshot) -> TableData:
@@ -67,13 +69,13 @@ def make_server_table(snapshot: Snapshot) -> TableData:
     unusual_keys = frozenset(server.name for group in unusual for server in group) | find_unusual_weights(snapshot)
     serving = sum(len(group) for group in groups if group[0].is_serving)
     summary = format_ratio(serving, len(servers), "serving", any(group[0].health is Health.UNKNOWN for group in groups))
-    data = _make_table(table, "APP SERVERS", summary, 14, "no application servers configured")
+    data = _make_table(table, "SERVERS", summary, 14, "no application servers configured")
     return replace(data, hide_normal_rows=len(servers) >= MIN_SERVERS_FOR_GRID, abnormal_row_keys=unusual_keys)
 
 
 def make_balancer_table(snapshot: Snapshot) -> TableData:
     summary = _count_healthy(snapshot.balancers, "up")
-    return _make_table(present_balancers(snapshot), "BALANCERS", summary, 10, "no balancers configured")
+    return _make_table(present_balancers(snapshot), "BALANCERS", summary, 10, "no load balancers configured")
 
 
 def make_member_table(snapshot: Snapshot) -> TableData:
@@ -84,7 +86,7 @@ def make_member_table(snapshot: Snapshot) -> TableData:
 
 def make_node_table(snapshot: Snapshot) -> TableData:
     summary = _count_healthy(snapshot.nodes, "seen")
-    return _make_table(present_hosts(snapshot), "NODES", summary, 12, "no nodes configured")
+    return _make_table(present_hosts(snapshot), "HOSTS", summary, 12, "no nodes configured")
 
 
 TABLE_BUILDERS: dict[str, Callable[[Snapshot], TableData]] = {
@@ -99,10 +101,11 @@ TABLE_BUILDERS: dict[str, Callable[[Snapshot], TableData]] = {
 def _make_table(table: TierTable, title: str, summary: Cell, name_width: int, empty_text: str) -> TableData:
     titles = [column.short.title for column in table.columns if column.short]
     # The other columns are named after balancers.
-    columns = (COLUMN_BY_TITLE.get(title) or Column(title, 9, 14) for title in titles)
+    columns = (COLUMN_BY_TITLE.get(title) or Column(title, 7, 7) for title in titles)
     nodes = (*table.nodes, *table.spares)
     rows = LazyRows([node.name for node in nodes], lambda index: _make_row(table, nodes[index]))
-    return TableData(title, summary, (Column("name", 4, name_width), *columns), rows, empty_text)
+    data = TableData(title, summary, (Column("name", 4, name_width), *columns), rows, empty_text)
+    return replace(data, title_columns=2 if titles[0] else 3) if len(nodes) <= MAX_ROWS_BELOW_ONE_LINE else data
 
 
 def _make_row(table: TierTable, node: Any) -> Row:
@@ -123,15 +126,15 @@ def make_cell(value: TableValue | Cell) -> Cell:
     return Cell(value)
 
 
-def format_usage_meter(used: float | None, total: int | None) -> Cell:
+def format_usage_meter(used: float | None, total: float | None, is_limit: bool = True) -> Cell:
     """A share as a bar with its percentage; a load may be above 100 %."""
     if used is None or not total:
         return make_cell(NO_VALUE)
     percent = 100 * used / total
-    text = f"{draw_bar(percent / 100, BAR_WIDTH)} {percent:3.0f} %"
-    if percent > 95:
+    text = f"{percent:3.0f} % {draw_bar(percent / 100, BAR_WIDTH)}"
+    if is_limit and percent > 95:
         return Cell(text, styles.DOWN)
-    return Cell(text, styles.WARNING if percent > 85 else styles.MUTED)
+    return Cell(text, styles.WARNING if is_limit and percent > 85 else styles.MUTED)
 
 
 def format_ratio(good: int, total: int, label: str, some_unknown: bool) -> Cell:
@@ -142,7 +145,7 @@ def format_ratio(good: int, total: int, label: str, some_unknown: bool) -> Cell:
     if good == total:
         return Cell(text, styles.MUTED)
     if some_unknown:
-        return Cell(text, styles.UNKNOWN)
+        return Cell(text if good else "unknown", styles.UNKNOWN)
     return Cell(text, styles.WARNING if good else styles.DOWN)
 
 
@@ -152,18 +155,8 @@ def _count_healthy(nodes: Sequence[Balancer | Node], label: str) -> Cell:
 
 
 def _summarize_votes(replica_set: ReplicaSet) -> Cell:
-    if not replica_set.members:
-        return Cell("")
-    votes = f"{replica_set.voters_up} of {replica_set.votes} votes"
-    if not replica_set.is_known:
-        text = "not read yet"
-    elif replica_set.primary:
-        text = f"{votes}, {replica_set.majority} needed"
-    elif replica_set.is_handing_over:
-        return Cell(f"switching Primary, {votes}", styles.CHANGING)
-    else:
-        text = f"{'NO PRIMARY' if replica_set.has_primary is False else 'Primary unknown'}, {votes}"
-    if replica_set.has_primary is None or any(member.health is Health.UNKNOWN for member in replica_set.members):
-        return Cell(text, styles.UNKNOWN)
-    has_majority = replica_set.voters_up >= replica_set.majority > 0
-    return Cell(text, styles.MUTED if has_majority and replica_set.primary else styles.DOWN)
+    if replica_set.members and not replica_set.is_known:
+        return Cell("not read yet", styles.UNKNOWN)
+    some_unknown = any(member.health is Health.UNKNOWN for member in replica_set.members)
+    votes = format_ratio(replica_set.voters_up, replica_set.votes, "votes", some_unknown)
+    return votes if some_unknown or replica_set.voters_up >= replica_set.majority else Cell(votes.text, styles.DOWN)

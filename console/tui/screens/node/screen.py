@@ -1,8 +1,7 @@
 """The details of one server, balancer, member or node: facts, charts, events and changes."""
 
 import asyncio
-from datetime import datetime, timedelta
-from itertools import zip_longest
+from datetime import datetime
 from pathlib import Path
 
 from textual.app import ComposeResult
@@ -11,7 +10,7 @@ from textual.content import Content
 
 from console.change.journal import JournalError, RunState, read_recent_changes
 from console.cluster.assessment.next_step import list_row_findings
-from console.cluster.base.times import format_time_of_day, format_time_with_age
+from console.cluster.base.times import format_time_with_age
 from console.cluster.history.samples import SAMPLE_INTERVAL_S
 from console.cluster.history.series import METRICS_BY_TIER, NODE_LABEL_BY_TIER, make_node_series
 from console.cluster.snapshot import Snapshot
@@ -19,12 +18,12 @@ from console.presentation.nodes import present_node
 from console.presentation.rows import Row, Section
 from console.presentation.states import present_finding
 from console.tui.feed import SnapshotFeed
+from console.tui.screens.dashboard.panels import draw_axis
 from console.tui.screens.dashboard.text import draw_events_panel
 from console.tui.screens.title import compose_header
-from console.tui.terminal.glyphs import has_braille
 from console.tui.view import View, get_navigator
 from console.tui.widgets import styles
-from console.tui.widgets.chart import AXIS_LABEL_WIDTH, draw_chart
+from console.tui.widgets.chart import draw_chart_grid
 from console.tui.widgets.common import TextBlock, redraw_text_blocks
 from console.tui.widgets.rows import draw_sections
 from console.tui.widgets.styled_text import Cell, draw_heading, draw_line, draw_note, draw_paragraph
@@ -136,20 +135,18 @@ class DetailScreen(View[None]):
         if snapshot is None or self._tier not in METRICS_BY_TIER or width < 40:
             return []
         wide = self.has_class("wide")
-        title = draw_heading(f"LAST {self._feed.charts.span_label.upper()}", width)
+        title = draw_heading("TRENDS", width)
         if not samples:
             message = f"collecting data: first sample after {SAMPLE_INTERVAL_S:g} s"
             return [title, draw_paragraph("  ", message, width, styles.MUTED), Content("")]
-        curves = make_node_series(samples, self._tier, self._node_name, self._feed.charts.span_s)
+        curves = make_node_series(samples, self._tier, self._node_name, self._feed.charts.fit_span_s(samples))
         if not any(curve.known_values for curve in curves):
             return [title, draw_note("  no data in this period"), Content("")]
-        now_s = samples[-1].at_s
-        braille = has_braille(self.app)
-        chart_width = width if wide else (width - 2) // 2
-        charts = [draw_chart(curve, now_s, chart_width, CHART_HEIGHT_BY_IS_WIDE[wide], braille) for curve in curves]
-        rows = charts if wide else _pair_charts(charts, chart_width)
-        lines = [title, *(draw_line(*row) for block in rows for row in block)]
-        return [*lines, *_draw_axis(self._feed, now_s - samples[0].at_s, chart_width, width), Content("")]
+        columns = 1 if wide else 2
+        size = width // columns - 1, CHART_HEIGHT_BY_IS_WIDE[wide]
+        axis = draw_axis(self._feed, curves[0].span_s, size[0])
+        charts = draw_chart_grid(curves, samples[-1].at_s, size, columns, axis)
+        return [title, *charts, Content("")]
 
     def _draw_events(self, width: int) -> list[Content]:
         events = self._feed.events.list_for_node(self._node_name)
@@ -193,20 +190,3 @@ class DetailScreen(View[None]):
             Cell(when, styles.MUTED), format_outcome(change.outcome), Cell(f"  {change.action} by {change.operator}")
         )
         return [head, draw_paragraph("    ", change.explanation, width, styles.MUTED)] if change.explanation else [head]
-
-
-def _draw_axis(feed: SnapshotFeed, period_s: float, chart_width: int, width: int) -> list[Content]:
-    start_label = f"{'':{AXIS_LABEL_WIDTH + 1}}-{feed.charts.span_label}"
-    end_label = format_time_of_day(feed.newest_snapshot_time) if feed.is_replay else "now"
-    axis = draw_note(f"{start_label}{end_label:>{max(3, chart_width - len(start_label))}}")
-    if period_s >= 0.95 * feed.charts.span_s:
-        return [axis]
-    since = feed.newest_snapshot_time - timedelta(seconds=period_s)
-    message = f"data since {format_time_with_age(since, feed.newest_snapshot_time)}"
-    return [axis, draw_paragraph("  ", message, width, styles.MUTED)]
-
-
-def _pair_charts(charts: list[list[list[Cell]]], width: int) -> list[list[list[Cell]]]:
-    """Put every second chart beside the one before it."""
-    pairs = zip_longest(charts[::2], charts[1::2], fillvalue=[[Cell(" " * width)]] * len(charts[0]))
-    return [[[*left, Cell("  "), *right] for left, right in zip(*pair, strict=True)] for pair in pairs]

@@ -49,13 +49,14 @@ def make_balancer_table(snapshot: Snapshot) -> TableData:
     """Each load balancer, and the number of servers that it sends requests to."""
     columns = DOMAIN_COLUMN, Column("name", 3, 12), Column("health", 4), Column("sends to", 6, 10, priority=6)
     rows = [_make_balancer_row(snapshot, node) for node in sort_by_domain(snapshot.balancers)]
-    return replace(dashboard.make_balancer_table(snapshot), title="BALANCERS ─►", columns=columns, rows=rows)
+    data = dashboard.make_balancer_table(snapshot)
+    return replace(data, title="BALANCERS ─►", columns=columns, rows=rows, title_columns=0)
 
 
 def make_server_table(snapshot: Snapshot) -> TableData:
     """Each server's own health check, its state on every balancer, and its database connection."""
     servers = snapshot.app_servers
-    names = list_balancer_names(servers)
+    names = list_balancer_names(snapshot)
     columns = (
         DOMAIN_COLUMN,
         Column("name", 4, 14),
@@ -65,15 +66,12 @@ def make_server_table(snapshot: Snapshot) -> TableData:
         HEALTH_REPORTS_COLUMN,
     )
     rows = [_make_server_row(snapshot, node, names) for node in sort_by_domain(servers)]
-    some_unknown = any(server.health is Health.UNKNOWN for server in servers)
-    summary = format_ratio(sum(server.is_serving for server in servers), len(servers), "serving", some_unknown)
-    return TableData("APP SERVERS ─►", summary, columns, rows, "no application servers configured")
+    data = dashboard.make_server_table(snapshot)
+    return TableData("SERVERS ─►", data.summary, columns, rows, data.empty_text)
 
 
 def make_member_table(snapshot: Snapshot) -> TableData:
     """Each member with its sync source, and whether the other members report the same state."""
-    replica_set = snapshot.replica_set
-    members = replica_set.members
     columns = (
         DOMAIN_COLUMN,
         Column("name", 3, 12),
@@ -82,11 +80,8 @@ def make_member_table(snapshot: Snapshot) -> TableData:
         Column("from", 4, 10, priority=6),
         HEALTH_REPORTS_COLUMN,
     )
-    data = dashboard.make_member_table(snapshot)
-    votes = f"{replica_set.voters_up} of {replica_set.votes} votes"  # there is less room than on the dashboard
-    summary = data.summary._replace(text=votes) if members and replica_set.is_known else data.summary
-    rows = tuple(_make_member_row(snapshot, node) for node in sort_by_domain(members))
-    return replace(data, summary=summary, columns=columns, rows=rows)
+    rows = tuple(_make_member_row(snapshot, node) for node in sort_by_domain(snapshot.replica_set.members))
+    return replace(dashboard.make_member_table(snapshot), columns=columns, rows=rows, title_columns=0)
 
 
 def make_domain_table(snapshot: Snapshot) -> TableData:

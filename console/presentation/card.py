@@ -1,0 +1,115 @@
+"""The card of the dashboard: the most important cause, what clients get, and what to do now."""
+
+from typing import NamedTuple
+
+from console.cluster.analysis.elections import ELECTION_DURATION_S, is_electing
+from console.cluster.assessment.next_step import suggest_next_step
+from console.cluster.base.duration import format_measured_duration
+from console.cluster.diagnoses.finding import NextStep, is_tip
+from console.cluster.diagnoses.titles import make_explanation, make_title
+from console.cluster.snapshot import Availability, Finding, ServiceAvailability, Severity, Snapshot, SuccessState
+from console.cluster.text import inflect, join_names, pluralize
+from console.presentation.rows import Status, StatusLevel
+from console.presentation.states import FINDING_SEVERITY_LEVELS
+
+MAX_OTHER_CAUSES = 2
+PHRASE_BY_ACTION = {
+    "maint": "put {} into maintenance",
+    "ready": "put {} back into service",
+    "release-backup-lock": "release the backup lock of {}",
+    "move-address": "move the virtual address away from {}",
+    "add-server": "add {} to the backends",
+    "add-secondary": "add {} to the replica set",
+}
+"""For the actions whose name does not say what they do."""
+
+
+class Card(NamedTuple):
+    """The title has the severity of the cause, or of its worst consequence."""
+
+    title: Status
+    texts: dict[str, str]
+    """By label, in the order in which they are read."""
+    consequence_count: int
+
+
+def list_causes(snapshot: Snapshot) -> list[Finding]:
+    """What is wrong or unfinished now, the most important first."""
+    return [finding for finding in snapshot.findings if not finding.cause and not is_tip(finding)]
+
+
+def present_card(snapshot: Snapshot) -> Card | None:
+    """None if there are at most tips."""
+    if not (causes := list_causes(snapshot)):
+        return None
+    cause, *others = causes
+    consequences = [finding for finding in snapshot.findings if finding.cause == cause.key]
+    severity = min((finding.severity for finding in (cause, *consequences)), key=list(Severity).index)
+    titles = [make_title(other) for other in others[:MAX_OTHER_CAUSES]]
+    more = [f"{len(others) - len(titles)} more"] if len(others) > len(titles) else []
+    texts = {
+        "Details": make_explanation(cause),
+        "Clients": describe_clients(snapshot.availability),
+        **_list_steps(cause, snapshot),
+        "Also": "; ".join((*titles, *more)),
+    }
+    level = StatusLevel.OFF if severity is Severity.INFO else FINDING_SEVERITY_LEVELS[severity]
+    return Card(Status(make_title(cause), level), {k: text for k, text in texts.items() if text}, len(consequences))
+
+
+def describe_step(step: NextStep) -> str:
+    """The step in words, not as a command."""
+    command = f"{step.action} {step.target}"
+    phrase = PHRASE_BY_ACTION[step.action].format(step.target) if step.action in PHRASE_BY_ACTION else command
+    return step.label.replace(command, phrase, 1)
+
+
+def describe_clients(service: ServiceAvailability) -> str:
+    """`69 requests are waiting, 0 failed; writes wait`."""
+    if service.requests.result is service.writes.result is SuccessState.YES:
+        return "not affected: requests and writes succeed"
+    if service.requests.state == service.writes.state == SuccessState.NOT_MEASURED:
+        return "unknown: requests and writes cannot be measured from here"
+    return "; ".join(_describe_answer(name, answer) for name, answer in service.by_name.items())
+
+
+def count_tips(snapshot: Snapshot) -> str:
+    """`1 warning, 2 tips`: the findings that the card does not show; empty if there are none."""
+    severities = [finding.severity for finding in snapshot.findings if is_tip(finding)]
+    tips = severities.count(Severity.INFO)
+    counts = {"warning": len(severities) - tips, "tip": tips}
+    return ", ".join(pluralize(count, noun) for noun, count in counts.items() if count)
+
+
+def _describe_answer(name: str, answer: Availability) -> str:
+    traffic = answer.traffic
+    if answer.result is SuccessState.YES:
+        return f"{name} succeed"
+    if not answer.is_failing:
+        return f"{name} are {answer.state}" if answer.is_recovering else f"{name} are not measured ({answer.evidence})"
+    if answer.is_waiting and name == "requests" and traffic.waiting:
+        longest = f" up to {format_measured_duration(traffic.longest_wait_s)}" if traffic.longest_wait_s else ""
+        verb = inflect(traffic.waiting, "waits", "wait")
+        return f"{pluralize(traffic.waiting, 'request')} {verb}{longest}, {traffic.failed} failed"
+    part = f"{answer.headline_value} of" if answer.headline_value else "some"
+    share = "all" if answer.result is SuccessState.NO else part
+    return f"{share} {name} {'wait' if answer.is_waiting else 'fail'}"
+
+
+def _list_steps(cause: Finding, snapshot: Snapshot) -> dict[str, str]:
+    """The repair comes second while an election runs, and while an operator has taken the node out of service."""
+    step = suggest_next_step(cause, snapshot)
+    repair = describe_step(step)
+    replica_set = snapshot.replica_set
+    if is_electing(snapshot):
+        voters = join_names(member.name for member in replica_set.members if member.voting and member.up)
+        usual_s = replica_set.election_timeout_s + ELECTION_DURATION_S
+        wait = f"wait: {voters} elect a Primary, usually within {usual_s:g} s"
+        return {"Now": wait, "Then": "" if cause.subject == replica_set.title else repair}
+    if cause.severity is Severity.INFO and step.action:
+        hold = snapshot.find_hold(step.target)
+        wait = (
+            f"nothing, until {hold.owner} has finished" if hold else f"nothing, until the work on {step.target} is done"
+        )
+        return {"Now": wait, "Then": repair.partition(" (")[0]}
+    return {"Now": repair}

@@ -1,0 +1,25 @@
+"""A finding has a short title, and an explanation that does not repeat it."""
+
+import pytest
+
+from console.cluster.diagnoses.finding import make_warning
+from console.cluster.diagnoses.titles import MAX_TITLE_LENGTH, make_explanation, make_title
+
+LONG_REASON = "no route to host, after three attempts on two networks"
+
+
+@pytest.mark.parametrize(
+    ("message", "title", "explanation"),
+    [
+        ("db1 is down: refused; db2 sees it as DOWN.", "db1 is down: refused", "db2 sees it as DOWN"),
+        (f"db1 is down: {LONG_REASON}.", "db1 is down", LONG_REASON),
+        ("db3 is 9.5 s behind (limit 5 s).", "db3 is 9.5 s behind (limit 5 s)", ""),
+        ("db1 is locked. Run `release-backup-lock db1`.", "db1 is locked", "Run `release-backup-lock db1`"),
+        (f"db1 is late (why: {LONG_REASON}).", "db1 is late", f"db1 is late (why: {LONG_REASON})"),
+        ("x" * 70, "x" * (MAX_TITLE_LENGTH - 1) + "…", "x" * 70),
+        ("", "", ""),
+    ],
+)
+def test_the_title_is_as_much_of_the_first_statement_as_fits(message: str, title: str, explanation: str) -> None:
+    finding = make_warning("db1", message)
+    assert (make_title(finding), make_explanation(finding)) == (title, explanation)
