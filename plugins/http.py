@@ -1,9 +1,11 @@
 """A health check by HTTP status and text, and what other health checks over HTTP need."""
 
 import asyncio
+import re
+import ssl
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Literal
 from urllib.parse import quote
 
@@ -27,6 +29,10 @@ MIN_MASKED_SECRET_LENGTH = 4
 """Masking shorter secrets would also mask status codes."""
 URL_SAFE_CHARACTERS = "/?&=%:;,@!$'()*+~[]"
 """Characters that stay as they are in the path of a request; `%` begins one that is encoded already."""
+FINGERPRINT_PATTERN = re.compile(r"[0-9A-Fa-f]{2}(:?[0-9A-Fa-f]{2}){31}")
+TLS_PORT_REASON = api.Reason(
+    "the port uses TLS, so the token was not sent", api.ReasonCode.TLS, fix='set scheme = "https" in [health]'
+)
 
 
 class CheckSettings(ClientSettings, kw_only=True, forbid_unknown_fields=True):
@@ -37,6 +43,8 @@ class CheckSettings(ClientSettings, kw_only=True, forbid_unknown_fields=True):
     path: str = "/"
     host: str = ""
     """The host name for the request and the certificate, if it differs from the node's address."""
+    certificate_sha256: tuple[str, ...] = ()
+    """The fingerprints of the only certificates that are accepted, whatever their authority, name and dates."""
     deadline_s: float = 2.0
 
     def __post_init__(self) -> None:
@@ -45,16 +53,31 @@ class CheckSettings(ClientSettings, kw_only=True, forbid_unknown_fields=True):
             raise ValueError("port: expected a number from 1 to 65535")
         if not self.path.startswith("/"):
             raise ValueError(f"path {api.mask_query(self.path)!r} must begin with '/'")
+        if not all(map(FINGERPRINT_PATTERN.fullmatch, self.certificate_sha256)):
+            raise ValueError(
+                "certificate_sha256: expected the 64 digits that `openssl x509 -fingerprint -sha256` prints"
+            )
+        if self.certificate_sha256 and self.scheme != "https":
+            raise ValueError('certificate_sha256 needs scheme = "https"')
 
 
 class HealthCheckClient:
     """Sends the requests of a health check to the address of any server."""
 
-    def __init__(self, settings: CheckSettings, tunnel: api.Tunnel | None = None) -> None:
+    def __init__(self, settings: CheckSettings, tunnel: api.Tunnel | None = None, *, has_secrets: bool = False) -> None:
         """Raises ValueError for an invalid ca_file."""
         self._settings = settings
         self._tunnel = tunnel
         self._tls = make_tls_context(settings.scheme, settings.ca_file) if settings.scheme == "https" else None
+        self._fingerprints = {
+            bytes.fromhex(text.replace(":", "")).hex(":").upper() for text in settings.certificate_sha256
+        }
+        if self._tls and self._fingerprints:
+            self._tls.check_hostname = False
+            self._tls.verify_mode = ssl.CERT_NONE
+        self._sends_plain_secrets = has_secrets and not self._tls
+        self._plain_ports: set[tuple[str, int]] = set()
+        """The addresses and ports that are known to have no TLS."""
 
     async def request(
         self,
@@ -84,23 +107,58 @@ class HealthCheckClient:
         }
         request = Request(method=method, target=quote(path, safe=URL_SAFE_CHARACTERS), headers=headers, body=body)
         async with fail_request_on_tunnel_loss(self._tunnel, address, port):
-            return await self._send(request, address, port, read)
+            with convert_connection_errors(address, settings.deadline_s):
+                async with asyncio.timeout(settings.deadline_s) as timeout:
+                    if self._sends_plain_secrets:
+                        return await self._send_unless_port_uses_tls(request, address, port, read, timeout)
+                    return await self._send(request, address, port, read)
+
+    async def _send_unless_port_uses_tls(
+        self, request: Request, address: str, port: int, read: bool, timeout: asyncio.Timeout
+    ) -> Response:
+        """The port is examined before the first request, and after each one that may have reached TLS."""
+        if (address, port) not in self._plain_ports:
+            if await self._uses_tls(request, address, port):
+                raise RequestError(TLS_PORT_REASON, api.Health.UNKNOWN, sent=False)
+            timeout.reschedule(asyncio.get_running_loop().time() + self._settings.deadline_s)
+        self._plain_ports.discard((address, port))
+        response = await self._send(request, address, port, read)
+        if not _may_require_tls(response):
+            self._plain_ports.add((address, port))
+        return response
+
+    async def _uses_tls(self, request: Request, address: str, port: int) -> bool:
+        """A request without secrets comes first, because servers without TLS log a handshake as an attack."""
+        headers = {name: value for name, value in request.headers.items() if not name.startswith("Content-")}
+        without_secrets = Request(method="HEAD", target=request.target.partition("?")[0], headers=headers)
+        with suppress(RequestError, ConnectionResetError):
+            if not _may_require_tls(await self._send(without_secrets, address, port, read=False)):
+                return False
+        return await api.fetch_certificate(address, port, self._settings.host or address, self._tunnel) is not None
 
     async def _send(self, request: Request, address: str, port: int, read: bool) -> Response:
-        settings = self._settings
-        with convert_connection_errors(address, settings.deadline_s):
-            async with asyncio.timeout(settings.deadline_s):
-                name = settings.host or address
-                return await send_request(
-                    request, address, port, tls=self._tls, name=name, read=read, tunnel=self._tunnel
-                )
+        return await send_request(
+            request,
+            address,
+            port,
+            tls=self._tls,
+            name=self._settings.host or address,
+            read=read,
+            tunnel=self._tunnel,
+            pinned_fingerprints=self._fingerprints,
+        )
+
+
+def _may_require_tls(response: Response) -> bool:
+    """To a plain request on a TLS port, nginx and Apache answer with 400, or with a redirect if so configured."""
+    return response.status == 400 or response.headers.get("location", "").lower().startswith("https:")
 
 
 class HttpHealthCheck(ABC):
     """A health check with one request; its secrets are masked in everything that a server answers."""
 
     def __init__(self, settings: CheckSettings, context: api.Context, method: str, secrets: Collection[str]) -> None:
-        self._client = HealthCheckClient(settings, context.tunnel)
+        self._client = HealthCheckClient(settings, context.tunnel, has_secrets=any(secrets))
         self._nodes = context.lines
         self._shown_request = f"{method} {settings.path.partition('?')[0]}"
         self._secrets = secrets
@@ -196,7 +254,8 @@ def convert_connection_errors(address: str, deadline_s: float) -> Iterator[None]
 
 def make_failed_health_view(server: str, problem: RequestError, *, hide: Collection[str] = ()) -> api.HealthView:
     """The observation for a problem, with a short, printable message and without an echoed secret."""
-    reason = api.Reason(api.clean(_mask_secrets(str(problem), hide)), api.classify(str(problem)).code)
+    cause = api.classify(str(problem))
+    reason = api.Reason(api.clean(_mask_secrets(cause.problem, hide)), cause.code, fix=cause.fix)
     return api.HealthView(server=server, health=problem.health, reason=reason)
 
 

@@ -8,12 +8,12 @@ import re
 import ssl
 import time
 from asyncio import IncompleteReadError, StreamReader
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from datetime import UTC, datetime
 
 from msgspec.structs import replace
 
-from console.api import Health, Immutable, Tunnel, open_connection
+from console.api import Health, Immutable, Reason, ReasonCode, Tunnel, format_fingerprint, open_connection
 from plugins._shared.http.settings import MAX_BODY_BYTES, RequestError, Response
 
 STATUS_LINE_PATTERN = re.compile(rb"HTTP/1\.[01] ([1-9]\d\d)(?: (.*))?")
@@ -48,6 +48,7 @@ async def send_request(
     name: str,
     read: bool,
     tunnel: Tunnel | None = None,
+    pinned_fingerprints: Collection[str] = (),
 ) -> Response:
     """The final answer; `name` is the one in the certificate. Raises RequestError, OSError or ValueError."""
     data = request.encode()
@@ -55,6 +56,8 @@ async def send_request(
     options = {"ssl": tls, "server_hostname": name, "ssl_shutdown_timeout": 1.0} if tls else {}
     reader, writer = await open_connection(host, port, tunnel=tunnel, **options)
     try:
+        if pinned_fingerprints:
+            _require_pinned(writer.get_extra_info("ssl_object"), pinned_fingerprints)
         not_after = (writer.get_extra_info("peercert") or {}).get("notAfter")
         expires_at = datetime.fromtimestamp(ssl.cert_time_to_seconds(not_after), UTC) if not_after else None
         writer.write(data)
@@ -64,6 +67,15 @@ async def send_request(
         raise RequestError("not an HTTP answer") from None
     finally:
         writer.close()
+
+
+def _require_pinned(connection: ssl.SSLObject, fingerprints: Collection[str]) -> None:
+    fingerprint = format_fingerprint(connection.getpeercert(binary_form=True) or b"")
+    if fingerprint not in fingerprints:
+        fix = f"after a renewal, compare this with the server and add it to `certificate_sha256`: {fingerprint}"
+        raise RequestError(
+            Reason("TLS: the certificate is not pinned", ReasonCode.TLS, fix=fix), Health.UNKNOWN, sent=False
+        )
 
 
 async def _read_response(reader: StreamReader, read: bool) -> Response:

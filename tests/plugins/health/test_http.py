@@ -220,9 +220,10 @@ def test_a_path_without_its_slash_is_told_at_the_start() -> None:
         HTTP.Settings(path="health")
 
 
-def test_no_code_can_turn_off_the_check_of_certificates() -> None:
+def test_only_a_pin_and_a_handshake_without_a_request_replace_the_check_of_certificates() -> None:
     root = Path(__file__).parents[3]
     sources = [*root.glob("console/**/*.py"), *root.glob("plugins/**/*.py")]
     switch = re.compile("CERT_NONE|check_hostname|verify_mode|_create_unverified|verify=False")
     assert sources
-    assert [path for path in sources if switch.search(path.read_text())] == []
+    found = [str(path.relative_to(root)) for path in sources if switch.search(path.read_text())]
+    assert found == ["console/ports/system/tls.py", "plugins/http.py"]

@@ -114,7 +114,8 @@ async def test_the_token_goes_by_the_method_that_was_chosen(method: str, caplog:
     caplog.set_level(logging.DEBUG)
     seen: list[bytes] = []
     assert (await passwork(answer(WELL, seen=seen), method=method)).health is Health.UP
-    head, body = seen
+    first_head, first_body, head, body = seen
+    assert (first_head.split(b"\r")[0], first_body) == (b"HEAD /api/v1/app/health-check HTTP/1.1", b"")
     assert head.startswith(f"{method} /api/v1/app/health-check".encode())
     assert b"accept-encoding: identity" in head.lower()
     if method == "POST":
