@@ -56,10 +56,11 @@ def parse_health_check(config: Mapping[str, ProxyConfig], backend: str, server: 
     _apply_server_options(check, options)
     for rule in facts.check_rules:
         _apply_rule(check, facts.check_type, rule)
+    certificate_name = check.sni_name or _find_certificate_name(options)
     if facts.check_type == "httpchk":
         statuses, text, extras = _parse_expect_rules(facts.check_rules)
         check.unsupported_features += extras
-        host = check.settings.host or (check.sni_name if check.settings.tls else "")
+        host = check.settings.host or (certificate_name if check.settings.tls else "")
         path = check.settings.path or "/"
         check.settings = replace(check.settings, path=path, host=host, statuses=statuses, text=text)
         if check.settings.tls and check.sni_name not in ("", host):
@@ -69,10 +70,19 @@ def parse_health_check(config: Mapping[str, ProxyConfig], backend: str, server: 
                 "sends no request, because `http-check` rules replace the request of `defaults`,"
             )
     else:
-        check.settings = WrittenCheck(port=check.settings.port)
+        # A check that only connects says nothing about the protocol, but the requests to the same port do.
+        is_server_port = check.settings.port in (None, split_address(facts.addresses[server])[1])
+        tls = check.settings.tls or facts.check_type == "ssl-hello-chk" or ("ssl" in options and is_server_port)
+        check.settings = WrittenCheck(port=check.settings.port, tls=tls, host=certificate_name if tls else "")
         if facts.check_type not in ("", "tcp-check"):
             check.unsupported_features.append(f"uses `option {facts.check_type}`")
     return check
+
+
+def _find_certificate_name(options: Mapping[str, str]) -> str:
+    """The name that HAProxy expects in the server's certificate, unless it depends on the request."""
+    constant = re.fullmatch(r"str\(([\w.-]+)\)", options.get("sni", ""))
+    return constant[1] if constant else options.get("verifyhost", "")
 
 
 def _apply_server_options(check: ParsedHealthCheck, options: Mapping[str, str]) -> None:
@@ -118,11 +128,14 @@ def _apply_connect(check: ParsedHealthCheck, words: Sequence[str]) -> None:
 
 
 def _parse_httpchk(words: Sequence[str]) -> tuple[str, str, str]:
-    """Method, path and Host header of `option httpchk [[METHOD] PATH [VERSION]]`; headers may follow the version."""
+    """Method, path and Host header of `option httpchk [[METHOD] PATH [VERSION [HOST]]]`.
+
+    Before HAProxy 3.1 there was no HOST, but headers could follow the version after a line break.
+    """
     request = words if len(words) > 1 else ("OPTIONS", *(words or ("/",)))
     headers = (line.partition(":") for line in "".join(request[2:]).splitlines())
     hosts = [value.strip() for name, _, value in headers if name.lower() == "host"]
-    return request[0], request[1], hosts[0] if hosts else ""
+    return request[0], request[1], next(iter([*hosts, *request[3:]]), "")
 
 
 def _apply_send(check: ParsedHealthCheck, words: Sequence[str]) -> None:

@@ -11,6 +11,7 @@ from console import api
 
 from .checks import parse_health_check, split_address
 from .config import parse_backends
+from .options import parse_options
 from .proxies import ProxyConfig
 from .sections import SECTION_KEYWORDS, Line, parse_lines
 from .sockets import Socket, choose_socket
@@ -52,6 +53,7 @@ class DiscoveredBalancerConfig(msgspec.Struct):
     backends: dict[str, None] = {}
     notes: list[str] = []
     health_check_notes: set[str] = set()
+    notes_by_backend: dict[str, tuple[str, ...]] = {}
 
 
 class ConfigReader:
@@ -111,20 +113,46 @@ def _parse_balancer(lines: Sequence[Line], parts: Sequence[str], files: api.File
         elif section == "global":
             _parse_global_line(draft, line, files)
         elif section in ("backend", "listen"):
+            note_count = len(draft.notes)
             _parse_backend_line(draft, line, name)
-    if any(server.check.tls for server in draft.servers.values()):
-        fix = "add `ca_file` to [health] if the certificate is not signed by a public authority"
-        draft.notes.append(f"health checks use TLS: {fix}")
+            if added := draft.notes[note_count:]:
+                draft.notes_by_backend[name] = tuple(dict.fromkeys((*draft.notes_by_backend.get(name, ()), *added)))
+    unconditional = [line for line in lines if not line.condition]
     socket, notes = choose_socket(draft.sockets, files)
     return api.WrittenBalancer(
         settings={"socket": socket, **_make_config_setting(socket, parts), "backends": tuple(draft.backends)},
         servers=tuple(
             replace(server, backends=tuple(draft.backends_by_server[key])) for key, server in draft.servers.items()
         ),
-        frontends=tuple(find_frontends(line for line in lines if not line.condition)),
+        frontends=tuple(find_frontends(unconditional)),
         notes=(*notes, *dict.fromkeys(draft.notes)),
         check_notes=tuple(sorted(draft.health_check_notes)),
+        notes_by_backend=draft.notes_by_backend,
+        backends_setting="backends",
+        tcp_backends=tuple(_list_tcp_backends(unconditional, draft)),
+        ca_files=tuple(dict.fromkeys(_list_ca_files(unconditional, draft))),
     )
+
+
+def _list_tcp_backends(lines: Iterable[Line], draft: DiscoveredBalancerConfig) -> Iterator[str]:
+    """An HTTP check of another port is no sign of HTTP: that is how Patroni and Galera are checked."""
+    with_http_check = {
+        backend
+        for key, backend in draft.health_check_backend_by_server.items()
+        if draft.servers[key].check.path and draft.servers[key].check.port in (None, key[1])
+    }
+    for header, mode, _ in _list_proxies(lines):
+        if header[0] != "frontend" and mode != "http":
+            yield from (name for name in header[1:2] if name not in with_http_check)
+
+
+def _list_ca_files(lines: Iterable[Line], draft: DiscoveredBalancerConfig) -> Iterator[str]:
+    folder = next((line.words[-1] for line in lines if line.words[0] == "ca-base"), "")
+    for config in draft.backend_configs.values():
+        for server in config.options_by_server:
+            path = parse_options(config.get_effective_server_options(server)).get("ca-file", "")
+            if path and not path.startswith("@"):  # `@system-ca` is no file
+                yield str(Path(folder, path))
 
 
 def _make_config_setting(socket: str, parts: Sequence[str]) -> dict[str, str]:
@@ -210,6 +238,16 @@ def _add_server(draft: DiscoveredBalancerConfig, name: str, host: str, port: int
 
 def find_frontends(lines: Iterable[Line]) -> Iterator[api.WrittenFrontend]:
     """The `bind` addresses of sections that forward requests."""
+    for header, mode, body in _list_proxies(lines):
+        keywords = {words[0] for words in body}
+        if header[0] != "backend" and keywords & FORWARDING_DIRECTIVES and "disabled" not in keywords:
+            for words in body:
+                if words[0] == "bind" and len(words) > 1 and "accept-proxy" not in words:
+                    yield from _read_bind(words[1], ssl="ssl" in words, http=mode == "http")
+
+
+def _list_proxies(lines: Iterable[Line]) -> Iterator[tuple[list[str], str, SectionLines]]:
+    """The first line, the mode and the other lines of each `frontend`, `backend` and `listen` section."""
     default_modes: dict[str, str] = {}  # by name; the latest `defaults` is also stored without one
     for header, *body in _split_sections(lines):
         if "from" in header[1:-1]:
@@ -217,13 +255,10 @@ def find_frontends(lines: Iterable[Line]) -> Iterator[api.WrittenFrontend]:
         else:
             inherited = "tcp" if header[0] == "defaults" else default_modes.get("", "tcp")
         mode = next((words[-1] for words in reversed(body) if words[0] == "mode"), inherited)
-        keywords = {words[0] for words in body}
         if header[0] == "defaults":
             default_modes |= dict.fromkeys(("", *header[1:2]), mode)
-        elif header[0] in ("frontend", "listen") and keywords & FORWARDING_DIRECTIVES and "disabled" not in keywords:
-            for words in body:
-                if words[0] == "bind" and len(words) > 1 and "accept-proxy" not in words:
-                    yield from _read_bind(words[1], ssl="ssl" in words, http=mode == "http")
+        elif header[0] in ("frontend", "backend", "listen"):
+            yield header, mode, body
 
 
 def _split_sections(lines: Iterable[Line]) -> list[SectionLines]:

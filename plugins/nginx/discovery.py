@@ -4,7 +4,18 @@ import re
 from collections.abc import Container, Iterator, Mapping, Sequence
 from pathlib import PurePosixPath
 
-from console.api import CONFIG_LIMIT_BYTES, Files, WrittenBalancer, WrittenFrontend, WrittenServer, parse_digits, split
+import msgspec
+
+from console.api import (
+    CONFIG_LIMIT_BYTES,
+    Files,
+    WrittenBalancer,
+    WrittenCheck,
+    WrittenFrontend,
+    WrittenServer,
+    parse_digits,
+    split,
+)
 
 from .upstreams import (
     DEFAULT_PORT,
@@ -18,6 +29,27 @@ from .upstreams import (
 
 EXACT_SERVER_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9.-]*")
 """Not `_`, a wildcard, a regular expression or a variable."""
+TLS_SCHEMES = ("https", "grpcs", "suwsgi")
+REQUESTED_NAME_VARIABLES = frozenset({"$host", "$http_host", "$server_name"})
+
+
+class Block(msgspec.Struct):
+    """A block of the configuration, such as `server` or `location`."""
+
+    name: str = ""
+    parent: "Block | None" = None
+    directives: list[list[str]] = []
+
+    def is_inside(self, name: str) -> bool:
+        return self.name == name or bool(self.parent and self.parent.is_inside(name))
+
+    def find_arguments(self, name: str) -> list[list[str]]:
+        """The arguments of each directive with this name, from the nearest block that has one."""
+        own = [words[1:] for words in self.directives if words[0] == name and words[1:]]
+        return own or (self.parent.find_arguments(name) if self.parent else [])
+
+    def find_value(self, name: str) -> str:
+        return next((arguments[0] for arguments in self.find_arguments(name)), "")
 
 
 class ConfigReader:
@@ -37,6 +69,8 @@ class ConfigReader:
             )
         servers: dict[str, WrittenServer] = {}
         notes: dict[str, None] = {}
+        passes = list(_list_passes(_list_blocks(texts)))
+        checks = {pool: _make_check(scheme, block) for pool, scheme, block in reversed(passes)}
         for pool, upstream in upstreams.items():
             for line in upstream.servers:
                 if reason := _check_address(line):
@@ -44,9 +78,14 @@ class ConfigReader:
                     continue
                 host, _, port = line.address.rpartition(":")
                 name = host.strip("[]")
-                pools = (*servers[line.address].backends, pool) if line.address in servers else (pool,)
-                servers[line.address] = WrittenServer(name=name, address=name, port=parse_digits(port), backends=pools)
+                known = servers.get(line.address)
+                pools = (*known.backends, pool) if known else (pool,)
+                check = known.check if known and known.check.tls else checks.get(pool, WrittenCheck())
+                servers[line.address] = WrittenServer(
+                    name=name, address=name, port=parse_digits(port), check=check, backends=pools
+                )
         notes |= dict.fromkeys(_list_skipped(texts, upstreams))
+        ca_files = (block.find_value("proxy_ssl_trusted_certificate") for *_, block in passes)
         host_setting: dict[str, str] = {} if files.host else {"host": "local"}
         if host_setting:
             notes["nginx is assumed to run on this machine: if it runs on another host, give ssh://HOST/PATH"] = None
@@ -55,7 +94,44 @@ class ConfigReader:
             servers=tuple(servers.values()),
             notes=tuple(notes),
             frontends=tuple(find_frontends(texts)),
+            backends_setting="upstreams",
+            tcp_backends=tuple(pool for pool, _, block in passes if block.is_inside("stream")),
+            ca_files=tuple(dict.fromkeys(str(PurePosixPath(path).parent / file) for file in ca_files if file)),
         )
+
+
+def _list_blocks(texts: Mapping[str, str]) -> list[Block]:
+    """All blocks in their order; the first is the main file."""
+    blocks = [current := Block()]
+    for statement in _expand(texts, next(iter(texts)), set(), 0):
+        if statement.terminator == "{":
+            blocks.append(current := Block(statement.name, current))
+        elif statement.terminator == "}":
+            current = current.parent or current
+        elif statement.words:
+            current.directives.append([word for word, _, _ in statement.words])
+    return blocks
+
+
+def _list_passes(blocks: Sequence[Block]) -> Iterator[tuple[str, str, Block]]:
+    """The upstream, the scheme and the block of each directive that forwards requests."""
+    for block in blocks:
+        for name, *arguments in block.directives:
+            if name.endswith("_pass") and arguments:
+                scheme, _, target = arguments[0].rpartition("://")
+                yield re.split("[/$]", target)[0], scheme, block
+
+
+def _make_check(scheme: str, block: Block) -> WrittenCheck:
+    """nginx has no health check, so this is how it sends requests: with TLS or without, and for which name."""
+    tls = scheme in TLS_SCHEMES or block.find_value("proxy_ssl") == "on"
+    names = [words[-1] for words in block.find_arguments("proxy_set_header") if words[0].lower() == "host"]
+    if tls:
+        names.append(block.find_value("proxy_ssl_name"))
+    server_names = [name.removeprefix(".") for words in block.find_arguments("server_name") for name in words]
+    if not REQUESTED_NAME_VARIABLES.isdisjoint(names):
+        names += server_names
+    return WrittenCheck(tls=tls, host=next(filter(EXACT_SERVER_NAME_PATTERN.fullmatch, names), ""))
 
 
 def _check_address(line: ServerLine) -> str:

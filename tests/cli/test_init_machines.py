@@ -47,4 +47,4 @@ def test_instances_in_one_backend_are_nodes_of_their_own(tmp_path: Path) -> None
 
 def test_upstreams_of_nginx_are_treated_like_backends(tmp_path: Path) -> None:
     text = "upstream http { server a; server b:81; server b:82; } upstream https { server a:443; }"
-    assert match(tmp_path, "nginx", text, "a:80", "a:443", "b:81", "b:82") == ["a", "a", "b", "b-2"]
+    assert match(tmp_path, "nginx", text, "a:80", "a:443", "b:81", "b:82") == ["a", "a", "b-81", "b-82"]

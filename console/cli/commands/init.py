@@ -1,6 +1,5 @@
 """The command `init`: writes a cluster file from load balancer configurations and a MongoDB URI."""
 
-import os
 import shlex
 import sys
 from collections.abc import Callable, Sequence
@@ -16,20 +15,20 @@ from console.cli.common.echo import echo
 from console.cli.common.settings import UsageError, get_settings, with_common_options
 from console.cli.output.connections import print_connection_test
 from console.cli.setup import questions
-from console.cli.setup.discovery import discover_cluster
-from console.cli.setup.secret_files import store_secrets
+from console.cli.setup.backends import leave_out_other_backends
+from console.cli.setup.certificates import extract_certificates, read_ca_file
+from console.cli.setup.discovery import add_tls_settings, discover_cluster
+from console.cli.setup.output_files import get_ca_path, write_cluster_file
 from console.cli.setup.sources import SHELL_PLUGIN, BalancerConfigSource, ParsedSource, merge_sources, read_sources
 from console.cluster.base.masking import mask_query
 from console.cluster.text import clean, pluralize
-from console.ports.config.clusterfile import MAX_FILE_BYTES, ClusterFile
 from console.ports.config.init_template import InitTemplate
-from console.ports.config.init_text import render_template
-from console.ports.config.locations import get_system_config_dir
 from console.ports.protocols.written import ReadsSet, WrittenSet
 
 ResultT = TypeVar("ResultT")
 SOURCE_METAVAR = "[NAME=]FILE|[NAME=]ssh://[USER@]HOST[:PORT]/FILE"
 WRITE_PROBE_QUESTION = "Test writes regularly, with one small document in the database `watchkeeper`"
+PIN_QUESTION = "Pin these certificates (to compare on a server: openssl x509 -noout -fingerprint -sha256 -in FILE)"
 PLUGIN_BY_HEALTH_PATH = {"/api/v1/app/health-check": "passwork"}
 
 
@@ -59,6 +58,13 @@ PLUGIN_BY_HEALTH_PATH = {"/api/v1/app/health-check": "passwork"}
     metavar="URI",
     help="URI of the replica set, with one or more members: mongodb://HOST,…/?replicaSet=NAME",
 )
+@click.option(
+    "--backend",
+    "backends",
+    multiple=True,
+    metavar="NAME",
+    help="A backend or upstream of the application. Can be repeated (default: all but those of other services).",
+)
 @click.option("--health-path", default="", metavar="PATH", help="Path of the application servers' health check.")
 @click.option(
     "--probe",
@@ -82,6 +88,11 @@ PLUGIN_BY_HEALTH_PATH = {"/api/v1/app/health-check": "passwork"}
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
     help="File with the token of Passwork's health check (default: that of a load balancer's check).",
 )
+@click.option(
+    "--ca-file",
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    help="File with the authority that signed the servers' certificates (default: that of a load balancer).",
+)
 @click.option("--domain", "domains", multiple=True, metavar="NODE,…=NAME", help="Failure domain. Can be repeated.")
 @click.option(
     "--out",
@@ -102,6 +113,7 @@ def init(
     haproxy_files: tuple[str, ...],
     nginx_files: tuple[str, ...],
     uri: str | None,
+    backends: tuple[str, ...],
     health_path: str,
     urls: tuple[str, ...],
     write_probe: bool,
@@ -109,6 +121,7 @@ def init(
     monitor_user: str | None,
     operator_user: str | None,
     health_token: Path | None,
+    ca_file: Path | None,
     domains: tuple[str, ...],
     out: Path | None,
     force: bool,
@@ -121,6 +134,7 @@ def init(
     probes = [_check_url(url) for url in dict.fromkeys(urls)]
     has_sources = bool(haproxy_files or nginx_files or uri)
     asks = sys.stdin.isatty() and (test is None or not has_sources)  # a command with all options asks nothing
+    authorities = read_ca_file(ca_file) if ca_file else ""
     users = {"monitor": monitor_user, "operator": operator_user}
     logins = {use: questions.parse_login(use, text) for use, text in users.items() if text is not None}
     if not has_sources:
@@ -140,12 +154,13 @@ def init(
     if asks:
         probes = probes or (_ask_for_probes() if balancers else [])
         write_probe = write_probe or bool(replica_set and click.confirm(WRITE_PROBE_QUESTION, err=True))
+    path = out or get_settings().config_dir / "clusters" / f"{name.replace('/', '-')}.toml"
     template = InitTemplate(
         name=name,
         environment=environment,
-        balancers=[(source.name, source.plugin, config) for source, config, _ in balancers],
+        balancers=[(read.source.name, read.source.plugin, read.config) for read in balancers],
         replica_set=("mongodb", replica_set) if replica_set else None,
-        balancer_hosts={source.name: host for source, _, host in balancers if host},
+        balancer_hosts={read.source.name: read.host for read in balancers if read.host},
         shell_plugin=SHELL_PLUGIN,
         health_path=health_path,
         plugin_by_health_path=PLUGIN_BY_HEALTH_PATH,
@@ -153,14 +168,19 @@ def init(
         has_write_probe=write_probe,
         logins=logins,
         health_token=questions.make_file_reference(health_token) if health_token else None,
+        chosen_backends=backends,
+        authorities=extract_certificates([authorities, *(read.authorities for read in balancers)]),
+        ca_file=questions.make_file_reference(get_ca_path(path))["file"],
     )
+    template = leave_out_other_backends(template)
     if discover or (discover is None and asks and template.balancer_hosts):
         template = _discover(template, asks=asks)
     template = replace(template, failure_domains=questions.parse_failure_domains(template, domains))
     if asks and template.inventories:
         template = questions.ask_for_missing_values(template)
-    path = out or get_settings().config_dir / "clusters" / f"{name.replace('/', '-')}.toml"
-    _write(path, template, force)
+    if template.inventories:  # after the questions: with a token, servers get a request and not only a connection
+        template = _test_certificates(template, asks=asks)
+    write_cluster_file(path, template, force=force, asks=sys.stdin.isatty())
     _report(path, template, test)
 
 
@@ -195,6 +215,17 @@ def _discover(template: InitTemplate, *, asks: bool) -> InitTemplate:
         echo(clean(line, limit=1000), err=True)
     if asks and not click.confirm("Use these settings", default=True, err=True):
         raise UsageError("Nothing was written. --no-discover writes a cluster file without these settings")
+    return template
+
+
+def _test_certificates(template: InitTemplate, *, asks: bool) -> InitTemplate:
+    """Show how each certificate will be verified. Raises UsageError if the operator rejects the pinned ones."""
+    template, lines = run_blocking(add_tls_settings(template))
+    for line in lines:
+        echo(f"  {clean(line, limit=1000)}", err=True)
+    is_pinned = any("certificate_sha256" in settings for settings in template.tls_settings.values())
+    if asks and is_pinned and not click.confirm(PIN_QUESTION, default=True, err=True):
+        raise UsageError("Nothing was written. Give the authority that signed the certificates with --ca-file FILE")
     return template
 
 
@@ -265,24 +296,3 @@ def _parse_uri(uri: str) -> WrittenSet:
         return reader.read(uri)
     except ValueError as error:
         raise UsageError(f"--mongodb: {clean(str(error).replace(uri, '…'), limit=1000)}") from None
-
-
-def _write(path: Path, template: InitTemplate, force: bool) -> None:
-    """Write a file that only its owner can read, unless it is for the site. Raises UsageError or ClusterFileError."""
-    text = render_template(template)
-    if len(text.encode()) > MAX_FILE_BYTES:
-        limit = f"{MAX_FILE_BYTES // 1024} KiB, the limit of a cluster file"
-        raise UsageError(f"The servers need more than {limit}: write one for each part of the load balancers")
-    ClusterFile.decode(text, path, get_settings().plugins)
-    question = f"{path} exists; replace it"
-    if path.exists() and not force and not (sys.stdin.isatty() and click.confirm(question, default=False, err=True)):
-        raise UsageError(f"{path} exists; give --force to replace it, or --out with another file")
-    if references := store_secrets(template, get_settings().config_dir / "secrets", path.stem):
-        text = render_template(replace(template, reference_by_secret=references))
-    mode = 0o664 if path.absolute().is_relative_to(get_system_config_dir()) else 0o600
-    try:
-        path.parent.mkdir(parents=True, exist_ok=True)
-        with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode), "w", encoding="utf-8") as file:
-            file.write(text)
-    except OSError as error:
-        raise UsageError(f"Cannot write {path}: {error.strerror}") from None

@@ -4,14 +4,18 @@ import asyncio
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import replace
+from tempfile import NamedTemporaryFile
 from typing import Any
+from urllib.parse import urlsplit
 
 import msgspec
 
 from console.cli.common.settings import get_settings
+from console.cli.setup.backends import leave_out_other_backends
+from console.cli.setup.certificates import CertificateTester
 from console.cli.setup.hosts import HostInventoryReader
 from console.cluster.identity.address import join_address
-from console.ports.config.init_template import DEFAULT_PORT, WILDCARD_HOSTS, InitTemplate
+from console.ports.config.init_template import WILDCARD_HOSTS, InitTemplate, get_check_address
 from console.ports.plugins import Context
 from console.ports.protocols import ProbePort, Shells
 from console.ports.protocols.written import ReadsReplicaSetThroughTunnel
@@ -24,16 +28,39 @@ MAX_SERVERS_PROBED_FOR_TUNNEL = 3
 
 async def discover_cluster(template: InitTemplate, *, asks: bool) -> InitTemplate:
     """The template with its members, the inventory of each host, the tunnel if it is needed, and virtual addresses."""
-    template = await _find_members(template)
+    template = await _read_hosts(await _find_members(template), asks=asks)
+    if (narrowed := leave_out_other_backends(template)) is not template:
+        template = await _read_hosts(narrowed, asks=False)  # the remaining nodes may have other names
+    if "tunnel" not in template.shell_settings and await _needs_tunnel(template):
+        template = _with_tunnel(template)
+    return await _add_virtual_addresses(template)
+
+
+async def add_tls_settings(template: InitTemplate) -> tuple[InitTemplate, list[str]]:
+    """The template with what each health check over HTTP needs for TLS, and a line about each certificate."""
+    tables = zip(template.machines, template.health_tables, strict=True)
+    servers = {get_check_address(machine.server): machine.server for machine, table in tables if "path" in table}
+    async with _open_shells(template) as context:
+        tester = CertificateTester(template.authorities, template.ca_file, context.tunnel)
+        results = await asyncio.gather(*(tester.test(*key, server.check.host) for key, server in servers.items()))
+    tested = {key: result for key, result in zip(servers, results, strict=True) if result}
+    # With one list for all servers, they share one table, and can exchange their certificates.
+    pinned = sorted({result.fingerprint for result in tested.values() if result.fingerprint})
+    settings = {
+        key: {"scheme": "https", **result.settings, **({"certificate_sha256": pinned} if result.fingerprint else {})}
+        for key, result in tested.items()
+    }
+    lines = [f"{join_address(*key)} uses TLS: {result.description}" for key, result in tested.items()]
+    return replace(template, tls_settings=settings), lines
+
+
+async def _read_hosts(template: InitTemplate, *, asks: bool) -> InitTemplate:
     async with _open_shells(template) as context:
         assert context.shells is not None
         programs = {name: plugin for name, plugin, _ in template.balancers}
         names = {name: host.ssh_destination for name, host in template.balancer_hosts.items()}
         inventories = await HostInventoryReader(context.shells, names, programs).read(template.nodes, asks=asks)
-    template = replace(template, inventories=inventories)
-    if "tunnel" not in template.shell_settings and await _needs_tunnel(template):
-        template = _with_tunnel(template)
-    return await _add_virtual_addresses(template)
+    return replace(template, inventories=inventories)
 
 
 def _with_tunnel(template: InitTemplate) -> InitTemplate:
@@ -73,7 +100,7 @@ async def _needs_tunnel(template: InitTemplate) -> bool:
     """Whether an application server answers only through SSH."""
     async with _open_shells(template, tunnel=True) as context:
         for server in template.servers[:MAX_SERVERS_PROBED_FOR_TUNNEL]:
-            address = server.address, server.check.port or server.port or DEFAULT_PORT
+            address = get_check_address(server)
             if not await _can_connect(*address, Context(name="direct")) and await _can_connect(*address, context):
                 return True
     return False
@@ -97,11 +124,24 @@ async def _add_virtual_addresses(template: InitTemplate) -> InitTemplate:
             url = f"{'https' if frontend.tls else 'http'}://{join_address(address, frontend.port)}/"
             if frontend.address in (address, *WILDCARD_HOSTS) and url not in template.probe_urls:
                 tables[url] = {"url": url} | ({"host": frontend.host} if frontend.host else {})
-    provider = get_settings().plugins.load("probe", "probe")
-    probes = []
     async with _open_shells(template) as context:
-        for table in tables.values():
-            probe: ProbePort = provider(provider.Settings(**table, deadline_s=TUNNEL_TIMEOUT_S), context)
-            reply = await probe.look()
-            probes.append((table, reply.reason if reply.failure else ""))
+        probes = [await _test_probe(table, template, context) for table in tables.values()]
     return replace(template, virtual_address_probe_results=probes)
+
+
+async def _test_probe(
+    table: Mapping[str, str], template: InitTemplate, context: Context
+) -> tuple[Mapping[str, str], str]:
+    """The table with the settings for its certificate, and why it fails. A pin would fail at each renewal."""
+    url = urlsplit(table["url"])
+    if url.scheme == "https" and url.hostname and url.port:
+        tester = CertificateTester(template.authorities, template.ca_file, context.tunnel)
+        if result := await tester.test(url.hostname, url.port, table.get("host", "")):
+            table = {**table, **result.settings}
+    provider = get_settings().plugins.load("probe", "probe")
+    with NamedTemporaryFile("w") as authorities:  # `ca_file` is only written with the cluster file
+        print(template.authorities, file=authorities, flush=True)
+        settings = {**table, "ca_file": authorities.name if "ca_file" in table else ""}
+        probe: ProbePort = provider(provider.Settings(**settings, deadline_s=TUNNEL_TIMEOUT_S), context)
+    reply = await probe.look()
+    return table, reply.reason if reply.failure else ""

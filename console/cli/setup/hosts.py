@@ -68,7 +68,8 @@ class HostInventoryReader:
     async def _read_node(self, node: NodeLine) -> Inventory:
         names = self._list_names(node)
         problems = []
-        fallback = names[0]
+        is_short_name = node.address.startswith(f"{node.name}.") and node.name not in self._shell_names
+        fallback = self._user_prefix + node.address if is_short_name else names[0]
         for name in names:
             try:
                 async with self._slots:

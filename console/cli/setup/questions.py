@@ -25,6 +25,7 @@ def describe_discovery(template: InitTemplate) -> Iterator[str]:
     width = max((len(node.name) for node in template.nodes), default=0)
     for node in template.nodes:
         yield f"  {node.name:<{width}}  {'; '.join(_list_facts(template.inventories[node.name]))}"
+    yield from (f"  left out: backend {name}, because {reason}" for name, reason in template.left_out_backends.items())
     yield f"  virtual address: {', '.join(template.virtual_addresses) or 'none found'}"
     if template.shell_settings.get("tunnel"):
         yield "  only SSH reaches the servers from here, so all connections will use it"
@@ -59,19 +60,20 @@ def parse_login(use: str, text: str) -> Login:
 
 
 def parse_failure_domains(template: InitTemplate, options: Sequence[str]) -> dict[str, str]:
-    """`NODE[,NODE…]=DOMAIN`. Raises UsageError."""
+    """`NODE[,NODE…]=DOMAIN`, with the name or the address of each node. Raises UsageError."""
     names = [node.name for node in template.nodes]
-    domains = {}
+    domains: dict[str, str] = {}
     for option in options:
         nodes, _, domain = option.partition("=")
         if not domain.strip() or clean(domain) != domain:
             raise UsageError("--domain: expected NODE=DOMAIN, such as db1,app1=rack-a")
         for node in re.split(r"\s*,\s*", nodes.strip()):
-            if node not in names:
+            matches = [node] if node in names else [line.name for line in template.nodes if line.address == node]
+            if not matches:
                 raise UsageError(
                     f"--domain: no node '{node}'; {format_name_suggestion(node, names)}there are: {', '.join(names)}"
                 )
-            domains[node] = domain.strip()
+            domains |= dict.fromkeys(matches, domain.strip())
     return domains
 
 

@@ -3,12 +3,13 @@
 import re
 import shlex
 from collections.abc import Iterable, Sequence
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, suppress
 from pathlib import Path
 
 from msgspec.structs import replace
 
 from console.cli.common.settings import UsageError, get_settings
+from console.cli.setup.certificates import extract_certificates
 from console.cli.setup.hosts import confirm_host_key
 from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
@@ -71,8 +72,15 @@ def merge_sources(sources: Iterable[BalancerConfigSource]) -> list[BalancerConfi
     return list(by_name.values())
 
 
-ParsedSource = tuple[BalancerConfigSource, WrittenBalancer, BalancerHost | None]
-"""A source, its content, and its host unless that is this machine."""
+class ParsedSource(Immutable):
+    """What was read for one load balancer."""
+
+    source: BalancerConfigSource
+    config: WrittenBalancer
+    host: BalancerHost | None
+    """None: this machine."""
+    authorities: str
+    """The certificates in those of its `ca_files` that this user may read."""
 
 
 async def read_sources(sources: Sequence[BalancerConfigSource], *, asks: bool = False) -> list[ParsedSource]:
@@ -89,8 +97,16 @@ async def read_sources(sources: Sequence[BalancerConfigSource], *, asks: bool = 
                 files = await _connect(source, shells, asks=asks)
             config = await _read_config(source, files)
             host = BalancerHost(address=files.address, ssh_destination=files.host) if files.host else None
-            results.append((source, config, host))
+            results.append(ParsedSource(source, config, host, await _read_authorities(config, files)))
     return results
+
+
+async def _read_authorities(config: WrittenBalancer, files: Files) -> str:
+    texts = []
+    for path in config.ca_files:
+        with suppress(Unread):
+            texts.append(await files.read(path))
+    return extract_certificates(texts)
 
 
 async def _read_config(source: BalancerConfigSource, files: Files) -> WrittenBalancer:

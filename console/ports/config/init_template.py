@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.masking import mask_query, split_query_secrets
-from console.cluster.identity.address import normalize_host
+from console.cluster.identity.address import is_ip, normalize_host
 from console.cluster.layout import NodeLine
 from console.cluster.text import join_names
 from console.ports.prober import REPEATED_CHECK_FIX, REPEATED_CHECK_PROBLEM, repeats_health_check
@@ -25,6 +25,11 @@ SecretReference = Mapping[str, str]
 TomlValue = str | int | Sequence[str] | Sequence[int | str] | Mapping[str, Any]
 DEFAULT_PORT = 80
 """The port of a server if no configuration has one."""
+HTTPS_PORT = 443
+UNTESTED_TLS_NOTE = (
+    "health checks use TLS: add `ca_file` to [health] if the certificate is not signed by a public authority, "
+    "or repeat with --discover, which tests the certificates"
+)
 
 
 class Machine(Immutable):
@@ -61,7 +66,10 @@ def _share_backend(servers: Sequence[WrittenServer]) -> bool:
 
 def _merge(servers: Sequence[WrittenServer], *, all_ports: bool) -> Machine:
     # Of the ports 80 with an HTTP check and 443 with a TCP check, 80 says more about the health of the server.
-    checked = min(servers, key=lambda server: (not server.check.path, not (server.check.port or server.port)))
+    checked = min(
+        servers,
+        key=lambda server: (not server.check.path, not (server.check.port or server.port), not server.check.tls),
+    )
     others = tuple(server.port for server in servers if server.port and server.port != checked.port)
     return Machine(replace(checked, name=servers[0].name), others, all_ports)
 
@@ -112,6 +120,16 @@ class InitTemplate:
     """`monitor` and `operator`."""
     health_token: SecretReference | Secret | None = None
     failure_domains: Mapping[str, str] = field(default_factory=dict)
+    chosen_backends: Sequence[str] = ()
+    """Those that the operator has given."""
+    authorities: str = ""
+    """The certificates in PEM format that may have signed those of the servers."""
+    ca_file: str = ""
+    """Where they will be stored."""
+    tls_settings: Mapping[tuple[str, int], Mapping[str, TomlValue]] = field(default_factory=dict)
+    """For the health check at each address and port whose certificate was tested."""
+    left_out_backends: Mapping[str, str] = field(default_factory=dict)
+    """The reason for each."""
 
     @cached_property
     def nodes(self) -> tuple[NodeLine, ...]:
@@ -131,6 +149,8 @@ class InitTemplate:
             if host.ssh_destination != name:
                 settings[name]["ssh"] = host.ssh_destination
         for name, _, machine in list_nodes(self):
+            if has_derived_name(name, machine.server) and name not in self.inventories:
+                settings[name]["ssh"] = machine.server.address
             if machine.server.port is not None and not machine.is_identified_by_address_only:
                 settings[name]["port"] = machine.server.port
         for name, found in self.inventories.items():
@@ -142,6 +162,18 @@ class InitTemplate:
     @property
     def virtual_addresses(self) -> list[str]:
         return sorted({address for found in self.inventories.values() for address in found.virtual_addresses})
+
+    @property
+    def application_settings(self) -> Mapping[str, Any]:
+        """The `[application]` table; empty if no known application was found."""
+        settings = next((found.application_settings for found in self.inventories.values() if found.health_plugin), {})
+        task_servers = [name for name, found in self.inventories.items() if found.runs_background_tasks]
+        return {**settings, "task_servers": task_servers} if settings and task_servers else settings
+
+    @property
+    def uses_authorities(self) -> bool:
+        probes = (table for table, _ in self.virtual_address_probe_results)
+        return any("ca_file" in table for table in (*self.health_tables, *probes))
 
     @property
     def is_health_token_missing(self) -> bool:
@@ -160,6 +192,8 @@ class InitTemplate:
         for _, _, balancer in self.balancers:
             for server in balancer.servers:
                 check = replace(server.check, path=server.check.path or balancer.health_path)
+                if not check.path and (check.port or server.port) == HTTPS_PORT:  # TLS passes through
+                    check = replace(check, tls=True)
                 known = servers.setdefault((server.address, server.port), replace(server, check=check))
                 if check.path and not known.check.path:
                     known = replace(known, check=check)
@@ -178,11 +212,15 @@ class InitTemplate:
         return tuple(dict.fromkeys(token for _, _, secrets in requests for token in secrets.values()))
 
     @cached_property
+    def health_tables(self) -> Sequence[Mapping[str, TomlValue]]:
+        """The complete settings for the health check of each of `machines`."""
+        return [_make_health_table(machine.server, self) for machine in self.machines]
+
+    @cached_property
     def shared_health_check(self) -> Mapping[str, TomlValue]:
         """The settings that most health checks have."""
-        tables = [_make_health_table(machine.server, self) for machine in self.machines]
-        counts = Counter(map(str, tables))
-        return max(tables, key=lambda table: counts[str(table)])
+        counts = Counter(map(str, self.health_tables))
+        return max(self.health_tables, key=lambda table: counts[str(table)])
 
     @property
     def notes(self) -> tuple[str, ...]:
@@ -194,6 +232,11 @@ class InitTemplate:
             for note in balancer.notes
             if not (has_own_check and note in balancer.check_notes)
         ]
+        notes += [
+            f"left out the backend {name}, because {reason}; to choose the backends, repeat with --backend NAME"
+            for name, reason in self.left_out_backends.items()
+        ]
+        notes += self._describe_tls()
         notes += [f"{name}: {note}" for name, found in self.inventories.items() for note in found.notes]
         notes += [
             f"the probe {table['url']} is not active: {reason}"
@@ -221,6 +264,17 @@ class InitTemplate:
         if not all(self.failure_domains.get(node.name) for node in self.nodes):
             notes.append("failure domains are unknown: set `domain` of each node to its rack or data centre")
         return tuple(map(mask_query, notes))
+
+    def _describe_tls(self) -> Iterator[str]:
+        tables = zip(self.machines, self.health_tables, strict=True)
+        with_tls = [(get_check_address(machine.server), table) for machine, table in tables if "scheme" in table]
+        if any(address not in self.tls_settings and "ca_file" not in table for address, table in with_tls):
+            yield UNTESTED_TLS_NOTE
+        if any("certificate_sha256" in table for _, table in with_tls):
+            yield (
+                "certificates of servers are pinned: when one is renewed, add its fingerprint to `certificate_sha256`; "
+                "if an authority has signed them, repeat with --ca-file FILE instead"
+            )
 
     def _describe_repeated_checks(self) -> Iterator[str]:
         paths = {_split_request(machine.server, self)[1] for machine in self.machines}
@@ -252,6 +306,10 @@ def _split_request(server: WrittenServer, template: InitTemplate) -> tuple[str, 
     return "http", path, secrets
 
 
+def get_check_address(server: WrittenServer) -> tuple[str, int]:
+    return server.address, server.check.port or server.port or (HTTPS_PORT if server.check.tls else DEFAULT_PORT)
+
+
 def _make_health_table(server: WrittenServer, template: InitTemplate) -> dict[str, TomlValue]:
     """The `[health]` table that does the same as a load balancer's check, without the port where it is the server's."""
     check = server.check
@@ -263,6 +321,8 @@ def _make_health_table(server: WrittenServer, template: InitTemplate) -> dict[st
         settings["scheme"] = "https"
     if check.host:
         settings["host"] = check.host
+    untested = {"ca_file": template.ca_file} if check.tls and template.authorities else {}
+    settings |= template.tls_settings.get(get_check_address(server), untested)
     default = {"env": "WK_HEALTH_TOKEN"}
     references = {name: template.reference_by_secret.get(token, default) for name, token in secrets.items()}
     if template.health_token:
@@ -297,10 +357,27 @@ def find_health_overrides(machine: Machine, template: InitTemplate) -> dict[str,
 def list_nodes(template: InitTemplate) -> Iterator[tuple[str, tuple[str, ...], Machine]]:
     """Each host once: servers by their names in the load balancers, members by their host names."""
     taken = {name: 1 for name, _, _ in template.balancers}
-    for machine in template.machines:
-        yield make_unique_name(machine.server.name, taken), ("app",), machine
-    for member in template.replica_set[1].members if template.replica_set else ():
-        yield make_unique_name(member.name, taken), ("member",), Machine(member)
+    members = [Machine(member) for member in template.replica_set[1].members] if template.replica_set else []
+    servers = [machine.server for machine in (*template.machines, *members)]
+    short_names = Counter(map(_shorten, {*taken, *(server.name for server in servers)}))
+    for role, machines in (("app", template.machines), ("member", members)):
+        counts = Counter(machine.server.name for machine in machines)
+        for machine in machines:
+            server = machine.server
+            name = server.name
+            if name == server.address:  # nobody has chosen this name
+                name = _shorten(name) if short_names[_shorten(name)] == 1 else name
+                name += f"-{server.port}" if counts[server.name] > 1 and server.port else ""
+            yield make_unique_name(name, taken), (role,), machine
+
+
+def _shorten(host: str) -> str:
+    return host if is_ip(host) else host.partition(".")[0]
+
+
+def has_derived_name(name: str, server: WrittenServer) -> bool:
+    """Whether the name of a node was made from its host name, so that `ssh NAME` may lead elsewhere."""
+    return server.name == server.address != name
 
 
 def make_unique_name(name: str, taken: dict[str, int]) -> str:

@@ -50,9 +50,9 @@ def _render_lines(template: InitTemplate) -> Iterator[str]:
     if template.servers:
         yield "\n[health]"
         yield from _render_pairs(template.shared_health_check)
-    if found := next((found for found in template.inventories.values() if found.health_plugin), None):
+    if template.application_settings:
         yield "\n[application]"
-        yield from _render_pairs(found.application_settings)
+        yield from _render_pairs(template.application_settings)
     if template.balancer_hosts or template.inventories or template.shell_settings:
         yield "\n[shell]"
         yield from _render_pairs({"plugin": template.shell_plugin, **template.shell_settings})
@@ -91,7 +91,11 @@ def _render_nodes(template: InitTemplate) -> Iterator[str]:
             yield from _render_ports(machine)
             if overrides := find_health_overrides(machine, template):
                 yield from _render_pairs({"health": overrides})
-        if template.balancer_hosts and not template.inventories and node.name not in template.balancer_hosts:
+        if (
+            template.balancer_hosts
+            and not template.inventories
+            and not ("balancer" in node.roles or "ssh" in settings[node.name])
+        ):
             yield '# ssh = ""                           # for a node without SSH'
         if domain := template.failure_domains.get(node.name):
             yield from _render_pairs({"domain": domain})

@@ -68,6 +68,14 @@ class WrittenBalancer(Immutable, kw_only=True):
     frontends: tuple[WrittenFrontend, ...] = ()
     check_notes: tuple[str, ...] = ()
     """Those of the notes that are about parts of health checks which the plugin `http` lacks."""
+    notes_by_backend: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """Those of the notes that are about one backend."""
+    backends_setting: str = ""
+    """The key in `settings` that lists the backends; empty: `init` cannot leave any out."""
+    tcp_backends: tuple[str, ...] = ()
+    """The backends that forward connections, without a sign that these carry HTTP."""
+    ca_files: tuple[str, ...] = ()
+    """The files on its host with the authorities that it trusts for the certificates of its servers."""
 
 
 class WrittenSet(Immutable, kw_only=True):
@@ -155,6 +163,8 @@ class Inventory(Immutable, kw_only=True):
     """The name of the health plugin for the application that is installed."""
     application_settings: Mapping[str, Any] = field(default_factory=dict)
     """For `[application]`."""
+    runs_background_tasks: bool = False
+    """It has a service for the application's scheduled tasks."""
     notes: tuple[str, ...] = ()
     """What could not be found, and why."""
 

@@ -6,16 +6,13 @@ from typing import Any
 
 from console import api
 
-from . import mongod
+from . import mongod, passwork
 from .addresses import find_virtual_addresses, has_address
 from .services import Service, find_service_on_port, list_containers, list_units, read_command_stdout
 
 WEB_PROGRAM_PATTERNS = (r"php[\d.-]*(php-)?fpm[\d.]*|php", r"nginx|apache2|httpd|apachectl")
 """In the order in which they are started."""
 CPU_AND_MEMORY_SCRIPT = "nproc; grep MemTotal /proc/meminfo"
-FIND_PASSWORK_SCRIPT = """for folder in /var/www /var/www/* /opt/* /srv/*; do
-  if [ -e "$folder/init/config.env" ] || { [ -d "$folder/init" ] && [ ! -x "$folder/init" ]; }; then echo "$folder"; fi
-done"""
 
 
 class InventoryReader:
@@ -37,7 +34,8 @@ class InventoryReader:
         else:
             services = await _find_web_services(shell, candidates, node.port)
         notes = [] if services else [*notes, "no unit or container was identified: set `service` to stop and start it"]
-        application = await _find_passwork(shell, services) if "app" in node.roles else {}
+        application = await passwork.find_application(shell, services) if "app" in node.roles else {}
+        notes += passwork.list_notes(application)
         return api.Inventory(
             host_owns_node_address=await has_address(shell, node.address),
             settings={**_make_settings(services, is_member="member" in node.roles), **paths},
@@ -47,6 +45,7 @@ class InventoryReader:
             failover_settings=_find_failover_service(units) if program else {},
             health_plugin="passwork" if application else "",
             application_settings=application,
+            runs_background_tasks=any(service.runs_cron for service in services),
             notes=(*notes, *file_notes),
         )
 
@@ -62,7 +61,8 @@ async def _find_web_services(shell: api.Shell, candidates: Sequence[Service], po
     # Without a link between them, those of one manager and Compose project belong together: nginx and php8.3-fpm.
     origin = (front.plugin, front.compose_project)
     related = [other for other in (*backends, *servers) if (other.plugin, other.compose_project) == origin]
-    return list(dict.fromkeys(other for other in related if other in backends or other == front or len(servers) == 1))
+    services = dict.fromkeys(other for other in related if other in backends or other == front or len(servers) == 1)
+    return sorted(services, key=lambda service: service.runs_cron)  # the size of a node is that of its first service
 
 
 def _make_settings(services: Sequence[Service], *, is_member: bool) -> dict[str, Any]:
@@ -90,13 +90,3 @@ def _find_failover_service(units: Sequence[Service]) -> dict[str, str]:
     """The plugin and its unit, if exactly one runs keepalived."""
     names = [unit.name for unit in units if unit.program == "keepalived"]
     return {"plugin": "keepalived", "unit": names[0]} if len(names) == 1 else {}
-
-
-async def _find_passwork(shell: api.Shell, services: Sequence[Service]) -> dict[str, Any]:
-    """The settings for `[application]`, by the names of its files; none is read. Empty without an installation."""
-    mounts = (path for service in services for _, path in service.mounts if path.endswith("/conf/keys"))
-    directory = next(mounts, "").removesuffix("/conf/keys")
-    keys = "conf/keys" if directory else "init"
-    directory = directory or (await read_command_stdout(shell, "sh", "-c", FIND_PASSWORK_SCRIPT)).partition("\n")[0]
-    files = {"key_files": [f"{keys}/encryption_key"], "equal_files": [f"{keys}/config.env"]}
-    return {"directory": directory, **files} if directory else {}

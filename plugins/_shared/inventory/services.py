@@ -15,6 +15,7 @@ CONTAINER_FIELDS = (
 """Not the environment, which has secrets."""
 CONTAINER_INSPECT_FORMAT = f"[{','.join('{{json ' + name + '}}' for name in CONTAINER_FIELDS)}]"
 NOT_INSTALLED_STATUS = 127
+CRON_PATTERN = re.compile(r"(?<![a-z])(crond?|supercronic)(?![a-z])")
 
 
 class Service(api.Immutable, kw_only=True):
@@ -34,6 +35,11 @@ class Service(api.Immutable, kw_only=True):
     """The ports of the host that a container publishes."""
     mounts: tuple[tuple[str, str], ...] = ()
     """Path in the container, and path on the host."""
+
+    @property
+    def runs_cron(self) -> bool:
+        """By its name or its command: a container for cron usually has the image of the application."""
+        return any(CRON_PATTERN.search(word) for word in (self.name, *self.arguments[:1]))
 
     def matches_program(self, pattern: str) -> bool:
         return any(re.fullmatch(pattern, name) for name in (self.program, self.name.removesuffix(".service")))

@@ -195,8 +195,8 @@ async def test_a_backend_replaces_the_rules_of_its_defaults() -> None:
 
 async def test_tls_needs_the_authority_of_the_certificate() -> None:
     found = await read("backend a\n option httpchk GET /\n server s h:1 check ssl\n")
-    [note] = found.notes
-    assert note.startswith("health checks use TLS: add `ca_file` to [health]")
+    template = InitTemplate(name="a", environment="", balancers=[("lb1", "haproxy", found)], replica_set=None)
+    assert template.notes[0].startswith("health checks use TLS: add `ca_file` to [health]")
 
 
 async def test_more_than_one_process_is_said() -> None:

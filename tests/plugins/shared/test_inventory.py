@@ -3,6 +3,8 @@
 import json
 from typing import Any, cast
 
+import pytest
+
 from console import api
 from plugins._shared.inventory import InventoryReader
 from tests.plugins.shared.scripted_shell import ScriptedShell
@@ -43,6 +45,30 @@ async def test_containers_give_the_paths_on_the_host() -> None:
     assert (member.settings["data_path"], member.size.memory_bytes) == ("/srv/data/db", 2**30)
     assert server.settings["service"] == {"plugin": "docker", "container": ["php", "web"]}
     assert server.application_settings["directory"] == "/srv/passwork"
+
+
+@pytest.mark.parametrize(("cron_name", "command"), [("passwork_cron", []), ("passwork_tasks", ["crond", "-f"])])
+async def test_the_cron_container_marks_a_task_server_and_is_not_its_size(cron_name: str, command: list[str]) -> None:
+    folders = [
+        {"Destination": f"/server/{name}", "Source": f"/passwork/{name}"} for name in ("www", "conf/keys", "log/app")
+    ]
+    containers = (
+        format_container("passwork_nginx", "vendor/nginx", 443, "/server/www", "/passwork/www"),
+        json.dumps([cron_name, "vendor/php:8.3", None, command, folders, {}, 0, 0]),
+        json.dumps(["passwork_php", "vendor/php:8.3", None, [], folders, {}, 0, 0]),
+    )
+    found = await read("app", 443, {"docker ps": "1 2 3", "docker inspect": "\n".join(containers)})
+    assert found.settings["size"] == {"plugin": "docker", "container": "passwork_php"}
+    assert (found.runs_background_tasks, found.notes) == (True, ())
+    assert found.application_settings["version_file"] == "www/latest/.passwork_component"
+    assert found.application_settings["tasks_directory"] == "log/app/tasks"
+
+
+async def test_paths_that_no_container_has_from_the_host_are_reported() -> None:
+    container = format_container("php", "vendor/php", 443, "/www/init", "/srv/passwork/conf/keys")
+    found = await read("app", 443, {"docker ps": "1", "docker inspect": container})
+    assert (found.application_settings["version_file"], found.runs_background_tasks) == ("", False)
+    assert found.notes[0] == "no container has Passwork's www/latest from the host: set `version_file` in [application]"
 
 
 async def test_another_application_is_found_by_its_socket() -> None:

@@ -3,6 +3,8 @@
 import tomllib
 from typing import Any
 
+import pytest
+
 from console.ports.config.init_template import InitTemplate
 from console.ports.config.init_text import render_template
 from console.ports.protocols.written import WrittenBalancer, WrittenCheck, WrittenServer, WrittenSet
@@ -16,6 +18,27 @@ def test_an_operator_user_is_only_required_with_access_control() -> None:
     assert note.startswith("a replica set that requires a login ")
     [line] = [line for line in render_template(template).splitlines() if "[replica_set.operator]" in line]
     assert line.endswith("# needed to change a set that requires a login")
+
+
+@pytest.mark.parametrize(
+    ("addresses", "names"),
+    [
+        ("db1.site.test:1 db2.site.test:1", "db1 db2"),
+        ("db.north.test:1 db.south.test:1 vote.north.test:1", "db.north.test db.south.test vote"),
+        ("db1:1 db1.site.test:1 lb1.site.test:1", "db1 db1.site.test lb1.site.test"),
+        ("127.0.0.1:27017 127.0.0.1:27018 10.0.0.1:1", "127.0.0.1-27017 127.0.0.1-27018 10.0.0.1"),
+        ("db.site.test:27017 db.site.test:27018", "db-27017 db-27018"),
+    ],
+)
+def test_names_are_short_where_they_are_unambiguous_and_ssh_keeps_the_host(addresses: str, names: str) -> None:
+    pairs = [address.split(":") for address in addresses.split()]
+    members = tuple(WrittenServer(name=host, address=host, port=int(port)) for host, port in pairs)
+    replica_set = ("mongodb", WrittenSet(uri="mongodb://db1/", username="", members=members))
+    balancers = [("lb1", "haproxy", WrittenBalancer(settings={}, servers=()))]
+    template = InitTemplate(name="a", environment="", balancers=balancers, replica_set=replica_set)
+    nodes = tomllib.loads(render_template(template))["nodes"]
+    assert [node["name"] for node in nodes] == names.split()
+    assert [node.get("ssh", node["name"]) for node in nodes] == [host for host, _ in pairs]
 
 
 def health(*checks: WrittenCheck, path: str = "", balancers_path: str = "") -> list[Any]:
