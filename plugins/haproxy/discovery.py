@@ -45,6 +45,8 @@ class DiscoveredBalancerConfig(msgspec.Struct):
     """The values found in a configuration so far."""
 
     backend_configs: Mapping[str, ProxyConfig]
+    host_by_backend: Mapping[str, str]
+    """The Host header that a backend sets for all requests."""
     sockets: list[Socket] = []
     servers: dict[HostPort, api.WrittenServer] = {}
     backends_by_server: dict[HostPort, list[str]] = {}
@@ -97,7 +99,8 @@ def _validate_lines(path: str, lines: Iterable[Line]) -> Iterator[Line]:
 
 
 def _parse_balancer(lines: Sequence[Line], parts: Sequence[str], files: api.Files) -> api.WrittenBalancer:
-    draft = DiscoveredBalancerConfig(parse_backends(line for line in lines if not line.condition))
+    unconditional = [line for line in lines if not line.condition]
+    draft = DiscoveredBalancerConfig(parse_backends(unconditional), dict(_list_host_headers(unconditional)))
     section = ""
     name = ""
     for line in lines:
@@ -117,7 +120,6 @@ def _parse_balancer(lines: Sequence[Line], parts: Sequence[str], files: api.File
             _parse_backend_line(draft, line, name)
             if added := draft.notes[note_count:]:
                 draft.notes_by_backend[name] = tuple(dict.fromkeys((*draft.notes_by_backend.get(name, ()), *added)))
-    unconditional = [line for line in lines if not line.condition]
     socket, notes = choose_socket(draft.sockets, files)
     return api.WrittenBalancer(
         settings={"socket": socket, **_make_config_setting(socket, parts), "backends": tuple(draft.backends)},
@@ -132,6 +134,14 @@ def _parse_balancer(lines: Sequence[Line], parts: Sequence[str], files: api.File
         tcp_backends=tuple(_list_tcp_backends(unconditional, draft)),
         ca_files=tuple(dict.fromkeys(_list_ca_files(unconditional, draft))),
     )
+
+
+def _list_host_headers(lines: Iterable[Line]) -> Iterator[tuple[str, str]]:
+    for header, _, body in _list_proxies(lines):
+        for words in body:
+            match words:
+                case ["http-request", "set-header", name, value] if name.lower() == "host" and "%" not in value:
+                    yield from ((backend, value) for backend in header[1:2] if header[0] != "frontend")
 
 
 def _list_tcp_backends(lines: Iterable[Line], draft: DiscoveredBalancerConfig) -> Iterator[str]:
@@ -215,6 +225,8 @@ def _parse_server_line(draft: DiscoveredBalancerConfig, line: Line, backend: str
 
 def _add_server(draft: DiscoveredBalancerConfig, name: str, host: str, port: int | None, backend: str) -> None:
     check = parse_health_check(draft.backend_configs, backend, name)
+    if not check.settings.path and backend in draft.host_by_backend:
+        check.settings = replace(check.settings, host=draft.host_by_backend[backend])
     key = host, port
     draft.backends_by_server.setdefault(key, []).append(backend)
     server = api.WrittenServer(name=name, address=host, port=port, check=check.settings)

@@ -40,13 +40,21 @@ class Block(msgspec.Struct):
     parent: "Block | None" = None
     directives: list[list[str]] = []
 
+    def walk_outwards(self) -> Iterator["Block"]:
+        block: Block | None = self
+        while block:
+            yield block
+            block = block.parent
+
     def is_inside(self, name: str) -> bool:
-        return self.name == name or bool(self.parent and self.parent.is_inside(name))
+        return any(block.name == name for block in self.walk_outwards())
 
     def find_arguments(self, name: str) -> list[list[str]]:
         """The arguments of each directive with this name, from the nearest block that has one."""
-        own = [words[1:] for words in self.directives if words[0] == name and words[1:]]
-        return own or (self.parent.find_arguments(name) if self.parent else [])
+        for block in self.walk_outwards():
+            if arguments := [words[1:] for words in block.directives if words[0] == name and words[1:]]:
+                return arguments
+        return []
 
     def find_value(self, name: str) -> str:
         return next((arguments[0] for arguments in self.find_arguments(name)), "")

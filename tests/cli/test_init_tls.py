@@ -44,6 +44,8 @@ def format_nginx(location: str, server: str = "") -> str:
         (f"server a 10.0.0.1:8443 ssl check verifyhost {NAME}", "https", NAME),
         (f"option httpchk GET /\n server a 10.0.0.1:8443 ssl check sni str({NAME})", "https", NAME),
         ("server a 10.0.0.1:8443 ssl check sni req.hdr(host)", "https", None),
+        (f"server a 10.0.0.1:8443 ssl check\n http-request set-header Host {NAME}", "https", NAME),
+        (f"server a 10.0.0.1:80 check\n http-request set-header Host {NAME} if old", None, None),
         ("mode tcp\n server a 10.0.0.1:443 check", "https", None),
         ("option ssl-hello-chk\n server a 10.0.0.1:8443 check", "https", None),
         ("server a 10.0.0.1:80 check\nbackend tls\n server a 10.0.0.1:443 check", "https", None),
