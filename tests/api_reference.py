@@ -83,6 +83,7 @@ def describe_methods(methods: list[Function]) -> list[str]:
 def describe_api() -> str:
     protocols = ["## Protocols"]
     functions = ["\n## Functions\n"]
+    errors = ["\n## Errors and constants\n"]
     types_by_path: dict[Path, list[str]] = {}
     for name in NAMES:
         path, node, description = find_definition(name)
@@ -90,10 +91,9 @@ def describe_api() -> str:
             protocols += [f"\n### {name}\n\n{description}\n", *describe_methods(methods)]
         elif isinstance(node, Function):
             functions.append(describe_function(node))
+        elif isinstance(node, ast.Assign) or issubclass(getattr(api, name), Exception):
+            errors.append(f"- `{name}`: " + " ".join(description.partition("\n\n")[0].split()))
         else:
-            summary = " ".join(description.partition("\n\n")[0].split())
-            types_by_path.setdefault(path.relative_to(ROOT), []).append(f"- `{name}`: {summary}")
-    types = ["\n## Types, errors and constants"]
-    for path, lines in sorted(types_by_path.items()):
-        types += [f"\n[{path.parent.name}/{path.name}](../../{path})\n", *lines]
-    return "\n".join([*protocols, *functions, *types])
+            types_by_path.setdefault(path.relative_to(ROOT), []).append(f"`{name}`")
+    types = [f"- [{path.stem}](../../{path}): {', '.join(names)}" for path, names in sorted(types_by_path.items())]
+    return "\n".join([*protocols, *functions, *errors, "\n## Types\n", *types])

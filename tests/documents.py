@@ -13,12 +13,14 @@ from console.change.planning.registry import ACTIONS
 from console.change.runbook import schema
 from console.cluster.diagnoses.finding import FINDING_TYPES
 from console.ports.protocols.declaration import CAPABILITIES
-from console.tui.key_table import format_default_keys
+from console.tui.commands import SCREEN_TITLES
+from console.tui.keymap import DEFAULT_KEYMAP
 from tests.api_reference import describe_api
 from tests.faults.catalogue import tabulate_marks
 
 ROOT = Path(__file__).resolve().parents[1]
 DOCS = ROOT / "docs"
+ANIMATION = ROOT / "screenshots/animation.svg"
 CODE_BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.DOTALL | re.MULTILINE)
 
 
@@ -65,8 +67,7 @@ def describe_option(option: Parameter) -> str:
         meaning = meaning[: special.start()]
     limits = " to ".join(option.format_value(limit) for limit in (option.minimum, option.maximum) if limit is not None)
     values = ", ".join(f"`{choice}`" for choice in option.choices) or limits
-    scope = {"app": " (servers only)", "replica_set": " (members only)"}.get(option.tier or "", "")
-    return f"{default} | {values} | {meaning}{scope}"
+    return f"{default} | {values} | {meaning}"
 
 
 def list_options() -> str:
@@ -74,7 +75,8 @@ def list_options() -> str:
     actions_by_option: dict[tuple[str, str], list[str]] = {}
     for action in ACTIONS:
         for option in action.parameters:
-            actions_by_option.setdefault((option.name, describe_option(option)), []).append(action.name)
+            scope = {"app": " SERVER", "replica_set": " MEMBER"}.get(option.tier or "", "")
+            actions_by_option.setdefault((option.name, describe_option(option)), []).append(action.name + scope)
     rows = [
         f"| `--{name}` | {', '.join(actions)} | {cells} |"
         for (name, cells), actions in sorted(actions_by_option.items())
@@ -82,12 +84,21 @@ def list_options() -> str:
     return "\n".join(["| option | of | default | values | meaning |", "|---|---|---|---|---|", *rows])
 
 
+def list_keys() -> str:
+    """One row for each screen."""
+    rows = ["| screen | keys |", "|---|---|"]
+    for scope, title in SCREEN_TITLES.items():
+        commands = ", ".join(f"`{keys}` {command.title}" for keys, command in DEFAULT_KEYMAP.list_commands(scope))
+        rows.append(f"| {title} | {commands} |")
+    return "\n".join(rows)
+
+
 GENERATED: dict[str, Callable[[], str]] = {
     "actions": list_actions,
     "api": describe_api,
     "faults": tabulate_marks,
     "findings": list_findings,
-    "keys": format_default_keys,
+    "keys": list_keys,
     "options": list_options,
 }
 """By the name in the comments around a part."""

@@ -99,6 +99,15 @@ def test_every_page_that_the_source_names_exists() -> None:
     assert [name for name in named if not (ROOT / name).exists()] == []
 
 
+def test_the_manual_uses_the_words_of_the_glossary() -> None:
+    rows = re.findall(r"^\| .+ \| (.+) \|$", section("reference/glossary", "## One word for one thing"), re.MULTILINE)
+    replaced = re.compile(rf"\b({'|'.join(', '.join(rows[1:]).split(', '))})s?\b", re.IGNORECASE)
+    names_and_generated_parts = re.compile(r"<!-- (\w+) -->.*<!-- /\1 -->|`[^`]*`|\]\([^)]*\)", re.DOTALL)
+    pages = {ROOT / "README.md", *DOCS.rglob("*.md")} - {DOCS / "reference/glossary.md"}
+    found = {path.name: replaced.findall(names_and_generated_parts.sub("", read_prose(path))) for path in pages}
+    assert {name: words for name, words in found.items() if words} == {}
+
+
 def test_every_action_has_a_section() -> None:
     headings = ", ".join(re.findall(r"^### (.+)$", page("reference/actions"), re.MULTILINE)).split(", ")
     assert [action.name for action in ACTIONS if action.name not in headings] == []
