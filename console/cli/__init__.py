@@ -9,6 +9,7 @@ import sys
 from console.cli.common.echo import flush_before_exit
 from console.cli.common.exit_codes import run_for_exit_code
 
+COMPLETION_VARIABLE = "_WATCHKEEPER_COMPLETE"
 GC_THRESHOLD = 200_000
 """New objects before the garbage collector runs: with the default, 700, it takes a tenth of the time of a command."""
 
@@ -24,6 +25,10 @@ def main() -> None:
 
 
 def _run() -> int | None:
+    if instruction := os.environ.get(COMPLETION_VARIABLE):
+        from console.cli.completion import answer_shell
+
+        return answer_shell(COMPLETION_VARIABLE, instruction)
     from console.cli.root import root  # not above, so that Ctrl-C during these imports shows no traceback
 
     code: int | None = root.main(standalone_mode=False)

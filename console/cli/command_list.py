@@ -18,6 +18,7 @@ COMMAND_MODULES_BY_TASK = {
         "info": "config",
         "keys": "keys",
         "plugins": "plugins",
+        "completion": "completion",
     },
 }
 """The sections of the help: each command, and the module in `commands` that defines it."""
