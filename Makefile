@@ -11,7 +11,7 @@ export PATH := $(PATH):$(CURDIR)/$(PROGRAMS)/bin
 unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: help demo test check lint test-thorough test-live test-hosts test-outages test-long bench snapshots documents \
-	programs lock install-locked sbom audit clean
+	programs dist lock install-locked sbom audit clean
 
 help:  ## list these targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -81,8 +81,11 @@ programs: $(READY)  ## download mongod and haproxy unless they are installed, an
 
 $(TOOLS)/.ready: Makefile  # tools with dependencies of their own, which the console does not need
 	$(PYTHON) -m venv $(TOOLS)
-	$(TOOLS)/bin/python -m pip install --quiet uv==0.13.8 cyclonedx-bom==7.5.0 pip-audit==2.10.1
+	$(TOOLS)/bin/python -m pip install --quiet uv==0.13.8 cyclonedx-bom==7.5.0 pip-audit==2.10.1 conda-pack==0.9.2
 	@touch $@
+
+dist: $(TOOLS)/.ready  ## dist/: the wheel, and an archive with its own Python for Linux x86-64; needs micromamba
+	$(TOOLS)/bin/python .ci/archive/build.py
 
 lock: $(TOOLS)/.ready  ## requirements.lock: the versions of constraints.txt with the hashes of their files
 	$(TOOLS)/bin/uv pip compile --quiet --generate-hashes --universal --python-version 3.11 --no-header --no-annotate \
