@@ -11,7 +11,7 @@ export PATH := $(PATH):$(CURDIR)/$(PROGRAMS)/bin
 unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: help demo test check lint test-thorough test-live test-hosts test-outages test-long bench snapshots documents \
-	programs dist lock install-locked sbom audit clean
+	animation programs dist lock install-locked sbom audit clean
 
 help:  ## list these targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -71,6 +71,9 @@ snapshots: $(READY)  ## approve the screens as they are now; look at each of the
 
 documents: $(READY)  ## write the generated parts of docs/
 	$(BIN)/python -m tests.documents
+
+animation: programs  ## record the animation of the README from the demo; needs a quiet machine
+	$(BIN)/python -m tests.animation
 
 # Before the tests, because these have timeouts, and some have no network.
 programs: $(READY)  ## download mongod and haproxy unless they are installed, and with micromamba a current nginx

@@ -1,5 +1,6 @@
-"""`screenshots/` holds exactly the files that the tests compare."""
+"""`screenshots/` holds exactly the files that the tests compare, and the animation of the README."""
 
+from tests.documents import ANIMATION
 from tests.screens import (
     test_balancer_screens,
     test_connections_screens,
@@ -45,4 +46,4 @@ CASES = (
 def test_every_file_belongs_to_exactly_one_case() -> None:
     compared = [SCREENSHOTS / file for name in CASES for file in list_files(name).values()]
     assert len(compared) == len(set(compared))
-    assert {path for path in SCREENSHOTS.rglob("*") if path.is_file()} - set(compared) == set()
+    assert {path for path in SCREENSHOTS.rglob("*") if path.is_file()} - set(compared) == {ANIMATION}
