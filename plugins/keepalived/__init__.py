@@ -61,10 +61,6 @@ class Keepalived:
             raise ValueError(f"data_file: expected an absolute path without spaces, got {settings.data_file!r}")
         self._settings = settings
         self._commands = make_node_runner(context, settings.deadline_s, sudo=settings.sudo)
-        self._read_argvs = (
-            ("systemctl", "kill", "--kill-who=main", "--signal=SIGUSR1", settings.unit),
-            ("grep", "-aE", NON_SECRET_LINE_PATTERN, settings.data_file),
-        )
         self._change_argvs = {
             "stop": ("systemctl", "disable", "--now", settings.unit),
             "start": ("systemctl", "enable", "--now", settings.unit),
@@ -102,11 +98,19 @@ class Keepalived:
         return self._commands.format_command(self._change_argvs[verb])
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
-        signal, read = self._read_argvs
+        signal, read = await self._make_read_argvs()
         note = READ_SUDO_NOTE.format(path=self._settings.data_file)
         commands = [SudoCommand(signal), SudoCommand(read, note=note, checks_paths=False)]
         changes = () if use is api.Use.READ_ONLY else self._change_argvs.values()
         return await self._commands.list_permissions([*commands, *map(SudoCommand, changes)])
+
+    async def _make_read_argvs(self) -> tuple[tuple[str, ...], tuple[str, ...]]:
+        """The command that makes keepalived write its data file, and the one that reads it."""
+        space = " " if await self._commands.can_pass_spaces() else "[[:space:]]"
+        return (
+            ("systemctl", "kill", "--kill-who=main", "--signal=SIGUSR1", self._settings.unit),
+            ("grep", "-aE", NON_SECRET_LINE_PATTERN.replace(" ", space), self._settings.data_file),
+        )
 
     def _parse_state(self, properties: dict[str, str]) -> api.ServiceState:
         """Raises ReadError if it is unknown."""
@@ -122,15 +126,16 @@ class Keepalived:
 
     async def _add_details(self, view: api.FailoverStatus, properties: dict[str, str]) -> api.FailoverStatus:
         """Asks sudo first, because it reports a refused command to root. Raises ReadError."""
+        read_argvs = await self._make_read_argvs()
         if time.monotonic() > self._allowed_until_s:
             view = replace(view, forbidden=await self._commands.find_sudo_problem(list(self._change_argvs.values())))
-            if await self._commands.find_sudo_problem(self._read_argvs):
+            if await self._commands.find_sudo_problem(read_argvs):
                 reason = "sudo does not allow reading it; `watchkeeper config roles` prints the rules"
                 return replace(view, reason=reason if view.is_running else "", forbidden=view.forbidden or reason)
             self._allowed_until_s = 0.0 if view.forbidden else time.monotonic() + CACHE_TTL_S
         if not view.is_running:
             return view
-        signal, read = map(self._commands.format_command, self._read_argvs)
+        signal, read = map(self._commands.format_command, read_argvs)
         script = DUMP_DATA_FILE_SCRIPT.format(signal=signal, read=read, path=shlex.quote(self._settings.data_file))
         try:
             routers = parse_routers(await self._commands.read(["sh", "-c", script]))

@@ -1,9 +1,10 @@
 """Changes nginx's configuration on a host: a change is loaded, or the file is restored."""
 
 import asyncio
+import re
 import shlex
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 
@@ -25,8 +26,6 @@ REREAD_INTERVAL_S = 30.0
 CHECK_TIMEOUT_S = 20.0
 """Seconds for nginx to check its configuration, which includes resolving the names of all servers."""
 MAX_EXCERPT_LENGTH = 60
-FILE_CHANGE_TIME_COMMAND = ("stat", "-L", "-c", "%.9Z %n", "--")
-"""The command that prints when files were changed."""
 PATH_ARGUMENTS_PATTERN = "( /[^ ]+)+"
 DEFAULT_CONFIG_PATH = "/etc/nginx/nginx.conf"
 NO_SUDO_NOTES = (
@@ -71,6 +70,8 @@ class ConfigManager:
         self._reload_argv = (*program, "-s", "reload")
         self._pid_file = pid_file
         self._cached: ConfigOnDisk | None = None
+        self._paths = [DEFAULT_CONFIG_PATH]
+        """The files that `nginx -T` has shown last, also if their times could not be read."""
         self._read_at_s = float("-inf")
         self._loaded: tuple[frozenset[int], dict[str, str]] | None = None
         """The workers, and the files that they have loaded."""
@@ -105,6 +106,7 @@ class ConfigManager:
             raise ReadError(f"the configuration is larger than {limit_kib} KiB, as `nginx -T` prints it")
         try:
             files = split_config_dump(dump.stdout)
+            self._paths = list(files)
             changed_s = await self._read_ctimes(files)
             if cached and cached.files == files:
                 config = replace(cached, changed_at_s=changed_s)
@@ -152,15 +154,8 @@ class ConfigManager:
         with suppress(ReadError):
             await self.read()
         runner = self.commands.with_deadline(CHECK_TIMEOUT_S)
-        files = self._cached.files if self._cached else [DEFAULT_CONFIG_PATH]
-        commands = [
-            SudoCommand((*self._program, "-T"), note=READ_SUDO_NOTE),
-            SudoCommand(
-                (*FILE_CHANGE_TIME_COMMAND, *files),
-                escape_regex(" ".join(FILE_CHANGE_TIME_COMMAND[1:])) + PATH_ARGUMENTS_PATTERN,
-                checks_paths=False,
-            ),
-        ]
+        dump = SudoCommand((*self._program, "-T"), note=READ_SUDO_NOTE)
+        commands = [dump, await self._make_ctime_command(self._paths)]
         if use is api.Use.READ_ONLY:
             return await runner.list_permissions(commands)
         edited = self._list_upstream_files(names)
@@ -239,12 +234,23 @@ class ConfigManager:
     def _make_file(self, path: str) -> TextFile:
         return TextFile(self._host, self.commands.shell, path, self.commands.uses_sudo)
 
+    async def _make_ctime_command(self, files: Iterable[str]) -> SudoCommand:
+        """It prints the times of the inodes: a file that was moved here keeps the time at which it was written."""
+        options = ("-L", "-c", "%.9Z %n" if await self.commands.can_pass_spaces() else "%.9Z:%n", "--")
+        pattern = escape_regex(" ".join(options)) + PATH_ARGUMENTS_PATTERN
+        return SudoCommand(("stat", *options, *files), pattern, checks_paths=False)
+
     async def _read_ctimes(self, files: dict[str, str]) -> dict[str, float]:
-        # Of the inode: a file that was moved into its place keeps the time at which it was written.
-        result = await self.commands.run((*FILE_CHANGE_TIME_COMMAND, *files), privileged=True)
-        lines = (line.partition(" ") for line in result.stdout.splitlines())
+        """Uses sudo only if needed: a rule without a regular expression no longer matches once a file is added."""
+        command = await self._make_ctime_command(files)
+        result = await self.commands.run(command.argv)
+        if result.status and self.commands.uses_sudo:
+            if problem := await self.commands.find_sudo_problem([command.argv], command.arguments_regex):
+                raise ReadError(problem)
+            result = await self.commands.run(command.argv, privileged=True)
+        lines = (re.split("[ :]", line, maxsplit=1) for line in result.stdout.splitlines())
         try:
-            return {name: float(changed) for changed, _, name in lines}
+            return {name: float(changed) for changed, name in lines}
         except ValueError:
             excerpt = api.clean(result.stdout, MAX_EXCERPT_LENGTH)
             raise ReadError(f"unexpected output of `stat`: {excerpt!r}") from None

@@ -119,7 +119,8 @@ class ContainerService:
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         await self.look()  # reads how long it may take to stop
         log = SudoCommand.with_number_wildcards(self._make_log_argv(100))
-        reads = [SudoCommand(make_inspect_argv(self.engine_command, self._name), note=INSPECT_SUDO_NOTE), log]
+        inspect = await make_inspect_argv(self._commands, self.engine_command, self._name)
+        reads = [SudoCommand(inspect, note=INSPECT_SUDO_NOTE), log]
         verbs: tuple[api.Verb, ...] = () if use is api.Use.READ_ONLY else ("stop", "start")
         return await self._commands.list_permissions([*reads, *(SudoCommand(self._make_argv(verb)) for verb in verbs)])
 
@@ -183,18 +184,19 @@ def _describe_state(status: str, state: dict[str, Any]) -> str:
     return ", ".join(parts)
 
 
-def make_inspect_argv(program: str, name: str) -> list[str]:
-    return [program, "inspect", "--type", "container", "--format", "{{json .}}", name]
+async def make_inspect_argv(commands: CommandRunner, program: str, name: str) -> list[str]:
+    output_format = ["--format", "{{json .}}"] if await commands.can_pass_spaces() else []
+    return [program, "inspect", "--type", "container", *output_format, name]
 
 
 async def inspect_container(commands: CommandRunner, program: str, name: str) -> dict[str, Any]:
     """The output of `inspect` for a container. Raises ReadError."""
-    text = await commands.read(make_inspect_argv(program, name), privileged=True)
+    text = await commands.read(await make_inspect_argv(commands, program, name), privileged=True)
     try:
         decoded = msgspec.json.decode(text.encode())
     except (msgspec.DecodeError, RecursionError):
         raise ReadError(f"{program} on {commands.host_label} printed no JSON: {text[:60]!r}") from None
-    # podman 4 prints a list with one element.
+    # Without `--format`, and in podman 4, it is a list with one element.
     document: Any = decoded[0] if isinstance(decoded, list) and decoded else decoded
     if not isinstance(document, dict) or not {"State", "HostConfig"} <= document.keys():
         raise ReadError(f"{program} inspect {name} printed no State and HostConfig")

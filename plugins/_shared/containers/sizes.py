@@ -86,7 +86,8 @@ class ContainerResizer:
         return self._commands.format_command(self._make_argv(size))
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
-        commands = [SudoCommand(make_inspect_argv(self.engine_command, self._name), note=INSPECT_SUDO_NOTE)]
+        inspect = await make_inspect_argv(self._commands, self.engine_command, self._name)
+        commands = [SudoCommand(inspect, note=INSPECT_SUDO_NOTE)]
         if use is Use.ADMINISTRATOR:
             size = make_example_size((await self.look()).size)
             values = f"( ({'|'.join(self.update_options)}) [0-9.,-]+)+"

@@ -7,9 +7,11 @@ import asyncio
 import shlex
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from copy import copy
 from typing import Self
+
+from msgspec.structs import replace
 
 from console.api import MALFORMED, Completed, Context, Permission, Refused, Shell, ShellError, Unclear, describe_timeout
 from plugins._shared.host import sudo
@@ -40,6 +42,7 @@ class CommandRunner:
         self._deadline_s = deadline_s
         self._sudo_prefix: tuple[str, ...] = SUDO_PREFIX if sudo else ()
         self._sudo_cache: dict[tuple[tuple[str, ...], ...], tuple[float, str]] = {}
+        self._has_sudo_rs: bool | None = None
 
     @property
     def uses_sudo(self) -> bool:
@@ -115,6 +118,17 @@ class CommandRunner:
         """The command as typed into a shell."""
         return shlex.join(self.make_full_argv(argv))
 
+    async def can_pass_spaces(self) -> bool:
+        """Whether an argument of a privileged command may contain a space; sudo-rs has no rule for it.
+
+        Use another form only if it may not: installed rules name the form with spaces.
+        """
+        if self.uses_sudo and self._has_sudo_rs is None:
+            with suppress(ReadError):  # the command itself then reports it
+                environment = await sudo.read_sudo_version(self.run)
+                self._has_sudo_rs = environment is not None and environment.is_sudo_rs
+        return not self._has_sudo_rs
+
     async def is_allowed_by_sudo(self, argv: Sequence[str]) -> bool:
         """Ask without running the command, because sudo reports a refused one to root. Raises ReadError."""
         user_option = self._sudo_prefix[len(SUDO_PREFIX) :]
@@ -188,6 +202,8 @@ class CommandRunner:
             environment = None
         if environment is None:
             fix = f"add to sudoers for this user: `{sudo.format_sudoers_rule(argv)}`"
+        elif unsupported := environment.find_unsupported_argument(argv[1:]):
+            fix = unsupported
         elif environment.risk:
             fix = f"{environment.risk}: read what `watchkeeper config roles` prints before you add a rule"
         else:
@@ -196,7 +212,11 @@ class CommandRunner:
 
     async def _run(self, argv: Sequence[str], stdin: str) -> Completed:
         async with asyncio.timeout(self._deadline_s + TIMEOUT_MARGIN_S):
-            return await self.shell.run(argv, timeout_s=self._deadline_s, stdin=stdin.encode())
+            result = await self.shell.run(argv, timeout_s=self._deadline_s, stdin=stdin.encode())
+        stderr = sudo.SYNTAX_WARNING_PATTERN.sub("", result.stderr)
+        if result.status and stderr.rstrip().endswith(sudo.TERMINAL_ERROR):
+            stderr = f"{stderr.rstrip()}; add to sudoers: `{await sudo.make_terminal_line(self.run)}`"
+        return replace(result, stderr=stderr)
 
 
 def make_node_runner(context: Context, deadline_s: float, *, host: str = "", sudo: bool = False) -> CommandRunner:

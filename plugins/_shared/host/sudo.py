@@ -24,8 +24,13 @@ DENIAL_PATTERN = re.compile(
     re.MULTILINE,
 )
 """The errors of sudo and sudo-rs if no rule allows a command without a password."""
+TERMINAL_ERROR = "you must have a tty to run sudo"
+"""The error with `Defaults requiretty`."""
+SYNTAX_WARNING_PATTERN = re.compile(r"^/\S*sudoers\S*:\d+:\d+: .*\n.*\n\s*\^~*\n", re.MULTILINE)
+"""What sudo prints before every command about a line that it skips; sudo-rs skips many that sudo accepts."""
 ESCAPE_PATTERN = re.compile(r"\\(.)")
-SUDO_ENVIRONMENT_SCRIPT = f"""{LIST_CHANGEABLE_FUNCTION}id -un; sudo --version | head -n 1
+SUDO_ENVIRONMENT_SCRIPT = f"""{LIST_CHANGEABLE_FUNCTION}id -un
+{{ sudo --version 2>/dev/null | grep . || sudo --version 2>&1 | grep ^sudo-rs; }} | head -n 1
 program=$1; shift
 for folder in /usr/local/sbin /usr/local/bin /usr/sbin /usr/bin /sbin /bin; do
   case "$program" in /*) ;; *) [ ! -x "$folder/$program" ] || program=$folder/$program;; esac
@@ -33,12 +38,14 @@ done
 case "$program" in /*) echo "$program";; *) exit;; esac
 for path in "$program" "$@"; do list_changeable "$path"; done | head -n 1"""
 """Prints the user, the version of sudo, the path of a program in Debian's secure_path, and the first part of that path
-or of further ones that a user other than root can change."""
+or of further ones that a user other than root can change. Before 0.2.11, sudo-rs prints its version to stderr."""
 PATH_ARGUMENT_PATTERN = re.compile(r"(?:[\w-]+=)?(/(?!sys/).*)")
 SPECIAL_CHARACTERS = re.compile(r"[,:=\\#]")
 """Characters with a special meaning in the arguments of a command in sudoers."""
 WILDCARD_PATTERN = re.compile(r"[*?\[\]\\]|^\^")
-"""Wildcards of sudo; sudo-rs has none in arguments."""
+"""Wildcards of sudo."""
+SUDO_RS_UNSUPPORTED_PATTERN = re.compile(r"[\s*?]|^$")
+"""Arguments for which sudo-rs has no rule: it splits a rule at every space, and cannot escape a wildcard."""
 NUMBER_PATTERN = "-?[0-9][0-9.]*"
 UNQUOTED_USER_PATTERN = re.compile(r"[\w.\\-]+")
 MIN_SUDO_VERSION_FOR_REGEX = (1, 9, 10)
@@ -89,7 +96,7 @@ def _parse_rules(rules: str) -> Iterator[_InstalledRule]:
 
 def _matches_rule(command: str, pattern: str) -> bool:
     """A pattern without arguments allows any; `""` allows none."""
-    if pattern == "ALL":
+    if pattern in ("ALL", command):  # sudo-rs lists `[` without an escape, because it is no wildcard there
         return True
     program, _, arguments = command.partition(" ")
     pattern_program, _, pattern_arguments = pattern.partition(" ")
@@ -125,12 +132,30 @@ class SudoEnvironment(Immutable):
         """Why the rule would allow more than it says; empty: it does not."""
         return self.changeable_path and f"users other than root can change {clean(self.changeable_path)}"
 
+    @property
+    def is_sudo_rs(self) -> bool:
+        return self.version.startswith("sudo-rs")
+
+    @property
+    def quoted_user(self) -> str:
+        """The user as sudoers names it."""
+        user = self.user.replace("\\", "\\\\")
+        return user if UNQUOTED_USER_PATTERN.fullmatch(user) else f'"{self.user}"'
+
+    def find_unsupported_argument(self, arguments: Sequence[str]) -> str:
+        """Why this sudo has no rule for exactly these arguments, with the fix; empty: it has one."""
+        unsupported = [argument for argument in arguments if SUDO_RS_UNSUPPORTED_PATTERN.search(argument)]
+        if not (self.is_sudo_rs and unsupported):
+            return ""
+        return (
+            f"sudo-rs cannot allow the argument {clean(unsupported[0])!r}, which is empty or has a space or wildcard: "
+            "use a name without them, or put the command into a script that only root can change"
+        )
+
     def format_sudoers_line(self, arguments: Sequence[str], pattern: str = "", run_as: str = "root") -> str:
         """The line for sudoers; `pattern` is a regular expression for all arguments that will be needed."""
-        user = self.user.replace("\\", "\\\\")
-        quoted_user = user if UNQUOTED_USER_PATTERN.fullmatch(user) else f'"{self.user}"'
         allowed = f"^{pattern}$" if pattern and self._supports_regex else self._format_arguments(" ".join(arguments))
-        return f"{quoted_user} ALL=({run_as}) NOPASSWD: {self.program_path} {allowed}"
+        return f"{self.quoted_user} ALL=({run_as}) NOPASSWD: {self.program_path} {allowed}"
 
     @property
     def _supports_regex(self) -> bool:
@@ -140,7 +165,7 @@ class SudoEnvironment(Immutable):
     def _format_arguments(self, arguments: str) -> str:
         if not arguments:
             return '""'  # an empty list would allow any arguments
-        if not self.version.startswith("sudo-rs"):
+        if not self.is_sudo_rs:
             arguments = WILDCARD_PATTERN.sub(r"\\\g<0>", arguments)
         return _escape(arguments)
 
@@ -178,9 +203,19 @@ async def list_sudo_permissions(
     place = Permission(where=f"sudoers on {host} (edit it with visudo)")
     try:
         permissions = [await _make_permission(run, host, command, place) for command in commands]
+        if any(permission.text for permission in permissions):
+            permissions.insert(0, await _make_terminal_permission(run, place))
     except ShellError as problem:
         return (replace(place, problem=str(problem)),)
     return tuple(permission for permission in permissions if permission != place)
+
+
+async def _make_terminal_permission(run: CommandExecutor, place: Permission) -> Permission:
+    """The exception from `Defaults requiretty`; also if it is installed, because the output may replace that file."""
+    listing = await run(LIST_RULES_COMMAND)
+    if TERMINAL_ERROR not in listing.stderr and not re.search(r"\srequiretty\b", listing.stdout):
+        return place
+    return replace(place, text=await make_terminal_line(run), unix_group_template="Defaults:%{group} !requiretty")
 
 
 async def _make_permission(run: CommandExecutor, host: str, command: SudoCommand, place: Permission) -> Permission:
@@ -197,6 +232,8 @@ async def _make_permission(run: CommandExecutor, host: str, command: SudoCommand
         return await add_warning_if_installed(run, host, command, place, risk, fix)
     if command.is_replaced:
         return place
+    if problem := environment.find_unsupported_argument(command.argv[1:]):
+        return replace(place, problem=f"no rule for `{shlex.join(command.argv)}`: {problem}")
     line = environment.format_sudoers_line(command.argv[1:], command.arguments_regex, command.run_as)
     return replace(place, text=line, note=command.note, unix_group_template="%{group}" + line[line.index(" ALL=(") :])
 
@@ -223,6 +260,17 @@ async def read_sudo_environment(run: CommandExecutor, command: SudoCommand) -> S
     paths = [match[1] for match in matches if match and command.run_as == "root"]
     lines = (await run(["sh", "-c", SUDO_ENVIRONMENT_SCRIPT, "sh", program, *paths])).stdout.splitlines()
     return SudoEnvironment(*lines) if len(lines) in (3, 4) else None
+
+
+async def read_sudo_version(run: CommandExecutor) -> SudoEnvironment | None:
+    """The user and the version of sudo; None if sudo is missing. Raises the errors of `run`."""
+    return await read_sudo_environment(run, SudoCommand(["sh"]))
+
+
+async def make_terminal_line(run: CommandExecutor) -> str:
+    """The line for sudoers that allows sudo without a terminal. Raises the errors of `run`."""
+    environment = await read_sudo_version(run)
+    return f"Defaults:{environment.quoted_user if environment else 'USER'} !requiretty"
 
 
 async def make_sudoers_line(run: CommandExecutor, argv: Sequence[str], pattern: str = "", run_as: str = "root") -> str:

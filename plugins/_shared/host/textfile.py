@@ -55,12 +55,7 @@ class TextFile(api.Immutable):
             target = await self._resolve_path()
             await self.read()
             if self.sudo:
-                denied = await sudo.find_denied_command(self.commands.run, self._list_write_commands(target))
-                if not denied:
-                    return ""
-                rule = await sudo.make_sudoers_line(self.commands.run, denied[0]) or sudo.format_sudoers_rule(denied[0])
-                fix = f"add `{rule}` to sudoers"
-                return api.Reason(f"sudo requires a password for '{shlex.join(denied[0])}'", fix=fix)
+                return await self._find_sudo_problem(target)
             for argv in (("test", "-w", target), ("test", "-w", str(PurePosixPath(target).parent))):
                 if (await self.commands.run(argv)).status:
                     fix = "set `sudo = true` if sudo is allowed there"
@@ -80,7 +75,8 @@ class TextFile(api.Immutable):
             await self._run_checked("cp", "-p", "--", target, new)
             await self._run_checked("cp", "-p", "--", target, backup)
             await self._run_checked(*_make_write_argv(new), stdin=after)
-            if await self._read_ownership(new) != await self._read_ownership(target):
+            ownership = await self._choose_ownership_command()
+            if await self._run_checked(*ownership, new) != await self._run_checked(*ownership, target):
                 fix = "set `sudo = true`"
                 raise api.Refused(f"the new {target} on {self.host} would have a different owner or mode: {fix}")
             if await TextFile(self.host, self.shell, new, self.sudo).read() != after:
@@ -118,10 +114,8 @@ class TextFile(api.Immutable):
         new, backup = _make_sibling_paths(target)
         commands = [
             ("readlink", "-f", "--", self.path),
-            *(("stat", "-L", "-c", "%s", "--", path) for path in (self.path, new)),
-            *(("cat", "--", path) for path in (self.path, new)),
-            *self._list_write_commands(target),
-            *(("stat", "-c", "%u %g %a", "--", path) for path in (new, target)),
+            *_list_read_commands(self.path),
+            *await self._list_write_commands(target),
             ("rm", "-f", "--", new),
             *([("cp", "-p", "--", backup, new)] if restores else []),
             *(map(make_check_argv, (self.path, new)) if make_check_argv else []),
@@ -129,16 +123,30 @@ class TextFile(api.Immutable):
         note = ROOT_ACCESS_NOTE.format(path=self.path)
         return [SudoCommand(command, note=note, checks_paths=False) for command in commands]
 
-    def _list_write_commands(self, target: str) -> list[tuple[str, ...]]:
+    async def _find_sudo_problem(self, target: str) -> str:
+        denied = await sudo.find_denied_command(self.commands.run, await self._list_write_commands(target))
+        if not denied:
+            return ""
+        rule = await sudo.make_sudoers_line(self.commands.run, denied[0]) or sudo.format_sudoers_rule(denied[0])
+        return api.Reason(f"sudo requires a password for '{shlex.join(denied[0])}'", fix=f"add `{rule}` to sudoers")
+
+    async def _list_write_commands(self, target: str) -> list[tuple[str, ...]]:
+        """The commands that `replace` cannot do without."""
         new, backup = _make_sibling_paths(target)
-        copies = [("cp", "-p", "--", target, copy) for copy in (new, backup)]
-        return [*copies, _make_write_argv(new), ("mv", "-f", "-T", "--", new, target)]
+        ownership = await self._choose_ownership_command()
+        return [
+            *(("cp", "-p", "--", target, copy) for copy in (new, backup)),
+            _make_write_argv(new),
+            ("mv", "-f", "-T", "--", new, target),
+            *((*ownership, path) for path in (new, target)),
+            *_list_read_commands(new),
+        ]
+
+    async def _choose_ownership_command(self) -> tuple[str, ...]:
+        return ("stat", "-c", "%u %g %a" if await self.commands.can_pass_spaces() else "%u:%g:%a", "--")
 
     async def _resolve_path(self) -> str:
         return (await self._run_checked("readlink", "-f", "--", self.path)).rstrip("\n")
-
-    async def _read_ownership(self, path: str) -> str:
-        return await self._run_checked("stat", "-c", "%u %g %a", "--", path)
 
     async def _rename(self, new: str, target: str) -> None:
         unconfirmed = f"cannot confirm that {new} was renamed to {target} on {self.host}: "
@@ -154,6 +162,10 @@ class TextFile(api.Immutable):
     async def _run_checked(self, *argv: str, stdin: str = "") -> str:
         """The output of a command. Raises Refused, because none of these commands changes the file itself."""
         return self.commands.get_output(await self.commands.run(argv, privileged=True, stdin=stdin))
+
+
+def _list_read_commands(path: str) -> list[tuple[str, ...]]:
+    return [("stat", "-L", "-c", "%s", "--", path), ("cat", "--", path)]
 
 
 def _make_write_argv(path: str) -> tuple[str, ...]:

@@ -68,7 +68,7 @@ LOGINS = {
     "certificate in the agent": ("", "both", ("signed-cert.pub",), True),
     "certificate in the agent and in a file": (SIGNED + ONLY, "both", (), True),
     "certificate of the agent is not named": (SIGNED + ONLY, "both", ("signed-cert.pub",), False),
-    "certificate in the agent without its key": (SIGNED, "certificate", ("signed",), True),
+    "certificate in the agent without its key": (SIGNED + ONLY, "certificate", ("signed", "signed.pub"), True),
     "CertificateFile": (SIGNED + MOVED, "", ("signed-cert.pub",), True),
     "CertificateFile with the agent": (MOVED, "key", ("signed", "signed-cert.pub"), True),
     "IdentityFile is the certificate": ("IdentityFile {folder}/signed-cert.pub\n" + ONLY, "both", ("signed",), True),

@@ -4,7 +4,7 @@ import os
 import shlex
 import shutil
 import subprocess
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import pytest
@@ -44,10 +44,14 @@ def refused(sudoers: Path, user: str, commands: Sequence[Sequence[str]]) -> list
 
 
 class UserShell(LocalShell):
-    """This machine for the user `nobody`, whose real sudo has only the rules that a test installs."""
+    """This machine for the user `nobody`, whose real sudo has only the rules that a test installs.
 
-    def __init__(self, folder: Path) -> None:
+    `mounts` has replacements by the path that they replace.
+    """
+
+    def __init__(self, folder: Path, mounts: Mapping[str, Path] | None = None) -> None:
         self._folder = folder
+        self._mounts = {"/etc/sudoers": folder / "sudoers", **(mounts or {})}
         self.log_path = folder / "sudo.log"
         self.install("")
         probe = ["unshare", "--mount", "mount", "--bind", folder / "sudoers", "/etc/sudoers"]
@@ -58,10 +62,10 @@ class UserShell(LocalShell):
         check(self._folder, f"Defaults logfile={self.log_path}, loglinelen=0, !syslog, !fqdn\n{lines}")
 
     async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
-        script = (
-            'cd / && mount --bind "$0" /etc/sudoers && exec setpriv --reuid nobody --regid 65534 --clear-groups "$@"'
-        )
-        entry = ["unshare", "--mount", "sh", "-c", script, str(self._folder / "sudoers"), "env", "PATH=/usr/bin:/bin"]
+        mounts = [shlex.join(["mount", "--bind", str(source), target]) for target, source in self._mounts.items()]
+        become = 'exec setsid --wait setpriv --reuid nobody --regid 65534 --clear-groups "$@"'
+        script = " && ".join(["cd /", *mounts, become])
+        entry = ["unshare", "--mount", "sh", "-c", script, "sh", "env", "PATH=/usr/local/sbin:/usr/bin:/bin"]
         return await super().run([*entry, *argv], timeout_s=timeout_s, stdin=stdin)
 
     def on(self, host: str) -> "UserShell":
