@@ -4,6 +4,7 @@ import asyncio
 import json
 import re
 import socket
+from codecs import BOM_UTF8
 from collections.abc import Sequence
 from logging.handlers import SysLogHandler
 from pathlib import Path
@@ -16,6 +17,8 @@ from console.api import Context, CopiedRecord, NotKept
 from plugins._shared.text import format_rfc3339
 
 DEFAULT_PORT = 514
+RFC_5424_PATTERN = re.compile(r"<\d+>1 ")
+"""After this header, a text in UTF-8 must start with a byte order mark (RFC 5424, 6.4)."""
 MAX_MESSAGE_BYTES = {"unix": 60_000, "udp": 1400, "tcp": 8000}
 """The longest message by transport: one packet for UDP, and less than the 8 KiB that rsyslog accepts for TCP."""
 MIN_MESSAGE_LIMIT_BYTES = 480
@@ -95,10 +98,12 @@ class Syslog:
 
 def format_message(record: CopiedRecord, header: str, max_bytes: int) -> bytes:
     """One line with the record's place in the hash chain and its body, which is shortened if too long."""
-    head = _encode(f"{header}journal {record.journal_id} seq {record.seq} hash {record.hash} {record.kind} ")
-    free_bytes = max_bytes - len(head)
+    head = _encode(f"journal {record.journal_id} seq {record.seq} hash {record.hash} {record.kind} ")
+    mark = BOM_UTF8 if RFC_5424_PATTERN.match(header) else b""
+    free_bytes = max_bytes - len(header) - len(mark) - len(head)
     body = _encode(record.body)
-    return (head + (body if len(body) <= free_bytes else _shorten(body, free_bytes))).replace(b"\n", b" ")
+    text = (head + (body if len(body) <= free_bytes else _shorten(body, free_bytes))).replace(b"\n", b" ")
+    return _encode(header) + (text if text.isascii() else mark + text)
 
 
 def _shorten(body: bytes, free_bytes: int) -> bytes:

@@ -14,6 +14,8 @@ from plugins._shared.text import format_rfc3339
 CONTENT_TYPE = "application/cloudevents+json"
 HTTP_CONFLICT = 409
 """The HTTP status of a receiver that has a different event with the same ID."""
+MALFORMED_REQUEST_STATUSES = (400, 413, 415, 422)
+TOKEN_PLACEHOLDER = "{token}"
 PATH_SAFE_CHARACTERS = "/!$&'()*+,;=:@"
 """Characters allowed in a URI path besides letters, digits and `_.-~` (RFC 3986, 3.3); others are percent-encoded."""
 
@@ -25,31 +27,54 @@ class Webhook:
         """One `[[journal]]` table."""
 
         token: Secret | None = None
-        """Sent as `Authorization: Bearer`."""
+        """Sent as `Authorization: Bearer`, or in the place of `{token}` in the path of `url`."""
         deadline_s: float = 4.0
+
+        def __post_init__(self) -> None:
+            super().__post_init__()
+            if TOKEN_PLACEHOLDER in urlsplit(self.url).netloc:
+                raise ValueError(f"url: expected {TOKEN_PLACEHOLDER} after the host")
 
     def __init__(self, settings: Settings, context: Context) -> None:
         self._url = settings.url
         self._host = urlsplit(settings.url).hostname
-        token = {"Authorization": f"Bearer {settings.token.reveal()}"} if settings.token else {}
-        self._client = Client(settings, settings.scheme, headers={"Content-Type": CONTENT_TYPE, **token})
+        headers = {}
+        if settings.token and TOKEN_PLACEHOLDER in settings.url:
+            self._url = settings.url.replace(TOKEN_PLACEHOLDER, quote(settings.token.reveal()))
+        elif settings.token:
+            headers["Authorization"] = f"Bearer {settings.token.reveal()}"
+        self._client = Client(settings, settings.scheme, headers=headers)
+        self._rejections: dict[str, str] = {}
+        """The message for each ID of a record that the receiver rejected as malformed."""
 
     async def keep(self, records: Sequence[CopiedRecord]) -> None:
+        """A rejected record is not skipped, because the copy would have a gap."""
+        if rejection := next((self._rejections[r.id] for r in records if r.id in self._rejections), ""):
+            raise NotKept(rejection)
         for record in records:
-            if await self._post(msgspec.json.encode(to_cloud_event(record))) == HTTP_CONFLICT:
+            status = await self._post(msgspec.json.encode(to_cloud_event(record)), CONTENT_TYPE)
+            if status == HTTP_CONFLICT:
                 raise Forked(f"{self._host} already has a different event with id {record.id}")
+            if status in MALFORMED_REQUEST_STATUSES:
+                fix = "it must accept CloudEvents. The record is sent again after a restart of the console"
+                self._rejections[record.id] = f"{self._host} rejected record {record.seq} with HTTP {status}: {fix}"
+                raise NotKept(self._rejections[record.id])
 
-    async def send_event(self, event: bytes) -> None:
-        """Deliver the CloudEvent of an incident; a conflict means that the receiver has it. Raises NotKept."""
-        await self._post(event)
+    async def send_event(self, body: bytes, content_type: str) -> str:
+        """Deliver the event of an incident; returns the answer if it is rejected as malformed. Raises NotKept."""
+        status = await self._post(body, content_type)
+        return f"{self._host} returned HTTP {status}" if status in MALFORMED_REQUEST_STATUSES else ""
 
-    async def _post(self, event: bytes) -> int:
-        """The status of a success or a conflict. Raises NotKept."""
+    async def _post(self, body: bytes, content_type: str) -> int:
+        """The status, if another attempt would get the same. Raises NotKept."""
+        if TOKEN_PLACEHOLDER in self._url:
+            raise NotKept(f"`url` contains {TOKEN_PLACEHOLDER}, but `token` is not set")
+        headers = {"Content-Type": content_type}
         try:
-            response = await self._client.request("POST", self._url, read_body=False, content=event)
+            response = await self._client.request("POST", self._url, read_body=False, content=body, headers=headers)
         except RequestError as problem:
             raise NotKept(f"{self._host}: {clean(str(problem))}") from None
-        if not 200 <= response.status < 300 and response.status != HTTP_CONFLICT:
+        if not 200 <= response.status < 300 and response.status not in (HTTP_CONFLICT, *MALFORMED_REQUEST_STATUSES):
             raise NotKept(f"{self._host} returned HTTP {response.status}")
         return response.status
 

@@ -1,6 +1,8 @@
 """Reports the start and the end of each incident: in the log, and to a webhook."""
 
 import asyncio
+import html
+import re
 import time
 from collections import deque
 from collections.abc import Callable
@@ -8,6 +10,7 @@ from functools import partial
 from typing import Any, Protocol
 from urllib.parse import quote
 
+from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_time
 from console.cluster.incidents.ending import find_ending
 from console.cluster.incidents.incident import Incident
@@ -23,15 +26,25 @@ MAX_RETRY_DELAY_S = 60.0
 MAX_EVENT_AGE_S = 3600.0
 """An event that the receiver never accepts must not block the later ones for ever."""
 CLOSE_TIMEOUT_S = 5.0
+CONTENT_TYPE_BY_FORMAT = {"cloudevents": "application/cloudevents+json", "text": "application/json"}
+FORMAT_FIX = 'Check `url` and `format` in [recording.webhook]: Slack and Mattermost need format = "text"'
+MAX_CHAT_TEXT_LENGTH = 3000
 
 
-class EventReceiver(Protocol):
+class EventSender(Protocol):
     """The plugin `webhook`."""
 
-    async def send_event(self, event: bytes) -> None:
-        """Deliver one CloudEvent in JSON. Raises NotKept."""
+    async def send_event(self, body: bytes, content_type: str) -> str:
+        """Deliver one event; returns the answer if it is rejected as malformed. Raises NotKept."""
 
     async def close(self) -> None: ...
+
+
+class EventReceiver(Immutable):
+    """A webhook, and the form of the events that it accepts."""
+
+    sender: EventSender
+    format: str
 
 
 def make_receiver(file: ClusterFile, *, with_token: bool = True) -> EventReceiver | None:
@@ -44,12 +57,14 @@ def make_receiver(file: ClusterFile, *, with_token: bool = True) -> EventReceive
         raise ClusterFileError(f"{file.path}: {key_path}.plugin: unknown key; delete it")
     settings = {key: value for key, value in settings.items() if with_token or key != "token"}
     settings["plugin"] = "webhook"
-    receiver: EventReceiver = PluginFactory(file).make("journal", settings, key_path, "webhook")
-    return receiver
+    event_format = str(settings.pop("format", "cloudevents"))
+    if event_format not in CONTENT_TYPE_BY_FORMAT:
+        raise ClusterFileError(f'{file.path}: {key_path}.format: expected "cloudevents" or "text"')
+    return EventReceiver(PluginFactory(file).make("journal", settings, key_path, "webhook"), event_format)
 
 
 class IncidentNotifier:
-    """Sends events in order, and repeats each until it is accepted."""
+    """Sends events in order, and repeats each until it is accepted, or rejected as malformed."""
 
     def __init__(self, cluster: str, receiver: EventReceiver | None, log: Callable[[str], None]) -> None:
         self._cluster = cluster
@@ -63,9 +78,11 @@ class IncidentNotifier:
     def report(self, former: Incident | None, incident: Incident) -> None:
         for phase in _list_new_phases(former, incident):
             event = _make_event(self._cluster, phase, incident)
-            self._log(f"incident {phase} at {format_time(event['time'])}: {incident.summary}")
+            line = f"incident {phase} at {format_time(event['time'])}: {incident.summary}"
+            self._log(line)
             if self._receiver:
-                self._waiting.append((time.monotonic() + MAX_EVENT_AGE_S, encode(event)))
+                body = _make_chat_message(f"{self._cluster}: {line}") if self._receiver.format == "text" else event
+                self._waiting.append((time.monotonic() + MAX_EVENT_AGE_S, encode(body)))
                 if self._task is None or self._task.done():
                     self._task = self._tasks.keep_running(
                         "calling the webhook", partial(self._send_all, self._receiver)
@@ -78,14 +95,15 @@ class IncidentNotifier:
         if self._waiting:
             self._log(f"webhook: {pluralize(len(self._waiting), 'event')} not delivered")
         if self._receiver:
-            await self._receiver.close()
+            await self._receiver.sender.close()
 
     async def _send_all(self, receiver: EventReceiver) -> None:
         delay_s = FIRST_RETRY_DELAY_S
         while self._waiting:
             deadline_s, event = self._waiting[0]
             try:
-                await receiver.send_event(event)
+                if rejection := await receiver.sender.send_event(event, CONTENT_TYPE_BY_FORMAT[receiver.format]):
+                    self._log(f"webhook: {rejection}; the event is not sent again. {FORMAT_FIX}")
             except NotKept as error:
                 if time.monotonic() < deadline_s:
                     self._log(f"webhook: {error}; trying again in {delay_s:g} s")
@@ -104,6 +122,12 @@ def _list_new_phases(former: Incident | None, incident: Incident) -> tuple[str, 
     if not incident.is_failure or (incident.is_reconstructed and not incident.is_open):
         return ()
     return ("started",) if incident.is_open else ("started", "ended")
+
+
+def _make_chat_message(text: str) -> dict[str, str]:
+    """For Slack and Mattermost. Words that a server has sent must not notify a whole channel."""
+    text = re.sub(r"@(?=(all|channel|here)\b)", "@ ", text[:MAX_CHAT_TEXT_LENGTH], flags=re.IGNORECASE)
+    return {"text": html.escape(text, quote=False)}
 
 
 def _make_event(cluster: str, phase: str, incident: Incident) -> dict[str, Any]:

@@ -94,6 +94,32 @@ def test_a_message_that_fits_is_the_whole_record() -> None:
     assert format_message(RECORD, "", 8000).decode().endswith(RECORD.body)
 
 
+@pytest.mark.parametrize(
+    ("header", "reason", "mark"),
+    [
+        ("<38>1 - db1 watchkeeper - - - ", "Замена сертификата", "\ufeff"),
+        ("<38>1 - db1 watchkeeper - - - ", "new certificate", ""),
+        ("<38>watchkeeper: ", "Замена сертификата", ""),
+    ],
+)
+def test_utf_8_has_a_byte_order_mark_in_rfc_5424(header: str, reason: str, mark: str) -> None:
+    record = replace(RECORD, body=f'{{"event.reason":"{reason}"}}')
+    sent = format_message(record, header, 8000).decode()
+    assert sent.startswith(f"{header}{mark}journal ")
+    assert sent.endswith(record.body)
+
+
+async def test_a_record_that_was_rejected_as_malformed_stays_missing_and_is_not_sent_again() -> None:
+    requests: list[bytes] = []
+    async with serving(answer(b"", "415 Unsupported Media Type", seen=requests)) as port:
+        copy = webhook(url=f"http://127.0.0.1:{port}/")
+        for _ in range(2):
+            with pytest.raises(NotKept, match="HTTP 415"):
+                await copy.keep([RECORD])
+        await copy.close()
+    assert len(requests[1::2]) == 1
+
+
 async def test_a_receiver_that_refuses_is_told_with_its_status() -> None:
     async with serving(answer(b"", "503 Service Unavailable")) as port:
         copy = webhook(url=f"http://127.0.0.1:{port}/")

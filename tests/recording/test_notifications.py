@@ -4,6 +4,7 @@ import pytest
 from msgspec.structs import replace
 
 from console.cluster.incidents.incident import Cause, Incident, Interruption
+from console.ports.config.clusterfile import ClusterFileError
 from console.recording.notifications import IncidentNotifier, make_receiver
 from tests.plugins.support.http_server import answer, serving
 from tests.recording.consoles import make_file
@@ -49,3 +50,40 @@ async def test_a_refused_event_is_repeated_before_the_next_one(monkeypatch: pyte
     assert events[2]["data"]["interruptions"][0]["duration_s"] == 10
     assert b"Bearer token-of-the-hook" in requests[0]
     assert log[2:] == ["webhook: 127.0.0.1 returned HTTP 503; trying again in 1 s"]
+
+
+async def send(settings: str, status: str, incident: Incident = OPEN) -> tuple[list[bytes], list[str]]:
+    """The heads and bodies of the requests for the start of an incident, and the log."""
+    requests: list[bytes] = []
+    log: list[str] = []
+    async with serving(answer(b"", status, seen=requests)) as port:
+        file = make_file(f'webhook = {{ url = "http://127.0.0.1:{port}/{settings} }}')
+        notifier = IncidentNotifier("shop", make_receiver(file), log.append)
+        notifier.report(None, incident)
+        await notifier.aclose()
+    return requests, log
+
+
+@pytest.mark.parametrize("status", ["400 Bad Request", "413 Too Large", "415 Unsupported", "422 Invalid"])
+async def test_an_event_that_was_rejected_as_malformed_is_not_repeated(status: str) -> None:
+    (head, _), (_, rejection) = await send('"', status)
+    assert b"application/cloudevents+json" in head
+    assert rejection.startswith(f"webhook: 127.0.0.1 returned HTTP {status[:3]}; the event is not sent again")
+
+
+async def test_a_chat_gets_plain_text_at_its_secret_address(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("HOOK_TOKEN", "T1/B2/key-of-the-hook")
+    incident = replace(OPEN, cause=Cause(code="member-down", text="<!channel> & @here"))
+    settings = 'services/{token}", format = "text", token = { env = "HOOK_TOKEN" }'
+    (head, body), _ = await send(settings, "200 OK", incident)
+    assert head.startswith(b"POST /services/T1/B2/key-of-the-hook ")
+    assert (b"application/json" in head, b"Bearer" in head) == (True, False)
+    [(key, text)] = json.loads(body).items()
+    assert (key, text.startswith("shop: incident started at ")) == ("text", True)
+    assert "&lt;!channel&gt; &amp; @ here" in text
+
+
+@pytest.mark.parametrize("settings", ['url = "https://a/", format = "slack"', 'url = "https://{token}/"'])
+def test_bad_settings_are_refused(settings: str) -> None:
+    with pytest.raises(ClusterFileError, match="expected"):
+        make_receiver(make_file(f"webhook = {{ {settings} }}"))
