@@ -20,6 +20,9 @@ COMMAND_TIMEOUT_S = 100.0
 LIST_MISSING_PROGRAMS_SCRIPT = (
     'PATH=$PATH:/usr/sbin:/sbin; for name; do command -v "$name" >/dev/null || echo "$name"; done'
 )
+MIN_TMP_BYTES = 2**20
+MIN_TMP_INODES = 20
+FULL_TMP_REASON = "/tmp is full, and growpart needs 1 MiB there: delete files, or run `mount -t tmpfs tmpfs /tmp`"
 PLACEHOLDER_SIZE_BYTES = 2**40
 """The size in commands that only ask sudo for permission."""
 
@@ -173,7 +176,16 @@ class NodeDisk:
     async def _measure(self, found: api.LayerSize) -> api.LayerSize:
         if not (argv := make_read_size_argv(found.layer)):
             return found
-        return PARSER_BY_LAYER_KIND[found.layer.kind](found, await self._commands.read(argv, privileged=True))
+        found = PARSER_BY_LAYER_KIND[found.layer.kind](found, await self._commands.read(argv, privileged=True))
+        if found.layer.kind is api.LayerKind.PARTITION and not await self._has_room_for_growpart():
+            return replace(found, max_bytes=found.size_bytes, limit_reason=FULL_TMP_REASON)
+        return found
+
+    async def _has_room_for_growpart(self) -> bool:
+        """It writes its files to /tmp, because sudo removes TMPDIR. As root, it can also use the reserved blocks."""
+        output = await self._commands.read(["stat", "--file-system", "--format=%f %S %c %d", "/tmp/"])
+        free_blocks, block_bytes, inodes, free_inodes = map(int, output.split())
+        return free_blocks * block_bytes >= MIN_TMP_BYTES and (not inodes or free_inodes >= MIN_TMP_INODES)
 
     async def _limit_unclear_disk(self, disk: api.LayerSize, volume_bytes: int | None) -> api.LayerSize:
         """Only its size shows which device a hypervisor's drive is, unless `device` says it."""

@@ -43,7 +43,9 @@ def make_node(stack: str = "disk part lvm", **changes: str) -> ReplayHost:
     }
     outputs = {name: json.dumps(document) for name, document in documents.items()}
     outputs["dumpe2fs"] = "Filesystem features: 64bit\nFilesystem state: clean\nBlock count: 15728640\nBlock size: 4096"
-    outputs |= dict.fromkeys(("sh", *CHANGING_PROGRAMS), "") | {"readlink": "/dev/vda"} | changes
+    outputs |= (
+        dict.fromkeys(("sh", *CHANGING_PROGRAMS), "") | {"readlink": "/dev/vda", "stat": "256 4096 0 0"} | changes
+    )
     return ReplayHost({name: lambda _, text=text: said(text) for name, text in outputs.items()})
 
 
@@ -58,6 +60,11 @@ async def test_free_space_of_the_group_is_used_first(plugin: str, stack: str) ->
         await grow(disk, 70 * GIB + 1)
     await grow(disk, 70 * GIB - MIB)
     assert list_changes(node) == [f"lvextend --size {70 * GIB}b {LOGICAL_VOLUME}", f"resize2fs {LOGICAL_VOLUME}"]
+
+
+async def test_a_full_tmp_matters_only_for_a_partition_that_must_grow() -> None:
+    await grow(make_disk("command", node := make_node(stat="0 4096 0 0"), grow=SITE_COMMAND), 65 * GIB)
+    assert [change.split()[0] for change in list_changes(node)] == ["lvextend", "resize2fs"]
 
 
 async def test_the_disk_grows_by_what_the_group_lacks() -> None:
@@ -79,6 +86,8 @@ async def test_the_disk_grows_by_what_the_group_lacks() -> None:
         ({"lv_attr": "owi-aos---"}, "without snapshots"),
         ({"target": "/my data"}, "unusual characters"),
         ({"sh": "growpart\n"}, "install growpart"),
+        ({"stat": "0 4096 1000 500"}, "/tmp is full"),
+        ({"stat": "9000 4096 1000 0"}, "/tmp is full"),
         ({"findmnt": ""}, "data_path"),
         *(({name: "{}"}, "unexpected answer") for name in ("findmnt", "lsblk", "sfdisk", "pvs", "lvs", "dumpe2fs")),
     ],
