@@ -29,7 +29,15 @@ NEGATING_OPTIONS = {
     "stick": "non-stick",
 }
 """Accepted in the configuration only: each disables another parameter, which is then not sent."""
-RELOAD_ONLY_OPTIONS = {"cc": 1, "log-bufsize": 1, "log-proto": 1, "max-reuse": 1, "non-stick": 0, "tcp-ut": 1}
+RELOAD_ONLY_OPTIONS = {
+    "cc": 1,
+    "log-bufsize": 1,
+    "log-proto": 1,
+    "max-reuse": 1,
+    "non-stick": 0,
+    "quic-cc-algo": 1,
+    "tcp-ut": 1,
+}
 """Not accepted at run time; the server works without them."""
 UNSUPPORTED_OPTIONS = {"namespace": 1, "socks4": 1, "tcp-md5sig": 1}
 """Not accepted at run time; the server cannot be used without them."""
@@ -43,7 +51,7 @@ OPTIONS_WITH_VALUE = frozenset(
     | {"pool-conn-name", "pool-low-conn", "pool-max-conn", "pool-purge-delay", "port", "proto", "proxy-v2-options"}
     | {"redir", "resolve-net", "resolve-opts", "resolve-prefer", "resolvers", "rise", "set-proxy-v2-tlv-fmt", "shard"}
     | {"sigalgs", "slowstart", "sni", "socks4", "source", "ssl-max-ver", "ssl-min-ver", "tcp-md5sig", "tcp-ut", "track"}
-    | {"verify", "verifyhost", "weight", "ws"}
+    | {"verify", "verifyhost", "weight", "ws", "ktls", "quic-cc-algo"}
 )
 """Parameters that are followed by a value, up to HAProxy 3.4."""
 
