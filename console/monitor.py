@@ -25,6 +25,7 @@ from console.ports.inspection import logs, raw
 from console.ports.inspection.logs import LogTail
 from console.ports.inspection.raw import RawOutput
 from console.ports.instances import PluginInstances
+from console.ports.node_names import complete_node_name
 from console.ports.protocols import KeepsLease, LeaseStore, ProbesWrites, TellsSizing
 from console.ports.system.process import list_crashed_runs
 from console.ports.system.resolver import Resolver
@@ -246,10 +247,12 @@ class Monitor:
 
     async def read_raw(self, node: str, tier: str = "") -> RawOutput:
         """Unprocessed output of the programs on a node, or of one tier. Raises OperatorError."""
+        node = complete_node_name(self.file.layout, node)
         return await raw.read_raw_output(self.plugins, self.file.layout, node, tier=tier, secrets=self._secrets)
 
     async def read_log(self, node: str, lines: int = logs.DEFAULT_LINE_COUNT, *, connections: bool = False) -> LogTail:
-        """The last lines of a service's log, or the problem with reading them."""
+        """The last lines of a service's log, or the problem with reading them. Raises AmbiguousNameError."""
+        node = complete_node_name(self.file.layout, node)
         return await logs.read_log(self.plugins, node, lines, secrets=self._secrets, connections=connections)
 
     @property

@@ -21,8 +21,9 @@ from console.change.journal import Journal, JournalCopier, JournalCopyStatus, Jo
 from console.change.journal.opening import open_journal
 from console.change.journal.run_state import list_unfinished_runs
 from console.change.journal.self_test import check_journal
+from console.change.members.step_down_to import SUCCESSOR_PARAMETER
 from console.change.model.action import Action, ParameterValue
-from console.change.model.plan import Plan
+from console.change.model.plan import Plan, PlanError
 from console.change.planning.data_wait import FreshDataWaiter, find_pending_inspection
 from console.change.planning.planner import make_plan
 from console.change.planning.registry import find_action
@@ -44,6 +45,7 @@ from console.ports.config.clusterfile import ClusterFile
 from console.ports.connections.row import ConnectionTestResult
 from console.ports.connections.run import run_connection_test
 from console.ports.instances import PluginInstances
+from console.ports.node_names import AmbiguousNameError, complete_node_name
 from console.ports.watch.polling import Poller
 from console.recording.growth import list_disk_growth_notes
 
@@ -163,10 +165,15 @@ class Session(Monitor):
         self, action: Action, target: str, domain: str = "", parameters: Mapping[str, ParameterValue] | None = None
     ) -> str:
         """Read what a plan needs, and return the name of its target, which may be a new host. Raises OperatorError."""
+        target = self.complete_target(action.name, target)
         if action.new_node_role and target:
             target = await self.reloader.propose_node(action.new_node_role, target, domain)
         await self.refresh_for_plan(action.name, target, parameters)
         return target
+
+    def complete_target(self, action: str, target: str) -> str:
+        """The full name of a target that a person has typed. Raises OperatorError."""
+        return complete_node_name(self.file.layout, target, new_role=find_action(action).new_node_role)
 
     def is_new_host(self, action: str, target: str) -> bool:
         """Whether the action adds hosts, and this target is not in the cluster file. Raises PlanError."""
@@ -201,6 +208,8 @@ class Session(Monitor):
         self, snapshot: Snapshot, name: str, target: str, parameters: Mapping[str, ParameterValue]
     ) -> Plan:
         """The planner of front ends, runbooks and engine, for an observed or predicted snapshot. Raises PlanError."""
+        if successor := parameters.get(SUCCESSOR_PARAMETER.name):
+            parameters = {**parameters, SUCCESSOR_PARAMETER.name: self._complete_successor(str(successor))}
         if request := find_action(name).make_inspection_request(target, parameters):
             self.poller.inspector.request(request)  # a screen plans again when its result arrives
         plan = make_plan(self.plugins, snapshot, name, target, parameters)
@@ -211,6 +220,12 @@ class Session(Monitor):
             plan = replace(plan, notes=(*plan.notes, *notes))
         plan = add_team_checks(plan, snapshot, self.team, self.reloader.get_saved_file().layout)
         return add_step_down_notes(plan, self._drill_history, self.plugins)
+
+    def _complete_successor(self, name: str) -> str:
+        try:
+            return complete_node_name(self.file.layout, name)
+        except AmbiguousNameError as error:
+            raise PlanError(str(error), parameter=SUCCESSOR_PARAMETER.name) from None
 
     async def read_and_dry_run(self, runbook: Runbook, values: Mapping[str, ParameterValue]) -> tuple[DryRunStage, ...]:
         """Read everything that the plans of a runbook need, and predict its stages. Raises RunbookError."""

@@ -137,7 +137,7 @@ def ssh_options(text: str) -> object:
     files = [found.get_paths(keyword) for keyword in ("identityfile", "certificatefile", "revokedhostkeys")]
     hops = [JumpHost.parse(hop) for hop in found.expand(found.get("proxyjump")).split(",") if hop]
     times = found.get_seconds("connecttimeout"), found.get_seconds("serveraliveinterval")
-    options = make_connect_options(found, known, direct=True, timeout_s=1.0, keepalive_s=1.0)
+    options = make_connect_options(found, known, timeout_s=1.0, keepalive_s=1.0)
     return lists, files, hops, times, options, find_agent_socket(found)
 
 
