@@ -49,7 +49,8 @@ def plan_to_json(plan: Plan) -> dict[str, Any]:
                 "command": step.command,
                 "only_if": step.precondition.description if step.precondition else None,
                 "proof": step.proof.description,
-                "undo": describe_rollback(step),
+                "undo": step.undo_proof.description if step.undo_proof else step.undo_note,
+                "rollback": describe_rollback(step),
                 "patience_s": step.timeout_s,
             }
             for step in plan.steps

@@ -1,6 +1,8 @@
 """A plan: its result, notes, checks and steps."""
 
+from console.change.model.action import CurrentParameterValues
 from console.change.model.plan import Check, Plan, Step
+from console.change.review.required_confirmation import RequiredConfirmation
 from console.cluster.analysis.whatif import Impact, SafetyGrade
 from console.presentation.rows import Row, Section, Status, StatusLevel, make_note_row
 
@@ -30,20 +32,52 @@ def present_result(plan: Plan) -> Row:
     return present_impact(plan.impact, has_warnings=plan.is_safe_with_warnings)
 
 
+def present_verdict(plan: Plan) -> Row:
+    """The result for people, to whom "degraded" means that the cluster has less in service.
+
+    The grade of that name also covers other reasons to type a name, such as an even number of voters.
+    """
+    result = present_result(plan)
+    before = plan.impact.before
+    after = plan.impact.after
+    has_less = after.servers_up < before.servers_up or after.votes_up < before.votes_up
+    if result.status.label == SafetyGrade.DEGRADED and not (has_less or plan.effect.stops_service):
+        return result._replace(status=Status("caution", StatusLevel.WARNING))
+    return result
+
+
+def describe_risk(required: RequiredConfirmation) -> str:
+    """Why a name must be typed, as far as the impact does not say so; else empty."""
+    plan = required.plan
+    is_safe_but_typed = plan.text_to_type and plan.impact.grade is SafetyGrade.SAFE
+    return " ".join(filter(None, (f"This {plan.risk_description}." if is_safe_but_typed else "", required.warning)))
+
+
+def describe_missing_value(settings: CurrentParameterValues) -> str:
+    """What to enter while a form changes nothing; empty if its action needs no value."""
+    *first, last = [name for name, setting in settings.items() if not setting.is_optional] or [""]
+    names = f"{', '.join(first)} or {last}" if first else last
+    return f"Nothing to change yet: enter a new value for {names}." if names else ""
+
+
 def present_notes(plan: Plan) -> list[Row]:
     """What to know before confirming."""
     return [Row("", note, Status("note", StatusLevel.WARNING)) for note in plan.notes]
 
 
-def present_check(check: Check) -> Row:
-    """Its result, with the value that was found and the one that is expected."""
-    return Row("", check.describe(), Status(check.result, SEVERITY_BY_CHECK_RESULT[check.result]))
+def present_check(check: Check, *, is_brief: bool = False) -> Row:
+    """Its result, with the value that was found; if it `is_brief`, the expected one only after a failure."""
+    text = f"{check.name}: {check.actual}" if is_brief and check.ok else check.describe()
+    return Row("", text, Status(check.result, SEVERITY_BY_CHECK_RESULT[check.result]))
 
 
-def present_plan(plan: Plan) -> tuple[Section, ...]:
+def present_plan(plan: Plan, *, is_brief: bool = False) -> tuple[Section, ...]:
     """New lines of the cluster file; the checks, failed ones first, and the steps."""
     checks = [
-        present_check(check) for result in SEVERITY_BY_CHECK_RESULT for check in plan.checks if check.result == result
+        present_check(check, is_brief=is_brief)
+        for result in SEVERITY_BY_CHECK_RESULT
+        for check in plan.checks
+        if check.result == result
     ]
     steps = [_present_step(number, step) for number, step in enumerate(plan.steps, 1)]
     return *present_new_node(plan), Section("Checks", checks), Section("Steps", steps or [make_note_row("none")])
@@ -60,8 +94,8 @@ def present_new_node(plan: Plan) -> list[Section]:
 
 
 def describe_rollback(step: Step) -> str:
-    """What holds after its rollback, or why it has none."""
-    return step.undo_proof.description if step.undo_proof else step.undo_note
+    """What its rollback does, or why it has none; plans of earlier versions only say what holds afterwards."""
+    return step.undo_note or (step.undo_proof.description if step.undo_proof else "")
 
 
 def _present_step(number: int, step: Step) -> Row:

@@ -6,3 +6,8 @@ STEP_TIMEOUT_CHOICES = {
     "end-sessions": "End the remaining sessions",
     "undo": "Roll back the change",
 }
+CONFIRM_QUESTIONS = {
+    "end-sessions": ("End the remaining sessions now? Their users are disconnected.", "End sessions"),
+    "undo": ("Roll back this change now?", "Roll back"),
+}
+"""The choices that are confirmed, because text that is typed on the screen would choose them too; with the button."""

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Collection, Sequence
 from contextlib import suppress
-from typing import ClassVar
+from typing import Any, ClassVar
 
 from textual import on
 from textual.app import ComposeResult
@@ -16,7 +16,7 @@ from textual.widgets import Button, Input
 
 from console.tui import shell_command as shell
 from console.tui.widgets import styles
-from console.tui.widgets.common import TextBlock, make_label
+from console.tui.widgets.common import KeyBar, TextBlock, make_label
 from console.tui.widgets.fields import ConfirmButton, TextField
 from console.tui.widgets.styled_text import Cell, draw_line, draw_note
 
@@ -26,6 +26,7 @@ WIDTH_BREAKPOINTS = [(0, "-narrow"), (76, "-roomy")]
 """Widths in columns; on a narrow screen, the note beside a field takes less room."""
 REASON_HINT = "saved in the journal"
 KEY_HANDLING_TIMEOUT_S = 2.0
+HEADER_HEIGHT = 2
 
 
 class Form(Screen[ScreenResultType]):
@@ -38,7 +39,7 @@ class Form(Screen[ScreenResultType]):
         yield from compose_field("reason", TextField(name="reason", compact=True), (REASON_HINT,))
 
     def compose_buttons(self, label: str) -> ComposeResult:
-        """The shell command in one line, as the page shows all of it, and the buttons."""
+        """The shell command in one line, and the buttons."""
         yield TextBlock(lambda width: [shell.draw_truncated_command(self.clipboard_text, width)], id="same", fixed=True)
         with Horizontal(id="buttons"):
             yield Button("Cancel", id="cancel", compact=True)
@@ -136,18 +137,25 @@ class Form(Screen[ScreenResultType]):
         self.set_focus(self._get_field("reason"))
 
 
+def fit_page(screen: Screen[Any], below: str, *, is_docked: bool = False) -> int:
+    """Put the part with this id directly below the page, unless it `is_docked`; return the lines left for the page."""
+    part = screen.query_one(f"#{below}")
+    room = screen.app.size.height - HEADER_HEIGHT - part.size.height - screen.query_one(KeyBar).line_count
+    if not is_docked:
+        part.styles.dock = "none"
+        screen.query_one("#page").set_styles(height="auto", max_height=max(1, room))
+    return room
+
+
 def draw_confirm_prompt(confirm_text: str | None) -> list[Content]:
-    return [] if confirm_text is None else [draw_line(Cell(f"type {confirm_text} to confirm", styles.WARNING))]
+    return [] if confirm_text is None else [draw_line(Cell(f"type {confirm_text}", styles.WARNING))]
 
 
 def compose_field(name: str, widget: Input, hints: Sequence[str], *, below_settings: bool = False) -> ComposeResult:
     """One line of a form: the name, the field, and a note; in the columns of the settings if it is below them."""
-    with Horizontal(id=f"field-{name}", classes="field setting" if below_settings else "field"):
-        yield make_label(f" {name}")
-        if below_settings:
-            yield TextBlock(fixed=True)
-        yield widget
-        yield TextBlock(lambda width: [draw_note(_join_choices(hints, width))], id=f"says-{name}", fixed=True)
+    note = TextBlock(lambda width: [draw_note(_join_choices(hints, width))], id=f"says-{name}", fixed=True)
+    parts = (make_label(f" {name}"), *([TextBlock(fixed=True)] if below_settings else []), widget, note)
+    yield Horizontal(*parts, id=f"field-{name}", classes="field setting" if below_settings else "field")
 
 
 def _join_choices(choices: Sequence[str], width: int) -> str:

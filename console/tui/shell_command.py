@@ -13,7 +13,7 @@ from console.change.runbook import Runbook
 from console.cluster.text import clean
 from console.tui.cluster_options import CLUSTER_CLI_OPTIONS
 from console.tui.widgets import styles
-from console.tui.widgets.styled_text import Cell, draw_line, draw_paragraph
+from console.tui.widgets.styled_text import Cell, draw_note, draw_paragraph
 
 REASON_PLACEHOLDER = "TEXT"
 
@@ -24,16 +24,8 @@ def draw_wrapped_command(command: str, width: int) -> Content:
 
 
 def draw_truncated_command(command: str, width: int) -> Content:
-    """A command after a shell prompt, shortened to one line."""
-    text = clean(command, limit=len(command))
-    return draw_line(
-        Cell(" $ ", styles.MUTED), f"{text[: width - 4]}…" if is_command_too_wide(command, width) else text
-    )
-
-
-def is_command_too_wide(command: str, width: int) -> bool:
-    """Whether the command does not fit on one line."""
-    return len(clean(command, limit=len(command))) > width - 3
+    """A command after a shell prompt, in one line and without the hash of its plan."""
+    return draw_note(f" $ {clean(command.rsplit(' --plan ', 1)[0], limit=width - 3)}")
 
 
 def format_run_command(plan: Plan, reason: str, confirm_text: str | None = None, flags: Sequence[str] = ()) -> str:

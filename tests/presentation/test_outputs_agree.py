@@ -69,7 +69,7 @@ def test_a_plan_has_the_same_result_checks_and_steps_in_every_output(result: str
     for step in document["steps"]:
         precondition = f"only if {step['only_if']}" if step["only_if"] else ""
         proof = f"proof {step['proof']} within {step['patience_s']:g} s"
-        expected.append(f"{step['does']} {precondition} command {step['command']} {proof} rollback {step['undo']}")
+        expected.append(f"{step['does']} {precondition} command {step['command']} {proof} rollback {step['rollback']}")
     for output in (text, screen):
         assert [part for part in expected if keep_words(part) not in keep_words(output)] == []
 

@@ -58,7 +58,7 @@ async def test_an_unsafe_plan_needs_the_name_of_the_cluster_and_a_reason(monkeyp
     session = StillSession(replace(calm(), replica_set=replace(calm().replica_set, majority=4)))
     monkeypatch.setattr(Plan, "blocking_checks", ())
     async with planned(session, action="step-down", target="") as pilot:
-        assert "enter a reason and type" in pilot.read("state")
+        assert pilot.read("says-confirm") == f"type {session.cluster}"
         field = pilot.app.screen.query_one(ConfirmInput)
         field.value = session.cluster
         field.focus()
@@ -121,7 +121,8 @@ async def test_enter_leads_from_each_field_to_the_next_missing_value_and_then_to
     session = StillSession(calm())
     async with planned(session) as pilot:
         screen = pilot.app.screen
-        screen.query_one("#field-deadline Input", Input).focus()
+        await pilot.press("ctrl+o")
+        assert pilot.app.focused is screen.query_one("#field-deadline Input")
         await pilot.press("enter")
         assert pilot.app.focused is screen.query_one("#field-reason Input")
         await pilot.press(*"disk", "enter")
@@ -185,7 +186,7 @@ async def test_a_degraded_plan_is_confirmed_by_typing_its_target() -> None:
 async def test_a_change_needs_a_reason_and_enter_leads_to_its_field_and_back_to_the_button() -> None:
     session = StillSession(calm())
     async with planned(session) as pilot:
-        assert "enter a reason" in pilot.read("state")
+        assert pilot.read("says-reason") == "saved in the journal"
         await pilot.press("tab", "tab", "enter")
         assert "enter a reason" in pilot.read("says-reason")
         await pilot.press("space", "enter")
@@ -227,7 +228,7 @@ async def test_a_refused_plan_has_nothing_to_press_but_cancel() -> None:
     session = StillSession(alone)
     async with planned(session) as pilot:
         assert not pilot.app.screen.query_one("#go").display
-        assert "checks failed" in pilot.read("state")
+        assert "checks failed" in pilot.read("text")
         await pilot.press("tab", "enter", "tab", "enter", "tab", "enter")
         assert started(session) == []
 
@@ -286,12 +287,13 @@ async def test_a_second_election_within_minutes_is_confirmed_with_a_name() -> No
 
 @pytest.mark.parametrize(
     ("action", "column", "says"),
-    [("restart", "during", "While this runs, the cluster is degraded."), ("stop", "after", "This change leaves the")],
+    [("restart", "during", "▲ DEGRADED  while this runs: cannot lose"), ("stop", "after", "▲ DEGRADED  cannot lose")],
 )
 @pytest.mark.thorough
 async def test_the_impact_of_a_restart_is_shown_as_temporary(action: str, column: str, says: str) -> None:
     async with planned(StillSession(ONE_IN_MAINT), action=action) as pilot:
-        assert says in " ".join(pilot.read("state").split())
+        assert says in pilot.read("text")
+        await pilot.press("ctrl+e")
         titles = next(row for row in pilot.read("text").splitlines() if row.split()[:1] == ["now"])
         assert titles.split()[1] == column
 
@@ -308,6 +310,8 @@ async def test_the_key_bar_shows_keys_that_work_in_the_focused_field() -> None:
 @pytest.mark.thorough
 async def test_a_field_shows_when_its_value_is_used() -> None:
     async with planned(StillSession(calm())) as pilot:
+        await pilot.press("ctrl+o")
+        await pilot.pause()
         assert pilot.read("says-at-deadline").startswith("if sessions remain: ask, wait, extend")
 
 
@@ -336,7 +340,7 @@ async def test_an_impact_that_grew_while_reading_must_be_read_again() -> None:
     session = StillSession(calm())
     async with planned(session) as pilot:
         await show(pilot, session, ONE_IN_MAINT)
-        assert "and is now degraded" in " ".join(pilot.read("state").split())
+        assert "app3 went out of service, so this plan is now degraded. Ctrl+R shows" in pilot.read("state")
         await pilot.press("enter", "enter")
         assert started(session) == []
 
@@ -347,7 +351,7 @@ async def test_the_plan_of_a_runbook_is_stale_if_its_impact_grew_but_not_if_it_b
     safe = ShownPlan(session, make_plan, make_plan())
     session.picture = ONE_IN_MAINT
     safe.recheck()
-    assert "and is now degraded" in safe.stale_reason
+    assert "so this plan is now degraded" in safe.stale_reason
     degraded = ShownPlan(session, make_plan, make_plan())
     session.picture = calm()
     degraded.recheck()
@@ -358,7 +362,8 @@ async def test_the_plan_of_a_runbook_is_stale_if_its_impact_grew_but_not_if_it_b
 async def test_checks_are_live_while_the_plan_is_read() -> None:
     session = StillSession(calm())
     async with planned(session) as pilot:
-        assert "health of lb1: up, seen 0.3 s ago (expected: up, seen within 5 s)" in pilot.read("text")
+        await pilot.press("ctrl+e")
+        assert "health of lb1: up, seen 0.3 s ago\n" in pilot.read("text")
         older = calm().balancers[0]
         await show(pilot, session, _aged(calm(), older.name, 7.0))
         await pilot.pause(MAX_WAIT_S + 1)
@@ -440,7 +445,7 @@ async def test_the_page_turns_while_a_field_has_the_focus() -> None:
         await pilot.resize_terminal(80, 24)
         page = pilot.app.screen.query_one("#page")
         assert pilot.app.focused is pilot.app.screen.query_one("#field-reason Input")
-        await pilot.press("pagedown")
+        await pilot.press("ctrl+e", "pagedown")
         assert page.scroll_y > 0
         await pilot.press("pageup")
         assert page.scroll_y == 0

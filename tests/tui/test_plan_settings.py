@@ -53,7 +53,7 @@ async def test_a_member_is_resized_from_its_row_by_typing_one_value() -> None:
         await pilot.pause()
         assert pilot.app.screen.query_one("#field-cache Input", Input).value == "3.5GiB"
         go = pilot.app.screen.query_one("#go", Button)
-        assert str(go.label) == "Resize db2 to 8 GiB"
+        assert "Resize db2 to 8 GiB" in pilot.read("title")
         pilot.app.screen.query_one("#field-confirm Input", Input).value = "db2"
         pilot.app.screen.query_one("#field-reason Input", Input).value = "more memory"
         go.focus()
@@ -77,7 +77,7 @@ async def test_a_typed_cache_does_not_follow_the_memory_and_an_empty_one_does() 
 
 
 @pytest.mark.parametrize("gap_s", [0.0, 0.03])
-@pytest.mark.parametrize("keys", [("tab", "tab", "tab", "tab", *"why", "tab"), ("enter", *"why", "enter")])
+@pytest.mark.parametrize("keys", [("tab", "tab", "tab", *"why", "tab"), ("enter", *"why", "enter")])
 @pytest.mark.thorough
 async def test_typed_text_belongs_to_the_next_field_however_fast(keys: tuple[str, ...], gap_s: float) -> None:
     async with opened(StillSession(calm())) as pilot:
@@ -97,8 +97,9 @@ async def test_the_successor_of_the_primary_can_be_chosen_in_the_form() -> None:
         pilot.app.navigator.open_plan("step-down", "db1")
         await pilot.pause()
         assert (pilot.read("now-to"), pilot.read("says-to")) == ("db1", "db2 or db3; empty: by election")
-        await pilot.press(*"db3")
-        assert str(pilot.app.screen.query_one("#go", Button).label) == "Step down db1 in favour of db3"
+        await pilot.press("shift+tab", *"db3")
+        assert "Step down db1 in favour of db3" in pilot.read("title")
+        assert "Primary db1 → db3" in pilot.read("text")
 
 
 @pytest.mark.parametrize(

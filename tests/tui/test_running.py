@@ -53,7 +53,7 @@ async def test_leaving_the_progress_screen_leaves_the_run_going_and_r_returns(tm
         assert run.stopped_by is None
         await pilot.press("R")
         await finish(run, world)
-        await pilot.until(lambda: "DONE" in pilot.read("question"))
+        await pilot.until(lambda: "Done in" in pilot.read("question"))
 
 
 @pytest.mark.thorough

@@ -51,7 +51,8 @@ def make_address_release_steps(
     if not own.is_running or find_balancer(snapshot, name).health is not Health.UP:
         return (step,)
     undo = StartOrStopFailoverService(name, "start", plan_pool_restore(snapshot, name) if loses_pools else None)
-    step = replace(step, undo=undo, undo_proof=FailoverServiceInState(name, is_failover_running=True), undo_note="")
+    running = FailoverServiceInState(name, is_failover_running=True)
+    step = replace(step, undo=undo, undo_proof=running, undo_note=f"start {own.title} again")
     wait = make_wait_step(
         f"wait for a quiet moment on {name}", BalancerIdle(name, IDLE_WAIT_TIMEOUT_S), 2 * IDLE_WAIT_TIMEOUT_S
     )
@@ -102,7 +103,8 @@ def make_rejoin_steps(snapshot: Snapshot, own: FailoverStatus, restore: RestoreP
     )
     if list_successor_balancers(snapshot, name):
         stopped = FailoverServiceInState(name, is_failover_running=False)
-        step = replace(step, undo=StartOrStopFailoverService(name, "stop"), undo_proof=stopped, undo_note="")
+        undo = StartOrStopFailoverService(name, "stop")
+        step = replace(step, undo=undo, undo_proof=stopped, undo_note=f"stop {own.title} again")
     return *steps, step
 
 

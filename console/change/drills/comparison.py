@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from console.change.drills.results import DrillHistory, DrillResult, ProbeResult
 from console.change.members import step_down
+from console.change.model.abridged import Abridged
 from console.change.model.plan import Plan
 from console.cluster.base.times import format_date
 from console.cluster.text import inflect
@@ -48,15 +49,20 @@ def add_step_down_notes(plan: Plan, history: DrillHistory, plugins: PluginInstan
     if not any(step.op.moves_primary for step in plan.steps):
         return plan
     results = history.list_results(step_down.ACTION.name)
-    notes = ["Until there is a new Primary, requests wait or fail, depending on the application's driver."]
-    if counts := _list_failure_counts(results)[:MAX_COMPARED_RESULTS]:
-        notes.append(f"Failed requests in the last {_name_step_downs(counts)} with traffic here: {', '.join(counts)}.")
-    if times := list(filter(None, map(_describe_writes, results)))[:MAX_RESULTS_IN_PLAN]:
-        notes.append(f"The last {_name_step_downs(times)} here interrupted writes for {', '.join(times)}.")
     has_failed = any(result.balancer_failure_count for result in results)
+    gaps = [_format_gap(result.write_probe) for result in results if result.write_probe]
+    last_pause = f" ({gaps[0]} last time)" if gaps else ""
+    pause = "Until there is a new Primary, requests wait or fail, depending on the application's driver."
+    notes: list[str] = [Abridged(pause, f"Writes pause for the election{last_pause}; requests may fail.")]
+    if counts := _list_failure_counts(results)[:MAX_COMPARED_RESULTS]:
+        failures = f"Failed requests in the last {_name_step_downs(counts)} with traffic here: {', '.join(counts)}."
+        notes.append(failures if has_failed else Abridged(failures))
+    if times := list(filter(None, map(_describe_writes, results)))[:MAX_RESULTS_IN_PLAN]:
+        notes.append(Abridged(f"The last {_name_step_downs(times)} here interrupted writes for {', '.join(times)}."))
     adviser = plugins.replica_set if has_failed and not supports(plugins.health, AdvisesOnStepDown) else plugins.health
     if supports(adviser, AdvisesOnStepDown):
-        notes.append(adviser.get_step_down_advice())
+        advice = adviser.get_step_down_advice()
+        notes.append(advice if has_failed else Abridged(advice))
     return replace(plan, notes=(*plan.notes, *notes))
 
 

@@ -197,6 +197,7 @@ def _make_steps(name: str, oplog: OplogInfo, size_bytes: int, hours: float, stor
             op=SaveOplogRetention(name, oplog.config_path, hours or None),
             proof=OplogRetentionSaved(name, hours or None),
             undo=SaveOplogRetention(name, oplog.config_path, oplog.configured_retention_hours),
+            undo_note=f"restore the previous retention in {oplog.config_path}",
             undo_proof=OplogRetentionSaved(name, oplog.configured_retention_hours),
             timeout_s=STEP_TIMEOUT_S,
         )
@@ -212,7 +213,7 @@ def _make_steps(name: str, oplog: OplogInfo, size_bytes: int, hours: float, stor
             proof=HasOplogLimits(name, *new),
             undo=ResizeOplog(name, *old) if is_reversible else None,
             undo_proof=HasOplogLimits(name, *old) if is_reversible else None,
-            undo_note="" if is_reversible else "MongoDB cannot return to a size below 990 MiB",
+            undo_note="restore the old limits" if is_reversible else "MongoDB cannot return to a size below 990 MiB",
             timeout_s=STEP_TIMEOUT_S,
         )
 

@@ -109,6 +109,7 @@ def _make_steps(node: Node, data: DataDirectoryInfo, deadline_s: float) -> Itera
         op=MoveDataFilesAside(name, directory),
         proof=PreResyncDataInState(name, directory, OldDataState.MOVED),
         undo=MoveDataFilesAside(name, directory, is_restore=True),
+        undo_note=f"move the data of {name} back",
         undo_proof=PreResyncDataInState(name, directory, OldDataState.NONE),
         undo_failure_stops_rollback=True,
         timeout_s=DATA_MOVE_TIMEOUT_S,

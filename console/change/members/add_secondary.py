@@ -7,6 +7,7 @@ from msgspec.structs import replace
 from console.change.members import configuration as members
 from console.change.members.candidate import check_spare_can_join, describe_sync_duration
 from console.change.members.configuration_proofs import HasReplicaSetConfig, MemberSynced
+from console.change.model.abridged import Abridged
 from console.change.model.action import (
     Action,
     Parameter,
@@ -35,6 +36,7 @@ PARAMETERS = (
         description="Votes; 0: the member never votes and never becomes Primary",
         minimum=0,
         maximum=1,
+        is_rare=True,
     ),
     *make_deadline_parameters(
         3600.0, "How long to wait for the initial sync", "the sync is not finished", CHOICES_ON_TIMEOUT, max_s=604800
@@ -88,7 +90,7 @@ def _make_steps(snapshot: Snapshot, spare: SpareMember, votes: int, deadline_s: 
         term=snapshot.replica_set.term,
     )
     sync_step = make_wait_step(
-        f"wait until {spare.name} has finished its initial sync and caught up",
+        Abridged(f"wait until {spare.name} has finished its initial sync and caught up", "wait for its initial sync"),
         MemberSynced(spare.name, spare.address),
         deadline_s,
         stable_for_s=1.0,
@@ -144,7 +146,7 @@ def _list_notes(snapshot: Snapshot, spare: SpareMember) -> tuple[str, ...]:
         else deletion.rstrip()
     )
     sync_note = f"The initial sync is finished when {spare.name} is SECONDARY. Until then it adds no fault tolerance."
-    return data_note, sync_note
+    return data_note, Abridged(sync_note)
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:

@@ -6,6 +6,7 @@ from msgspec.structs import replace
 
 from console.change.members.configuration_proofs import HasReplicaSetConfig
 from console.change.members.operations import Reconfigure
+from console.change.model.abridged import Abridged
 from console.change.model.plan import Check, PlanError, Step
 from console.change.model.proof import Proof
 from console.cluster.analysis.primary import explain_unknown_primary
@@ -94,6 +95,7 @@ def make_reconfig_step(
         op=Reconfigure(before, after, term),
         proof=proof or HasReplicaSetConfig(expected, after),
         undo=Reconfigure(after, before, best_effort=True),
+        undo_note=f"restore the previous configuration of {join_names(changed)}",
         undo_proof=HasReplicaSetConfig(
             f"previous configuration of {join_names(changed)}", before, compared_addresses=changed
         ),
@@ -205,8 +207,11 @@ def check_voter_count_is_odd(before: int, after: int) -> Check:
     return Check(
         name="number of voters afterwards",
         ok=after % 2 == 1,
-        actual=f"{after}, {describe_quorum(after)}; now {before}, {describe_quorum(before)}",
-        expected="odd, as an even number tolerates no more failures than one less",
+        actual=Abridged(
+            f"{after}, {describe_quorum(after)}; now {before}, {describe_quorum(before)}",
+            f"{after}, which is no safer than {after - 1}",
+        ),
+        expected=Abridged("odd, as an even number tolerates no more failures than one less", "odd"),
         is_warning_only=True,
     )
 
@@ -221,7 +226,8 @@ def warn_if_even_voters(impact: Impact, voters: int) -> Impact:
     """The impact with a warning for an even number of voters, and then at least DEGRADED."""
     if voters % 2:
         return impact
-    return impact.degrade(f"{impact.summary}; {voters} voters is an even number: {describe_quorum(voters)}")
+    summary = f"{impact.summary}; {voters} voters is an even number: {describe_quorum(voters)}"
+    return impact.degrade(Abridged(summary, impact.summary))  # a check has the warning
 
 
 def check_primary(replica_set: ReplicaSet, target: str = "") -> Check:

@@ -6,6 +6,7 @@ from console.change.members import configuration as members
 from console.change.members import step_down_to
 from console.change.members.election_proofs import HasNewPrimary, PrimaryCanStepDown
 from console.change.members.operations import StepDown
+from console.change.model.abridged import Abridged
 from console.change.model.action import (
     Action,
     CurrentParameterValue,
@@ -42,6 +43,7 @@ PARAMETERS = (
         description="How long the old Primary does not seek election",
         minimum=30,
         maximum=86400,
+        is_rare=True,
     ),
     Parameter(
         name="catch-up",
@@ -50,6 +52,7 @@ PARAMETERS = (
         description="How long to wait for a secondary to catch up; no write succeeds meanwhile",
         minimum=1,
         maximum=29,
+        is_rare=True,
     ),
     step_down_to.SUCCESSOR_PARAMETER,
 )
@@ -99,7 +102,7 @@ def _make_step(
     parameters: Mapping[str, ParameterValue],
 ) -> Step:
     return Step(
-        description=f"ask {primary.name} to step down and hand over",
+        description=Abridged(f"ask {primary.name} to step down and hand over", f"ask {primary.name} to step down"),
         op=StepDown(
             address=primary.address,
             step_down_period_s=int(parameters["period"]),
@@ -190,7 +193,8 @@ def _list_notes(
     primary = replica_set.primary
     if primary is None or not successors:
         return ()
-    notes = [f"{successors[0]} is likely to become Primary."]
+    change = f"{primary.name} → {'' if parameters['to'] else 'probably '}{successors[0]}"
+    notes: list[str] = [Abridged(f"{successors[0]} is likely to become Primary.", change, label="Primary")]
     if all(primary.priority > member.priority for member in replica_set.members if member.name in successors):
         notes.append(
             f"{primary.name} has the highest priority ({primary.priority:g}): it becomes Primary again in a second "
@@ -223,7 +227,8 @@ def _read_settings(snapshot: Snapshot, _: str, given: Mapping[str, ParameterValu
     primary = snapshot.replica_set.primary
     eligible = [candidate.member for candidate in list_candidates(snapshot) if candidate.is_eligible]
     hint = f"{join_names(eligible, 'or')}; empty: by election" if eligible else "no member can take over"
-    return {"to": CurrentParameterValue(value="", range_hint=hint, display_text=primary.name if primary else "none")}
+    current = primary.name if primary else "none"
+    return {"to": CurrentParameterValue(value="", range_hint=hint, display_text=current, is_optional=True)}
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:

@@ -1,6 +1,7 @@
 """An action: name, description, parameters, and a pure function from a snapshot to a plan."""
 
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Literal
 
 from msgspec.structs import replace
@@ -44,6 +45,8 @@ class Parameter(Immutable, kw_only=True):
     """Applies to targets of this tier only; None: to all."""
     applies_to: Callable[[Snapshot, str], bool] = lambda snapshot, target: True
     """Whether it applies to a target in the current state of the cluster."""
+    is_rare: bool = False
+    """Its default nearly always fits: a form shows it only on request."""
     omit_default_from_plan: bool = False
     """Its default is left out of plans, so that their hashes are the same as without this parameter."""
 
@@ -90,11 +93,12 @@ def make_deadline_parameters(
     choices = ("ask", *choices)
     question = f"Action if {condition} at the deadline"
     note = f"if {condition}: {', '.join(choices)}"
+    make = partial(Parameter, is_rare=True)
     return (
-        Parameter(
+        make(
             name="deadline", value_type=Duration, default=default_s, description=description, minimum=1, maximum=max_s
         ),
-        Parameter(name="at-deadline", value_type=str, default="ask", description=question, choices=choices, hint=note),
+        make(name="at-deadline", value_type=str, default="ask", description=question, choices=choices, hint=note),
     )
 
 
@@ -108,6 +112,20 @@ class CurrentParameterValue(Immutable, kw_only=True):
     """The current state as text, if it is not `value`."""
     implied_new_value: ParameterValue | None = None
     """The value that it gets if the parameter is not given, because another parameter changes it."""
+    is_optional: bool = False
+    """The action also changes something without a new value."""
+
+    @property
+    def next_value(self) -> ParameterValue:
+        """What it will be if the parameter is not given."""
+        return self.value if self.implied_new_value is None else self.implied_new_value
+
+    def is_changed_by(self, parameter: Parameter, text: str) -> bool:
+        """Not by an empty text or the current value. An invalid text counts, so that the plan reports it."""
+        try:
+            return bool(text.strip()) and (self.implied_new_value is not None or parameter.parse(text) != self.value)
+        except PlanError:
+            return True
 
 
 CurrentParameterValues = Mapping[str, CurrentParameterValue]

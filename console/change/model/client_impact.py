@@ -58,8 +58,11 @@ class ClientImpact(Immutable, kw_only=True):
 
     def describe(self) -> str:
         """`Clients: 3 of 41 requests failed; writes paused for 420 ms`; empty if there is nothing to report."""
-        parts = "; ".join(self._list_parts())
-        return f"Clients: {parts}" if parts else ""
+        return f"Clients: {self.summary}" if self.summary else ""
+
+    @property
+    def summary(self) -> str:
+        return "; ".join(self._list_parts())
 
     def _list_parts(self) -> Iterator[str]:
         if self.requests and self.has_traffic:

@@ -4,6 +4,7 @@ What the operator reads, rehearses, runs, rolls back and audits is the same valu
 """
 
 import hashlib
+import re
 import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from difflib import SequenceMatcher
@@ -11,6 +12,7 @@ from typing import Any
 
 import rfc8785
 from msgspec import field
+from msgspec.structs import replace
 
 from console.change.model.operation import Operation, Wait
 from console.change.model.proof import Proof
@@ -23,6 +25,11 @@ from console.cluster.snapshot.activity import Effect
 from console.cluster.text import format_name_suggestion, join_names
 from console.ports.config.editing import NewNode
 from console.ports.system.error import OperatorError
+
+UNREAD_VALUES = ("None", "unknown")
+"""How a fingerprint stores what has not been read."""
+STORED_OBJECT_PATTERN = re.compile(r"\w+\(")
+"""The beginning of a value such as `Size(cpus=2.0, …)`."""
 
 
 class PlanError(OperatorError):
@@ -103,7 +110,7 @@ class Step(Immutable, kw_only=True):
     undo_proof: Proof | None = field(name="undone", default=None)
     """Must hold after the rollback."""
     undo_note: str = field(name="undo_says", default="")
-    """Without `undo`: why there is no rollback. With `undo` but no `undo_proof`: what the rollback does."""
+    """Without `undo`: why there is no rollback. With `undo`: what the rollback does."""
     timeout_s: float = field(name="patience_s", default=15.0)
     """Timeout for the proof."""
     stable_for_s: float = field(name="steady_s", default=0.0)
@@ -165,6 +172,10 @@ class Plan(Immutable, kw_only=True):
     def causes_election(self) -> bool:
         """Whether any step causes an election or a reconfiguration."""
         return any(step.op.causes_election for step in self.steps)
+
+    @property
+    def is_impact_temporary(self) -> bool:
+        return self.effect.is_temporary or self.impact.is_temporary
 
     @property
     def hash(self) -> str:
@@ -241,16 +252,33 @@ class Plan(Immutable, kw_only=True):
         """The option of the command line that confirms it."""
         return "--yes" if self.text_to_type is None else f"--confirm {shlex.quote(self.text_to_type)}"
 
+    def is_repeated_by(self, fresh: "Plan") -> bool:
+        """Whether `fresh` is the same plan, apart from values that were unread before: a first reading is no change."""
+        before = dict(self.state_fingerprint)
+        state = tuple(
+            (key, before[key] if before.get(key) in UNREAD_VALUES else value) for key, value in fresh.state_fingerprint
+        )
+        return self.hash in (fresh.hash, replace(fresh, state_fingerprint=state).hash)
+
     def describe_difference(self, other: "Plan") -> str:
         """How the state of `other` differs from that of this plan, as text; if it is the same, how the steps differ."""
         before = dict(self.state_fingerprint)
         after = dict(other.state_fingerprint)
         changes = [
-            f"{key} was {before.get(key, 'absent')}, is {after.get(key, 'absent')}"
+            _describe_state_change(key, before.get(key, "absent"), after.get(key, "absent"))
             for key in sorted(before.keys() | after.keys())
             if before.get(key) != after.get(key)
         ]
         return "; ".join(changes or _diff_steps(self.steps, other.steps)) or "the parameters of the plan have changed"
+
+
+def _describe_state_change(key: str, before: str, after: str) -> str:
+    """The stored values must stay as they are, also those that are not meant for people."""
+    if before in UNREAD_VALUES:
+        return f"{key} was read for the first time"
+    if after in UNREAD_VALUES:
+        return f"{key} can no longer be read"
+    return f"{key} has changed" if STORED_OBJECT_PATTERN.match(before) else f"{key} was {before}, is {after}"
 
 
 def _diff_steps(before: Sequence[Step], after: Sequence[Step]) -> Iterator[str]:

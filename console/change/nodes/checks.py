@@ -24,14 +24,16 @@ def check_stop(
         stop_checks.check_member_can_stop(snapshot, roles.member, float(parameters["absence"])) if roles.member else ()
     )
     data_checks = stop_checks.check_stop_is_safe_for_data(snapshot, roles.node.name)
+    handover_checks = [check for check in _check_primary(snapshot, roles) if check not in data_checks]
+    repeated = {check.name for check in handover_checks}  # the step-down has the stricter check of the Primary
     return (
         check_service(roles.node, (ServiceState.RUNNING,)),
         *check_service_permission(roles.node),
         *_check_roles(snapshot, roles),
         *_check_balancer(snapshot, roles),
         *data_checks,
-        *absence_checks,
-        *(check for check in _check_primary(snapshot, roles) if check not in data_checks),
+        *(check for check in absence_checks if check.name not in repeated),
+        *handover_checks,
     )
 
 

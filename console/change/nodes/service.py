@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from console.change.balancers import handover as addresses
 from console.change.balancers.proofs import BalancerUp, OtherBalancersCanServe
 from console.change.members import step_down, stop_checks
+from console.change.model.abridged import Abridged
 from console.change.model.action import Parameter, ParameterValue
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, PlanError, Step
@@ -47,6 +48,7 @@ PARAMETERS = (
         minimum=10,
         maximum=86400,
         tier="replica_set",
+        is_rare=True,
     ),
 )
 
@@ -121,6 +123,7 @@ def make_restart_steps(
     """Take out of service, stop, `between`, start, `after_start`, and put back."""
     proof = make_availability_proof(roles)
     start = make_start_step(roles.node.name, proof, stable_for_s=MIN_STABLE_TIME_S, undo_failure_stops_rollback=True)
+    start = replace(start, description=Abridged(start.description, "start it again"))
     if not between:  # it is stopped again only to roll back those steps
         start = replace(start, undo=Wait(), undo_proof=None, undo_note="the service keeps running")
     stop_steps = make_stop_steps(snapshot, roles, parameters)
@@ -208,6 +211,7 @@ def make_stop_step(node: Node, precondition: Proof | None, availability: Proof) 
         precondition=precondition,
         proof=HasServiceState(node.name, ServiceState.STOPPED),
         undo=StartOrStopService(node.name, "start"),
+        undo_note=f"start the service of {node.name}",
         undo_failure_stops_rollback=True,
         undo_proof=availability,
         timeout_s=max(MIN_STOP_TIMEOUT_S, node.stop_timeout_s or 0.0),
@@ -221,6 +225,7 @@ def make_start_step(name: str, proof: Proof, timeout_s: float = START_TIMEOUT_S,
         op=StartOrStopService(name, "start"),
         proof=proof,
         undo=StartOrStopService(name, "stop"),
+        undo_note=f"stop the service of {name}",
         undo_proof=HasServiceState(name, ServiceState.STOPPED),
         timeout_s=timeout_s,
         **fields,
@@ -247,7 +252,9 @@ def _make_restore_steps(snapshot: Snapshot, roles: NodeComponents) -> tuple[Step
         return addresses.make_pool_restore_steps(restore)
     if not server or server.admin_states == {Admin.MAINT}:
         return ()
-    step = pool.make_state_restore_step(f"restore the state of {name} in every pool", server.entries)
+    description = Abridged(f"restore the state of {name} in every pool", f"restore the state of {name}")
+    step = pool.make_state_restore_step(description, server.entries)
     if server.admin_states == {Admin.READY}:
-        step = replace(step, description=f"make {name} ready in every pool", proof=pool.make_serving_proof(server))
+        description = Abridged(f"make {name} ready in every pool", f"make {name} ready")
+        step = replace(step, description=description, proof=pool.make_serving_proof(server))
     return (replace(step, timeout_s=30.0, stable_for_s=MIN_STABLE_TIME_S),)

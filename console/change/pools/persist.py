@@ -78,6 +78,7 @@ def make_write_step(description: str, lines: Iterable[LineEdit]) -> Step:
         op=op,
         proof=HasConfigLines(new_lines),
         undo=WriteConfigLines(tuple(line.inverse for line in op.edits), best_effort=True),
+        undo_note="restore the previous lines",
         undo_proof=ConfigLinesReverted(new_lines),
         timeout_s=WRITE_TIMEOUT_S,
     )

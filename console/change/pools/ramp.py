@@ -48,6 +48,7 @@ def make_ramp_up_steps(
             proof=ServesWithoutErrors(name, weights, agents),
             # Take it out of traffic at once, whatever its weight.
             undo=SetAdminState(disabled, best_effort=True),
+            undo_note=f"put {name} into maintenance",
             undo_proof=HasAdminState(disabled),
             timeout_s=PROOF_TIMEOUT_S + hold_s,
             stable_for_s=hold_s,
@@ -59,6 +60,7 @@ def make_ramp_up_steps(
             op=AddServers(joining),
             proof=ServerPresent(joining),
             undo=DeleteServers(locations),
+            undo_note=f"delete {name} from these backends",
             undo_proof=ServerDeleted(locations),
         ),
         *((_make_trial_step(name, drainable),) if drainable else ()),

@@ -71,6 +71,7 @@ def _make_delete_step(server: AppServer) -> Step:
         op=DeleteServers(entries),
         proof=ServerDeleted(entries),
         undo=AddServers(before, best_effort=True),
+        undo_note=f"add {server.name} again",
         undo_proof=ServerPresent(before),
         timeout_s=DELETE_TIMEOUT_S,
     )

@@ -5,6 +5,7 @@ from statistics import median_low
 
 from msgspec.structs import replace
 
+from console.change.model.abridged import Abridged
 from console.change.model.action import ReverseAction
 from console.change.model.plan import Plan, PlanError, Step, make_wait_step
 from console.change.pools.abilities import can_drain, list_drain_unsupported_notes
@@ -76,11 +77,12 @@ def list_drain_notes(server: AppServer, *, then_maint: bool = True) -> tuple[str
     total = sum_sessions(pinned)
     sessions = "unknown number of sessions" if total is None else pluralize(total, "session")
     remedy = "The maintenance that follows moves them" if then_maint else "Only `maint` moves them"
-    return (
-        *agent,
+    sticky = (
         f"Sticky sessions in {backends}: clients with a cookie for {server.name} still reach it while it drains "
-        f"({sessions} now). {remedy} to other servers.",
+        f"({sessions} now). {remedy} to other servers."
     )
+    short = "" if then_maint else f"Clients with a sticky session still reach {server.name}; only `maint` moves them."
+    return (*agent, Abridged(sticky, short))
 
 
 def list_maint_notes(snapshot: Snapshot, server: AppServer) -> tuple[str, ...]:
@@ -94,7 +96,8 @@ def make_maint_steps(
 
     A server that is already in maintenance needs no step; if it `stops` next, its sessions are still waited for.
     """
-    description = f"put {server.name} into maintenance on every load balancer"
+    short = f"put {server.name} into maintenance"
+    description = Abridged(f"{short} on every load balancer", short)
     maint_step = plan_admin_state_change(server.entries, Admin.MAINT, description)
     last_wait = make_session_wait_step(snapshot, server, server.entries, deadline_s, last=True)
     if maint_step is None:
@@ -115,9 +118,10 @@ def make_maint_steps(
 def make_drain_step(snapshot: Snapshot, server: AppServer, pools: Sequence[PoolMember]) -> Step | None:
     """The step that drains each of these backends that supports it; None if there is nothing to drain."""
     draining = [pool for pool in pools if can_drain(snapshot, pool)]
-    balancers = join_names(pool.balancer for pool in draining)
-    scope = "every load balancer" if len(draining) == len(server.entries) else balancers
-    return plan_admin_state_change(draining, Admin.DRAIN, f"drain {server.name} on {scope}")
+    description = f"drain {server.name} on {join_names(pool.balancer for pool in draining)}"
+    if len(draining) == len(server.entries):
+        description = Abridged(f"drain {server.name} on every load balancer", f"drain {server.name}")
+    return plan_admin_state_change(draining, Admin.DRAIN, description)
 
 
 def plan_admin_state_change(pools: Sequence[PoolMember], admin: Admin, description: str) -> Step | None:
@@ -144,9 +148,14 @@ def make_state_restore_step(description: str, pools: Sequence[PoolMember]) -> St
 
 def make_admin_state_step(description: str, before: AdminStates, after: AdminStates) -> Step:
     """The step from one administrative state to another, with its rollback."""
-    op = SetAdminState(after)
-    undo = SetAdminState(before, best_effort=True)
-    return Step(description=description, op=op, proof=HasAdminState(after), undo=undo, undo_proof=HasAdminState(before))
+    return Step(
+        description=description,
+        op=SetAdminState(after),
+        proof=HasAdminState(after),
+        undo=SetAdminState(before, best_effort=True),
+        undo_note=f"set the state back to {join_names((admin for _, admin in before), 'or')}",
+        undo_proof=HasAdminState(before),
+    )
 
 
 def list_states(pools: Sequence[PoolMember], admin: Admin) -> AdminStates:
@@ -189,8 +198,10 @@ def make_session_wait_step(
         if (backend := snapshot.find_backend(pool.balancer, pool.backend)) is None or not backend.refuses_ending
     )
     uncounted = tuple(to_backend_server(pool) for pool in pools if pool.sessions is None)
+    awaited = "requests in flight" if last else "sessions"
+    short = f"wait for its {'requests' if last else 'sessions'} to end"
     return make_wait_step(
-        f"wait until {server.name} has no {'requests in flight' if last else 'sessions'}",
+        Abridged(f"wait until {server.name} has no {awaited}", short),
         NoSessions(tuple(map(to_backend_server, pools)), uncounted),
         deadline_s,
         stable_for_s=MIN_IDLE_TIME_S,

@@ -57,6 +57,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         op=SetWeights(after),
         proof=HasWeight(after),
         undo=SetWeights(before, best_effort=True),
+        undo_note="restore the previous weights",
         undo_proof=HasWeight(before),
     )
     plan = Plan(

@@ -4,10 +4,10 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Protocol
 
-from console.change.engine.confirmation import describe_worsening
 from console.change.model.action import ParameterValue
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.data_wait import FreshDataWaiter
+from console.change.review.difference import explain_difference
 from console.cluster.analysis.whatif import SafetyGrade
 from console.cluster.snapshot import Snapshot
 
@@ -37,6 +37,7 @@ class ShownPlan:
         self.plan = fixed_plan or make_plan()
         """What the operator has read, and what is started."""
         self.latest = self.plan
+        self._planned_on = session.snapshot
         self.is_waiting = self._data_wait.is_waiting(self.plan, session.snapshot)
         """There is no result to show yet."""
         self.error: PlanError | None = None
@@ -44,16 +45,17 @@ class ShownPlan:
         self._read_s = time.monotonic()
 
     @property
+    def error_text(self) -> str:
+        """Why there is no plan, for a form: it has fields, not options."""
+        return ": ".join(filter(None, (self.error.parameter, self.error.problem))) if self.error else ""
+
+    @property
     def stale_reason(self) -> str:
         """Why the plan must be made and read again before it can be confirmed; empty if it is current."""
         if self.error:
             return "The cluster has changed: this plan is no longer possible."
-        if self.latest.hash != self.plan.hash:
-            return f"The cluster has changed: {self.plan.describe_difference(self.latest)}."
-        if self.latest.blocking_checks:
-            return f"This plan would now be refused: {self.latest.blocking_checks[0].describe()}."
-        if worsening := describe_worsening(self.plan, self.latest):
-            return f"The cluster has changed: {worsening}."
+        if difference := explain_difference(self.plan, self.latest, self._planned_on, self._session.snapshot):
+            return difference
         is_expired = time.monotonic() - self._read_s > PLAN_EXPIRY_S
         return f"This plan is more than {PLAN_EXPIRY_S:g} s old." if is_expired else ""
 
@@ -62,6 +64,7 @@ class ShownPlan:
         if plan := self._try_to_plan():
             self.plan = plan
             self.latest = plan
+            self._planned_on = self._session.snapshot
             self.is_waiting = self._data_wait.is_waiting(plan, self._session.snapshot)
             self._read_s = time.monotonic()
 
@@ -76,9 +79,10 @@ class ShownPlan:
         if latest is None or self._data_wait.is_waiting(latest, self._session.snapshot):
             return
         was_not_confirmable = self.is_waiting or self.plan.blocking_checks
-        is_same_and_safe = latest.hash == self.plan.hash and latest.impact.grade is SafetyGrade.SAFE
+        is_same_and_safe = self.plan.is_repeated_by(latest) and latest.impact.grade is SafetyGrade.SAFE
         if (was_not_confirmable or is_same_and_safe) and not self._is_fixed:
             self.plan = latest
+            self._planned_on = self._session.snapshot
         self.latest = latest
         self.is_waiting = False
 

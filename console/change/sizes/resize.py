@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 from msgspec.structs import replace
 
 from console.change.members.configuration import check_backup_lock
+from console.change.model.abridged import Abridged
 from console.change.model.action import (
     Action,
     CurrentParameterValue,
@@ -252,15 +253,20 @@ def _make_steps(
     name = roles.node.name
     before = (roles.node.size or Size()).only(wanted)
     resize = Step(
-        description=f"resize {name} to {format_size(wanted)}",
+        description=Abridged(
+            f"resize {name} to {format_size(wanted)}", f"resize it to {format_size(wanted, memory_suffix='')}"
+        ),
         op=Resize(name, wanted),
         precondition=HasServiceState(name, ServiceState.STOPPED) if restart else None,
         proof=NodeHasSize(name, wanted),
         undo=Resize(name, before),
+        undo_note=f"resize {name} back to {format_size(before)}",
         undo_proof=NodeHasSize(name, before),
         timeout_s=60.0,
     )
-    verify = [make_wait_step(f"read the new size inside {name}", NodeHasSize(name, wanted), 60.0)]
+    verify = [
+        make_wait_step(Abridged(f"read the new size inside {name}", "verify its size"), NodeHasSize(name, wanted), 60.0)
+    ]
     shrinks = (wanted.memory_bytes or 0) < (before.memory_bytes or 0)
     if shrinks and cache.old_bytes:
         fits = CacheWithinLimit(name, compute_max_cache_bytes(wanted.memory_bytes or 0))
@@ -274,7 +280,7 @@ def _list_notes(wanted: Size, needs_release: bool) -> tuple[str, ...]:
         return ("The member is restarted: it uses more than the new memory, and does not return it while it runs.",)
     if wanted.cache_bytes is None:
         return ()
-    return (f"The WiredTiger cache is set to {format_bytes(wanted.cache_bytes)} when the member starts.",)
+    return (Abridged(f"The WiredTiger cache is set to {format_bytes(wanted.cache_bytes)} when the member starts."),)
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:

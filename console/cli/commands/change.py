@@ -36,11 +36,13 @@ from console.cli.output.plan_text import (
     print_plan_to_confirm,
     print_post_change_report,
 )
+from console.cli.output.progress import REDRAW_INTERVAL_S, ProgressDisplay, can_show_progress
 from console.cluster.base.bytesize import ByteSize
 from console.cluster.base.duration import Duration
 from console.cluster.base.outcome import Outcome
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
+from console.ports.system.tasks import TaskOwner
 from console.ports.system.waiting import wait_until
 from console.presentation.plan_json import event_to_json, plan_to_json, report_to_json
 from console.presentation.step_choices import STEP_TIMEOUT_CHOICES
@@ -77,6 +79,9 @@ OVERRIDE_OPTIONS = (
     click.option("--again", is_flag=True, help="Run even if the replica set was changed a short time ago."),
 )
 """The options that continue where a change would be refused because of other changes."""
+DETAILS_OPTION = click.option(
+    "--details", is_flag=True, help="Print all checks, commands and events, as is always done without a terminal."
+)
 
 
 class ActionGroup(click.Group):
@@ -97,8 +102,8 @@ class ActionGroup(click.Group):
 def plan() -> None:
     """Show what an action would do, without changing anything.
 
-    Prints the checks, the impact, each step with its commands and its rollback, and the hash of the plan.
-    Exit code 3 if the plan would be refused.
+    At a terminal it prints the impact, the warnings and the steps. Without one, or with --details, it also prints
+    all checks, the commands and rollbacks, and the hash of the plan. Exit code 3 if the plan would be refused.
     """
 
 
@@ -106,8 +111,8 @@ def plan() -> None:
 def run() -> None:
     """Run an action.
 
-    The checks are repeated first. Each step is verified and recorded in the journal. If a step fails, the
-    completed steps are rolled back.
+    At a terminal, without --yes or --confirm, it shows the plan and asks. The checks are repeated first.
+    Each step is verified and recorded in the journal. If a step fails, the completed steps are rolled back.
     """
 
 
@@ -134,29 +139,50 @@ def confirm_from_options(plan: Plan, reason: str, yes: bool, confirm: str | None
     return Confirmation(require_reason(reason), confirm, is_script=not sys.stdin.isatty())
 
 
-def require_reason(reason: str) -> str:
+def _ask_for_reason() -> str:
+    return str(click.prompt("reason", default="", show_default=False, err=True))
+
+
+def require_reason(reason: str, *, may_ask: bool = True) -> str:
     """The reason from the option, or from the prompt. Raises UsageError if there is none."""
-    if not reason.strip() and get_settings().interactive:
-        reason = click.prompt("reason", default="", show_default=False, err=True)
+    if not reason.strip() and may_ask and get_settings().interactive:
+        reason = _ask_for_reason()
     if not reason.strip():
         raise UsageError("--reason is required; it is recorded in the journal")
     return reason
 
 
-async def confirm_plan(required: RequiredConfirmation, reason: str, yes: bool, confirm: str | None) -> Confirmation:
-    """The confirmation of a plan; a prompt shows the plan and asks for missing values. Raises UsageError or Exit."""
+def can_ask() -> bool:
+    """Whether a person reads the output and can answer."""
+    return get_settings().interactive or all(stream.isatty() for stream in (sys.stdin, sys.stdout, sys.stderr))
+
+
+async def confirm_plan(
+    required: RequiredConfirmation,
+    reason: str,
+    yes: bool,
+    confirm: str | None,
+    *,
+    as_json: bool = False,
+    details: bool = False,
+) -> Confirmation:
+    """The confirmation of a plan; a person is shown it and asked for missing values. Raises UsageError or Exit."""
     plan = required.plan
-    if yes or confirm is not None or not get_settings().interactive:
+    is_confirmed = yes or confirm is not None
+    if (is_confirmed and reason.strip()) or not can_ask() or (as_json and not get_settings().interactive):
         confirmation = confirm_from_options(plan, reason, yes, confirm)
         for warning in list_warnings(plan):  # the plan itself is not shown
             echo(warning, err=True)
         return confirmation
-    print_plan_to_confirm(required)
+    print_plan_to_confirm(required, details=details)
     if required.refusal:
         echo(clean(required.refusal, limit=1000), err=True)
     if plan.blocking_checks or required.refusal:
         raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
-    reason = await ask_operator(partial(require_reason, reason))
+    if not reason.strip():
+        reason = require_reason(await ask_operator(_ask_for_reason), may_ask=False)
+    if is_confirmed:
+        return Confirmation(reason, confirm)
     expected = required.text_to_type or "yes"
     question = partial(click.prompt, f"Type {expected} to confirm", default="", show_default=False, err=True)
     if await ask_operator(question) != expected:
@@ -175,19 +201,19 @@ def add_overrides(confirmation: Confirmation, without_lease: bool, again: bool) 
 
 
 def _make_plan_command(action: Action) -> click.Command:
-    def command(target: str, as_json: bool, **parameters: ParameterValue) -> None:
+    def command(target: str, as_json: bool, details: bool, **parameters: ParameterValue) -> None:
         file = get_settings().read_cluster_file()
         new_plan = run_blocking(_make_plan(file, action, target, _collect_values(parameters)))
         if as_json:
             echo_json(plan_to_json(new_plan))
         else:
-            print_plan(new_plan)
-            if not new_plan.blocking_checks:
+            print_plan(new_plan, details=details)
+            if not new_plan.blocking_checks and (details or not sys.stdout.isatty()):
                 echo(f"options for `run`: {new_plan.cli_confirm_option} --reason TEXT")
         if new_plan.blocking_checks:
             raise click.exceptions.Exit(3)
 
-    return _make_command(action, command, [JSON_OPTION])
+    return _make_command(action, command, [DETAILS_OPTION, JSON_OPTION])
 
 
 def _make_run_command(action: Action) -> click.Command:
@@ -198,18 +224,19 @@ def _make_run_command(action: Action) -> click.Command:
         again: bool,
         watch_after: float,
         as_json: bool,
+        details: bool,
         yes: bool,
         reason: str,
         confirm: str | None,
         **rest: ParameterValue,
     ) -> None:
         async def ask(required: RequiredConfirmation) -> Confirmation:
-            answer = add_overrides(await confirm_plan(required, reason, yes, confirm), without_lease, again)
-            return replace(answer, plan_hash=plan_hash or answer.plan_hash)
+            answer = await confirm_plan(required, reason, yes, confirm, as_json=as_json, details=details)
+            return replace(add_overrides(answer, without_lease, again), plan_hash=plan_hash or answer.plan_hash)
 
         file = get_settings().read_cluster_file()
-        parameters = _collect_values(rest)
-        raise click.exceptions.Exit(run_blocking(_run(file, action, target, parameters, ask, as_json, watch_after)))
+        work = _run(file, action, target, _collect_values(rest), ask, as_json, details, watch_after)
+        raise click.exceptions.Exit(run_blocking(work))
 
     options = [
         *CONFIRM_OPTIONS,
@@ -221,8 +248,9 @@ def _make_run_command(action: Action) -> click.Command:
             default=0.0,
             metavar="SECONDS",
             help=f"Watch for {BASELINE_PERIOD_S:g} s before and SECONDS after the change, and report whether errors or "
-            "latency got worse.",
+            "response times got worse.",
         ),
+        DETAILS_OPTION,
         JSON_LINES_OPTION,
     ]
     return _make_command(action, command, options)
@@ -288,6 +316,7 @@ async def _run(
     parameters: dict[str, ParameterValue],
     ask: Callable[[RequiredConfirmation], Awaitable[Confirmation]],
     as_json: bool,
+    details: bool,
     watch_after_s: float,
 ) -> int:
     async with (
@@ -301,7 +330,7 @@ async def _run(
             echo(f"watching {session.cluster} for {BASELINE_PERIOD_S:g} s before the change", err=True)
             await asyncio.sleep(BASELINE_PERIOD_S)
         started = session.start(plan, confirmation)
-        exit_code = await follow_run(started, as_json)
+        exit_code = await follow_run(started, as_json, details=details)
         if (node := plan.new_node) and node.unwritable_file_reason and started.outcome is not Outcome.REFUSED:
             lines = node.toml_text if started.outcome is Outcome.DONE else node.toml_text_as_spare
             echo(
@@ -329,12 +358,30 @@ async def _watch_aftercare(session: Session, started: Run, as_json: bool, watch_
             print_post_change_report(aftercare)
 
 
-async def follow_run(started: Run, as_json: bool) -> int:
-    """Print every event of a run, and return its exit code; a signal stops it after the current step."""
+async def follow_run(started: Run, as_json: bool, *, details: bool = False) -> int:
+    """Show the progress of a run, and return its exit code; a signal stops it after the current step."""
     with stop_on_signals(started.stop):
-        async for event in started.follow():
-            await _handle_event(event, started, as_json)
+        if can_show_progress() and not (as_json or details):
+            await _show_progress(started)
+        else:
+            async for event in started.follow():
+                await _handle_event(event, started, as_json)
     return EXIT_NEEDS_MANUAL_CHECK if started.stopped_by_guard else EXIT_CODES[await started.wait()]
+
+
+async def _show_progress(started: Run) -> None:
+    display = ProgressDisplay(started)
+    async with TaskOwner() as tasks:
+        tasks.repeat("showing the progress", display.redraw, REDRAW_INTERVAL_S)
+        try:
+            display.show()
+            async for event in started.follow():
+                if event.choices:
+                    display.keep()
+                    await _handle_event(event, started, as_json=False)
+                display.show()
+        finally:
+            display.keep()
 
 
 async def _handle_event(event: Event, started: Run, as_json: bool) -> None:

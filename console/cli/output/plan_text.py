@@ -1,25 +1,68 @@
 """Text output of plans, the events of a run, and the comparison after a change."""
 
+import re
+import sys
+from collections.abc import Iterable
+
+from rich.text import Text
+
 from console.change.model.events import Event, EventKind
 from console.change.model.plan import Plan
 from console.change.reports.aftercare import ChangeVerdict, PostChangeReport
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.cli.common.echo import echo
+from console.cli.output import tables
 from console.cli.output.tables import make_text, print_labelled_values, print_line, print_sections
 from console.cluster.base.times import format_time_of_day
 from console.cluster.text import clean
-from console.presentation.plans import present_notes, present_plan, present_result
-from console.presentation.rows import Row, make_note_row
+from console.presentation.lines import Line
+from console.presentation.plans import present_notes, present_plan, present_result, present_verdict
+from console.presentation.rows import Row, StatusLevel, make_note_row
+from console.presentation.short_plan import present_short_plan
+
+STYLE_BY_LEVEL = {**tables.CELL_STYLES, StatusLevel.CHANGING: "cyan", StatusLevel.OFF: "dim"}
+WORD_BY_SYMBOL = str.maketrans({"●": "ok:", "▲": "warning:", "■": "failed:", "→": "to"})
+"""For screen readers, and for terminals without these symbols."""
+DETAILS_HINT = "--details shows checks, commands, proofs"
 
 
-def print_plan(plan: Plan) -> None:
-    """Print a plan: impact, checks with values, and steps with exact commands and rollbacks."""
-    print_line(make_text(f"{plan.title} on {plan.cluster}", "bold"))
-    print_labelled_values(
-        [present_result(plan), *([Row("impact", plan.impact.summary)] if plan.blocking_checks else [])]
+def has_symbols() -> bool:
+    return not tables.is_plain_output and tables.stdout.encoding.startswith("utf")
+
+
+def convert_lines(lines: Iterable[Line]) -> Text:
+    """Lines in the colours of the terminal."""
+    return Text("\n").join(
+        Text().join(make_text(span.text, STYLE_BY_LEVEL.get(span.level, "")) for span in line) for line in lines
     )
+
+
+def print_plan(plan: Plan, *, details: bool = False) -> None:
+    """Print the short form at a terminal. Otherwise, and with `details`, print everything."""
+    print_line(make_text(f"{plan.title} on {plan.cluster}", "bold"))
+    if details or not sys.stdout.isatty():
+        _print_details(plan, is_for_people=sys.stdout.isatty())
+    elif has_symbols():
+        print_line(convert_lines([*present_short_plan(plan, tables.stdout.width, DETAILS_HINT), ()]))
+    else:
+        for line in filter(None, present_short_plan(plan, tables.stdout.width, DETAILS_HINT)):
+            echo(_spell_out(line))
+
+
+def _spell_out(line: Line) -> str:
+    """Without symbols and columns; the symbol before a word in capitals would only repeat it."""
+    text = "".join(clean(span.text, limit=4000) for span in line).strip()
+    text = re.sub(r"^[●▲■] ([A-Z][A-Z ]+[A-Z])  ", r"\1: ", text)
+    text = re.sub(r"^(\d+)  ", r"step \1: ", text)
+    return re.sub(r"  +", "; ", text).translate(WORD_BY_SYMBOL)
+
+
+def _print_details(plan: Plan, *, is_for_people: bool) -> None:
+    """Impact, checks with values, and steps with exact commands and rollbacks."""
+    result = present_verdict(plan) if is_for_people else present_result(plan)
+    print_labelled_values([result, *([Row("impact", plan.impact.summary)] if plan.blocking_checks else [])])
     print_labelled_values([*map(make_note_row, plan.impact.considerations), *present_notes(plan)], "  ")
-    print_sections(present_plan(plan))
+    print_sections(present_plan(plan, is_brief=is_for_people))
     print_line(make_text(f"plan {plan.hash}"))
 
 
@@ -32,16 +75,16 @@ def print_event(event: Event) -> None:
 
 
 def print_post_change_report(aftercare: PostChangeReport) -> None:
-    """Print the comparison of before and after a change, and how to reverse the change if it made things worse."""
+    """Print the comparison of before and after a change, and how to roll back the change if it made things worse."""
     style = {ChangeVerdict.WORSE: "down", ChangeVerdict.SAME: "up", ChangeVerdict.UNKNOWN: "unknown"}[aftercare.verdict]
     print_line(make_text(aftercare.summary, style))
     if aftercare.verdict is ChangeVerdict.WORSE and aftercare.reversal:
         print_line(make_text(f"to reverse the change: watchkeeper plan {aftercare.reversal}"))
 
 
-def print_plan_to_confirm(required: RequiredConfirmation) -> None:
+def print_plan_to_confirm(required: RequiredConfirmation, *, details: bool = False) -> None:
     """The plan, and the safeguard that its confirmation overrules."""
-    print_plan(required.plan)
+    print_plan(required.plan, details=details)
     if required.warning:
         echo(f"warning: {clean(required.warning, limit=1000)}", err=True)
 

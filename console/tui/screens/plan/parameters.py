@@ -6,11 +6,13 @@ from contextlib import suppress
 from textual.app import ComposeResult
 from textual.containers import Horizontal, Vertical
 from textual.content import Content
+from textual.widget import Widget
 from textual.widgets import Input
 
 from console.change.model.action import CurrentParameterValue, Parameter, ParameterValue
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
+from console.presentation.plans import describe_missing_value
 from console.session import Session
 from console.tui.form import compose_field
 from console.tui.widgets.common import TextBlock, make_label, redraw_text_blocks
@@ -47,14 +49,14 @@ class ParameterFields(Vertical):
                 text = parameter.format_value(self._values.get(parameter.name, parameter.default))
                 hints = (parameter.hint,) if parameter.hint else parameter.choices or (parameter.help,)
                 widget = TextField(text, name=parameter.name, compact=True)
-                yield from compose_field(parameter.name, widget, hints, below_settings=bool(self._settings))
+                [field] = compose_field(parameter.name, widget, hints, below_settings=bool(self._settings))
+                field.display = not parameter.is_rare or parameter.name in self._values
+                yield field
 
     @property
     def missing_value_hint(self) -> str:
         """What to enter if the plan changes nothing; empty if the action needs no value."""
-        *first, last = self._settings or [""]
-        names = f"{', '.join(first)} or {last}" if first else last
-        return f"Nothing to change yet: enter a new value for {names}." if names else ""
+        return describe_missing_value(self._settings)
 
     def make_plan(self) -> Plan:
         """The plan in the current state of the cluster. Raises PlanError."""
@@ -67,18 +69,21 @@ class ParameterFields(Vertical):
         if parameter is None:
             return False
         self._values[name] = text
-        if (setting := self._settings.get(name)) is not None:
-            with suppress(PlanError):
-                if not text.strip() or (setting.implied_new_value is None and parameter.parse(text) == setting.value):
-                    del self._values[name]
+        if name in self._settings and not self._settings[name].is_changed_by(parameter, text):
+            del self._values[name]
         return True
 
     def focus_first_setting(self) -> bool:
-        """Go to the first value to change; False if there is none, or if one was given when the screen was opened."""
-        if not self.setting_inputs or self._values:
+        """Go to the first value to change; False if none is needed, or if one was given when the screen was opened."""
+        if not self.missing_value_hint or self._values.keys() & self._settings.keys():
             return False
         self.screen.set_focus(self.setting_inputs[0])
         return True
+
+    @property
+    def folded_fields(self) -> list[Widget]:
+        """The fields of the options that are rarely needed, until they are shown."""
+        return [field for field in self.children if not field.display]
 
     @property
     def setting_inputs(self) -> list[Input]:
@@ -101,7 +106,7 @@ class SettingField(Horizontal):
         super().__init__(id=f"field-{parameter.name}", classes="field setting")
         self.parameter = parameter
         self._setting = setting
-        self._prefilled = self._default_text
+        self._prefilled = parameter.format_value(setting.next_value)
         """The value that was not typed but shown: the current one, or one that follows another."""
         self._input = TextField(typed or self._prefilled, name=parameter.name, compact=True)
 
@@ -109,7 +114,7 @@ class SettingField(Horizontal):
         yield make_label(f" {self.parameter.name}")
         yield TextBlock(self._draw_current, id=f"now-{self.parameter.name}", fixed=True)
         yield self._input
-        yield TextBlock(self._draw_allowed, id=f"says-{self.parameter.name}", fixed=True)
+        yield TextBlock(self._draw_allowed, id=f"says-{self.parameter.name}", fixed=True).add_class("note")
 
     def show(self, setting: CurrentParameterValue) -> None:
         """Show the current state; without a typed value, the field shows what the value will be."""
@@ -122,14 +127,9 @@ class SettingField(Horizontal):
     def on_input_blurred(self) -> None:
         """An emptied field means no change."""
         if self._input.value.strip() in ("", self._prefilled):
-            self._prefilled = self._default_text
+            self._prefilled = self.parameter.format_value(self._setting.next_value)
             with self._input.prevent(Input.Changed):
                 self._input.value = self._prefilled
-
-    @property
-    def _default_text(self) -> str:
-        value = self._setting.value if self._setting.implied_new_value is None else self._setting.implied_new_value
-        return self.parameter.format_value(value)
 
     def _draw_current(self, _: int) -> list[Content]:
         return [draw_line(self._setting.display_text or self.parameter.format_value(self._setting.value))]

@@ -1,6 +1,7 @@
-"""A running change: its steps, its events, and the choice that it offers at a timeout."""
+"""A running change: its steps with their progress, the outcome, and the choice that it offers at a timeout."""
 
 from collections.abc import Sequence
+from datetime import UTC, datetime
 from typing import Any, ClassVar
 
 from textual.app import ComposeResult
@@ -13,28 +14,24 @@ from console.change.model.events import Event
 from console.change.model.plan import Plan
 from console.cluster.base.outcome import Outcome
 from console.cluster.base.times import format_time_of_day
+from console.presentation.progress import present_bar, present_outcome, present_steps
+from console.presentation.step_choices import CONFIRM_QUESTIONS
 from console.tui.commands import make_bindings
 from console.tui.feed import SnapshotFeed
+from console.tui.form import fit_page
 from console.tui.keymap import get_keymap
+from console.tui.screens.plan.text import draw_lines
 from console.tui.screens.text import QuestionDialog
 from console.tui.screens.title import compose_header
 from console.tui.widgets import styles
 from console.tui.widgets.common import KeyBar, TextBlock, is_command_enabled, redraw_text_blocks
-from console.tui.widgets.styled_text import Cell, draw_alert, draw_heading, draw_line, draw_paragraph
-from console.tui.widgets.symbols import CELL_BY_EVENT_KIND, CELL_BY_OUTCOME
+from console.tui.widgets.styled_text import Cell, draw_alert, draw_heading, draw_note, draw_paragraph
+from console.tui.widgets.symbols import CELL_BY_EVENT_KIND
 
 WAITING_CELL = Cell("· waiting", styles.MUTED)
-RECOVERY_HINT = " ► to roll it back or resume it: Esc, then u"
-OUTCOME_NOTES = {
-    Outcome.REFUSED: ": nothing was changed",
-    Outcome.FAILED: ": all changes were rolled back",
-    Outcome.UNKNOWN: ": check the state of the cluster first",
-}
-CONFIRM_QUESTIONS = {
-    "end-sessions": ("End the remaining sessions now? Their users are disconnected.", "End sessions"),
-    "undo": ("Roll back this change now?", "Roll back"),
-}
-"""The choices that are confirmed, because text that is typed here would choose them too; with the button for yes."""
+RECOVERY_HINT = "To roll it back or resume it: Esc, then u"
+RUNNING_HINT = "Esc closes this screen; the change continues"
+REDRAW_INTERVAL_S = 0.5
 
 
 class RunScreen(Screen[None]):
@@ -48,16 +45,17 @@ class RunScreen(Screen[None]):
         self._feed = feed
         self._run = run
         self._answered_events = 0
+        self._shows_details = False
 
     def compose(self) -> ComposeResult:
         """Steps, events, and the question."""
         yield from compose_header(self._feed, self._run.plan.title, self._run.id)
-        with VerticalScroll(id="page"):
-            yield TextBlock(self._draw_page, id="text")
+        yield VerticalScroll(TextBlock(self._draw_page, id="text"), id="page")
         yield TextBlock(self._draw_status, id="question")
         yield KeyBar("progress")
 
     def on_mount(self) -> None:
+        self.screen_layout_refresh_signal.subscribe(self, lambda _: fit_page(self, "question"))
         self.run_worker(self._follow(), exclusive=True)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
@@ -79,6 +77,10 @@ class RunScreen(Screen[None]):
         else:
             on_answer(True)
 
+    def action_toggle_details(self) -> None:
+        self._shows_details = not self._shows_details
+        self._show()
+
     def action_back(self) -> None:
         """Close the screen; the run continues."""
         self.dismiss()
@@ -90,8 +92,10 @@ class RunScreen(Screen[None]):
         return events[-1].choices if is_asking else ()
 
     async def _follow(self) -> None:
+        timer = self.set_interval(REDRAW_INTERVAL_S, self._show)
         async for _ in self._run.follow():
             self._show()
+        timer.stop()
         self._show()
 
     def _show(self) -> None:
@@ -99,24 +103,18 @@ class RunScreen(Screen[None]):
         self.query_one(KeyBar).redraw()
 
     def _draw_page(self, width: int) -> list[Content]:
-        steps = draw_steps(self._run.plan, self._run.events, width)
+        steps = [Content(""), *draw_steps(self._run.plan, self._run.events, width)]
+        if not self._shows_details:
+            return steps
         events = [draw_event(event, width) for event in reversed(self._run.events)]
         return [*steps, Content(""), draw_heading("EVENTS, newest first", width), *events]
 
     def _draw_status(self, width: int) -> list[Content]:
-        if self._run.outcome is not None:
-            status = CELL_BY_OUTCOME[self._run.outcome]
-            message = self._run.events[-1].full_message if self._run.events else ""
-            return [
-                draw_heading("RESULT", width),
-                draw_line(Cell(f" {status.text}{OUTCOME_NOTES.get(self._run.outcome, '')}", status.style)),
-                draw_paragraph("   ", message, width),
-                *([draw_line(Cell(RECOVERY_HINT, styles.CHANGING))] if self._run.outcome is Outcome.PARTIAL else []),
-            ]
-        if not self._choices:
-            message = "running: Esc closes this screen, R on the dashboard reopens it"
-            return [draw_paragraph(Cell(" ► ", styles.CHANGING), message, width, styles.CHANGING)]
-        return draw_choices(self, self._run.events[-1].question, "screen.decide", width)
+        if self._choices:
+            return [Content(""), *draw_choices(self, self._run.events[-1].question, "screen.decide", width)]
+        lines = present_outcome(self._run, width - 2) or [present_bar(self._run, width - 2, datetime.now(UTC))]
+        hint = {None: RUNNING_HINT, Outcome.PARTIAL: RECOVERY_HINT}.get(self._run.outcome, "")
+        return [Content(""), *draw_lines(lines, " "), draw_note(f"   {hint}")]
 
 
 def draw_choices(screen: Screen[Any], question: str, action: str, width: int) -> list[Content]:
@@ -130,17 +128,8 @@ def draw_choices(screen: Screen[Any], question: str, action: str, width: int) ->
 
 
 def draw_steps(plan: Plan, events: Sequence[Event], width: int) -> list[Content]:
-    """Each step of a plan with its state and its latest event."""
-    lines = [draw_heading("STEPS", width)]
-    for number, step in enumerate(plan.steps, 1):
-        step_events = [event for event in events if event.step == number]
-        status = CELL_BY_EVENT_KIND[step_events[-1].kind] if step_events else WAITING_CELL
-        lines.append(
-            draw_paragraph(Cell(f"  {number}  {status.text:<10} ", status.style), step.description, width, styles.BOLD)
-        )
-        if step_events and not step_events[-1].message.endswith(step.description):
-            lines.append(draw_paragraph(Cell(f"{'':16}"), step_events[-1].message, width))
-    return lines
+    """Each step of a plan with its mark and its time."""
+    return draw_lines(present_steps(plan, events, width, datetime.now(UTC)))
 
 
 def draw_event(event: Event, width: int) -> Content:

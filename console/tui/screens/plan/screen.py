@@ -11,28 +11,38 @@ from textual.widgets import Button, Input
 from console.change.engine.run import Run
 from console.change.model.action import ParameterValue
 from console.change.review.shown_plan import ShownPlan
+from console.cluster.assessment.verdict import Condition
 from console.cluster.snapshot import Snapshot
+from console.presentation.lines import drop_blank_lines
+from console.presentation.plans import describe_risk
+from console.presentation.short_plan import present_short_plan
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.feed import SnapshotFeed
-from console.tui.form import CONFIRM_FIELD_NAME, Form, compose_field, draw_confirm_prompt
+from console.tui.form import CONFIRM_FIELD_NAME, Form, compose_field, draw_confirm_prompt, fit_page
 from console.tui.screens.plan.parameters import ParameterFields
-from console.tui.screens.plan.text import draw_confirm_hint, draw_plan_page
+from console.tui.screens.plan.text import draw_lines, draw_plan
 from console.tui.screens.title import draw_title
 from console.tui.screens.too_small import is_terminal_large_enough
-from console.tui.screens.verdict import VerdictLine
+from console.tui.screens.verdict import AutoRefreshLine, draw_verdict
 from console.tui.widgets import styles
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.fields import ConfirmInput
-from console.tui.widgets.styled_text import Cell, draw_alert, draw_paragraph, draw_problem
+from console.tui.widgets.styled_text import Cell, draw_alert, draw_paragraph, draw_problem, draw_warning
 
 WAITING_TEXT = "Waiting for fresh data; the plan is shown when it has arrived"
+MAX_BUTTON_LENGTH = 16
+BRIEF_VERDICT_WIDTH = 40
 
 
 class PlanScreen(Form[Run | None]):
     """One plan; returns the run that it started, or None."""
 
     BINDINGS = make_bindings("plan")
+    DEFAULT_CSS = """
+    PlanScreen .planned .note, PlanScreen #says-reason { visibility: hidden; }
+    PlanScreen .planned .here > .note, PlanScreen .here > #says-reason { visibility: visible; }
+    """
     AUTO_FOCUS = "#cancel"  # of a plan that cannot be started; else the first field to fill in
     key_scope: ClassVar[str] = "plan"
 
@@ -45,13 +55,15 @@ class PlanScreen(Form[Run | None]):
         self._was_startable = False
         """Whether the plan could be started at any time since this screen was opened."""
         self._started = False
+        self._shows_details = False
+        self._room = 0
         self._shown = ShownPlan(feed.session, self._parameters.make_plan)
         self._required = feed.session.find_required_confirmation(self._shown.plan)
 
     def compose(self) -> ComposeResult:
         """The plan, its parameters, the reason, the confirmation."""
         yield TextBlock(self._draw_title, id="title", fixed=True)
-        yield VerdictLine(self._feed)
+        yield AutoRefreshLine(self._feed, self._draw_verdict, "verdict-line")
         with VerticalScroll(id="page", can_focus=True):
             yield TextBlock(self._draw_page, id="text")
         with Vertical(id="form"):
@@ -65,6 +77,7 @@ class PlanScreen(Form[Run | None]):
     def on_mount(self) -> None:
         """Follow the cluster; older notices would take lines from the plan."""
         self.app.clear_notifications()
+        self.screen_layout_refresh_signal.subscribe(self, self._fit_page)
         self._feed.change_signal.subscribe(self, self._recheck_plan)
         self._show()
         if self._shown.is_waiting:
@@ -76,8 +89,29 @@ class PlanScreen(Form[Run | None]):
     def on_input_changed(self, event: Input.Changed) -> None:
         """Make a new plan when a parameter changes; while somebody types, the plan does not expire."""
         self._shown.postpone_expiry()
-        if self._parameters.set_value(str(event.input.name), event.value):
+        is_current = event.value == event.input.value  # a value that follows another one may have replaced it
+        if is_current and self._parameters.set_value(str(event.input.name), event.value):
             self._shown.renew()
+        self._show()
+
+    def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
+        """Offer options and pages only if there are any."""
+        if action == "show_options":
+            return bool(self._parameters.folded_fields)
+        if action == "scroll_pages":
+            return any(page.max_scroll_y for page in self.query("#page"))
+        return super().check_action(action, parameters)
+
+    def action_toggle_details(self) -> None:
+        self._shows_details = not self._shows_details
+        self.query_one("#page").scroll_home(animate=False)
+        self._show()
+
+    def action_show_options(self) -> None:
+        """They stay visible from now on: a value that is part of the plan must not be hidden."""
+        for field in reversed(self._parameters.folded_fields):
+            field.display = True
+            self.set_focus(field.query_one(Input))
         self._show()
 
     def action_reload(self) -> None:
@@ -113,15 +147,9 @@ class PlanScreen(Form[Run | None]):
     @property
     def _blocker(self) -> str:
         """Why this plan cannot be confirmed; empty when it can."""
-        if reason := self._error or self._refusal:
+        if reason := self._shown.error_text or self._refusal:
             return reason
         return "" if self._shown.latest.steps else self._parameters.missing_value_hint or "No change needed"
-
-    @property
-    def _error(self) -> str:
-        """Why there is no plan; a form has fields, not options."""
-        error = self._shown.error
-        return ": ".join(filter(None, (error.parameter, error.problem))) if error else ""
 
     @property
     def _refusal(self) -> str:
@@ -129,9 +157,9 @@ class PlanScreen(Form[Run | None]):
             return self._required.refusal
         if self._shown.is_waiting:
             return WAITING_TEXT
-        plan = self._shown.latest
-        failed = len(plan.blocking_checks)
-        return f"Refused: {failed} of {len(plan.checks)} checks failed" if failed else self._required.refusal
+        return (
+            "This plan cannot run while checks fail" if self._shown.latest.blocking_checks else self._required.refusal
+        )
 
     async def _read_and_recheck(self) -> None:
         self._recheck_plan(await self._feed.session.refresh_nodes(self._shown.plan.target))
@@ -157,14 +185,21 @@ class PlanScreen(Form[Run | None]):
     def _show(self) -> None:
         self._required = self._feed.session.find_required_confirmation(self._shown.plan)
         confirm_text = self._required.text_to_type
+        title = self._shown.plan.title
         can_start = not self._blocker and not self._shown.stale_reason
         # A field must not appear or vanish while someone types: text would go to another one.
-        self._was_startable |= self._blocker in ("", WAITING_TEXT, self._error, self._parameters.missing_value_hint)
+        self._was_startable |= self._blocker in (
+            "",
+            WAITING_TEXT,
+            self._shown.error_text,
+            self._parameters.missing_value_hint,
+        )
         self.query_one("#field-reason").display = self._was_startable
         self.query_one("#field-confirm").display = self._was_startable and confirm_text is not None
         self.query_one("#go", Button).display = can_start
-        self.query_one("#go", Button).label = Content(self._shown.plan.title)
+        self.query_one("#go", Button).label = Content(title if len(title) <= MAX_BUTTON_LENGTH else "Run")
         self._parameters.update_from_plan(self._shown.latest)
+        self._parameters.set_class(bool(self._parameters.missing_value_hint) and not self._blocker, "planned")
         self.query_one("#same").display = not self._blocker
         self.query_one("#says-confirm", TextBlock).show(lambda _: draw_confirm_prompt(confirm_text))
         redraw_text_blocks(self, "title", "text", "state", "same")
@@ -172,13 +207,25 @@ class PlanScreen(Form[Run | None]):
             self.set_focus(next(iter(self.incomplete_fields), self.query_one("#go")))
         self._can_start = can_start
 
+    def _fit_page(self, _: object) -> None:
+        """Fields for new values stay at the bottom: they must not move while the plan above them changes."""
+        self._room = fit_page(self, "form", is_docked=bool(self._parameters.missing_value_hint))
+        redraw_text_blocks(self, "text")
+        self.query_one(KeyBar).redraw()
+
     def _draw_page(self, width: int) -> list[Content]:
-        if self._shown.is_waiting:
-            return [
-                draw_paragraph(Cell("  ◎ READING  ", styles.CHANGING), "the nodes that this plan depends on", width)
-            ]
-        incomplete = bool(self._parameters.missing_value_hint)
-        return draw_plan_page(self._shown.latest, width, self.clipboard_text, incomplete=incomplete)
+        is_incomplete = self._blocker and self._blocker == self._parameters.missing_value_hint
+        if self._shown.is_waiting or (is_incomplete and not self._shows_details):
+            return []  # the form says what is missing
+        plan = self._shown.latest
+        if self._shows_details:
+            return [*draw_plan(plan, width), Content(""), shell.draw_wrapped_command(self.clipboard_text, width)]
+        return draw_lines(drop_blank_lines([*present_short_plan(plan, width), ()], self._room or self.app.size.height))
+
+    def _draw_verdict(self, width: int) -> Content:
+        """While all is well, without the figures: the plan has its own."""
+        is_healthy = self._feed.verdict and self._feed.verdict.condition is Condition.HEALTHY
+        return draw_verdict(self._feed, BRIEF_VERDICT_WIDTH if is_healthy else width)
 
     def _draw_title(self, width: int) -> list[Content]:
         plan = self._shown.plan
@@ -191,6 +238,6 @@ class PlanScreen(Form[Run | None]):
         if self._blocker:
             return [draw_problem(self._blocker, width)]
         if self._shown.stale_reason:
-            message = f"{self._shown.stale_reason} Press Ctrl+R to update the plan."
+            message = f"{self._shown.stale_reason} Ctrl+R shows the new one."
             return [draw_alert("!", message, width, styles.WARNING)]
-        return [draw_confirm_hint(self._required, width)]
+        return [draw_warning(risk, width)] if (risk := describe_risk(self._required)) else []

@@ -1,0 +1,66 @@
+"""Lays out short texts in lines of styled parts, which the screen and the terminal only have to colour."""
+
+import textwrap
+from typing import NamedTuple
+
+from console.cluster.text import clean
+from console.presentation.rows import StatusLevel
+
+MAX_WIDTH = 100
+"""Longer lines are hard to read, and a remark would be far from its text."""
+MIN_TEXT_WIDTH = 20
+
+
+class Span(NamedTuple):
+    """A part of a line in one style."""
+
+    text: str
+    level: StatusLevel = StatusLevel.PLAIN
+
+
+Line = tuple[Span, ...]
+"""Without parts: a blank line, which may be left out for lack of room."""
+
+
+def wrap(prefix: Span, text: Span, width: int, remark: Span | None = None) -> list[Line]:
+    """A text after a prefix, with a remark at the right margin. What is between backticks is emphasised."""
+    width = min(width, MAX_WIDTH)
+    indent = len(prefix.text) if len(prefix.text) <= width // 2 else 2
+    rows = textwrap.wrap(
+        clean(text.text, limit=4000),
+        max(width, len(prefix.text) + MIN_TEXT_WIDTH),
+        initial_indent=" " * len(prefix.text),
+        subsequent_indent=" " * indent,
+        break_on_hyphens=False,
+    ) or [""]
+    rows[0] = rows[0][len(prefix.text) :]
+    lines: list[Line] = []
+    ticks = 0
+    for row in rows:
+        parts = enumerate(row.split("`"), ticks)
+        lines.append(tuple(Span(part, StatusLevel.PROMINENT if n % 2 else text.level) for n, part in parts))
+        ticks += row.count("`")
+    lines[0] = (prefix, *lines[0])
+    if remark and remark.text:
+        gap = width - measure(lines[-1]) - len(remark.text)
+        if gap < 2:
+            lines.append(())
+            gap = width - len(remark.text)
+        lines[-1] += (Span(" " * gap), remark)
+    return lines
+
+
+def drop_blank_lines(lines: list[Line], height: int) -> list[Line]:
+    """Without as many blank lines as are needed to fit a height, the last ones first."""
+    blanks = [index for index, line in enumerate(lines) if not line]
+    dropped = blanks[::-1][: max(0, len(lines) - height)]
+    return [line for index, line in enumerate(lines) if index not in dropped]
+
+
+def measure(line: Line) -> int:
+    return sum(len(span.text) for span in line)
+
+
+def capitalize(text: str) -> str:
+    """For a text that does not begin with the name of a node."""
+    return text[:1].upper() + text[1:]

@@ -1,0 +1,119 @@
+"""The progress of a run: the steps of its plan with marks and times, a bar, and at the end what clients got."""
+
+from collections.abc import Iterator, Sequence
+from datetime import datetime
+
+from console.change.engine.run import Run
+from console.change.model.events import Event, EventKind, join_sentences
+from console.change.model.plan import Plan, Step
+from console.cluster.base.duration import format_measured_duration
+from console.cluster.base.outcome import Outcome
+from console.presentation.lines import MAX_WIDTH, Line, Span, capitalize, wrap
+from console.presentation.rows import StatusLevel
+from console.presentation.short_plan import describe_step
+
+WAITING_MARK = Span("·", StatusLevel.QUIET)
+MARK_BY_EVENT_KIND = {
+    EventKind.STEP_STARTED: Span("►", StatusLevel.CHANGING),
+    EventKind.STEP_VERIFIED: Span("●", StatusLevel.OK),
+    EventKind.FAILED: Span("■", StatusLevel.FAILED),
+    EventKind.UNDOING: Span("◄", StatusLevel.CHANGING),
+    EventKind.UNDONE: Span("○", StatusLevel.OFF),
+    EventKind.UNKNOWN: Span("?", StatusLevel.UNKNOWN),
+}
+STATE_BY_EVENT_KIND = {
+    EventKind.FAILED: "failed",
+    EventKind.UNDOING: "rolling back",
+    EventKind.UNDONE: "rolled back",
+    EventKind.UNKNOWN: "unknown",
+}
+"""Shown in place of the time of a step."""
+LABEL_BY_OUTCOME = {
+    Outcome.DONE: Span("● ", StatusLevel.OK),
+    Outcome.REFUSED: Span("■ REFUSED  ", StatusLevel.FAILED),
+    Outcome.FAILED: Span("■ FAILED  ", StatusLevel.FAILED),
+    Outcome.UNKNOWN: Span("? UNKNOWN  ", StatusLevel.UNKNOWN),
+    Outcome.PARTIAL: Span("▲ STOPPED  ", StatusLevel.WARNING),
+}
+DETAIL_INDENT = Span(" " * 6)
+MIN_SHOWN_TIME_S = 0.1
+
+
+def present_steps(plan: Plan, events: Sequence[Event], width: int, now: datetime | None = None) -> list[Line]:
+    """Each step with its mark and its time; `now` is given while the run continues."""
+    has_ended = any(event.step is None and event.kind is not EventKind.STEP_STARTED for event in events)
+    warnings = [event for event in events if event.step is None and event.kind is EventKind.STEP_STARTED]
+    lines = [line for event in warnings for line in wrap(Span("▲ ", StatusLevel.WARNING), Span(event.message), width)]
+    for number, step in enumerate(plan.steps, 1):
+        own = [event for event in events if event.step == number]
+        lines += _present_step(number, step, own, width, now, has_ended=has_ended)
+    return lines
+
+
+def present_bar(run: Run, width: int, now: datetime) -> Line:
+    """How many steps are in effect, and the time since the first one began."""
+    total = len(run.plan.steps)
+    newest = next((event for event in reversed(run.events) if event.step), None)
+    if newest is None or newest.step is None:
+        return (Span("► ", StatusLevel.CHANGING), Span("Repeating the checks", StatusLevel.PROMINENT))
+    is_rolling_back = any(event.kind in (EventKind.UNDOING, EventKind.FAILED) for event in run.events)
+    label = f"{'Rolling back step' if is_rolling_back else 'Step'} {newest.step} of {total}  "
+    elapsed = _format_time(run.events[0].at, now).rjust(10)
+    length = max(0, min(width, MAX_WIDTH) - len(label) - len(elapsed) - 2)
+    filled = length * (newest.step if newest.kind is EventKind.STEP_VERIFIED else newest.step - 1) // total
+    bar = Span("━" * filled, StatusLevel.CHANGING), Span("─" * (length - filled), StatusLevel.QUIET)
+    return Span("► ", StatusLevel.CHANGING), Span(label, StatusLevel.PROMINENT), *bar, Span(elapsed, StatusLevel.QUIET)
+
+
+def present_outcome(run: Run, width: int) -> list[Line]:
+    """`Done in 48 s. Writes paused for 0.2 s; none of 11420 requests failed.`; empty while the run continues."""
+    if run.outcome is None or not run.events:
+        return []
+    last = run.events[-1]
+    text = last.message.removeprefix(f"{run.plan.title}: ")
+    if run.outcome is Outcome.DONE:
+        duration = f" in {_format_time(run.events[0].at, last.at)}"
+        text = f"Done{duration}{text.removeprefix('done')}" if text.startswith("done") else capitalize(text)
+    if run.outcome is Outcome.REFUSED and "No changes were made" not in text:
+        text = join_sentences(text, "No changes were made")
+    if clients := last.client_impact and last.client_impact.summary:
+        text = join_sentences(text, capitalize(clients))
+    level = StatusLevel.PROMINENT if run.outcome is Outcome.DONE else StatusLevel.PLAIN
+    return wrap(LABEL_BY_OUTCOME[run.outcome], Span(f"{text.removesuffix('.')}.", level), width)
+
+
+def _present_step(
+    number: int, step: Step, events: Sequence[Event], width: int, now: datetime | None, *, has_ended: bool
+) -> Iterator[Line]:
+    if not events:
+        prefix = Span(f"{WAITING_MARK.text}{number:>3}  ", WAITING_MARK.level)
+        yield from wrap(prefix, Span(describe_step(step), StatusLevel.QUIET), width)
+        return
+    last = events[-1]
+    has_failed = any(event.kind is EventKind.FAILED for event in events)
+    mark = MARK_BY_EVENT_KIND[EventKind.FAILED if has_failed else last.kind]
+    is_running = last.kind is EventKind.STEP_STARTED and not has_ended
+    remark = STATE_BY_EVENT_KIND.get(last.kind) or _format_time(events[0].at, now if is_running and now else last.at)
+    if has_ended and last.kind in (EventKind.STEP_STARTED, EventKind.UNDOING):
+        mark = Span("▲", StatusLevel.WARNING)
+        remark = "unfinished" if last.kind is EventKind.STEP_STARTED else "not rolled back"
+    text = Span(describe_step(step), StatusLevel.PROMINENT if is_running else StatusLevel.PLAIN)
+    yield from wrap(Span(f"{mark.text}{number:>3}  ", mark.level), text, width, Span(remark, StatusLevel.QUIET))
+    for message in _list_messages(step, events, has_ended=has_ended):
+        yield from wrap(DETAIL_INDENT, Span(message, StatusLevel.QUIET), width)
+
+
+def _list_messages(step: Step, events: Sequence[Event], *, has_ended: bool) -> list[str]:
+    """What the mark of a step does not say. The reason for a failure moves to the outcome, when there is one."""
+    last = events[-1]
+    if failures := [event.message for event in events if event.kind is EventKind.FAILED]:
+        log = [] if step.timeout_choices else [e.message for e in events[1:] if e.kind is EventKind.STEP_STARTED]
+        return log if has_ended else [*log, *failures]
+    if last.kind is EventKind.STEP_VERIFIED:
+        return [last.message] if step.op.moves_primary else []
+    is_news = last.kind in (EventKind.STEP_STARTED, EventKind.UNKNOWN) and last.message != step.description
+    return [last.message] if is_news and not last.choices else []
+
+
+def _format_time(start: datetime, end: datetime) -> str:
+    return format_measured_duration(max(MIN_SHOWN_TIME_S, (end - start).total_seconds()))

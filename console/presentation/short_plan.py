@@ -1,0 +1,123 @@
+"""The short form of a plan, for the screen, plain mode and the commands: decision, steps, then a count of the checks.
+
+It never leaves out a failed check, a warning, a step, or what cannot be rolled back.
+"""
+
+from collections.abc import Iterable, Iterator
+
+from console.change.model.abridged import Abridged, abridge
+from console.change.model.plan import Check, Plan, Step
+from console.cluster.analysis.whatif import Impact, SafetyGrade, describe_members, describe_servers
+from console.cluster.text import pluralize
+from console.presentation.impact import list_changed_figures
+from console.presentation.lines import MAX_WIDTH, Line, Span, capitalize, measure, wrap
+from console.presentation.plans import SEVERITY_BY_CHECK_RESULT, present_new_node, present_verdict
+from console.presentation.rows import StatusLevel
+
+MARK_BY_LEVEL = {StatusLevel.OK: "●", StatusLevel.WARNING: "▲", StatusLevel.FAILED: "■"}
+INDENT = Span("  ")
+FIGURE_GAP = Span("    ")
+NO_ROLLBACK_REMARK = Span("cannot be rolled back", StatusLevel.WARNING)
+
+
+def present_short_plan(plan: Plan, width: int, details_hint: str = "") -> list[Line]:
+    """`details_hint` says how to see everything."""
+    blocks = (
+        [*_present_decision(plan, width), *_present_new_node(plan, width)],
+        [line for number, step in enumerate(plan.steps, 1) for line in _present_step(number, step, width)],
+        _count_checks(plan, width, details_hint),
+    )
+    return [line for block in blocks if block for line in ((), *block)]
+
+
+def describe_step(step: Step) -> str:
+    return capitalize(abridge(step.description))
+
+
+def _present_decision(plan: Plan, width: int) -> Iterator[Line]:
+    """The result in one sentence, and why; for a plan that can run, also the figures that change."""
+    _, reason, status, _ = present_verdict(plan)
+    can_run = bool(plan.steps) and not plan.blocking_checks
+    if plan.blocking_checks:
+        reason = f"{len(plan.blocking_checks)} of {pluralize(len(plan.checks), 'check')} failed"
+    label = Span(f"{MARK_BY_LEVEL[status.severity]} {status.label.upper()}  ", status.severity)
+    yield from wrap(label, Span(_describe_impact(plan) if can_run else reason, StatusLevel.PROMINENT), width)
+    yield from _present_problems(plan.blocking_checks, width)
+    if can_run:
+        labelled = [(note.label, note.short) for note in plan.notes if isinstance(note, Abridged) and note.label]
+        yield from _join_figures([*list_changed_figures(plan.impact), *labelled], width)
+    for note in (*(_list_reasons_for_grade(plan.impact) if can_run else ()), *plan.notes):
+        if not isinstance(note, Abridged) or (can_run and note.short and not note.label):
+            yield from wrap(INDENT, Span(abridge(note)), width)
+    yield from _present_problems([check for check in plan.checks if check.result == "warning"], width)
+
+
+def _describe_impact(plan: Plan) -> str:
+    """Its summary, without the figures that have their own line."""
+    impact = plan.impact
+    after = impact.after
+    summary = abridge(impact.summary)
+    if after.can_write:
+        summary = summary.replace(describe_members(after), _describe_reserve(after.tolerated_losses, "member"))
+    if after.servers_up and not after.backup_server_count and not after.weakest_backend:
+        summary = summary.replace(describe_servers(after), _describe_reserve(after.servers_up - 1, "server"))
+    if impact.is_irreversible:
+        summary = f"this cannot be rolled back; {summary}"
+    return f"while this runs: {summary}" if plan.is_impact_temporary and not impact.is_irreversible else summary
+
+
+def _describe_reserve(count: int, noun: str) -> str:
+    return f"can still lose {pluralize(count, noun)}" if count else f"cannot lose another {noun}"
+
+
+def _list_reasons_for_grade(impact: Impact) -> Iterator[str]:
+    """What else was considered, if the load or a failure domain makes it degraded although a node can be lost."""
+    if impact.grade is not SafetyGrade.DEGRADED:
+        return
+    after = impact.after
+    loses_last_server = after.servers_up <= 1 and after.servers_up < impact.before.servers_up
+    loses_last_member = not after.tolerated_losses and after.votes_up < impact.before.votes_up
+    if after.peak_load.is_overloaded or not (loses_last_server or loses_last_member):
+        yield from (f"{capitalize(text)}." for text in impact.considerations)
+
+
+def _join_figures(figures: list[tuple[str, str]], width: int) -> list[Line]:
+    """As many in one line as fit."""
+    lines: list[Line] = []
+    for label, change in figures:
+        figure = (Span(f"{label} ", StatusLevel.QUIET), Span(change))
+        if lines and measure((*lines[-1], FIGURE_GAP, *figure)) <= min(width, MAX_WIDTH):
+            lines[-1] += (FIGURE_GAP, *figure)
+        else:
+            lines.append((INDENT, *figure))
+    return lines
+
+
+def _present_problems(checks: Iterable[Check], width: int) -> Iterator[Line]:
+    for check in checks:
+        level = SEVERITY_BY_CHECK_RESULT[check.result]
+        yield from wrap(Span(f"{MARK_BY_LEVEL[level]} ", level), Span(_describe_problem(check)), width)
+        if check.fix:
+            yield from wrap(Span("  fix: ", StatusLevel.QUIET), Span(check.fix), width)
+
+
+def _describe_problem(check: Check) -> str:
+    expected = abridge(check.expected)
+    return f"{check.name}: {abridge(check.actual)}" + (f" (expected: {expected})" if expected else "")
+
+
+def _present_new_node(plan: Plan, width: int) -> Iterator[Line]:
+    for section in present_new_node(plan):
+        for row in section.rows:
+            yield from wrap(INDENT, Span(row.value), width)
+            yield from ((INDENT, INDENT, Span(line.value, StatusLevel.QUIET)) for line in row.details if line.value)
+
+
+def _present_step(number: int, step: Step, width: int) -> list[Line]:
+    remark = NO_ROLLBACK_REMARK if step.undo is None and not step.op.is_wait else None
+    return wrap(Span(f"{number:>3}  ", StatusLevel.QUIET), Span(describe_step(step)), width, remark)
+
+
+def _count_checks(plan: Plan, width: int, details_hint: str) -> list[Line]:
+    passed = Span(f"{pluralize(sum(check.ok for check in plan.checks), 'check')} passed", StatusLevel.QUIET)
+    return wrap(Span("● ", StatusLevel.OK), passed, width, Span(details_hint, StatusLevel.QUIET))

@@ -1,0 +1,62 @@
+"""A plan can be read at a glance on the smallest common terminal, and hides nothing that the decision needs."""
+
+import re
+from collections.abc import AsyncIterator, Mapping
+from contextlib import asynccontextmanager
+from pathlib import Path
+
+import pytest
+
+from console.session import Session
+from console.tui.screens.plan.screen import PlanScreen
+from tests.change.memory_session import memory_session
+from tests.tui.driver import Driver, drive, make_console
+
+pytestmark = pytest.mark.virtual_time
+
+MAX_WORDS = 130
+MAIN_PLANS = [
+    ("drain", "app2", {}),
+    ("step-down", "db1", {}),
+    ("add-secondary", "db4", {}),
+    ("restart", "app2", {}),
+    ("restart", "db1", {}),
+    ("resize", "app2", {"memory": "8GiB"}),
+    ("resize", "db2", {"memory": "8GiB"}),
+    ("resize", "db1", {"memory": "8GiB"}),
+]
+
+
+@asynccontextmanager
+async def showing(folder: Path, action: str, target: str, values: Mapping[str, str]) -> AsyncIterator[Driver]:
+    """The plan screen on the cluster in memory, at 80x24."""
+
+    @asynccontextmanager
+    async def opened(_: object) -> AsyncIterator[Session]:
+        async with memory_session(folder) as (session, _):
+            await session.refresh_for_plan(action, target, values)
+            yield session
+
+    async with drive(make_console("shop", opened, folder), size=(80, 24)) as pilot:
+        pilot.app.navigator.open_plan(action, target, values)
+        await pilot.until(lambda: isinstance(pilot.app.screen, PlanScreen))
+        await pilot.pause(0.5)
+        yield pilot
+
+
+@pytest.mark.parametrize(("action", "target", "values"), MAIN_PLANS)
+async def test_a_main_plan_is_complete_at_80x24_in_few_words(
+    action: str, target: str, values: Mapping[str, str], tmp_path: Path
+) -> None:
+    async with showing(tmp_path, action, target, values) as pilot:
+        plan = pilot.app.feed.session.make_plan(action, target, values)
+        screen = "\n".join(pilot.lines)
+        assert pilot.app.screen.query_one("#page").max_scroll_y == 0
+        assert re.search(r"^ [●▲] (SAFE|DEGRADED|CAUTION)  \w", screen, re.MULTILINE)
+        assert re.findall(r"^ +(\d+)  [A-Z]", screen, re.MULTILINE) == [str(n + 1) for n in range(len(plan.steps))]
+        assert [check.name for check in plan.checks if not check.ok and check.name not in screen] == []
+        assert f"{sum(check.ok for check in plan.checks)} checks passed" in screen
+        assert re.search(r"^ reason ", screen, re.MULTILINE)
+        assert (f"type {target}" in screen) == (plan.text_to_type is not None)
+        assert "Cancel" in screen
+        assert len([word for word in screen.split() if re.search(r"\w", word)]) <= MAX_WORDS
