@@ -491,9 +491,9 @@ async def test_another_operator_approves_in_their_own_console_after_a_confirmati
         console.screen.query_one("#approvals").focus()
         await pilot.pause()
         assert "Remove db3, requested by bob@bastion2" in pilot.read("whole")
-        await pilot.press("ctrl+y", "enter")
+        await pilot.press("y", "enter")
         assert world.lease_store.approvals[asked.id].agreed is None, "to do nothing has the focus"
-        await pilot.press("ctrl+y", "tab", "enter")
+        await pilot.press("y", "tab", "enter")
         await pilot.until(lambda: world.lease_store.approvals[asked.id].agreed is True)
         journal = console.feed.session.journal
         assert journal is not None

@@ -125,7 +125,7 @@ class Table(ScrollView, can_focus=True):
             return
         if self._framed:
             self._show_title()
-        elif (old.title, old.summary) != (data.title, data.summary):
+        elif (old.title, old.tabs, old.summary) != (data.title, data.tabs, data.summary):
             self.refresh(Region(0, 0, self.size.width, 1))
         visible = self._visible_rows
         self._strips = {index: strip for index, strip in self._strips.items() if index in visible}
@@ -340,7 +340,7 @@ class Table(ScrollView, can_focus=True):
         margin = "" if self._framed else " "
         pointer = "►" if self.has_focus else margin
         summary = [] if self._title_width and (flags or more) else [Cell(f"{data.summary.text}  ", data.summary.style)]
-        *cells, last = Cell(f"{pointer}{data.title}  ", "bold"), *flags, *summary, *more
+        *cells, last = Cell(f"{pointer}{data.title}  ", "bold"), *data.tabs, *flags, *summary, *more
         return [*cells, Cell(last.text.rstrip(), last.style)]
 
     def _format_heading(self, index: int) -> str:

@@ -102,6 +102,8 @@ class TableData(Immutable):
     """The keys of the rows that may differ from normal operation; None: any row may."""
     title_columns: int = 0
     """Without a frame, the title takes the place of the headings of so many columns; 0: it has a line of its own."""
+    tabs: tuple[Cell, ...] = ()
+    """Shown after the title."""
 
 
 class SortOrder(NamedTuple):
