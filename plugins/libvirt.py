@@ -26,6 +26,7 @@ SERVICE_STATES = {
 """The states for the output of domstate; `in shutdown` and `pmsuspended` mean unknown."""
 KIB = 1024
 POLL_INTERVAL_S = 0.5
+READ_DEFINITION_ARGUMENTS = ("dumpxml", "--inactive")
 VCPU_COUNT_PATTERN = re.compile(r"^(maximum|current)\s+(config|live)\s+(\d+)$", re.MULTILINE)
 
 
@@ -131,6 +132,8 @@ class LibvirtResizer:
         self._cpu = CpuMeter(MIN_SAMPLE_INTERVAL_S)
         self._virsh = _Virsh(settings, context)
         self._node = context.name
+        self._fixed_maximums: frozenset[str] = frozenset()
+        """The fields of a size whose maximum virsh cannot change, as last read."""
 
     async def look(self) -> api.SizeView:
         """The size of a running machine, or the configured size of one that is off."""
@@ -144,6 +147,7 @@ class LibvirtResizer:
             in_use_bytes = await self._read_used_bytes() if running else 0
             used_s = info.get("CPU time", "").removesuffix("s")
             cpus_used = self._cpu.measure(info["Id"], time.monotonic(), float(used_s) if running and used_s else None)
+            notes = () if self._live else await self._read_fixed_maximums()
             forbidden = await self._virsh.commands.find_sudo_problem(self._make_argvs(size))
         except api.MALFORMED as problem:
             reason = f"unexpected output of virsh: {problem}"
@@ -155,9 +159,12 @@ class LibvirtResizer:
             size=size,
             in_use_bytes=in_use_bytes,
             cpus_used=cpus_used,
-            most=max_size if self._live else api.Size(),
+            most=max_size
+            if self._live
+            else api.Size(**{name: getattr(max_size, name) for name in self._fixed_maximums}),
             live=self._live,
             forbidden=forbidden,
+            notes=notes,
         )
 
     async def resize(self, size: api.Size) -> None:
@@ -171,6 +178,7 @@ class LibvirtResizer:
         commands = [SudoCommand(self._virsh.make_argv(verb)) for verb in ("dominfo", "vcpucount", "dommemstat")]
         if use is api.Use.ADMINISTRATOR:
             size = make_example_size((await self.look()).size)
+            commands += [] if self._live else [SudoCommand(self._virsh.make_argv(*READ_DEFINITION_ARGUMENTS))]
             commands += [SudoCommand.with_number_wildcards(argv) for argv in self._make_argvs(size)]
         return await self._virsh.commands.list_permissions(commands)
 
@@ -178,16 +186,36 @@ class LibvirtResizer:
         reject_config_only_fields(size, self._node, "a virtual machine")
         if size.cpus is not None and size.cpus != int(size.cpus):
             raise api.Refused(f"{self._node}: a virtual machine needs a whole number of CPUs, not {size.cpus:g}")
+        maximums = {}
         commands = []
         if size.memory_bytes is not None:
             kib = str(size.memory_bytes // KIB)
-            set_max = [] if self._live else [self._virsh.make_argv("setmaxmem", kib, "--config")]
-            commands += [*set_max, *(self._virsh.make_argv("setmem", kib, scope) for scope in self._scopes)]
+            maximums["memory_bytes"] = self._virsh.make_argv("setmaxmem", kib, "--config")
+            commands += [self._virsh.make_argv("setmem", kib, scope) for scope in self._scopes]
         if size.cpus is not None:
             count = str(int(size.cpus))
-            set_max = [] if self._live else [self._virsh.make_argv("setvcpus", count, "--maximum", "--config")]
-            commands += [*set_max, *(self._virsh.make_argv("setvcpus", count, scope) for scope in self._scopes)]
-        return commands
+            maximums["cpus"] = self._virsh.make_argv("setvcpus", count, "--maximum", "--config")
+            commands += [self._virsh.make_argv("setvcpus", count, scope) for scope in self._scopes]
+        # That of the CPUs comes first: if libvirt refuses it for a topology that was not read, nothing has changed.
+        names = () if self._live else sorted(maximums.keys() - self._fixed_maximums)
+        return [*(maximums[name] for name in names), *commands]
+
+    async def _read_fixed_maximums(self) -> tuple[str, ...]:
+        """Returns the notes for a plan. Raises ReadError."""
+        name = self._virsh.name
+        if await self._virsh.commands.find_sudo_problem([self._virsh.make_argv(*READ_DEFINITION_ARGUMENTS)]):
+            fix = "`watchkeeper config roles --use administrator` prints the sudo rule"
+            return (f"Not checked: a CPU topology or NUMA cells of {name} may forbid the new size; {fix}.",)
+        definition = await self._virsh.read(*READ_DEFINITION_ARGUMENTS)
+        cpu = "".join(re.findall(r"^  <cpu[ >].*?^  </cpu>", definition, re.MULTILINE | re.DOTALL))
+        if "<numa>" in cpu:
+            self._fixed_maximums = frozenset({"cpus", "memory_bytes"})
+            return (f"The NUMA cells of {name} limit its memory and CPUs; for more, use `virsh edit {name}`.",)
+        if "<topology " in cpu:
+            self._fixed_maximums = frozenset({"cpus"})
+            return (f"The CPU topology of {name} limits its CPUs; for more, use `virsh edit {name}`.",)
+        self._fixed_maximums = frozenset()
+        return ()
 
     @property
     def _scopes(self) -> tuple[str, ...]:

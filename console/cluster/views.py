@@ -175,6 +175,8 @@ class SizeView(Immutable, kw_only=True):
     """A new size takes effect at once; otherwise at the next start of the service."""
     forbidden: str = ""
     """Why the user may not change it; empty if it may, or if that is unknown."""
+    notes: tuple[str, ...] = ()
+    """Sentences for the plan of a resize: what limits the size, or would end a new one."""
 
 
 class SpareView(Immutable, kw_only=True):

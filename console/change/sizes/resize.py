@@ -124,7 +124,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         steps=(*disk.steps, *_make_steps(snapshot, roles, parameters, wanted, cache or CacheChange(), restart=restart)),
         impact=_assess_impact(snapshot, roles, parameters, restart=restart, grows_disk=bool(disk.steps)),
         state_fingerprint=service.make_state_fingerprint(snapshot, roles),
-        notes=(*(service.list_plan_notes(snapshot, roles) if restart else ()), *_list_notes(wanted, needs_release)),
+        notes=(
+            *(service.list_plan_notes(snapshot, roles) if restart else ()),
+            *_list_notes(wanted, needs_release),
+            *(node.resize_notes if wanted.memory_bytes or wanted.cpus else ()),
+        ),
     )
 
 

@@ -167,6 +167,7 @@ def _with_size(node: Node, seen: Observation[SizeView] | None, now_s: float, lim
         size_reading_age_s=age_s,
         can_resize_live=view.live,
         max_size=view.most,
+        resize_notes=view.notes,
         resize_denial_reason=view.forbidden,
         service_memory_bytes=in_use_bytes,
     )

@@ -82,6 +82,7 @@ class Node(Immutable, kw_only=True):
     can_resize_live: bool = False
     """A new size takes effect at once; otherwise at the next start of the service."""
     max_size: Size = Size()
+    resize_notes: tuple[str, ...] = ()
     service_memory_bytes: Uncompared[int | None] = None
     age_s: Uncompared[float | None] = None
 

@@ -3,9 +3,12 @@
 from collections.abc import Mapping
 from typing import Any
 
-from console.api import MALFORMED, Context, Permission, Refused, Size, SizeView, Use
+from msgspec.structs import replace
+
+from console.api import MALFORMED, Context, Permission, Refused, Size, SizeView, Use, clean
 from plugins._shared.containers.service import (
     INSPECT_SUDO_NOTE,
+    SYSTEMD_UNIT_LABEL,
     ContainerSettings,
     inspect_container,
     make_inspect_argv,
@@ -22,6 +25,7 @@ from plugins._shared.host.cgroups import (
 from plugins._shared.host.node_commands import ReadError, make_node_runner
 from plugins._shared.host.sudo import SudoCommand, escape_regex
 
+COMPOSE_PROJECT_LABEL = "com.docker.compose.project"
 NANOCPUS_PER_CPU = 1_000_000_000
 DEFAULT_CPU_PERIOD_US = 100_000
 """The scheduler's period in µs if the engine reports none."""
@@ -63,6 +67,7 @@ class ContainerResizer:
                 usage = await self._meter.read(cgroup)
             else:
                 usage = CgroupUsage(_parse_limits(self._limits), used_memory_bytes=0)
+            notes = _list_notes(self._name, (container.get("Config") or {}).get("Labels") or {})
             size = get_effective_size(usage.limits, host_size)
             forbidden = await self._check_engine() or await self._commands.find_sudo_problem([self._make_argv(size)])
         except ReadError as problem:
@@ -70,7 +75,7 @@ class ContainerResizer:
         except MALFORMED as problem:
             reason = f"unexpected output of {self.engine_command} inspect: {problem}"
             return SizeView(node=node, size=None, reason=reason, live=live)
-        return usage.to_view(node, host_size, live=live, forbidden=forbidden)
+        return replace(usage.to_view(node, host_size, live=live, forbidden=forbidden), notes=notes)
 
     async def resize(self, size: Size) -> None:
         try:
@@ -125,6 +130,19 @@ class ContainerResizer:
 def get_cpu_period_us(limits: Mapping[str, Any]) -> int:
     """The scheduler's period for `CpuQuota`, in µs."""
     return limits.get("CpuPeriod") or DEFAULT_CPU_PERIOD_US
+
+
+def _list_notes(name: str, labels: Mapping[str, str]) -> tuple[str, ...]:
+    """`update` changes the container, but not the file from which it is created."""
+    if COMPOSE_PROJECT_LABEL in labels:
+        creator = "Compose"
+        source = labels.get(f"{COMPOSE_PROJECT_LABEL}.config_files") or "its Compose file"
+    elif SYSTEMD_UNIT_LABEL in labels:
+        creator = "systemd"
+        source = labels[SYSTEMD_UNIT_LABEL]
+    else:
+        return ()
+    return (f"The new size is lost when {creator} creates {name} again: set it also in {clean(source)}.",)
 
 
 def _parse_limits(limits: Mapping[str, Any]) -> Size:

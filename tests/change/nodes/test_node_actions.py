@@ -358,3 +358,8 @@ def test_the_impact_of_a_member_without_a_vote_is_that_on_the_replica_set() -> N
     impact = plan(build_set(3, 1), "restart", "db4").impact
     assert impact.grade is SafetyGrade.SAFE
     assert impact.summary.startswith("3 votes")
+
+
+def test_the_notes_of_the_size_plugin_are_in_the_plan_of_a_new_size() -> None:
+    snapshot = with_node(calm(), "app2", resize_notes=("Set it also in compose.yaml.",))
+    assert "Set it also in compose.yaml." in plan(snapshot, "resize", "app2", cpus="1").notes

@@ -149,3 +149,20 @@ async def test_the_real_podman_is_refused_or_keeps_a_new_size() -> None:
         sized = made("podman", "size", {"container": NAME}, host)
         old = tuple(map(int, version.split(".")[:2])) < (5, 1)
         assert ("loses a new size" in (await sized.look()).forbidden) is old
+
+
+@pytest.mark.parametrize(
+    ("labels", "notes"),
+    [
+        ({}, []),
+        (
+            {"com.docker.compose.project": "a", "com.docker.compose.project.config_files": "/a/compose.yaml"},
+            ["Compose creates app1 again: set it also in /a/compose.yaml."],
+        ),
+        ({"PODMAN_SYSTEMD_UNIT": "app.service"}, ["systemd creates app1 again: set it also in app.service."]),
+    ],
+)
+async def test_a_size_that_would_be_lost_has_a_note(labels: dict[str, str], notes: list[str]) -> None:
+    host = Docker()
+    host.labels = labels
+    assert list((await of(host, "size").look()).notes) == [f"The new size is lost when {note}" for note in notes]
