@@ -7,7 +7,7 @@ from typing import TypedDict
 from console.api import Admin, Health, PoolMember
 from plugins.haproxy.dynamic_servers import find_template_server, format_options
 
-from .answers import SERVER_TYPE, ServerState, ServerStates, StatsRow, get_int
+from .answers import FRONTEND_TYPE, SERVER_TYPE, ServerState, ServerStates, StatsRow, get_int
 from .proxies import ProxyConfig
 from .traffic import read_counters
 
@@ -39,6 +39,7 @@ def parse_pool_members(
 ) -> tuple[PoolMember, ...]:
     """Every server of every backend, in HAProxy's order. Raises ParseError."""
     with_cookie = {row["pxname"] for row in rows if row["svname"] == "BACKEND" and row.get("cookie")}
+    unpublished = _find_unpublished_backends(rows)
     free_slots = _find_free_slots(states)
     by_backend: dict[str, list[StatsRow]] = {}
     for row in rows:
@@ -66,6 +67,7 @@ def parse_pool_members(
             backend=backend,
             server=server,
             **parse_status(status, flags, check, row.get("tracked", "")),
+            unpublished=backend in unpublished,
             check_says=_describe_check(row),
             # The configured weight, because slow start lowers the effective one.
             weight=get_int(row, "uweight" if row.get("uweight") else "weight") or 0,
@@ -129,6 +131,13 @@ def infer_admin_flags(status: str) -> int:
         "DRAIN": AdminFlag.FORCED_DRAIN,
     }
     return next((flag for prefix, flag in flag_by_prefix.items() if status.startswith(prefix)), 0)
+
+
+def _find_unpublished_backends(rows: list[StatsRow]) -> set[str]:
+    """Since HAProxy 3.4. A `listen` section still serves its own clients; its frontend has the same name and ID."""
+    frontends = {(row["pxname"], row.get("iid")) for row in rows if row["type"] == FRONTEND_TYPE}
+    unpublished = {(row["pxname"], row.get("iid")) for row in rows if row["status"].endswith("(UNPUB)")}
+    return {name for name, _ in unpublished - frontends}
 
 
 def _find_free_slots(states: ServerStates) -> set[tuple[str, str]]:

@@ -14,7 +14,7 @@ from console.change.pools.proofs import HasAdminState
 from console.cluster.analysis.simulation import simulate_server_ready
 from console.cluster.analysis.whatif import assess_impact
 from console.cluster.diagnoses.pools import explain_disabled_entries, join_backend_names
-from console.cluster.snapshot import Admin, AppServer, Health, Snapshot
+from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import SetsAdmin
 
@@ -59,8 +59,14 @@ def _check_not_disabled(server: AppServer) -> Iterator[Check]:
             ok=False,
             actual=f"no: {explain_disabled_entries(disabled)}",
             expected="yes",
-            fix="repair the name resolution" if disabled[0].unresolved else f"enable {disabled[0].state_source}",
+            fix=_describe_enabling(disabled[0]),
         )
+
+
+def _describe_enabling(entry: PoolMember) -> str:
+    if entry.unresolved:
+        return "repair the name resolution"
+    return f"publish the backend {entry.backend}" if entry.unpublished else f"enable {entry.state_source}"
 
 
 def _list_notes(server: AppServer) -> Iterator[str]:

@@ -152,7 +152,8 @@ def detect_unresolved_server(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_inherited_state(snapshot: Snapshot) -> Iterator[Finding]:
     """A load balancer keeps it out of service because it tracks another server, which is out of service."""
     for server in snapshot.app_servers:
-        if entries := [e for e in server.entries_disabled_by_balancer if not e.unresolved and e.admin is Admin.READY]:
+        disabled = [e for e in server.entries_disabled_by_balancer if not e.unresolved and not e.unpublished]
+        if entries := [entry for entry in disabled if entry.admin is Admin.READY]:
             problem = f"{server.name} gets no clients in {join_backend_names(entries)}"
             yield make_warning(server.name, f"{problem}: {explain_disabled_entries(entries)}.")
 

@@ -7,13 +7,14 @@ from console.cluster.analysis.virtual_addresses import is_balancer_out_of_vip_ro
 from console.cluster.diagnoses.finding import (
     DiagnosisScope,
     FindingRank,
+    Layer,
     make_critical,
     make_info,
     make_warning,
     register_diagnosis,
 )
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, PoolMember, Snapshot
-from console.cluster.text import format_grouped_by_value, join_names
+from console.cluster.text import format_grouped_by_value, inflect, join_names
 
 DOCS_SECTION_TITLE = "Application servers and pools"
 
@@ -131,6 +132,24 @@ def detect_weight_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
             yield make_info(server.name, text)
 
 
+@register_diagnosis(
+    "backend-unpublished",
+    critical=FindingRank.OUTAGE,
+    layer=Layer.BALANCER,
+    step="publish the backend on {subject}",
+    advice="send `publish backend NAME` to the stats socket, and remove `be-unpublished` from the configuration",
+)
+def detect_unpublished_backend(snapshot: Snapshot) -> Iterator[Finding]:
+    """A load balancer sends no clients to a backend."""
+    entries = [entry for server in snapshot.app_servers for entry in server.known_pool_entries]
+    for balancer in snapshot.balancers:
+        if names := sorted({e.backend for e in entries if e.unpublished and e.balancer == balancer.name}):
+            commands = "; ".join(f"publish backend {name}" for name in names)
+            backends = f"{inflect(len(names), 'backend', 'backends')} {join_names(names)}"
+            text = f"{balancer.name} sends no clients to the unpublished {backends}."
+            yield make_critical(balancer.name, f"{text} Send `{commands}` to its stats socket.")
+
+
 def find_differing_values(server: AppServer, field: Literal["admin", "weight"]) -> dict[str, dict[str, object]]:
     """The backends in which load balancers have different values for a server, with the value of each."""
     by_backend: dict[str, dict[str, object]] = {}
@@ -149,6 +168,8 @@ def explain_disabled_entries(entries: Sequence[PoolMember]) -> str:
     if unresolved := [entry for entry in entries if entry.unresolved]:
         names = join_names(entry.host_name or entry.server for entry in unresolved)
         return f"name resolution of {names} fails on {join_names(entry.balancer for entry in unresolved)}"
+    if unpublished := [entry for entry in entries if entry.unpublished]:
+        return f"the backend is unpublished ({join_backend_names(unpublished)})"
     sources = join_names(f"{entry.state_source} on {entry.balancer}" for entry in entries)
     return f"it follows the state of {sources}, which is out of service"
 

@@ -39,6 +39,8 @@ class PoolMember(Immutable, kw_only=True):
     """The name from which the load balancer resolves that address; empty if there is none, or if unknown."""
     unresolved: bool = False
     """The load balancer has disabled it because it cannot resolve that name."""
+    unpublished: bool = False
+    """The load balancer sends no clients to its whole backend."""
     state_source: str = ""
     """`backend/server`, if it is out of service because that entry is, whose state it follows."""
     sticky: bool = False
@@ -97,7 +99,7 @@ class PoolMember(Immutable, kw_only=True):
     def serving(self) -> bool:
         """It takes new clients; a backup does so when no regular server is usable."""
         usable = self.check is not Health.DOWN and not self.stopping and self.weight > 0
-        return self.known and self.admin is Admin.READY and usable
+        return self.known and self.admin is Admin.READY and usable and not self.unpublished
 
     @property
     def is_impaired(self) -> bool:
@@ -113,6 +115,7 @@ class PoolMember(Immutable, kw_only=True):
             "agent check": self.agent is True,
             "agent check off": self.agent is False,
             "name not resolved": self.unresolved,
+            "backend unpublished": self.unpublished,
             "errors": self.fault is Fault.ERRORS,
             "waiting": self.fault is Fault.STALLED,
             "saturated": self.saturated,
@@ -230,7 +233,9 @@ class AppServer(Immutable, kw_only=True):
         return [
             entry
             for entry in self.known_pool_entries
-            if entry.unresolved or (entry.state_source and (entry.balancer, entry.state_source) not in own)
+            if entry.unresolved
+            or entry.unpublished
+            or (entry.state_source and (entry.balancer, entry.state_source) not in own)
         ]
 
     @property

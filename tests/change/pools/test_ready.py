@@ -19,6 +19,7 @@ def make_plan(snapshot: Snapshot, action: str) -> Plan:
     [
         ({"unresolved": True, "host_name": "app2.shop"}, "name resolution of app2.shop fails on lb1"),
         ({"state_source": "checks/other"}, "it follows the state of checks/other on lb1"),
+        ({"unpublished": True}, "the backend is unpublished"),
     ],
 )
 def test_only_the_state_of_an_operator_can_be_ended(cause: dict[str, object], text: str) -> None:

@@ -69,6 +69,13 @@ def with_queue(**changes: Any) -> Snapshot:
     return with_balancer(calm(), "lb1", facts=BalancerFacts(backends=(Route(name="app", saturated=True, **changes),)))
 
 
+def unpublished(balancer: str = "") -> Snapshot:
+    snapshot = calm()
+    for server in snapshot.app_servers:
+        snapshot = with_pools(snapshot, server.name, balancer, unpublished=True)
+    return snapshot
+
+
 @pytest.mark.parametrize(
     ("snapshot", "result", "condition", "code"),
     [
@@ -90,6 +97,8 @@ def with_queue(**changes: Any) -> Snapshot:
         (with_frontend(calm(), "lb1", "lb2", **ERRORS), "no", "NOT SERVING", "requests-failing"),
         (with_frontend(calm(), "lb2", closed=True), "not measured", "DEGRADED", "frontend-closed"),
         (with_frontend(calm(), "lb1", "lb2", closed=True), "no", "NOT SERVING", "frontend-closed"),
+        (unpublished("lb1"), "partly", "CRITICAL", "backend-unpublished"),
+        (unpublished(), "no", "NOT SERVING", "backend-unpublished"),
         (with_frontend(calm(), "lb2", saturated=True), "partly", "CRITICAL", "frontend-full"),
         (with_frontend(calm(), "lb2", sessions=80, limit=100), "yes", "HEALTHY", "frontend-nearly-full"),
         (without_balancers(Health.DOWN), "no", "NOT SERVING", "balancer-down"),

@@ -377,3 +377,16 @@ async def test_a_truncated_configuration_is_not_used() -> None:
     host = ReplayHost({"cat": lambda _: said(CONFIG + TRUNCATION_MARK + CONFIG)})
     with pytest.raises(Refused, match="is larger than"):
         await read_config("/etc/haproxy/haproxy.cfg", RuntimeApi("ssh://lb1/admin.sock", host, 1.0), 1.0)
+
+
+@pytest.mark.parametrize(
+    ("frontend", "state"),
+    [("www,2", "ready/up (backend unpublished)"), ("shop,2", "ready/up (backend unpublished)"), ("shop,3", "ready/up")],
+    ids=["backend", "frontend of the same name", "listen"],
+)
+def test_an_unpublished_backend_serves_only_its_own_frontend(frontend: str, state: str) -> None:
+    rows = f"{frontend},FRONTEND,OPEN,0,,\nshop,3,app1,UP,2,1,\nshop,3,BACKEND,UP (UNPUB),1,1,\n"
+    [server] = parse_pool_members(
+        "lb1", parse_stat(f"# pxname,iid,svname,status,type,weight,\n{rows}"), {}, {}, "3.4.7"
+    )
+    assert (server.state, server.serving) == (state, state == "ready/up")
