@@ -251,7 +251,8 @@ class Session(Monitor):
             cooldown_s=self.file.table.safety.block_s,
             own_run=interrupted_run,
         )
-        return replace(required, refusal=self.read_only_refusal) if self.read_only else required
+        refusal = self.read_only_refusal if self.read_only else required.refusal
+        return replace(required, refusal=refusal, layout=self.file.layout)
 
     def start(self, plan: Plan, confirmation: Confirmation) -> Run:
         """Run the plan that was shown. A refusal is an event of the run, not an exception."""

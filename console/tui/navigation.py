@@ -117,6 +117,7 @@ class Navigator(ReplayNavigator):
     ) -> None:
         """Show the plan for one target, or a runbook that plans several targets one after the other."""
         action, targets, values = resolve_promote_alias(action, targets, values or {})
+        targets = tuple(self._app.feed.session.complete_target(action, target) for target in targets)
         if len(targets) < 2:
             self.open_plan(action, next(iter(targets), ""), values)
             return

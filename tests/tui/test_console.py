@@ -4,6 +4,7 @@ from pathlib import Path
 from typing import cast
 
 import pytest
+from msgspec.structs import replace
 from textual.command import CommandPalette
 from textual.widgets import Input, OptionList
 
@@ -120,6 +121,18 @@ async def test_a_typed_command_accepts_options_and_abbreviations() -> None:
         await pilot.press("escape", "colon", *"drain app2 --untl 30m", "enter")
         await pilot.pause()
         assert isinstance(pilot.app.screen, Dashboard)
+
+
+@pytest.mark.thorough
+async def test_a_typed_command_accepts_the_host_name_of_a_node() -> None:
+    session = StillSession(calm())
+    nodes = tuple(replace(node, address=f"{node.name}.example.com") for node in session.file.layout.nodes)
+    session.file.layout = replace(session.file.layout, nodes=nodes)
+    async with opened(session) as pilot:
+        await pilot.press("colon", *"drain app2.example.com", "enter")
+        await pilot.until(lambda: isinstance(pilot.app.screen, PlanScreen))
+        await pilot.pause()
+        assert "Drain app2" in pilot.read("title")
 
 
 @pytest.mark.thorough

@@ -6,6 +6,8 @@ from console.change.planning.registry import find_action
 from console.cluster.analysis.write_concern import describe_blocking_locks
 from console.cluster.base.duration import format_rounded_duration
 from console.cluster.base.immutable import Immutable
+from console.cluster.identity.typed_names import list_named_nodes
+from console.cluster.layout import Layout
 from console.cluster.snapshot import Snapshot
 
 
@@ -21,20 +23,29 @@ class RequiredConfirmation(Immutable, kw_only=True):
     """Why no confirmation is enough, apart from the checks of the plan; empty if one is."""
     without_lease: bool = False
     skip_cooldown: bool = False
+    layout: Layout | None = None
+    """With it, the short name of the target is accepted too."""
 
     @property
     def cli_options(self) -> tuple[str, ...]:
         flags = (("--without-lease", self.without_lease), ("--again", self.skip_cooldown))
         return tuple(option for option, needed in flags if needed)
 
+    def complete(self, typed_text: str) -> str:
+        """The name of the target for a text that can mean nothing else. The cluster's name has no short form."""
+        plan = self.plan
+        if self.layout is None or plan.cluster in (typed_text, plan.target):
+            return typed_text
+        return plan.target if list_named_nodes(self.layout, typed_text) == [plan.target] else typed_text
+
     def accepts(self, typed_text: str) -> bool:
-        return self.text_to_type in (None, typed_text)
+        return self.text_to_type in (None, self.complete(typed_text))
 
     def confirm(self, reason: str, typed_text: str) -> Confirmation:
         """The confirmation of a person who has read this plan."""
         return Confirmation(
             reason=reason.strip(),
-            typed_text=None if self.text_to_type is None else typed_text,
+            typed_text=None if self.text_to_type is None else self.complete(typed_text),
             plan_hash=self.plan.hash,
             without_lease=self.without_lease,
             skip_cooldown=self.skip_cooldown,

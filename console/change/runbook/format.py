@@ -31,6 +31,7 @@ from console.change.runbook.markdown import MARKDOWN_SUFFIX, TextSection, split_
 from console.change.runbook.parameters import ParameterTable
 from console.change.runbook.selectors import SELECTOR_BY_NODE_LIST_TYPE, SELECTORS
 from console.change.runbook.toml_lines import describe_path, find_line
+from console.cluster.layout import Layout
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import format_name_suggestion
 from console.ports.system.files import describe_world_writable_risk, read_limited
@@ -195,6 +196,10 @@ class Runbook:
     def make_error(self, field: str, message: str) -> RunbookError:
         """An error in the field at a path such as `$.stages[1].on`, with its line."""
         return _locate_error(self.path, find_line(self.text, field), field, message)
+
+    def complete_node_names(self, values: Mapping[str, ParameterValue], layout: Layout) -> dict[str, ParameterValue]:
+        """The values of all parameters, with the full names of nodes. Raises RunbookError."""
+        return {p.name: p.complete_node_names(values[p.name], layout) for p in self.table.parameters}
 
     def check_node_names(self, values: Mapping[str, ParameterValue], snapshot: Snapshot) -> None:
         """Check node names in parameters. Raises RunbookError with the nearest name."""

@@ -16,8 +16,10 @@ from console.change.runbook.selectors import (
 )
 from console.cluster.base.bytesize import ByteSize
 from console.cluster.base.duration import Duration
+from console.cluster.layout import Layout
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import format_name_suggestion
+from console.ports.node_names import AmbiguousNameError, complete_node_name
 
 
 def _parse_names(raw: ParameterValue) -> ParameterValue:
@@ -101,6 +103,16 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         if self.choices and str(value) not in self.choices:
             raise ValueError(f"expected one of {', '.join(self.choices)}, got '{raw}'")
         return value
+
+    def complete_node_names(self, value: ParameterValue, layout: Layout) -> ParameterValue:
+        """The value with the full name of each node in it. Raises RunbookError for an ambiguous one."""
+        is_keyword = self.type in SELECTOR_BY_NODE_LIST_TYPE and value in (ALL_NODES_KEYWORD, NO_NODES_KEYWORD)
+        if is_keyword or self.type not in {*SELECTOR_BY_PARAMETER_TYPE, *SELECTOR_BY_NODE_LIST_TYPE}:
+            return value
+        try:
+            return ",".join(dict.fromkeys(complete_node_name(layout, name) for name in split_names(str(value))))
+        except AmbiguousNameError as error:
+            raise ParameterError(f"--param {self.name}", str(error)) from None
 
     def check_node_name(self, raw: ParameterValue, snapshot: Snapshot) -> None:
         """Check that each named node exists. Raises RunbookError with the nearest name."""

@@ -168,6 +168,7 @@ async def confirm_plan(
 ) -> Confirmation:
     """The confirmation of a plan; a person is shown it and asked for missing values. Raises UsageError or Exit."""
     plan = required.plan
+    confirm = confirm and required.complete(confirm)
     is_confirmed = yes or confirm is not None
     if (is_confirmed and reason.strip()) or not can_ask() or (as_json and not get_settings().interactive):
         confirmation = confirm_from_options(plan, reason, yes, confirm)
@@ -185,7 +186,7 @@ async def confirm_plan(
         return Confirmation(reason, confirm)
     expected = required.text_to_type or "yes"
     question = partial(click.prompt, f"Type {expected} to confirm", default="", show_default=False, err=True)
-    if await ask_operator(question) != expected:
+    if required.complete(await ask_operator(question)) != expected:
         echo("Not confirmed: nothing was changed", err=True)
         raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
     return required.confirm(reason, expected)

@@ -14,6 +14,7 @@ from console.cli.commands.status import ask_operator, run_blocking
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.help import CommandGroup
 from console.cli.common.settings import JSON_OPTION, UsageError, get_settings, with_common_options
+from console.cluster.layout import Layout
 from console.cluster.text import clean, format_name_suggestion
 from console.ports.capabilities import supports
 from console.ports.config.clusterfile import ClusterFile
@@ -26,6 +27,7 @@ from console.ports.inspection.hosts import (
     list_jump_names,
 )
 from console.ports.instances import PluginInstances
+from console.ports.node_names import complete_node_name
 from console.ports.protocols import HostKey, Refused, Route, ShellError, TrustsHosts
 
 EXIT_REFUSED = 3
@@ -125,16 +127,17 @@ async def _trust(file: ClusterFile, nodes: Sequence[str], fingerprints: Sequence
             if not supports(shells, TrustsHosts):
                 raise UsageError(f"{file.path}: the plugin in [shell] does not manage host keys")
             routes = await list_hosts(plugins)
-            for host in await _select_hosts(shells, routes, nodes):
+            for host in await _select_hosts(shells, routes, file.layout, nodes):
                 await _trust_host(shells, host, routes.get_label(host), fingerprints, journal)
 
 
-async def _select_hosts(shells: TrustsHosts, routes: HostList, nodes: Sequence[str]) -> list[str]:
+async def _select_hosts(shells: TrustsHosts, routes: HostList, layout: Layout, nodes: Sequence[str]) -> list[str]:
     """The hosts of these nodes, each after its jump hosts. Raises UsageError with the nearest name, or ShellError."""
     by_name = {host.rpartition(",")[2]: host for host in routes.connection_order}
     by_name |= {node: host for host, own in routes.nodes_by_host.items() for node in own}
     wanted: list[str] = []
-    for node in nodes:
+    for typed in nodes:
+        node = typed if typed in by_name else complete_node_name(layout, typed)
         if node not in by_name:
             choices = f"{format_name_suggestion(node, by_name)}available: {', '.join(by_name)}"
             raise UsageError(f"No host '{node}'; {choices}. For one outside the cluster file, connect once with `ssh`")

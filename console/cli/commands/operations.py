@@ -10,6 +10,7 @@ from console.cli.output.tables import print_sections
 from console.cluster.snapshot.inspection import MemberOperations
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.inspection.running import read_operations
+from console.ports.node_names import complete_node_name
 from console.presentation.rows import Section, make_note_row
 from console.presentation.running import (
     operations_to_json,
@@ -40,6 +41,7 @@ def operations(member: str, as_json: bool) -> None:
 
 
 async def _read(file: ClusterFile, member: str) -> list[MemberOperations]:
+    member = complete_node_name(file.layout, member)
     async with open_monitor(file, once=True) as monitor:
         return await read_operations(monitor.plugins, await monitor.refresh_nodes(), member)
 

@@ -32,6 +32,7 @@ from console.cluster.history.samples import Sample
 from console.cluster.history.series import NODE_LABEL_BY_TIER, make_node_series
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import clean, format_name_suggestion
+from console.ports.node_names import complete_node_name
 from console.presentation.nodes import list_components, present_node
 from console.presentation.records import summarize_change
 from console.replay.archive import Archive
@@ -77,7 +78,7 @@ def _show_topology(context: PromptContext, args: list[str]) -> None:
 
 def _show_node(context: PromptContext, args: list[str]) -> None:
     snapshot = context.session.snapshot
-    name = " ".join(args)
+    name = complete_node_name(context.session.file.layout, " ".join(args))
     by_tier = {tier: sections for tier in NODE_LABEL_BY_TIER if (sections := present_node(snapshot, tier, name))}
     if not by_tier:
         known = _list_names(snapshot)
@@ -116,7 +117,8 @@ def _describe_charts(samples: Sequence[Sample], tier: str, name: str) -> Iterato
 
 def _show_charts(context: PromptContext, args: list[str]) -> None:
     period, *names = args or ["15min"]
-    print_charts(Archive.from_cluster(context.session.file, context.state_dir), period, " ".join(names))
+    name = complete_node_name(context.session.file.layout, " ".join(names))
+    print_charts(Archive.from_cluster(context.session.file, context.state_dir), period, name)
 
 
 def _show_findings(context: PromptContext, args: list[str]) -> None:

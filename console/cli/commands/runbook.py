@@ -45,6 +45,7 @@ from console.cli.output.tables import format_row, print_labelled_values, print_s
 from console.cluster.snapshot import Approval
 from console.cluster.text import clean
 from console.ports.config.locations import find_runbooks
+from console.ports.node_names import complete_node_name
 from console.ports.protocols import Refused, Unclear
 from console.presentation.plan_json import plan_to_json
 from console.presentation.plans import present_impact, present_result
@@ -135,18 +136,21 @@ def run(
     """
     given = dict(_parse_param(text) for text in params)
     if targets:
-        book = make_batch_runbook(run_blocking(read_snapshot(get_settings().read_cluster_file())), name, targets)
+        file = get_settings().read_cluster_file()
+        names = [complete_node_name(file.layout, target) for target in targets]
+        book = make_batch_runbook(run_blocking(read_snapshot(file)), name, names)
     else:
         book = load_runbook(name, get_settings().config_dir)
     if rehearse:
         raise click.exceptions.Exit(run_blocking(run_rehearsal(book, given, as_json)))
     values = book.resolve_values(given)
+    file = get_settings().read_cluster_file()
+    values = book.complete_node_names(values, file.layout)
     if confirm is not None:
         book = adapt_for_unattended_run(book)
     if dry:
         raise click.exceptions.Exit(run_blocking(_print_dry_run(book, values, as_json)))
     reason = require_reason(reason)
-    file = get_settings().read_cluster_file()
     check_questions_answerable(book, file, confirm)
     operator = TerminalOperator(reason, confirm_plans=confirm is not None)
 

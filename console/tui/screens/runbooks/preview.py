@@ -173,15 +173,21 @@ class RunbookPreviewScreen(Form[None]):
 
     def _find_error(self, parameter: ParameterTable) -> str:
         """What is wrong with the value of a field; empty when it is valid."""
+        session = self._feed.session
         try:
-            parameter.check_node_name(parameter.resolve_value(self._values), self._feed.session.snapshot)
+            value = parameter.complete_node_names(parameter.resolve_value(self._values), session.file.layout)
+            parameter.check_node_name(value, session.snapshot)
         except ParameterError as error:
             return error.problem
         return ""
 
+    def _resolve_values(self) -> dict[str, ParameterValue]:
+        values = self._runbook.resolve_values(self._values)
+        return self._runbook.complete_node_names(values, self._feed.session.file.layout)
+
     async def _do_dry_run(self) -> None:
         """Do the dry run in a thread: a large cluster has many stages."""
-        values = self._runbook.resolve_values(self._values)
+        values = self._resolve_values()
         session = self._feed.session
         if values != self._estimated_for:
             self._estimate = await asyncio.to_thread(describe_duration, session, self._runbook, values)
@@ -209,7 +215,7 @@ class RunbookPreviewScreen(Form[None]):
             self._unconfirmed_field.focus()
         else:
             self.start_requested = True
-            values = self._runbook.resolve_values(self._values)
+            values = self._resolve_values()
             resumed_id = self._resumed.id if self._resumed else ""
             self.app.call_later(get_navigator(self.app).start_runbook, self._runbook, values, self._reason, resumed_id)
 
