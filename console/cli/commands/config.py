@@ -17,10 +17,12 @@ from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_LINES_OPTION, JSON_OPTION, UsageError, get_settings, with_common_options
 from console.cli.output.connections import print_connection_test
 from console.cluster.identity.address import split
+from console.cluster.text import clean, join_names
 from console.ports.config.addresses import find_address_errors
 from console.ports.config.clusterfile import ClusterFileError, ClusterTable
 from console.ports.config.editing import save_node
 from console.ports.config.locations import get_system_config_dir
+from console.ports.connections.missing_secrets import find_missing_secrets
 from console.ports.instances import PluginInstances
 from console.ports.new_node import draft_node_table
 from console.ports.plugins import find_bundled_dir
@@ -81,10 +83,27 @@ def check() -> None:
 def test(as_json: bool) -> None:
     """Test every connection in the cluster file.
 
-    Failed tests are shown with a fix. Exit code 3 if a test fails.
+    Failed tests are shown with a fix. At a terminal, it first asks for missing secrets, and stores them where the
+    cluster file expects them. Exit code 3 if a test fails.
     """
+    if not as_json and all(stream.isatty() for stream in (sys.stdin, sys.stdout, sys.stderr)):
+        _ask_for_missing_secrets()
     if run_blocking(print_connection_test(get_settings().find_cluster_path(), as_json=as_json)):
         raise click.exceptions.Exit(3)
+
+
+def _ask_for_missing_secrets() -> None:
+    try:
+        file = get_settings().read_cluster_file()
+    except ClusterFileError:  # the test reports it
+        return
+    for secret, keys in find_missing_secrets(file).items():
+        place = clean(secret.place)
+        echo(f"The secret for {clean(join_names(keys))} is missing. It will be stored in {place}.", err=True)
+        value = click.prompt("Secret (Enter skips it)", default="", show_default=False, hide_input=True, err=True)
+        if value.strip():
+            secret.store(value)
+            echo("Stored. If it is wrong, delete it and run this command again.", err=True)
 
 
 @config.command()

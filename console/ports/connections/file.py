@@ -40,12 +40,12 @@ async def load_plugins(file: ClusterFile) -> tuple[PluginInstances, str]:
         raise CheckFailed(str(error), f"Edit {file.path}", command="watchkeeper config check") from None
 
 
-def list_secret_references(file: ClusterFile) -> Iterator[tuple[str, object]]:
+def list_secret_references(file: ClusterFile) -> Iterator[tuple[str, dict[str, object]]]:
     """Every reference to a secret, with its path into the file; without those that only the recorder needs."""
     return _find_secrets(msgspec.to_builtins(file.table) | {"recording": None}, "$")
 
 
-def _find_secrets(value: object, path: str) -> Iterator[tuple[str, object]]:
+def _find_secrets(value: object, path: str) -> Iterator[tuple[str, dict[str, object]]]:
     match value:
         case dict() if len(value) == 1 and next(iter(value)) in SECRET_SOURCES:
             yield path, value
