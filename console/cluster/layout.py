@@ -60,6 +60,11 @@ class Layout(Immutable, kw_only=True):
     stale_after_s: float = 10.0
     """Older observations count as unknown."""
 
+    @property
+    def names(self) -> list[str]:
+        """Those of the nodes and load balancers, each once."""
+        return list(dict.fromkeys([node.name for node in self.nodes] + [line.name for line in self.balancers]))
+
     def role(self, role: str) -> tuple[NodeLine, ...]:
         """The nodes that have the role `app`, `balancer` or `member`."""
         return tuple(node for node in self.nodes if role in node.roles)

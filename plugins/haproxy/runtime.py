@@ -16,6 +16,10 @@ MAX_RESPONSE_BYTES = 8 * 1024 * 1024
 CHUNK_BYTES = 65536
 SAFE_NAME_PATTERN = re.compile(r"[A-Za-z0-9_.:-]+")
 SAFE_WORD_PATTERN = re.compile(r"[A-Za-z0-9_.:/@,=%()*+\[\]-]+")
+SOCKET_ACCESS_FIX = (
+    "add this user to the group of the socket, or set `mode` and `group` on the `stats socket` line and restart "
+    "HAProxy (a reload does not apply them)"
+)
 
 
 class CommandNotSentError(Exception):
@@ -162,8 +166,9 @@ class RuntimeApi:
                 message = f"no such socket {self.address}: compare `socket` with the `stats socket` line in haproxy.cfg"
                 return CommandNotSentError(Reason(message, ReasonCode.NO_SUCH_FILE), may_be_stopped=True)
             case PermissionError():
-                fix = "add this user to the group of the socket, or set `mode` on the `stats socket` line"
-                reason = Reason(f"permission denied on {self.address}: {fix}", ReasonCode.PERMISSION_DENIED)
+                reason = Reason(
+                    f"permission denied on {self.address}: {SOCKET_ACCESS_FIX}", ReasonCode.PERMISSION_DENIED
+                )
                 return CommandNotSentError(reason)
             case ConnectionRefusedError():
                 reason = Reason(f"connection refused on {self.address}", ReasonCode.CONNECTION_REFUSED)

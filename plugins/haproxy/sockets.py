@@ -19,6 +19,11 @@ ADMIN_LEVEL_NOTE = "HAProxy changes servers only at level admin; level operator 
 SECOND_SOCKET_NOTE = "If others need level admin, add this as a second line with another path or port."
 FIREWALL_NOTE = "This address has no login: allow only this machine to connect, with a firewall."
 FILE_ACCESS_NOTE = "The user who connects must be able to open the socket: as a member of its group, usually haproxy."
+RESTART_NOTE = (
+    "A new mode or group needs a RESTART of HAProxy, one load balancer at a time: a reload keeps the socket as it is. "
+    "For a new level, a reload is enough."
+)
+RELOAD_NOTE = "Reload HAProxy afterwards."
 
 
 class Socket(Immutable):
@@ -92,10 +97,12 @@ def make_socket_permission(name: str, runtime: RuntimeApi, use: Use) -> Permissi
     is_file = runtime.is_local_file or runtime.shell is not None
     mode = " mode 660" if is_file else ""
     access_note = FILE_ACCESS_NOTE if is_file else FIREWALL_NOTE
+    level_note = ADMIN_LEVEL_NOTE if level == "admin" else SECOND_SOCKET_NOTE
     line = f"stats socket {runtime.address}{mode} level {level}"
     return Permission(
         where=f"haproxy.cfg of {name}, section global",
         text=line,
         unix_group_template=line + " group {group}" if is_file else "",
-        note=f"{access_note} {ADMIN_LEVEL_NOTE if level == 'admin' else SECOND_SOCKET_NOTE}",
+        note=f"{access_note} {level_note} {RESTART_NOTE if is_file else RELOAD_NOTE}",
+        host=name,
     )

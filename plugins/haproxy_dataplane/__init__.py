@@ -166,7 +166,7 @@ class DataPlane:
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         note = "Needs a user of the Data Plane API. Each of them may change everything: there are no read-only users."
-        return (api.Permission(where=f"dataplaneapi.yml of {self._name}", note=note),)
+        return (api.Permission(where=f"dataplaneapi.yml of {self._name}", note=note, host=self._name),)
 
     async def close(self) -> None:
         await self._api.close()

@@ -150,7 +150,7 @@ class ConfigManager:
         """The lines for sudoers to read the configuration, and to change the files with these upstreams."""
         if not self.commands.uses_sudo:
             note = NO_SUDO_NOTES[use is not api.Use.READ_ONLY]
-            return (api.Permission(where=f"files of nginx on {self._host}", note=note),)
+            return (api.Permission(where=f"files of nginx on {self._host}", note=note, host=self._host),)
         with suppress(ReadError):
             await self.read()
         runner = self.commands.with_deadline(CHECK_TIMEOUT_S)

@@ -155,7 +155,7 @@ class NginxPlus:
         write = "" if use is api.Use.READ_ONLY else " write=on"
         where = f"nginx.conf of {self._name}, in its server block"
         note = "Allow only this machine and its user there, with `allow`, `deny` and `auth_basic`."
-        return (api.Permission(where=where, text=f"location {path} {{ api{write}; }}", note=note),)
+        return (api.Permission(where=where, text=f"location {path} {{ api{write}; }}", note=note, host=self._name),)
 
     async def close(self) -> None:
         await self._api.close()

@@ -1,8 +1,14 @@
 """`config roles`: what is printed for a whole cluster file."""
 
 import json
+import os
+import re
+import sys
 from pathlib import Path
 
+import pytest
+
+from tests.cli.conftest import Typist, environment
 from tests.cli.printed_roles import roles
 from tests.plugins.support.sudo_rules import check, needs_visudo
 
@@ -48,3 +54,46 @@ def test_another_use_is_a_mistake(tmp_path: Path) -> None:
     done = roles(tmp_path, "--use", "root")
     assert done.exit_code == 2
     assert "'read-only', 'operator', 'administrator'" in done.stderr
+
+
+@needs_visudo
+@pytest.mark.parametrize("name", ["web", "app2"])
+def test_the_block_of_one_host_can_be_installed_as_it_is(tmp_path: Path, name: str) -> None:
+    done = roles(tmp_path, "--use", "operator", "--host", name)
+    assert done.exit_code == 0, done.output
+    assert done.stdout.count("NOPASSWD") == 3
+    assert "haproxy" not in done.stdout
+    check(tmp_path, done.stdout)
+
+
+def test_a_host_that_does_not_answer_is_no_problem_for_another(tmp_path: Path) -> None:
+    done = roles(tmp_path, "--use", "operator", "--host", "lb1", "--group", "ops", shell="silent")
+    assert done.exit_code == 0, done.output
+    assert "level admin group ops\n" in done.stdout
+    assert "A new mode or group needs a RESTART of HAProxy" in done.stdout
+    assert "sudoers" not in done.stdout
+
+
+def test_an_unknown_host_is_a_mistake(tmp_path: Path) -> None:
+    done = roles(tmp_path, "--host", "wep")
+    assert done.exit_code == 2
+    assert "no node or host 'wep'; did you mean 'web'?" in done.stderr
+
+
+@needs_visudo
+@pytest.mark.thorough
+def test_only_a_terminal_gets_one_block_for_each_host(tmp_path: Path) -> None:
+    assert "====" not in roles(tmp_path, "--use", "operator").stdout
+    path = tmp_path / "shop.toml"
+    service = 'plugin = "command", sudo = true, state = ["true"], start = ["env", "a"], stop = ["env", "b"]'
+    node = f'[[nodes]]\nname = "lb1"\naddress = "127.0.0.1"\nssh = "edge"\nservice = {{ {service} }}\n'
+    path.write_text(path.read_text() + node)
+    argv = [sys.executable, "-m", "console", "config", "roles", "--use", "operator", "--cluster", str(path)]
+    typist = Typist(argv, environment(tmp_path) | {"XDG_CONFIG_HOME": str(tmp_path)})
+    text = typist.read_until("/usr/bin/env c")
+    assert typist.ended() == 0
+    os.close(typist.master)
+    assert re.findall(r"host \w+|haproxy.cfg of \w+|sudoers on \w+", text) == [
+        *("host edge", "haproxy.cfg of lb1", "sudoers on edge"),
+        *("host web", "sudoers on web"),
+    ]

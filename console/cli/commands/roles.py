@@ -1,7 +1,8 @@
 """The command `config roles`: the minimal permissions for each use, as text to enter in each system."""
 
 import re
-from collections.abc import Sequence
+import sys
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import click
@@ -10,8 +11,10 @@ from msgspec.structs import replace
 from console.cli.commands.status import run_blocking
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_OPTION, UsageError, get_settings, with_common_options
+from console.cluster.text import format_name_suggestion
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
+from console.ports.node_names import complete_node_name
 from console.ports.protocols import Permission, Use
 
 UNIX_GROUP_PATTERN = re.compile(r"\w[\w.-]*", re.ASCII)
@@ -31,30 +34,57 @@ ACCESS_LEVEL_DESCRIPTIONS = {
 @click.option(
     "--group", "unix_group", default="", metavar="NAME", help="Print the rules for all users of this Unix group."
 )
+@click.option("--host", default="", metavar="NODE", help="Only what is entered on this node or host.")
 @JSON_OPTION
 @with_common_options
-def roles(use: str | None, unix_group: str, as_json: bool) -> None:
+def roles(use: str | None, unix_group: str, host: str, as_json: bool) -> None:
     """Print the minimal permissions for read-only, operator and administrator use.
 
-    They are text for mongosh, haproxy.cfg, sudoers and others. Nothing is changed. Exit code 3 if a part is missing,
-    for example because a host cannot be reached.
+    They are text for mongosh, haproxy.cfg, sudoers and others; at a terminal, in one block for each host. Nothing is
+    changed. Exit code 3 if a part is missing, for example because a host cannot be reached.
     """
     if unix_group and not UNIX_GROUP_PATTERN.fullmatch(unix_group):
         raise UsageError("--group: expected the name of a Unix group, such as operators")
     uses = [Use(use)] if use else [*Use]
-    by_use = run_blocking(_list_permissions(get_settings().read_cluster_file(), uses, unix_group))
+    by_use = run_blocking(_list_permissions(get_settings().read_cluster_file(), uses, unix_group, host))
     if as_json:
         echo_json([{"use": name, "permissions": [_make_document(p) for p in group]} for name, group in by_use.items()])
     else:
-        echo("\n\n".join(_format_permissions(name, group) for name, group in by_use.items()))
+        by_host = sys.stdout.isatty()  # scripts keep the order of earlier versions
+        echo("\n\n".join(_format_use(name, group, by_host=by_host) for name, group in by_use.items()))
     if any(permission.problem for group in by_use.values() for permission in group):
         raise click.exceptions.Exit(3)
 
 
-async def _list_permissions(file: ClusterFile, uses: Sequence[Use], unix_group: str) -> dict[Use, list[Permission]]:
-    """The permissions of all plugins of a cluster for each use."""
+async def _list_permissions(
+    file: ClusterFile, uses: Sequence[Use], unix_group: str, only: str
+) -> dict[Use, list[Permission]]:
+    """The permissions of all plugins of a cluster for each use; with `only`, those on that node or host."""
     async with PluginInstances.from_file(file) as plugins:
-        return {use: _merge(await plugins.list_permissions(use), unix_group) for use in uses}
+        by_use = {use: _merge(await plugins.list_permissions(use), unix_group) for use in uses}
+        host_by_name = _map_hosts(file, plugins, [item for group in by_use.values() for item in group])
+    wanted = only and _find_host(file, host_by_name, only)
+    return {
+        use: [replace(item, host=host_by_name[item.host]) for item in group if wanted in ("", host_by_name[item.host])]
+        for use, group in by_use.items()
+    }
+
+
+def _map_hosts(file: ClusterFile, plugins: PluginInstances, permissions: Sequence[Permission]) -> dict[str, str]:
+    """The host for each name of a node or a host; several nodes may be on one."""
+    names = [*file.layout.names, *(item.host for item in permissions)]
+    shells = {node: shell.rpartition(",")[2] for node, shell in plugins.shell_name_by_node.items()}
+    return {name: name for name in names} | shells | {host: host for host in shells.values()}
+
+
+def _find_host(file: ClusterFile, host_by_name: Mapping[str, str], typed: str) -> str:
+    """Raises UsageError or AmbiguousNameError."""
+    name = typed if typed in host_by_name else complete_node_name(file.layout, typed)
+    if name not in host_by_name:
+        names = [known for known in host_by_name if known]
+        choices = f"{format_name_suggestion(name, names)}there are: {', '.join(names)}"
+        raise UsageError(f"--host: no node or host '{name}'; {choices}")
+    return host_by_name[name]
 
 
 def _merge(permissions: Sequence[Permission], unix_group: str) -> list[Permission]:
@@ -71,6 +101,7 @@ def _merge(permissions: Sequence[Permission], unix_group: str) -> list[Permissio
             problem="; ".join(dict.fromkeys(item.problem for item in group if item.problem)),
             warning="; ".join(dict.fromkeys(item.warning for item in group if item.warning)),
             comment=group[0].comment,
+            host=next((item.host for item in group if item.host), ""),
         )
         for where, group in by_location.items()
     ]
@@ -80,11 +111,21 @@ def _make_document(permission: Permission) -> dict[str, Any]:
     return {key: getattr(permission, key) for key in ("where", "text", "note", "problem", "warning")}
 
 
-def _format_permissions(use: Use, permissions: Sequence[Permission]) -> str:
-    parts = [f"{permissions[0].comment if permissions else '#'} {use}: {ACCESS_LEVEL_DESCRIPTIONS[use]}"]
-    for item in permissions:
-        note = item.note and f"{item.comment} {item.note}"
-        missing = item.problem and f"{item.comment} MISSING: {item.problem}"
-        warning = item.warning and f"{item.comment} REMOVE: {item.warning}"
-        parts.append("\n".join(filter(None, (f"{item.comment} {item.where}", item.text, note, missing, warning))))
+def _format_use(use: Use, permissions: Sequence[Permission], *, by_host: bool) -> str:
+    blocks: dict[str, list[Permission]] = {"": []}
+    for permission in permissions:
+        blocks.setdefault(permission.host if by_host else "", []).append(permission)
+    first = next((item for block in blocks.values() for item in block), None)
+    parts = [f"{first.comment if first else '#'} {use}: {ACCESS_LEVEL_DESCRIPTIONS[use]}"]
+    for host, block in blocks.items():
+        if host:
+            parts.append(f"# ======== host {host} ========")
+        parts += map(_format_permission, block)
     return "\n\n".join(parts if permissions else [*parts, "# no permissions needed"])
+
+
+def _format_permission(item: Permission) -> str:
+    note = item.note and f"{item.comment} {item.note}"
+    missing = item.problem and f"{item.comment} MISSING: {item.problem}"
+    warning = item.warning and f"{item.comment} REMOVE: {item.warning}"
+    return "\n".join(filter(None, (f"{item.comment} {item.where}", item.text, note, missing, warning)))

@@ -9,12 +9,10 @@ def list_named_nodes(layout: Layout, typed: str, *, new_role: str = "") -> list[
 
     With `new_role`, it may be a new host for that role: only the names of the nodes of that role count.
     """
-    names = [node.name for node in (*layout.nodes, *layout.balancers)]
-    if typed in names:
+    if typed in layout.names:
         return [typed]
     host = normalize_host(typed)
-    if new_role:
-        names = [node.name for node in layout.role(new_role)]
+    names = [node.name for node in layout.role(new_role)] if new_role else layout.names
     by_short_name = [name for name in names if _is_short_name(host, normalize_host(name))]
     by_address = [node.name for node in layout.nodes if normalize_host(node.address) == host]
     return list(dict.fromkeys(by_short_name if new_role or is_ip(host) else by_short_name + by_address))

@@ -95,5 +95,5 @@ async def _read(label: str, port: object, node: str) -> tuple[RawDocument, ...]:
 
 
 def _describe_unknown(layout: Layout, node: str) -> str:
-    names = list(dict.fromkeys((*(entry.name for entry in layout.nodes), *(entry.name for entry in layout.balancers))))
+    names = layout.names
     return f"there is no '{node}'; {format_name_suggestion(node, names)}there are: {', '.join(names)}"

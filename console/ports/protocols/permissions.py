@@ -35,6 +35,8 @@ class Permission(Immutable, kw_only=True):
     warning: str = ""
     """A permission that is installed there and allows more than it should, and why."""
     warning_fix: str = ""
+    host: str = ""
+    """The shell or the node where it is entered; empty: no single host, such as for a database."""
 
 
 @runtime_checkable

@@ -21,6 +21,7 @@ from plugins._shared.host.sudo import SUDO_PREFIX, SudoCommand
 TIMEOUT_MARGIN_S = 2.0
 """Extra seconds for the host to answer after the deadline of the command."""
 SUDO_CACHE_TTL_S = 5.0
+NEW_GROUP_NOTE = "Restart consoles that are open: a new group applies from the next login."
 
 
 class ReadError(Refused, ShellError):
@@ -166,13 +167,14 @@ class CommandRunner:
         try:
             user = (await self.read(["id", "-un"])).strip()
         except ReadError as problem:
-            return (Permission(where=location, problem=str(problem)),)
+            return (Permission(where=location, problem=str(problem), host=self.host),)
         command = shlex.join(["usermod", "--append", "--groups", group, user])
         for_group = (
             "for user in $(getent passwd | cut -d: -f1); do if id -nGz $user | grep -qzxF {group}; "
             f"then usermod --append --groups {group} $user; fi; done"
         )
-        return (Permission(where=location, text=command, note=note, unix_group_template=for_group),)
+        note = f"{note} {NEW_GROUP_NOTE}"
+        return (Permission(where=location, text=command, note=note, unix_group_template=for_group, host=self.host),)
 
     async def _query_sudo(self, argvs: Sequence[Sequence[str]], pattern: str) -> str:
         denied = await sudo.find_denied_command(self.run, argvs)
