@@ -132,7 +132,8 @@ class NodeDisk:
                 argvs = _list_argvs(await self._read_layout())
         except api.Refused as problem:
             where = f"sudoers on {self._commands.host} (edit it with visudo)"
-            return (*outside, api.Permission(where=where, problem=f"the rules for its disk are unknown: {problem}"))
+            unknown = f"the rules for its disk are unknown: {problem}"
+            return (*outside, api.Permission(where=where, problem=unknown, host=self._commands.host))
         return (*outside, *await self._commands.list_permissions([_make_sudo_rule(argv) for argv in argvs]))
 
     async def _grow_volume(self, disk: api.Layer, size_bytes: int) -> bool:

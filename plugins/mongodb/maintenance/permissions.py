@@ -132,7 +132,7 @@ def _describe_omissions(host: MemberHost, problem: api.Refused) -> list[api.Perm
 def _describe_omission(host: MemberHost, rules: OptionalSudoRules, problem: str) -> api.Permission:
     """Only a note, because the rules are optional."""
     note = f"Not printed, because {problem}. Only these need this part: {rules.needed_by}."
-    return api.Permission(where=_format_heading(host, rules), note=note)
+    return api.Permission(where=_format_heading(host, rules), note=note, host=host.host)
 
 
 def _format_heading(host: MemberHost, rules: OptionalSudoRules) -> str:
