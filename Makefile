@@ -46,7 +46,7 @@ test-thorough: $(READY)  ## the other tests that need no cluster: faults, kills,
 test-live: programs  ## the tests on real mongod, haproxy, nginx and sshd processes
 	$(BIN)/pytest -m "live and not slow" --ignore tests/screens --numprocesses 2 --dist loadgroup
 
-test-hosts: programs  ## the tests on booted Debian systems; needs root, debootstrap and systemd-nspawn
+test-hosts: programs dist  ## the tests on booted Debian systems; needs root, debootstrap and systemd-nspawn
 	$(BIN)/pytest -m hosts tests/live/hosts tests/plugins/disks
 
 test-outages: programs  ## compare the console with what real clients get; ARGS=--help lists the options

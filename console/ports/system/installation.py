@@ -21,6 +21,8 @@ def make_install_command(extra: str) -> str:
         return f"pipx install --force {requirement}"
     if (folder / "uv-receipt.toml").exists():
         return f"uv tool install --force {requirement}"
+    if (folder.parent / "sbom.json").exists() and folder.name == "python":
+        return f"install Watchkeeper from its source with `pip install '.[{extra}]'`; this archive cannot be extended"
     if origin.get("dir_info", {}).get("editable"):
         requirement = "-e " + shlex.quote(f"{url.removeprefix('file://')}[{extra}]")
     pip = folder / "bin" / "pip"

@@ -48,6 +48,12 @@ def test_the_same_installer_is_used(
     assert installation.make_install_command("lab") == command.format(prefix=tmp_path)
 
 
+def test_the_archive_does_not_advise_a_package_from_an_index(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    (tmp_path / "sbom.json").touch()
+    monkeypatch.setattr(sys, "prefix", str(tmp_path / "python"))
+    assert "from its source with `pip install '.[lab]'`" in installation.make_install_command("lab")
+
+
 def test_a_copy_that_is_not_installed_names_the_package(monkeypatch: pytest.MonkeyPatch) -> None:
     def missing(name: str) -> Distribution:
         raise PackageNotFoundError(name)
