@@ -6,8 +6,10 @@ from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
 from console.change.runbook.dry_run import DryRunStage
 from console.change.runbook.format import PLACEHOLDER_PATTERN, TARGET_PARAMETER, StageTable, fill_placeholders
+from console.change.runbook.operator import RunbookEvent, StageTask
+from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import ALL_NODES_KEYWORD, NO_NODES_KEYWORD
-from console.change.runbook.stage_keys import format_stage_number
+from console.change.runbook.stage_keys import format_stage_number, get_rolled_back_key, list_stages
 from console.presentation.plans import present_result
 from console.presentation.rows import Row, Status, StatusLevel, make_note_row
 
@@ -20,13 +22,25 @@ DRY_RUN_STATUS = {
     "not reached": Status("not reached", StatusLevel.QUIET),
 }
 """By the predicted result of a stage."""
+EVENT_SENTENCES = {
+    "done": "",
+    "skipped": "Skipped: {}",
+    "left out": "Omitted: {}",
+    "changed": "Changed meanwhile: {}",
+    "continued": "Continued",
+}
+"""By the kind of an event; the messages of the other kinds are complete."""
 
 
 def present_purpose(runbook: Runbook) -> list[Row]:
     """Its purpose, when to use it and when not, and what it does not do."""
+    return [Row("", runbook.table.purpose, details=present_limits(runbook))]
+
+
+def present_limits(runbook: Runbook) -> list[Row]:
     table = runbook.table
     limits = {"use when": table.use_when, "not when": table.not_when, "will not": table.will_not}
-    return [Row("", table.purpose, details=[Row(label, text) for label, texts in limits.items() for text in texts])]
+    return [Row(label, text) for label, texts in limits.items() for text in texts]
 
 
 def describe_stage(stage: StageTable) -> str:
@@ -41,6 +55,22 @@ def describe_stage(stage: StageTable) -> str:
     }[stage.kind]
 
 
+def describe_position(progress: RunbookProgress, task: StageTask) -> str:
+    """`Stage 4 of 6: stop app2`."""
+    key = get_rolled_back_key(task.key)
+    number = key.partition("/")[0]
+    if key != task.key:
+        return f"Rollback of stage {number}: {task.label}"
+    last = max((number for number, _ in list_stages(progress.runbook, progress.parameter_values)), default=number)
+    return f"Stage {number} of {last}: {task.label}"
+
+
+def describe_event(event: RunbookEvent) -> str:
+    """What has happened, as a sentence; empty for the end of a stage, which its check or its change has shown."""
+    sentence = EVENT_SENTENCES.get(event.kind, "{}").format(event.message.replace("`", ""))
+    return sentence[:1].upper() + sentence[1:]
+
+
 def present_stages(
     stages: Sequence[StageTable],
     values: Mapping[str, ParameterValue],
@@ -51,7 +81,8 @@ def present_stages(
     rows = []
     for position, stage in enumerate(stages, 1):
         number = f"{prefix}{position}"
-        name = "" if stage.name in (stage.check, stage.wait, describe_stage(stage)) else f"{stage.name}: "
+        is_repeated = stage.name in (stage.check, stage.wait, stage.action, describe_stage(stage))
+        name = "" if is_repeated else f"{stage.name}: "
         chosen = fill_placeholders(stage.only, values)
         if chosen == NO_NODES_KEYWORD:
             continue

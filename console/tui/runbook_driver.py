@@ -67,11 +67,6 @@ class RunbookDriver:
         """The title of the runbook; empty if none was started."""
         return self.run.progress.runbook.table.title if self.run is not None else ""
 
-    def is_stage_finished(self, task: StageTask) -> bool:
-        """Whether a stage has finished, or another one has started since."""
-        is_current = self.task is not None and task.key == self.task.key
-        return not is_current or (self.run is not None and self.run.progress.is_stage_completed(task.key))
-
     def get_duration_s(self, key: str) -> float | None:
         """Duration of a stage so far, in seconds; None if it was not started in this console."""
         if key in self._durations_s:

@@ -19,6 +19,7 @@ from console.cluster.analysis.simulation import simulate_member_down
 from console.cluster.snapshot import Approval, Snapshot
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 from console.tui.screens.runbooks.run import RunbookRunScreen
+from console.tui.widgets.table import Table
 from tests.cluster.pictures import calm, draining, primary_lost
 from tests.screens.approved import Gallery
 from tests.screens.steps import ONE_IN_MAINT, Steps, keys
@@ -182,7 +183,7 @@ def patching(session: StillSession) -> dict[str, Any]:
 
 def paused(session: StillSession) -> dict[str, Any]:
     run = progress(targets=TARGETS)
-    told = [*gone_through(run, *FIRST), (0.0, at(run, "4/app2/1", "paused", "paused before stop: app2"))]
+    told = [*gone_through(run, *FIRST), (0.0, at(run, "4/app2/1", "paused", "paused before 'stop app2'"))]
     return {"progress": run, "told": told, "paused": True}
 
 
@@ -201,7 +202,7 @@ def problem(session: StillSession) -> dict[str, Any]:
 
 def resumed(session: StillSession) -> dict[str, Any]:
     run = progress(targets=TARGETS, stage_outcomes=dict.fromkeys(FIRST, "done"), current_stage="4/app2/1")
-    again = "Stop app1 (stage 4/app1/1) is no longer in effect: app1 is in drain. The stage is repeated"
+    again = "Stop app1 (stage 4.1 for app1) is no longer in effect: app1 is in drain. The stage is repeated"
     del run.stage_outcomes["4/app1/1"]
     told: list[Told] = [(0.0, RunbookEvent(kind="check", message=again)), (0.0, at(run, "4/app1/1", "stage"))]
     return {"progress": run, "told": told}
@@ -218,7 +219,7 @@ def finished(session: StillSession) -> dict[str, Any]:
 
 def stopped(session: StillSession) -> dict[str, Any]:
     run = progress(targets=TARGETS, outcome="stopped")
-    says = "stopped by its operator before stop: app2. To resume: `watchkeeper runbook resume 4f3a9c21`"
+    says = "stopped by the operator before 'stop app2'. To resume: `watchkeeper runbook resume 4f3a9c21`"
     told: list[Told] = [*gone_through(run, *FIRST), (0.0, RunbookEvent(kind="stopped", message=says))]
     return {"progress": run, "told": told, "ends": True}
 
@@ -226,9 +227,7 @@ def stopped(session: StillSession) -> dict[str, Any]:
 def read(name: str, **fields: str) -> Callable[[Clock], Steps]:
     async def open_it(pilot: Driver, _: StillSession) -> None:
         await pilot.press("r")
-        while pilot.app.focused is None or pilot.app.focused.id != "left":
-            await pilot.pause()
-        await pilot.press("tab")
+        await pilot.until(lambda: "Unfinished" in pilot.read("left"))
         pilot.select_row("shelf", name)
         await pilot.press("enter")
         await pilot.pause()
@@ -242,16 +241,24 @@ def read(name: str, **fields: str) -> Callable[[Clock], Steps]:
 
 
 def listed(*names: str) -> Callable[[Clock], Steps]:
-    """The list of runbooks, which starts at the unfinished run; then these keys."""
+    """The list of runbooks, once it has read the journal; then these keys."""
 
     async def open_it(pilot: Driver, _: StillSession) -> None:
         await pilot.press("r")
-        while pilot.app.focused is None or pilot.app.focused.id != "left":
-            await pilot.pause()
+        await pilot.until(lambda: "Unfinished" in pilot.read("left"))
         await pilot.press(*names)
         await pilot.pause()
 
     return lambda _: open_it
+
+
+async def resume(pilot: Driver, _: StillSession) -> None:
+    await pilot.press("u")
+    await pilot.until(lambda: isinstance(pilot.app.focused, Table) and bool(pilot.app.focused.selected_key))
+    await pilot.press("enter")
+    await pilot.until(
+        lambda: isinstance(pilot.app.screen, RunbookPreviewScreen) and not pilot.app.screen.dry_run_pending
+    )
 
 
 def marked(action: str, *targets: str) -> Callable[[Clock], Steps]:
@@ -268,13 +275,12 @@ def marked(action: str, *targets: str) -> Callable[[Clock], Steps]:
 
 
 SCREENS: dict[str, tuple[Snapshot, Callable[[Clock], Steps]]] = {
-    "list": (calm(), listed("tab", "end", "up", "up")),
-    "list-mistake": (calm(), listed("tab")),
-    "list-unfinished": (calm(), listed()),
+    "list": (calm(), listed("end", "up", "up")),
+    "list-mistake": (calm(), listed()),
     "list-approval": (WAITED_FOR, listed("up")),
     "list-agree": (WAITED_FOR, listed("up", "y")),
     "list-unreadable": (calm(), lambda _: keys("r")),
-    "reading-left": (calm(), listed("enter")),
+    "reading-left": (calm(), lambda _: resume),
     "running": (draining(), runs(running)),
     "asked": (calm(), runs(asked)),
     "asked-skip": (calm(), then(runs(asked), "s")),

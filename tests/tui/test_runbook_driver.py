@@ -24,7 +24,6 @@ from console.tui.screens.runbooks.run import RunbookRunScreen
 from console.tui.screens.text import QuestionDialog
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.fields import ConfirmInput
-from console.tui.widgets.table import Table
 from plugins.memory import World
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, followed
@@ -376,15 +375,9 @@ async def test_stop_asks_for_confirmation_and_the_run_can_be_resumed(tmp_path: P
         assert kept(console).outcome == "stopped"
         await pilot.press("escape", "r")
         assert isinstance(console.screen, RunbooksScreen)
-        left = console.screen.query_one("#left", Table)
-        await pilot.until(lambda: console.focused is left)
-        assert left.selected_key == kept(console).id
-        assert "resume" in pilot.read("keys")
-        await pilot.press("down")
-        await pilot.until(lambda: console.focused is console.screen.query_one("#shelf"))
-        assert "read" in pilot.read("keys")
-        await pilot.press("up")
-        await pilot.until(lambda: console.focused is left)
+        await pilot.until(lambda: "To resume or roll back, press u" in pilot.read("left"))
+        await pilot.press("u")
+        await pilot.until(lambda: kept(console).id in (getattr(console.focused, "selected_key", "") or ""))
         await pilot.press("enter")
         await pilot.until(
             lambda: isinstance(console.screen, RunbookPreviewScreen) and not console.screen.dry_run_pending
@@ -438,11 +431,12 @@ async def test_a_rollback_consists_of_plans_that_are_confirmed(tmp_path: Path) -
             ),
         )
         await pilot.pause()
-        assert "roll back stage 1: app2" in pilot.read("stages")
+        assert "roll back stage 1 for app2" in pilot.read("stages")
         await pilot.press("x", "tab", "enter")
         await pilot.until(lambda: not console.navigator.runbook_driver.is_active)
-        await pilot.press("escape", "r")
-        await pilot.until(lambda: console.focused is console.screen.query_one("#left"))
+        assert "Esc, then u" in pilot.read("state")
+        await pilot.press("escape", "u")
+        await pilot.until(lambda: kept(console).id in (getattr(console.focused, "selected_key", "") or ""))
         await pilot.press("enter")
         await pilot.until(lambda: "Each rollback asks for confirmation" in pilot.read("state"))
         assert "DRY RUN" not in pilot.read("text")

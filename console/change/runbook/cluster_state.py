@@ -16,9 +16,12 @@ BALANCER_UP_STATE = "answers"
 HEALTHY_STATES = (SERVING_STATE, BALANCER_UP_STATE, MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)
 """A change to any other state is reported."""
 MISSING_STATE = "missing"
+STALE_STATE = "no fresh data"
+"""The node worked when it was last read, but that is too long ago."""
 STATE_LABELS: Mapping[str, str] = {
     SERVING_STATE: "serving",
     BALANCER_UP_STATE: "up",
+    STALE_STATE: "not seen recently",
     Admin.READY: "not serving",
     Admin.DRAIN: "drained",
     Admin.MAINT: "in maintenance",
@@ -48,11 +51,13 @@ class NodeState(Immutable):
     @property
     def settings(self) -> tuple[str, bool]:
         """What only an operator changes on a server."""
-        return Admin.READY if self.word == SERVING_STATE else self.word, self.has_weight
+        return Admin.READY if self.word in (SERVING_STATE, STALE_STATE) else self.word, self.has_weight
 
     def describe(self) -> str:
         """As the end of a sentence."""
-        label = "in different states in its pools" if "/" in self.word else STATE_LABELS.get(self.word, self.word)
+        if self.word == Admin.READY and self.health is Health.UNKNOWN and self.has_weight:
+            return "in an unknown state"
+        label = "in different states in its backends" if "/" in self.word else STATE_LABELS.get(self.word, self.word)
         details = ("" if self.health is Health.UP else self.health, "" if self.has_weight else "weight 0")
         return f"{label} ({', '.join(filter(None, details))})" if any(details) else label
 
@@ -94,12 +99,23 @@ def list_regressions(before: Mapping[str, Any], now: Mapping[str, Any], changed:
                 is_same_fault = old.is_lost and new.is_lost
             is_healthy = new.word in HEALTHY_STATES and new.health is None
             if name not in changed and new != old and not is_healthy and not is_same_fault:
-                yield f"{name} was {old.describe()} and is now {new.describe()}"
+                ending = f", but there is {STALE_STATE}" if new.word == STALE_STATE else f" and is now {new.describe()}"
+                yield f"{name} was {old.describe()}{ending}"
+
+
+def list_stale_nodes(snapshot: Snapshot) -> list[str]:
+    """The servers, members and load balancers that worked when they were last read, which is too long ago."""
+    states = {
+        **{server.name: _describe_server(server) for server in snapshot.app_servers},
+        **{member.name: _describe_member(member) for member in snapshot.replica_set.members},
+        **{balancer.name: _describe_balancer(balancer) for balancer in snapshot.balancers},
+    }
+    return [name for name, state in states.items() if state == STALE_STATE]
 
 
 def _describe_server(server: AppServer) -> str:
-    if server.is_serving and is_fresh(server.age_s):
-        return SERVING_STATE
+    if server.is_serving:
+        return SERVING_STATE if is_fresh(server.age_s) else STALE_STATE
     if not server.entries:
         return f"in no pool, {server.health}"
     weight = "" if any(pool.weight for pool in server.entries) else ", weight 0"
@@ -107,14 +123,16 @@ def _describe_server(server: AppServer) -> str:
 
 
 def _describe_member(member: Member) -> str:
-    if member.health is Health.UP and is_fresh(member.age_s):
-        return str(member.state.value)
+    if member.health is Health.UP:
+        return str(member.state.value) if is_fresh(member.age_s) else STALE_STATE
     same = member.state.value.lower() == member.health
     return member.state.value if same else f"{member.state.value}, {member.health}"
 
 
 def _describe_balancer(balancer: Balancer) -> str:
-    return BALANCER_UP_STATE if balancer.health is Health.UP and is_fresh(balancer.age_s) else str(balancer.health)
+    if balancer.health is Health.UP:
+        return BALANCER_UP_STATE if is_fresh(balancer.age_s) else STALE_STATE
+    return str(balancer.health)
 
 
 def _describe_pools(server: AppServer) -> dict[str, str]:

@@ -13,26 +13,36 @@ from console.change.maintenance.versions import (
 from console.change.members.configuration import check_primary
 from console.change.model.plan import Check
 from console.change.pools.checks import check_health
+from console.change.runbook.cluster_state import STALE_STATE, list_stale_nodes
 from console.cluster.analysis.candidates import MAX_CAUGHT_UP_LAG_S
 from console.cluster.analysis.redundancy import count_serving_servers, measure_quorum
 from console.cluster.base.freshness import MAX_OBSERVATION_AGE_S, is_fresh
 from console.cluster.snapshot import Health, Severity, Snapshot, SuccessState
+from console.cluster.text import join_names
 
 Condition = Callable[[Snapshot], Check]
 TargetCondition = Callable[[Snapshot, str, str], Check]
 """Takes a snapshot, the name of a target, and the boot ID of its host when the runbook reached it."""
 
 
+def _describe_count(snapshot: Snapshot, total: int, unhealthy: Mapping[str, str]) -> str:
+    """`2 of 3; missing: app1`, from the text for each unhealthy node. With old data there is no number."""
+    stale = [name for name in list_stale_nodes(snapshot) if name in unhealthy]
+    missing = ", ".join(text for name, text in unhealthy.items() if name not in stale)
+    count = f"{STALE_STATE} on {join_names(stale)}" if stale else f"{total - len(unhealthy)} of {total}"
+    return f"{count}; missing: {missing}" if missing else count
+
+
 def _check_servers(snapshot: Snapshot) -> Check:
     servers = [server for server in snapshot.app_servers if server.entries]
     healthy = [server for server in servers if server.is_serving and is_fresh(server.age_s)]
-    unhealthy = ", ".join(server.name for server in servers if server not in healthy)
+    unhealthy = {server.name: server.name for server in servers if server not in healthy}
     if not unhealthy and snapshot.availability.requests.is_failing:
         return _check_answer("requests", snapshot)
     return Check(
         name="application servers in service",
         ok=bool(servers) and len(healthy) == len(servers),
-        actual=f"{len(healthy)} of {len(servers)}" + (f"; missing: {unhealthy}" if unhealthy else ""),
+        actual=_describe_count(snapshot, len(servers), unhealthy),
         expected=f"all, seen within {MAX_OBSERVATION_AGE_S:g} s",
     )
 
@@ -40,13 +50,13 @@ def _check_servers(snapshot: Snapshot) -> Check:
 def _check_members(snapshot: Snapshot) -> Check:
     members = list_configured_members(snapshot)
     healthy = [member for member in members if not describe_member_fault(member)]
-    unhealthy = ", ".join(f"{member.name} {member.state}" for member in members if member not in healthy)
+    unhealthy = {member.name: f"{member.name} {member.state}" for member in members if member not in healthy}
     if not unhealthy and snapshot.availability.writes.is_failing:
         return _check_answer("writes", snapshot)
     return Check(
         name="members that are PRIMARY or up to date",
         ok=bool(members) and len(healthy) == len(members),
-        actual=f"{len(healthy)} of {len(members)}" + (f"; missing: {unhealthy}" if unhealthy else ""),
+        actual=_describe_count(snapshot, len(members), unhealthy),
         expected=f"all, lag at most {MAX_CAUGHT_UP_LAG_S:g} s",
     )
 
@@ -90,11 +100,12 @@ def _check_answer(name: str, snapshot: Snapshot) -> Check:
 
 
 def _check_balancers(snapshot: Snapshot) -> Check:
-    unhealthy = [balancer.name for balancer in snapshot.balancers if not check_health(balancer).ok]
+    unhealthy = {balancer.name: balancer.name for balancer in snapshot.balancers if not check_health(balancer).ok}
+    total = len(snapshot.balancers)
     return Check(
         name="load balancers that answer",
         ok=bool(snapshot.balancers) and not unhealthy,
-        actual=f"missing: {', '.join(unhealthy)}" if unhealthy else f"all {len(snapshot.balancers)}",
+        actual=_describe_count(snapshot, total, unhealthy) if unhealthy else f"all {total}",
         expected=f"all, seen within {MAX_OBSERVATION_AGE_S:g} s",
     )
 

@@ -7,11 +7,14 @@ from msgspec.structs import replace
 
 from console.change.journal import Journal, events
 from console.change.model.plan import PlanError
-from console.change.runbook.cluster_state import capture_state
+from console.change.runbook.cluster_state import capture_state, list_stale_nodes
 from console.change.runbook.operator import Answer, Operator, RunbookEvent, RunbookSession, StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import select_nodes
 from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot import Snapshot
+
+MAX_REPEATED_READS = 3
 
 
 class RunbookContext(Immutable):
@@ -29,6 +32,15 @@ class RunbookContext(Immutable):
     @property
     def cluster_state(self) -> dict[str, Any]:
         return capture_state(self.session.snapshot)
+
+    async def read_cluster(self) -> Snapshot:
+        """Read the cluster, and again while answers are old: on a busy machine, a read can take that long."""
+        snapshot = await self.session.refresh()
+        for _ in range(MAX_REPEATED_READS):
+            if not list_stale_nodes(snapshot):
+                break
+            snapshot = await self.session.refresh_nodes()
+        return snapshot
 
     async def record(self, event: events.RunbookJournalEvent) -> None:
         """Append a record to the journal, update the progress, and share it. Raises JournalError or RunTakenOver."""

@@ -41,7 +41,7 @@ from console.change.runbook.progress import RunbookProgress, get_runbook_run, re
 from console.change.runbook.rollback import explain_reverted_change, list_newest_changes, list_rollbacks
 from console.change.runbook.selectors import list_unavailable_nodes
 from console.change.runbook.stage import StageRunner
-from console.change.runbook.stage_keys import list_stages
+from console.change.runbook.stage_keys import describe_stage_key, list_stages
 from console.change.team.sharing import RunTakenOver
 from console.cluster.base.outcome import Outcome
 
@@ -207,7 +207,8 @@ class RunbookRun:
                 await self._context.record(
                     events.StageRepeated(stage=key, target=target, stages=stages, message=reason)
                 )
-                message = f"{plan.title} (stage {key}) is no longer in effect: {reason}. The stage is repeated"
+                stage = describe_stage_key(key)
+                message = f"{plan.title} ({stage}) is no longer in effect: {reason}. The stage is repeated"
                 yield RunbookEvent(kind="check", message=message)
 
     def _list_repeated_stages(self, key: str) -> tuple[str, ...]:
@@ -241,7 +242,7 @@ class RunbookRun:
                 async for event in self._stage.execute(task, undo_id):
                     yield event
             except StageError as problem:
-                message = f"{task.title}: {problem}"
+                message = f"{task.label}: {problem}"
                 found = events.StageProblem(stage=task.key, message=str(problem), differences=problem.differences)
                 await self._context.record(replace(found, cluster_state=self._context.cluster_state))
                 yield RunbookEvent(kind="problem", task=task, message=message)
@@ -252,14 +253,14 @@ class RunbookRun:
         """Pause, stop or roll back before a stage, if requested. Raises RunStopped or RollbackRequested."""
         if self.paused:
             await self._context.record(events.RunbookPaused(stage=task.key))
-            yield RunbookEvent(kind="paused", task=task, message=f"paused before {task.title}")
+            yield RunbookEvent(kind="paused", task=task, message=f"paused before '{task.label}'")
             await self._unpaused.wait()
             await self._context.record(events.RunbookUnpaused(stage=task.key))
             yield RunbookEvent(kind="continued", task=task)
         if self._rollback_by and not self.progress.is_rolling_back:
-            raise RollbackRequested(f"requested by {self._rollback_by} before {task.title}")
+            raise RollbackRequested(f"requested by {self._rollback_by} before '{task.label}'")
         if self._stopped_by:
-            raise RunStopped(f"stopped by {self._stopped_by} before {task.title}")
+            raise RunStopped(f"stopped by {self._stopped_by} before '{task.label}'")
 
     async def _resolve(self, task: StageTask, problem: StageError, message: str) -> AsyncIterator[RunbookEvent]:
         """Ask the operator how to handle a problem. Raises RunStopped or RollbackRequested."""

@@ -21,7 +21,7 @@ def _render_header(report: RunReport) -> Iterator[str]:
 
 
 def _render_stage(stage: StageReport) -> Iterator[str]:
-    yield format_heading(2, f"{stage.key} {stage.title}".strip() or "Between stages")
+    yield format_heading(2, stage.heading)
     if stage.key:
         yield ". ".join(escape(text) for text in (stage.describe_outcome(), *stage.describe_client_impact()))
     for change in stage.changes:

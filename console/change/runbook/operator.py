@@ -14,6 +14,7 @@ from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.review.shown_plan import PlanningSession, ShownPlan
 from console.change.runbook.format import TARGET_PARAMETER, StageTable, fill_placeholders
 from console.change.runbook.progress import RunbookProgress
+from console.change.runbook.stage_keys import format_stage_label
 from console.change.team.sharing import RunSharing
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
@@ -59,7 +60,13 @@ class StageTask(Immutable, kw_only=True):
 
     @property
     def title(self) -> str:
+        """As the journal stores it, and as scripts get it."""
         return f"{self.stage.name}: {self.target}" if self.target else self.stage.name
+
+    @property
+    def label(self) -> str:
+        """For people: `stop app1`."""
+        return format_stage_label(self.stage.name, self.target)
 
     def fill_placeholders(self, template: str) -> str:
         """The text with names in braces replaced."""
@@ -167,6 +174,7 @@ class RunbookSession(PlanningSession, Protocol):
     @property
     def sharing(self) -> RunSharing | None: ...
     async def refresh(self, *nodes: str) -> Snapshot: ...
+    async def refresh_nodes(self, *nodes: str) -> Snapshot: ...
     async def refresh_for_plan(
         self, action: str, target: str, parameters: Mapping[str, ParameterValue]
     ) -> Snapshot: ...

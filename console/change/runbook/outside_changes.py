@@ -58,7 +58,7 @@ class OutsideChangeWatcher:
         return *runs, *self._list_lost_effects(() if runs else set(filter(self._may_be_started, nodes)))
 
     def _may_be_started(self, name: str) -> bool:
-        """A package that the operator installs may start the service; a server must still be out of its pools."""
+        """A package that the operator installs may start the service; a server must still be out of its backends."""
         snapshot = self._context.session.snapshot
         if not self._task.stage.manual or name not in self._own_nodes or snapshot.find_balancer(name):
             return False
@@ -88,7 +88,7 @@ class OutsideChangeWatcher:
         previous = self._regressions
         expected = {*self._own_nodes, *(plan.target for plan in self._holding_plans)}
         if set(list_regressions(self._state, context.cluster_state, expected)) - self._reported:
-            await context.session.refresh()
+            await context.read_cluster()
         self._regressions = set(list_regressions(self._state, context.cluster_state, expected))
         return sorted(self._regressions & previous)
 
@@ -96,7 +96,7 @@ class OutsideChangeWatcher:
         """Target and description of each new run."""
         others = (work for work in self._context.session.team.list_runs() if work.id != self._context.progress.id)
         for line in (line for work in others for line in work.all_changes if line.run not in self._known_runs):
-            yield line.target, clean(f"{line.operator} ran `{line.action_and_target}` (reason: {line.reason})", 400)
+            yield line.target, clean(f"{line.operator} ran '{line.action_and_target}' (reason: {line.reason})", 400)
 
     def _list_lost_effects(self, ignored_nodes: Collection[str] = ()) -> Iterator[str]:
         snapshot = self._context.session.snapshot

@@ -131,7 +131,7 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
     @property
     def summary(self) -> str:
         done = sum(self.is_stage_completed(key) for key in self.stage_outcomes)
-        state = f"{'rollback ' if self.is_rolling_back else ''}not finished, {pluralize(done, 'stage')} completed"
+        state = f"{'rollback ' if self.is_rolling_back else ''}unfinished, {pluralize(done, 'stage')} completed"
         state = events.label_value(self.outcome) or state
         started = format_time(self.started_at, "minutes")
         return f"{self.id}: {self.runbook.name} on {self.cluster} by {self.operator}, {started}: {state}"

@@ -11,6 +11,7 @@ import msgspec
 from console.change.model.client_impact import find_primary_change
 from console.change.model.plan import Check
 from console.change.runbook.measurements import ClusterState, describe_requests
+from console.change.runbook.stage_keys import format_stage_number, get_rolled_back_key
 from console.cluster.base.duration import format_measured_duration
 from console.cluster.base.immutable import Immutable
 
@@ -54,6 +55,11 @@ class StageReport(msgspec.Struct, kw_only=True):
     """Problems, answers, pauses and approvals."""
     before: ClusterState | None = None
     after: ClusterState | None = None
+
+    @property
+    def heading(self) -> str:
+        number = format_stage_number(get_rolled_back_key(self.key))
+        return f"{number} {self.title}".strip() or "Between stages"
 
     def describe_outcome(self) -> str:
         if not self.ended_at:

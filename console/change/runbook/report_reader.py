@@ -24,7 +24,7 @@ from console.change.runbook.report_model import (
     StageReport,
     format_period,
 )
-from console.change.runbook.stage_keys import get_rolled_back_key, get_stage_title
+from console.change.runbook.stage_keys import describe_stage_key, get_rolled_back_key, get_stage_title
 from console.cluster.base.outcome import Outcome
 from console.cluster.base.times import format_time
 from console.cluster.text import clean
@@ -74,7 +74,7 @@ def _make_report(records: Sequence[Record], own: Sequence[Record], id: str) -> R
     between = [record for record in records if first.seq <= record.seq <= last.seq]
     states = list(_list_cluster_states(own))
     parameters = ", ".join(f"{_clean(name)} = {_clean(value)}" for name, value in start.values.items())
-    ended = f"ended {format_time(end.at)}; duration {format_period(first.at, end.at)}" if finish else "not finished"
+    ended = f"ended {format_time(end.at)}; duration {format_period(first.at, end.at)}" if finish else "unfinished"
     facts = (
         ("purpose", _clean(runbook.table.purpose) if runbook else "unknown: this version cannot read the runbook"),
         ("runbook", f"{_clean(start.name)}, run {_clean(id)}"),
@@ -92,7 +92,7 @@ def _make_report(records: Sequence[Record], own: Sequence[Record], id: str) -> R
         title=_clean(runbook.table.title if runbook else start.name),
         cluster=_clean(first.cluster),
         facts=facts,
-        outcome=_clean(events.label_value(finish.outcome)) if finish else "not finished",
+        outcome=_clean(events.label_value(finish.outcome)) if finish else "unfinished",
         end_message=_clean(finish.message or "") if finish else "",
         stages=tuple(_group_stages(runbook, own, between)),
         figures=tuple(_list_figures(runbook, own, id)),
@@ -239,7 +239,11 @@ def _list_figures(runbook: Runbook | None, own: Sequence[Record], id: str) -> It
             continue
         number += 1
         name, label, result = caption
-        title = " ".join(filter(None, (label, key, _format_title(runbook, key)))) if number > 1 else label
+        title = (
+            " ".join(filter(None, (label, _format_title(runbook, key) or (key and describe_stage_key(key)))))
+            if number > 1
+            else label
+        )
         file = re.sub(r"[^a-zA-Z0-9]", "-", f"{id}-{number:02}-{name}")
         title = _clean(f"{title}: {result}" if result else title)
         yield ReportFigure(file_name=f"{file[:80]}.svg", title=title, at=record.at, state=state, record_seq=record.seq)

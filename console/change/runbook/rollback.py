@@ -12,6 +12,7 @@ from console.change.runbook.conditions import HOST_REBOOTED_CONDITION, TARGET_CO
 from console.change.runbook.format import StageTable
 from console.change.runbook.operator import StageTask
 from console.change.runbook.progress import RunbookProgress
+from console.change.runbook.stage_keys import describe_stage_key
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import ServiceState, Snapshot
 
@@ -21,7 +22,7 @@ class PendingRollback(Immutable, kw_only=True):
 
     description: str
     task: StageTask | None
-    """Reverses it; None if that is impossible."""
+    """Rolls it back; None if that is impossible."""
     run_id: str = ""
     """The interrupted run to roll back; empty: the task needs a new plan."""
 
@@ -82,12 +83,15 @@ def list_rollbacks(progress: RunbookProgress, records: Sequence[Record]) -> Iter
             task = _make_task(key, ReverseAction(action=action, target=target))
             yield PendingRollback(description=f"roll back run {id}", task=task, run_id=id)
         elif reversal is None:
-            yield PendingRollback(description=f"{action} {target} (stage {key}) cannot be rolled back", task=None)
+            yield PendingRollback(
+                description=f"{action} {target} ({describe_stage_key(key)}) cannot be rolled back", task=None
+            )
         else:
             yield PendingRollback(description=str(reversal), task=_make_task(key, reversal))
 
 
 def _make_task(key: str, reversal: ReverseAction) -> StageTask:
-    name = f"roll back: {reversal.action}"
-    stage = StageTable(name=name, action=reversal.action, on=reversal.target, parameters=dict(reversal.parameters))
+    stage = StageTable(
+        name=reversal.action, action=reversal.action, on=reversal.target, parameters=dict(reversal.parameters)
+    )
     return StageTask(key=f"back/{key}/{reversal.target}", stage=stage, target=reversal.target, values={})

@@ -56,7 +56,7 @@ class StageRunner:
         stage = task.stage
         progress = self._progress
         compares = bool(stage.action) or not progress.last_cluster_state
-        snapshot = await (self._compare() if stage.action else self._session.refresh())
+        snapshot = await (self._compare() if stage.action else self._context.read_cluster())
         reached = events.StageReached(
             stage=task.key, title=task.title, is_compared=compares, cluster_state=capture_state(snapshot)
         )
@@ -100,7 +100,7 @@ class StageRunner:
             return tuple(list_regressions(progress.last_cluster_state, capture_state(snapshot), progress.changed_nodes))
 
         snapshot = await wait_until(
-            self._session.refresh,
+            self._context.read_cluster,
             RECOVERY_TIMEOUT_S,
             holds=lambda snapshot: self.state_accepted or not list_worse(snapshot),
             interval_s=POLL_INTERVAL_S,
@@ -122,7 +122,7 @@ class StageRunner:
         stage = task.stage
 
         async def evaluate() -> Check:
-            return check_condition(stage.check or stage.wait, await self._session.refresh(), task, self._progress)
+            return check_condition(stage.check or stage.wait, await self._context.read_cluster(), task, self._progress)
 
         check = await wait_until(
             evaluate,
@@ -281,7 +281,7 @@ def _only_ends_own_hold(plan: Plan, snapshot: Snapshot) -> bool:
 
 def _raise_if_ended(task: StageTask, answer: Answer) -> Answer:
     if answer.choice == "stop":
-        raise RunStopped(f"{task.title}: stopped by the operator")
+        raise RunStopped(f"stopped by the operator at '{task.label}'")
     if answer.choice == "unwind":
-        raise RollbackRequested(f"{task.title}: rollback requested by the operator")
+        raise RollbackRequested(f"requested by the operator at '{task.label}'")
     return answer

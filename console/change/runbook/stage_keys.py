@@ -51,11 +51,26 @@ def find_stage_position(runbook: Runbook, key: str) -> StagePosition | None:
     return next((position for position in list_stage_positions(runbook) if position.number == wanted), None)
 
 
+def format_stage_label(name: str, target: str) -> str:
+    """`stop app1`, or `the host answers (app1)`: a name of one word is taken for a verb."""
+    if not target or target in name.split():
+        return name
+    return f"{name} ({target})" if " " in name else f"{name} {target}"
+
+
 def get_stage_title(runbook: Runbook, key: str) -> str:
     """Name and target of the stage with this key; empty if there is none."""
     position = find_stage_position(runbook, key)
     (_, *inner) = key.split("/")
-    return "" if position is None else ": ".join([position.stage.name, *inner[:1]])
+    return "" if position is None else format_stage_label(position.stage.name, "".join(inner[:1]))
+
+
+def describe_stage_key(key: str) -> str:
+    """`stage 4.1 for app1`, or `rollback of stage 2`; the key itself is not for people."""
+    own_key = get_rolled_back_key(key)
+    (_, *inner) = own_key.split("/")
+    text = f"stage {format_stage_number(own_key)}" + (f" for {inner[0]}" if inner else "")
+    return text if own_key == key else f"rollback of {text}"
 
 
 def get_selector(runbook: Runbook, key: str) -> str:

@@ -1,5 +1,6 @@
 """The command `runbook`: guided maintenance in stages."""
 
+import sys
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -21,6 +22,7 @@ from console.change.runbook.markdown_report import render_markdown
 from console.change.runbook.progress import list_runbook_runs, read_progress
 from console.change.runbook.report_reader import read_report
 from console.change.runbook.schema import encode_schema
+from console.change.runbook.stage_keys import format_stage_number, get_stage_title
 from console.cli.commands.change import open_session, require_reason
 from console.cli.commands.rehearsal import run_rehearsal
 from console.cli.commands.runbook_run import (
@@ -61,7 +63,7 @@ CONFIRM_OPTION = click.option(
 def runbook() -> None:
     """Run maintenance in guided stages, such as a rolling restart.
 
-    An interrupted run can be resumed at the stage where it stopped; `runbook resume` lists these runs.
+    An unfinished run can be resumed at the stage where it stopped; runbook resume lists these runs.
     """
 
 
@@ -184,9 +186,9 @@ def run(
 def resume(
     run_id: str, confirm: str | None, accept_state: bool, roll_back: bool, take_over: bool, as_json: bool
 ) -> None:
-    """Resume an interrupted runbook, also that of another operator.
+    """Resume an unfinished runbook, also that of another operator.
 
-    Without RUN, list the interrupted runs.
+    Without RUN, list the unfinished runs.
     """
     file = get_settings().read_cluster_file()
     if not run_id:
@@ -237,7 +239,7 @@ def approve(run_id: str, reject: bool) -> None:
 def print_schema() -> None:
     """Print the JSON schema of runbook files, for editors.
 
-    To use it, write it to a file and name that on the first line of the runbook: `#:schema ./FILE`.
+    To use it, write it to a file and name that on the first line of the runbook: #:schema ./FILE
     """
     echo(encode_schema().decode(), nl=False)
 
@@ -288,9 +290,11 @@ async def _print_dry_run(book: Runbook, values: Mapping[str, ParameterValue], as
             result = stage.message
             if stage.status == "ok" and stage.plan:
                 result = format_row(present_result(stage.plan)._replace(label=stage.plan.title))
-            print_labelled_values(
-                [Row(f"{DRY_RUN_STATUS[stage.status].label:<12}{stage.key}  {clean(stage.title)}", result)]
-            )
+            title = f"{stage.key}  {stage.title}"
+            status = DRY_RUN_STATUS[stage.status].label
+            if sys.stdout.isatty():
+                title = f"{format_stage_number(stage.key):<5}{get_stage_title(book, stage.key) or stage.title}"
+            print_labelled_values([Row(f"{status:<12}{clean(title)}", result)])
     if (worst := combine_impacts(stages)) and not as_json:
         impact = present_impact(worst, has_warnings=any(stage.has_warnings for stage in stages))
         echo(f"overall     worst {format_row(impact)}")

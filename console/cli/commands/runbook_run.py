@@ -22,6 +22,7 @@ from console.ports.config.clusterfile import ClusterFile
 from console.ports.config.locations import BUNDLED_RUNBOOKS_DIR
 from console.presentation.plan_json import event_to_json, plan_to_json
 from console.presentation.plans import present_check
+from console.presentation.runbooks import describe_event, describe_position
 from console.session import Session
 
 FAILED_STAGE_CHOICES: dict[str, tuple[OperatorChoice, str]] = {
@@ -29,7 +30,7 @@ FAILED_STAGE_CHOICES: dict[str, tuple[OperatorChoice, str]] = {
     "retry": ("again", "check again, and repeat the stage"),
     "skip": ("skip", "leave out this stage; a reason is required"),
     "stop": ("stop", "the runbook can be resumed later"),
-    "roll back": ("unwind", "stop, and reverse the completed stages, newest first"),
+    "roll back": ("unwind", "stop, and roll back the completed stages, newest first"),
 }
 """What the operator can type when a stage has a problem: the answer, and what it does."""
 
@@ -86,7 +87,7 @@ class TerminalOperator:
         expected = required.text_to_type or "yes"
         typed = ""
         while typed not in (expected, "skip", "stop"):
-            typed = await _ask_text(f"Type {expected} to confirm, `skip` or `stop`")
+            typed = await _ask_text(f"Type {expected} to confirm, or skip, or stop")
         if typed == expected:
             return Answer(choice=CONTINUE_CHOICE, confirmation=required.confirm(self._reason, typed))
         if typed == "skip":
@@ -147,21 +148,28 @@ async def follow_stages(session: Session, operator: TerminalOperator, run: Runbo
 
 
 def _print_progress(event: RunbookEvent, run: RunbookRun, as_json: bool) -> None:
+    """At a terminal in sentences; otherwise with the keys of the stages and the kinds of the events, for scripts."""
+    is_for_person = sys.stdout.isatty()
     if as_json:
-        fields: dict[str, object] = {"runbook_run": run.progress.id, "kind": event.kind, "says": event.message}
-        fields["stage"] = event.task.key if event.task else ""
-        if event.action_event:
-            fields["event"] = event_to_json(event.action_event)
-        if event.plan:
-            fields["plan"] = plan_to_json(event.plan)
-        echo_json(fields)
+        echo_json(_event_to_json(event, run))
     elif event.action_event:
         print_event(event.action_event)
     elif check := event.check:
-        print_labelled_values([present_check(check)], "  ")
-    elif event.kind == "stage" and event.task:
-        echo(f"{event.task.key}  {clean(event.task.title)}")
+        print_labelled_values([present_check(check, is_brief=is_for_person)], "  ")
+    elif event.kind == "stage" and (task := event.task):
+        echo(clean(describe_position(run.progress, task) if is_for_person else f"{task.key}  {task.title}"))
         for line in event.message.splitlines():  # it may have several paragraphs
             echo(f"  {clean(line, limit=1000)}".rstrip())
     elif event.kind != "plan":
-        echo(f"  {event.kind}: {clean(event.message, limit=1000)}")
+        if text := describe_event(event) if is_for_person else f"{event.kind}: {event.message}":
+            echo(f"  {clean(text, limit=1000)}")
+
+
+def _event_to_json(event: RunbookEvent, run: RunbookRun) -> dict[str, object]:
+    fields: dict[str, object] = {"runbook_run": run.progress.id, "kind": event.kind, "says": event.message}
+    fields["stage"] = event.task.key if event.task else ""
+    if event.action_event:
+        fields["event"] = event_to_json(event.action_event)
+    if event.plan:
+        fields["plan"] = plan_to_json(event.plan)
+    return fields

@@ -353,5 +353,5 @@ async def test_operators_cannot_approve_their_own_run(tmp_path: Path, monkeypatc
         moments = await second.follow(run)
         assert "another user must approve" in second.refused
         [says] = told(moments, "stopped")
-        assert says.startswith("stopped by a test before weigh")
+        assert says.startswith("stopped by a test before 'weigh'")
         assert world.get_weights("app2") == {100}

@@ -48,7 +48,7 @@ async def test_no_stops_the_run_and_it_can_be_resumed_there(tmp_path: Path) -> N
         first, moments = await gone(session, Says(lambda task: task.key != "2/app2/2"))
         [says] = told(moments, "stopped")
         assert says == (
-            f"by hand: app2: stopped by the operator. To resume: `watchkeeper runbook resume {first.progress.id}`"
+            f"stopped by the operator at 'by hand (app2)'. To resume: `watchkeeper runbook resume {first.progress.id}`"
         )
         operator = Says()
         _, moments = await gone(session, operator, first.progress.id)
@@ -78,7 +78,7 @@ async def test_a_changed_cluster_stops_the_run_with_the_difference(tmp_path: Pat
 
         _, moments = await gone(session, Says(two_die))
         [says] = told(moments, "stopped")
-        assert "out: app2: other servers in service in every backend of app2: 0" in says
+        assert "out app2: other servers in service in every backend of app2: 0" in says
 
 
 async def test_another_console_resumes_after_the_first_was_killed(tmp_path: Path) -> None:
@@ -128,7 +128,7 @@ async def test_a_stage_that_another_operator_rolled_back_runs_again(tmp_path: Pa
         await back.wait()
         _, moments = await gone(session, Says(), first.progress.id)
         [again] = [moment.message for moment in moments if moment.kind == "check" and not moment.task]
-        assert again.startswith("Set the weight of app1 to 0 (stage 2/app1/1) is no longer in effect: ")
+        assert again.startswith("Set the weight of app1 to 0 (stage 2.1 for app1) is no longer in effect: ")
         assert told(moments, "done")[:3] == ["2/app1/1", "2/app1/2", "2/app1/3"], "the checks of that time are kept too"
 
 

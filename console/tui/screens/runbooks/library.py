@@ -1,7 +1,6 @@
-"""The list of runbooks, of their unfinished runs, and of approvals that other operators requested."""
+"""The list of runbooks, and of approvals that other operators requested."""
 
 import asyncio
-from collections.abc import Mapping
 from pathlib import Path
 
 from textual.app import ComposeResult
@@ -14,7 +13,7 @@ from console.change.runbook.approval import answer_approval
 from console.change.runbook.estimate import estimate_duration
 from console.change.runbook.progress import RunbookProgress, list_runbook_runs
 from console.cluster.snapshot import Approval
-from console.cluster.text import clean, pluralize
+from console.cluster.text import clean, join_names
 from console.ports.config.locations import find_runbooks
 from console.ports.protocols import Refused, Unclear
 from console.ports.system.error import OperatorError
@@ -27,7 +26,7 @@ from console.tui.view import View, get_navigator
 from console.tui.widgets import styles
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.rows import draw_sections
-from console.tui.widgets.styled_text import Cell, draw_problem
+from console.tui.widgets.styled_text import Cell, draw_problem, draw_warning
 from console.tui.widgets.table import HEADER_HEIGHT, Table
 from console.tui.widgets.table_data import Row, TableData
 
@@ -35,7 +34,7 @@ MIN_DESCRIPTION_HEIGHT = 6
 
 
 class RunbooksScreen(View[None]):
-    """Choose a runbook to read, a run to resume, or an approval to answer."""
+    """Choose a runbook to read, or an approval to answer."""
 
     AUTO_FOCUS = "#shelf"
     key_scope = "runbooks"
@@ -44,7 +43,7 @@ class RunbooksScreen(View[None]):
         super().__init__()
         self._feed = feed
         self._runbooks = {name: lists.read_runbook(path) for name, path in find_runbooks(config_dir).items()}
-        self._unfinished: dict[str, RunbookProgress] = {}
+        self._unfinished: list[RunbookProgress] = []
         self._durations: dict[str, str] = {}
         """By name: the duration, estimated from the journal."""
         self._problem = ""
@@ -52,8 +51,8 @@ class RunbooksScreen(View[None]):
     def compose(self) -> ComposeResult:
         """Approvals, unfinished runs, runbooks, and the description of the selected row."""
         yield from compose_header(self._feed, "Runbooks")
+        yield TextBlock(self._draw_unfinished, id="left")
         yield Table(id="approvals")
-        yield Table(id="left")
         yield Table(id="shelf")
         with VerticalScroll(id="about", can_focus=False):
             yield TextBlock(self._draw_description, id="whole")
@@ -69,7 +68,7 @@ class RunbooksScreen(View[None]):
         self._show()
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
-        """Approvals can be answered, runbooks and runs can be opened."""
+        """Approvals can be answered, runbooks can be opened."""
         is_approval = isinstance(self._selected, Approval)
         if action in ("approve", "open"):
             return is_approval is (action == "approve")
@@ -112,24 +111,16 @@ class RunbooksScreen(View[None]):
         self.action_open()
 
     def action_open(self) -> None:
-        chosen = self._selected
-        if isinstance(chosen, RunbookProgress):
-            get_navigator(self.app).open_runbook(chosen.runbook, chosen)
-        elif isinstance(chosen, Runbook):
+        if isinstance(chosen := self._selected, Runbook):
             get_navigator(self.app).open_runbook(chosen)
 
     @property
-    def key_titles(self) -> Mapping[str, str]:
-        """Titles in the key bar that depend on the selected row, by command."""
-        return {"runbooks.open": "resume"} if isinstance(self._selected, RunbookProgress) else {}
-
-    @property
-    def _selected(self) -> Runbook | lists.InvalidRunbook | RunbookProgress | Approval | None:
+    def _selected(self) -> Runbook | lists.InvalidRunbook | Approval | None:
         table = self.focused if isinstance(self.focused, Table) else self.query_one("#shelf", Table)
         key = table.selected_key or ""
         if table.id == "approvals":
             return next((request for request in self._approvals if request.id == key), None)
-        return self._unfinished.get(key) if table.id == "left" else self._runbooks.get(key)
+        return self._runbooks.get(key)
 
     @property
     def _approvals(self) -> tuple[Approval, ...]:
@@ -142,13 +133,9 @@ class RunbooksScreen(View[None]):
         except JournalError as error:
             self._problem = str(error)
         self._show()
-        table = self.query_one("#shelf", Table)
-        is_untouched = self.focused is table and not table.cursor
-        if self._unfinished and self.is_current and is_untouched:
-            self.query_one("#left", Table).focus()
 
-    def _load_runs(self) -> tuple[dict[str, RunbookProgress], dict[str, str]]:
-        """The unfinished runs, newest first, and the duration of each runbook. Raises JournalError."""
+    def _load_runs(self) -> tuple[list[RunbookProgress], dict[str, str]]:
+        """The unfinished runs, and the duration of each runbook. Raises JournalError."""
         session = self._feed.session
         records = list(session.journal.read_records()) if session.journal is not None else []
         runs = [run for run in list_runbook_runs(records) if not run.is_finished and run.cluster == session.cluster]
@@ -157,7 +144,7 @@ class RunbooksScreen(View[None]):
             for name, book in self._runbooks.items()
             if isinstance(book, Runbook)
         }
-        return {run.id: run for run in reversed(runs)}, durations
+        return runs, durations
 
     def _show(self) -> None:
         invalid = sum(isinstance(book, lists.InvalidRunbook) for book in self._runbooks.values())
@@ -168,22 +155,21 @@ class RunbooksScreen(View[None]):
         )
         table = self.query_one("#shelf", Table)
         table.show(TableData("RUNBOOKS", summary, lists.RUNBOOK_COLUMNS, rows, "no runbooks"))
-        runs = tuple(Row(id, lists.make_run_cells(run)) for id, run in self._unfinished.items())
-        summary = Cell(pluralize(len(runs), "run"), styles.WARNING)
-        self._show_if_any("left", TableData("NOT FINISHED", summary, lists.RUN_COLUMNS, runs))
         approvals = tuple(Row(request.id, lists.make_approval_cells(request)) for request in self._approvals)
         summary = Cell("by another operator", styles.WARNING)
-        self._show_if_any("approvals", TableData("WAITING FOR APPROVAL", summary, lists.APPROVAL_COLUMNS, approvals))
-        room = self.size.height - 3 - sum(len(rows) + HEADER_HEIGHT + 1 for rows in (runs, approvals) if rows)
+        requests = self.query_one("#approvals", Table)
+        requests.display = bool(approvals)
+        requests.show(TableData("WAITING FOR APPROVAL", summary, lists.APPROVAL_COLUMNS, approvals))
+        requests.styles.height = requests.full_height + 1
+        self.query_one("#left").display = bool(self._unfinished)
+        room = self.size.height - 4 - (requests.full_height + 1 if approvals else 0)
         table.styles.height = max(HEADER_HEIGHT + 2, min(table.full_height, room - MIN_DESCRIPTION_HEIGHT))
-        redraw_text_blocks(self, "whole")
+        redraw_text_blocks(self, "left", "whole")
         self.query_one(KeyBar).redraw()
 
-    def _show_if_any(self, id: str, data: TableData) -> None:
-        table = self.query_one(f"#{id}", Table)
-        table.display = bool(data.rows)
-        table.show(data)
-        table.styles.height = table.full_height + 1
+    def _draw_unfinished(self, width: int) -> list[Content]:
+        names = join_names(run.runbook.name for run in self._unfinished)
+        return [draw_warning(f"Unfinished: {names}. To resume or roll back, press u.", width)] if names else []
 
     def _draw_description(self, width: int) -> list[Content]:
         lines = [draw_problem(self._problem, width)] if self._problem else []

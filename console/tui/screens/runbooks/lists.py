@@ -4,7 +4,6 @@ from pathlib import Path
 
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.estimate import Estimate
-from console.change.runbook.progress import RunbookProgress
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import Approval
@@ -20,14 +19,6 @@ RUNBOOK_COLUMNS = (
     Column("takes", 6, align_right=True, priority=6),
     Column("description", 24, expands=True),
 )
-RUN_COLUMNS = (
-    Column("run", 8, 8),
-    Column("runbook", 8, 20),
-    Column("who", 3, 14, priority=4),
-    Column("started UTC", 16, 16, priority=5),
-    Column("status", 12, expands=True),
-)
-
 APPROVAL_COLUMNS = (
     Column("run", 8, 8),
     Column("requested by", 8, 24),
@@ -70,16 +61,7 @@ def make_approval_cells(request: Approval) -> tuple[Cell, ...]:
     return Cell(request.run), Cell(request.owner, "bold"), Cell(since), Cell(request.says)
 
 
-def make_run_cells(run: RunbookProgress) -> tuple[Cell, ...]:
-    """The row of an unfinished run."""
-    state = f"{run.outcome or 'interrupted'} at stage {run.current_stage or '1'}"
-    if run.is_running_elsewhere:
-        state = f"running in another console, stage {run.current_stage or '1'}"
-    started = format_time(run.started_at, "minutes", zone=False)
-    return Cell(run.id), Cell(run.runbook.name, "bold"), Cell(run.operator), Cell(started), Cell(state, styles.WARNING)
-
-
-def describe_selected_row(choice: Runbook | InvalidRunbook | RunbookProgress | Approval) -> list[Section]:
+def describe_selected_row(choice: Runbook | InvalidRunbook | Approval) -> list[Section]:
     """The description of the selected row."""
     if isinstance(choice, InvalidRunbook):
         return [Section("Invalid runbook", [Row("", choice.error)])]
@@ -87,6 +69,4 @@ def describe_selected_row(choice: Runbook | InvalidRunbook | RunbookProgress | A
         stages = [row._replace(details=()) for row in present_stages(choice.table.stages, {}, {})]
         return [Section("Purpose", present_purpose(choice)), Section("Stages", stages)]
     reason = Row("reason", choice.reason or "no reason given")
-    if isinstance(choice, Approval):
-        return [Section("Approval requested", [Row("", f"{choice.says}, requested by {choice.owner}"), reason])]
-    return [Section("Run to resume", [Row("", choice.summary), reason])]
+    return [Section("Approval requested", [Row("", f"{choice.says}, requested by {choice.owner}"), reason])]

@@ -14,6 +14,8 @@ from console.change.runbook.context import describe_running_runbook
 from console.change.runbook.dry_run import DryRunStage, dry_run
 from console.change.runbook.parameters import ParameterError, ParameterTable
 from console.change.runbook.progress import RunbookProgress
+from console.presentation.rows import Section
+from console.presentation.runbooks import present_limits
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.feed import SnapshotFeed
@@ -31,6 +33,7 @@ from console.tui.view import get_navigator
 from console.tui.widgets import styles
 from console.tui.widgets.common import DrawFunction, KeyBar, TextBlock, make_label, redraw_text_blocks
 from console.tui.widgets.fields import ConfirmInput, TextField
+from console.tui.widgets.rows import draw_sections
 from console.tui.widgets.styled_text import draw_heading, draw_paragraph, draw_problem, draw_warning
 
 DRY_RUN_RETRY_INTERVAL_S = 3.0
@@ -238,11 +241,13 @@ class RunbookPreviewScreen(Form[None]):
     def _draw_page(self, full_width: int) -> list[Content]:
         width = full_width - 1  # text next to the scrollbar is hard to read
         lines = draw_overview(self._runbook, self._estimate, self._resumed, width)
+        limits = present_limits(self._runbook)
         if not self._is_rollback:
             stages = None if self.dry_run_pending else self._dry_stages or ()
             lines += draw_dry_run(self._runbook, self._values, stages, width)
         return [
             *lines,
+            *draw_sections([Section("When to use it", limits)] if limits else [], width),
             draw_heading("EQUIVALENT COMMAND", width),
             shell.draw_wrapped_command(self.clipboard_text, width),
         ]

@@ -11,29 +11,26 @@ from console.change.runbook.dry_run import DryRunStage, combine_impacts
 from console.change.runbook.estimate import estimate_duration
 from console.change.runbook.parameters import ParameterTable
 from console.change.runbook.progress import RunbookProgress
-from console.change.runbook.stage_keys import format_stage_number
+from console.change.runbook.stage_keys import describe_stage_key, format_stage_number
 from console.cluster.base.immutable import Immutable
 from console.presentation.plans import present_impact
-from console.presentation.rows import Section, make_labelled_rows
-from console.presentation.runbooks import group_dry_run_results, present_purpose, present_stages
+from console.presentation.rows import Row, make_labelled_rows
+from console.presentation.runbooks import group_dry_run_results, present_stages
 from console.session import Session
 from console.tui.screens.plan.text import draw_impact
 from console.tui.screens.runbooks.stages import draw_progress
 from console.tui.widgets import styles
-from console.tui.widgets.rows import draw_rows, draw_sections
+from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import Cell, draw_heading, draw_line, draw_note, draw_paragraph, draw_warning
 
 MAX_LISTED_CHANGES = 4
 
 
 def draw_overview(runbook: Runbook, duration: str, progress: RunbookProgress | None, width: int) -> list[Content]:
-    """The purpose, the expected duration, and the progress of a run to resume."""
-    lines = draw_sections(
-        [Section("Purpose", [*present_purpose(runbook), *make_labelled_rows({"duration": duration})])], width
-    )
+    """The purpose and the expected duration; of a run to resume, its progress instead."""
     if progress is not None:
-        lines += [draw_heading("PROGRESS", width), *draw_progress(progress, None, width)[0]]
-    return lines
+        return [draw_heading("PROGRESS", width), *draw_progress(progress, None, width)[0]]
+    return draw_rows([Row("", runbook.table.purpose), *make_labelled_rows({"duration": duration})], width)
 
 
 def describe_duration(session: Session, runbook: Runbook, values: Mapping[str, ParameterValue]) -> str:
@@ -102,7 +99,8 @@ class DryRunRefusal(Immutable):
         stage = self.refused_stage
         if self.first_stage_has_no_plan:
             return [draw_warning(f"Cannot start: {stage.message}", width)]
-        reason = f"Would stop at stage {format_stage_number(stage.key)}, {stage.title}: {stage.message}"
+        title = stage.title.removesuffix(f": {stage.key.split('/')[1]}") if "/" in stage.key else stage.title
+        reason = f"Would stop at {describe_stage_key(stage.key)}, {title}: {stage.message}"
         done = [prior.plan.title for prior in self.earlier_stages if prior.status == "ok" and prior.plan is not None]
         changes = "Nothing is changed before that."
         if done and list(stage.remaining_changes) == done:

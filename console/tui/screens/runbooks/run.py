@@ -21,7 +21,7 @@ from console.tui.screens.dashboard.screen import WIDE_LAYOUT_MIN_WIDTH
 from console.tui.screens.dashboard.tables import TABLE_BUILDERS
 from console.tui.screens.dashboard.text import FindingsText, draw_events_panel
 from console.tui.screens.runbooks.stages import draw_progress
-from console.tui.screens.runbooks.text import draw_runbook_events, draw_stage, draw_status, get_active_stage
+from console.tui.screens.runbooks.text import draw_evidence, draw_stage, draw_status, get_active_stage
 from console.tui.screens.text import QuestionDialog
 from console.tui.screens.title import draw_title
 from console.tui.screens.too_small import is_terminal_large_enough
@@ -117,7 +117,7 @@ class RunbookRunScreen(Screen[None]):
         """Answer a problem; stopping and rolling back need a confirmation."""
         question = self._driver.question
         task = self._driver.task
-        title = task.title if task else "this stage"
+        title = task.label if task else "this stage"
 
         def skip(answer: Confirmation | None) -> None:
             if answer:
@@ -130,7 +130,7 @@ class RunbookRunScreen(Screen[None]):
                 lambda yes: self._driver.request_end(choice, "the operator") if yes else None,
             )
         elif choice == "skip":
-            self.app.push_screen(ConfirmDialog(f"Skip {title}.", "Skip this stage"), skip)
+            self.app.push_screen(ConfirmDialog(f"Skip '{title}'?", "Skip this stage"), skip)
         else:
             self._driver.submit_answer(question, Answer(choice=choice))
 
@@ -236,7 +236,7 @@ class RunbookRunScreen(Screen[None]):
         if self._driver.run is not None and not self.has_class("wide"):
             stages, _ = draw_progress(self._driver.run.progress, get_active_stage(self._driver), width)
             lines += [draw_heading("STAGES", width), *stages]
-        return [*lines, *draw_runbook_events(self._driver, width)]
+        return [*lines, *draw_evidence(self._driver, width)]
 
     def _draw_findings(self, width: int) -> list[Content]:
         """The findings and the events."""

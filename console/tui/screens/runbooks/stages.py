@@ -6,7 +6,7 @@ from textual.content import Content
 
 from console.change.runbook.format import StageTable
 from console.change.runbook.progress import RunbookProgress
-from console.change.runbook.stage_keys import list_stages
+from console.change.runbook.stage_keys import format_stage_label, list_stages
 from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
 from console.tui.screens.plan.run import WAITING_CELL
@@ -67,7 +67,11 @@ def _list_rollback_rows(progress: RunbookProgress, active: ActiveStage | None) -
         keys.append(active.key)
     for key in keys:
         stage, _, target = key.removeprefix(ROLLBACK_STAGE_KEY_PREFIX).rpartition("/")
-        yield f"{INDENT}roll back stage {stage}: {target}", _get_status(key, progress, active), _is_active(key, active)
+        yield (
+            f"{INDENT}roll back stage {stage.partition('/')[0]} for {target}",
+            _get_status(key, progress, active),
+            _is_active(key, active),
+        )
 
 
 def _list_target_rows(
@@ -78,7 +82,11 @@ def _list_target_rows(
         yield f"{INDENT}{target}", _summarize_target(inner, progress, active), False
         return
     for subkey, child in inner.items():
-        yield f"{INDENT}{target}: {child.name}", _get_status(subkey, progress, active), _is_active(subkey, active)
+        yield (
+            INDENT + format_stage_label(child.name, target),
+            _get_status(subkey, progress, active),
+            _is_active(subkey, active),
+        )
 
 
 def _get_status(key: str, progress: RunbookProgress, active: ActiveStage | None) -> Cell:

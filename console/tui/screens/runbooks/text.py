@@ -11,17 +11,20 @@ from textual.screen import Screen
 
 from console.change.model.events import EventKind
 from console.change.runbook.operator import RunbookEvent, StageQuestion
+from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.target import check_condition, describe_target
 from console.cluster.base.outcome import Outcome
 from console.cluster.base.times import format_time_of_day
 from console.cluster.snapshot import Snapshot
 from console.presentation.plans import present_check
-from console.presentation.runbooks import describe_stage
+from console.presentation.runbooks import describe_event, describe_position, describe_stage
+from console.presentation.short_plan import present_short_plan
 from console.tui import shell_command as shell
+from console.tui.keymap import get_keymap
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.plan.run import draw_choices, draw_event, draw_steps
-from console.tui.screens.plan.text import draw_confirm_hint, draw_plan
-from console.tui.screens.runbooks.stages import ROLLBACK_STAGE_KEY_PREFIX, STAGE_OUTCOME_CELLS, ActiveStage
+from console.tui.screens.plan.text import draw_confirm_hint, draw_lines, draw_plan
+from console.tui.screens.runbooks.stages import ActiveStage
 from console.tui.widgets import styles
 from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import (
@@ -29,31 +32,15 @@ from console.tui.widgets.styled_text import (
     draw_alert,
     draw_heading,
     draw_line,
-    draw_note,
     draw_paragraph,
     format_duration,
 )
-from console.tui.widgets.symbols import format_status
 
 RUNNING_CELL = Cell("► now", styles.CHANGING)
 NEEDS_INPUT_CELL = Cell("► needs input", styles.ALERT)
 PAUSED_CELL = Cell("▲ paused", styles.WARNING)
 FAILED_CELL = Cell("■ problem", styles.DOWN)
-RUNBOOK_EVENT_CELLS = {
-    "stage": Cell("► started", styles.CHANGING),
-    "check": Cell(
-        "▲ again", styles.WARNING
-    ),  # without a check: an earlier stage is no longer in effect, and runs again
-    **STAGE_OUTCOME_CELLS,
-    "problem": FAILED_CELL,
-    "changed": Cell("▲ changed", styles.WARNING),
-    "paused": PAUSED_CELL,
-    "continued": Cell("► resumed", styles.CHANGING),
-    "approval": Cell("► approval", styles.CHANGING),
-    "unwinding": Cell("◄ rollback", styles.CHANGING),
-    "stopped": Cell("▲ stopped", styles.WARNING),
-    "finished": Cell("● finished", styles.UP),
-}
+KINDS_SHOWN_ELSEWHERE = ("stage", "plan", "done", "finished", "stopped")
 MAX_EVENTS = 60
 
 
@@ -81,54 +68,47 @@ def get_active_stage(driver: RunbookDriver) -> ActiveStage | None:
 def draw_stage(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> list[Content]:
     """The current stage with its plan, condition or question; empty when the run has ended."""
     task = driver.question.task if driver.question is not None else driver.task
-    if task is None or not driver.is_active:
+    if task is None or driver.run is None or not driver.is_active:
         return []
-    title = f"STAGE {task.key}"
-    if task.key.startswith(ROLLBACK_STAGE_KEY_PREFIX):
-        title = f"ROLL BACK STAGE {task.key.removeprefix(ROLLBACK_STAGE_KEY_PREFIX).rpartition('/')[0]}"
-    lines = [draw_heading(title, width), draw_paragraph("  ", task.title, width, styles.BOLD)]
+    lines = [draw_paragraph(" ", describe_position(driver.run.progress, task), width, styles.BOLD)]
     if text := task.fill_placeholders(task.stage.says):
         lines.append(draw_paragraph("  ", text, width))
     if driver.question is not None:
-        run = driver.run.progress.id if driver.run is not None else ""
-        command = [
-            draw_heading("COMMAND TO RESUME", width),
-            shell.draw_wrapped_command(shell.format_runbook_resume_command(run), width),
-        ]
-        notes: Iterable[str] = driver.question.target_details
-        if snapshot and driver.run:
-            notes = describe_target(snapshot, task, driver.run.progress)
+        notes = describe_target(snapshot, task, driver.run.progress) if snapshot else driver.question.target_details
         changes = takewhile(lambda event: event.kind == "changed", (event for _, event in driver.events))
         lines += [
-            draw_paragraph(Cell("  ▲ ", styles.WARNING), f"Changed meanwhile: {event.message}", width, styles.WARNING)
+            draw_paragraph(Cell("  ▲ ", styles.WARNING), describe_event(event), width, styles.WARNING)
             for event in changes
         ]
-        return [*lines, *_draw_question(driver.question, notes, width), *command]
+        return [*lines, *_draw_question(driver.question, notes, width), Content("")]
     if not text:
         lines.append(draw_paragraph("  ", task.fill_placeholders(describe_stage(task.stage)), width))
-    return lines + _draw_activity(driver, snapshot, width)
+    return [*lines, *_draw_activity(driver, snapshot, width), Content("")]
 
 
-def draw_runbook_events(driver: RunbookDriver, width: int) -> list[Content]:
-    """The events of the run, newest first."""
-    lines = [draw_heading("EVENTS, NEWEST FIRST", width)]
-    for at, entry in islice(_drop_superseded(driver.events), MAX_EVENTS):
-        prefix = Cell(f"  {format_time_of_day(at)}  ", styles.MUTED)
-        if content := _draw_event(entry, driver, prefix, width):
-            lines.append(content)
+def draw_evidence(driver: RunbookDriver, width: int) -> list[Content]:
+    """All details of the open plan, the events that the list of stages does not show, and the command to resume."""
+    entries = (pair for pair in _drop_superseded(driver.events) if pair[1].kind not in KINDS_SHOWN_ELSEWHERE)
+    lines = [_draw_event(entry, at, width) for at, entry in islice(entries, MAX_EVENTS)]
+    if lines:
+        lines.insert(0, draw_heading("EVENTS, NEWEST FIRST", width))
+    if driver.question is not None and driver.question.plan is not None:
+        lines = [draw_heading("DETAILS OF THE PLAN", width), *draw_plan(driver.question.plan, width), *lines]
+    if driver.run is not None and not driver.run.progress.is_finished:
+        command = shell.format_runbook_resume_command(driver.run.progress.id)
+        lines += [draw_heading("COMMAND TO RESUME", width), shell.draw_wrapped_command(command, width)]
     return lines
 
 
 def _draw_question(question: StageQuestion, notes: Iterable[str], width: int) -> list[Content]:
     if question.plan is not None:
-        return [Content(""), *draw_plan(question.plan, width)]
+        return draw_lines(present_short_plan(question.plan, width - 1, "details are further down"), " ")
     if question.kind == "problem":
         lines = [Content(""), draw_paragraph(Cell("  ■ ", styles.DOWN), question.problem, width, styles.BOLD)]
         return [*lines, *(draw_paragraph(Cell("    · ", styles.WARNING), text, width) for text in question.regressions)]
-    prefix = Cell("  QUESTION" if question.kind == "question" else "  MANUAL STEP", styles.WARNING)
     facts = (draw_paragraph(Cell("  · ", styles.MUTED), text, width) for text in notes)
     steps = (draw_paragraph("  ", text, width, styles.BOLD) for text in question.message.splitlines())
-    return [Content(""), draw_line(prefix), *steps, Content(""), *facts]
+    return [Content(""), *steps, *facts]
 
 
 def _draw_activity(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> list[Content]:
@@ -140,7 +120,7 @@ def _draw_activity(driver: RunbookDriver, snapshot: Snapshot | None, width: int)
     if driver.run is None or task is None or snapshot is None or not (task.stage.check or task.stage.wait):
         return []
     result = check_condition(task.stage.check or task.stage.wait, snapshot, task, driver.run.progress)
-    return [Content(""), *draw_rows([present_check(result)], width)]
+    return [Content(""), *draw_rows([present_check(result, is_brief=True)], width)]
 
 
 def _drop_superseded(entries: Iterable[tuple[datetime, RunbookEvent]]) -> Iterator[tuple[datetime, RunbookEvent]]:
@@ -155,21 +135,12 @@ def _drop_superseded(entries: Iterable[tuple[datetime, RunbookEvent]]) -> Iterat
         yield at, entry
 
 
-def _draw_event(entry: RunbookEvent, driver: RunbookDriver, prefix: Cell, width: int) -> Content | None:
+def _draw_event(entry: RunbookEvent, at: datetime, width: int) -> Content:
     if entry.action_event is not None:
         return draw_event(entry.action_event, width)
-    if entry.kind == "plan" or (
-        entry.kind == "stage" and entry.task is not None and driver.is_stage_finished(entry.task)
-    ):
-        return None  # the plan is shown with its question, and the end of the stage has its own event
-    status = RUNBOOK_EVENT_CELLS[entry.kind]
-    text = entry.message
-    if entry.kind in ("stage", "done") and entry.task is not None:
-        text = entry.task.title
-    elif entry.check is not None:
-        status = format_status(present_check(entry.check).status)
-        text = f"{entry.check.name}: {entry.check.actual}"
-    return draw_paragraph((prefix, Cell(f"{status.text:<10} ", status.style)), text, width)
+    text = f"{entry.check.name}: {entry.check.actual}" if entry.check else describe_event(entry)
+    style = styles.WARNING if entry.kind in ("problem", "changed") else ""
+    return draw_paragraph(Cell(f"  {format_time_of_day(at)}  ", styles.MUTED), text, width, style)
 
 
 def draw_status(screen: Screen[Any], driver: RunbookDriver, stale_reason: str, width: int) -> list[Content]:
@@ -184,52 +155,63 @@ def draw_status(screen: Screen[Any], driver: RunbookDriver, stale_reason: str, w
     if run is None:
         return []
     if not driver.is_active:
-        return _draw_result(driver, width)
+        return _draw_result(run.progress, driver.events[0][1].message if driver.events else "", width)
     if question is None:
-        return [_draw_running(driver, width)]
-    paused = [_draw_paused("You can still answer this question.", width)] if run.paused else []
+        return [_draw_running(screen, driver, width)]
+    paused = [_draw_paused(screen, "You can still answer this question.", width)] if run.paused else []
     if question.plan is not None and stale_reason:
-        return [*paused, draw_alert("!", f"{stale_reason} Press r to update the plan.", width, styles.WARNING)]
+        return [
+            *paused,
+            draw_alert(
+                "!", f"{stale_reason} {_format_keys(screen, 'again')} shows the new plan.", width, styles.WARNING
+            ),
+        ]
     if question.plan is not None:
-        return [*paused, draw_confirm_hint(question.required_confirmation, width, needs_reason=False)]
+        return [*paused, draw_confirm_hint(question.required_confirmation, width)]
     if question.kind != "problem":
         hint = draw_line(
             Cell(" ► waiting for your answer  ", styles.CHANGING), Cell("Tab to a button, then Enter", styles.MUTED)
         )
         return paused or [hint]
-    return [*paused, *draw_choices(screen, question.task.title, "screen.answer", width)]
+    return [*paused, *draw_choices(screen, question.task.label, "screen.answer", width)]
 
 
-def _draw_running(driver: RunbookDriver, width: int) -> Content:
+def _draw_running(screen: Screen[Any], driver: RunbookDriver, width: int) -> Content:
     entry = driver.events[0][1] if driver.events else None
     if driver.is_change_awaiting_answer and entry is not None and entry.action_event is not None:
         question = entry.action_event.question
-        return draw_alert("INPUT NEEDED", f"{question}: press R to choose", width)
+        return draw_alert("INPUT NEEDED", f"{question}: press {_format_keys(screen, 'run')} to choose", width)
     if entry is not None and entry.kind == "approval":
         return draw_paragraph(Cell(" ► ", styles.CHANGING), entry.message, width)
     if driver.requested_end and not (driver.run and driver.run.progress.is_rolling_back):
         status = "stopping" if driver.requested_end == "stop" else "stopping, then rolling back"
         return draw_paragraph(Cell(f" ▲ {status}: ", styles.WARNING), "the current step is completed first", width)
     if driver.run is not None and driver.run.paused:
-        return _draw_paused("" if _has_paused(driver) else "The current stage is completed first.", width)
-    text = "running: Esc closes this screen, r on the dashboard reopens it"
+        return _draw_paused(screen, "" if _has_paused(driver) else "The current stage is completed first.", width)
+    text = "Running. Esc leaves it running; r on the dashboard shows it again."
     return draw_paragraph(Cell(" ► ", styles.CHANGING), text, width, styles.CHANGING)
 
 
-def _draw_paused(note: str, width: int) -> Content:
-    return draw_alert("PAUSED", f"Press c to continue. {note}".strip(), width)
+def _draw_paused(screen: Screen[Any], note: str, width: int) -> Content:
+    return draw_alert("PAUSED", f"Press {_format_keys(screen, 'carry-on')} to continue. {note}".strip(), width)
 
 
-def _draw_result(driver: RunbookDriver, width: int) -> list[Content]:
-    outcome = driver.run.progress.result if driver.run else Outcome.RUNNING
+def _format_keys(screen: Screen[Any], name: str) -> str:
+    commands = get_keymap(screen.app).list_commands("guided")
+    return next(keys for keys, command in commands if command.id == f"guided.{name}")
+
+
+def _draw_result(progress: RunbookProgress, message: str, width: int) -> list[Content]:
     status = {
-        Outcome.DONE: Cell("● DONE", styles.UP),
-        Outcome.ROLLED_BACK: Cell("○ ROLLED BACK: its changes were reversed", styles.INACTIVE),
-    }.get(outcome, Cell("▲ STOPPED: to resume, press r on the dashboard and select this run", styles.WARNING))
-    lines = [draw_heading("RESULT", width), draw_paragraph(" ", status.text, width, status.style, indent=3)]
-    last = driver.events[0][1].message if driver.events else ""
-    report = f"watchkeeper runbook report {driver.run.progress.id} --html" if driver.run else ""
-    return [*lines, draw_paragraph("   ", last, width), draw_note(f"   report: {report}")]
+        Outcome.DONE: Cell(" ● DONE  ", styles.UP),
+        Outcome.ROLLED_BACK: Cell(" ○ ROLLED BACK  ", styles.INACTIVE),
+    }.get(progress.result, Cell(" ▲ UNFINISHED  ", styles.WARNING))
+    if progress.is_finished:
+        message = " ".join([progress.runbook.table.title + ".", *progress.drill_summaries])
+        hint = "Report: " + shell.format_command("runbook", "report", progress.id, "--html")
+    else:
+        hint = "Its completed changes remain. To resume it or roll it back: Esc, then u."
+    return [draw_paragraph(status, message, width, styles.BOLD, indent=3), draw_paragraph("   ", hint, width)]
 
 
 def _has_paused(driver: RunbookDriver) -> bool:
