@@ -24,7 +24,7 @@ async def a_healthy_server_is_up_with_its_latency(subject: HealthCheckFixture) -
     view = await subject.tested_plugin.look(subject.server, subject.address, subject.server_port)
     expect(view.server == subject.server, f"expected the name {subject.server!r}, got {view.server!r}")
     expect(view.health is Health.UP, f"expected up, got {view.health}: {view.reason}")
-    expect(view.latency_ms is not None and view.latency_ms >= 0, f"expected a latency, got {view.latency_ms}")
+    expect(view.latency_ms is not None and view.latency_ms >= 0, f"expected a response time, got {view.latency_ms}")
 
 
 @HEALTH_SUITE.register_behaviour()

@@ -29,7 +29,7 @@ def export_period(
 ) -> None:
     """Write a new file with everything readable of this period. Raises RecordingError."""
     if os.path.lexists(target):
-        raise RecordingError(f"Cannot export to {target}: it exists. Delete it, or choose another name")
+        raise RecordingError(f"Cannot save to {target}: it exists. Delete it, or choose another name")
     info = replace(recording.read_info(), source_corruption_notes=tuple(recording.list_corruption_notes(start, end)))
     action_rows = (
         Row(number, entry.at.timestamp(), entry.at.timestamp(), pack(entry))
@@ -51,7 +51,7 @@ def export_period(
             partial.rename(target)
     except (OSError, sqlite3.Error) as error:
         reason = getattr(error, "strerror", None) or error
-        raise RecordingError(f"Cannot export to {target}: {reason}. Choose another directory") from None
+        raise RecordingError(f"Cannot save to {target}: {reason}. Choose another directory") from None
 
 
 def _copy_period(source: Database, copy: Database, start_s: float, end_s: float) -> None:

@@ -15,7 +15,7 @@ VERSION_PATTERN = re.compile(r"(?<!\w)(?:nginx|openresty)/(\d+)\.(\d+)\.(\d+)")
 """Does not match forks, which have different version numbers."""
 DRAIN_UNSUPPORTED_REASON = "nginx has no drain"
 BACKEND_NOTES = (
-    "nginx reports no sessions, requests or errors per server: only the health check and latency are shown.",
+    "nginx reports no sessions, requests or errors per server: only the health check and the response time are shown.",
 )
 STICKY_ROUTE_NOTE = "A new server gets no `route=`: set a unique one before `sticky route` can send clients back to it."
 ServerT = TypeVar("ServerT")

@@ -92,7 +92,7 @@ def test_a_runbook_is_shown_with_its_purpose_and_limits(tmp_path: Path) -> None:
     _, out, _ = watchkeeper(tmp_path, "runbook", "show", "rolling-patch")
     assert "  will not: patch the load balancers" in out
     assert "  4: application servers, one at a time: for each app server, one at a time" in out
-    assert "\n    4.1: stop: stop the node\n" in out
+    assert "\n    4.1: stop the node\n" in out
 
 
 def test_manual_work_is_shown_in_the_lines_in_which_it_is_written(tmp_path: Path, memory: str) -> None:
@@ -349,11 +349,14 @@ def test_a_problem_at_a_terminal_is_answered_by_word_or_number(tmp_path: Path, t
     operator = typing("problem")
     operator.read_until("problem> ")
     operator.type(f"runbook run {path} --param weight=50 --reason test")
-    assert "1  retry: check again, and repeat the stage" in operator.read_until("choose (1 to 4) [stop]: ")
+    shown = operator.read_until("choose (1 to 4) [stop]: ")
+    assert "1  retry: check again, and repeat the stage" in shown
+    assert "Stage 1 of 2: all is well" in shown
+    assert "done: all is well" not in shown
     operator.type("retry")
     operator.read_until("choose (1 to 4) [stop]: ")
     operator.type("3")
-    operator.read_until("To resume: ")
+    operator.read_until("To resume: watchkeeper runbook resume")
     operator.read_until("problem> ")
     operator.type("quit")
     assert operator.ended() == 0

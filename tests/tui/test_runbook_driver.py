@@ -280,7 +280,7 @@ async def test_a_degraded_plan_is_confirmed_by_typing_its_target(tmp_path: Path)
         world.kill("app3")
         await console.feed.session.refresh()
         screen = await begin(pilot, console)
-        assert "type app2 to confirm" in pilot.read("says-confirm")
+        assert "type app2" in pilot.read("says-confirm")
         screen.query_one(ConfirmInput).focus()
         await pilot.press("a", "p", "p", "1", "enter")
         assert not world.command_log

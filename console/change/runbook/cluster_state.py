@@ -16,12 +16,14 @@ BALANCER_UP_STATE = "answers"
 HEALTHY_STATES = (SERVING_STATE, BALANCER_UP_STATE, MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)
 """A change to any other state is reported."""
 MISSING_STATE = "missing"
+UNPOOLED_STATE = "in no pool"
 STALE_STATE = "no fresh data"
 """The node worked when it was last read, but that is too long ago."""
 STATE_LABELS: Mapping[str, str] = {
     SERVING_STATE: "serving",
     BALANCER_UP_STATE: "up",
     STALE_STATE: "not seen recently",
+    UNPOOLED_STATE: "in no backend",
     Admin.READY: "not serving",
     Admin.DRAIN: "drained",
     Admin.MAINT: "in maintenance",
@@ -117,7 +119,7 @@ def _describe_server(server: AppServer) -> str:
     if server.is_serving:
         return SERVING_STATE if is_fresh(server.age_s) else STALE_STATE
     if not server.entries:
-        return f"in no pool, {server.health}"
+        return f"{UNPOOLED_STATE}, {server.health}"
     weight = "" if any(pool.weight for pool in server.entries) else ", weight 0"
     return f"{'/'.join(sorted(server.admin_states))}, {server.health}{weight}"
 

@@ -101,7 +101,7 @@ def describe_write_outages(states: Sequence[ClusterState]) -> str:
     """Interruptions of writes over successive states, as far as measured."""
     gaps_s = [change.time_without_primary_s for change in starmap(find_primary_change, pairwise(states)) if change]
     if not gaps_s:
-        return "not interrupted: no change of the Primary"
+        return "no pause: no change of the Primary"
     changes = f"{pluralize(len(gaps_s), 'change')} of the Primary"
     if None in gaps_s:
         return f"{changes}; time without a Primary not measured for each"

@@ -39,9 +39,8 @@ from console.recording.reader import Recording
     "seconds",
     type=DurationRange(max=900),
     default=15.0,
-    show_default=True,
     metavar="DURATION",
-    help="Watch for this long first.",
+    help="Watch for this long first (default: 15s).",
 )
 @click.option(
     "--recorded",

@@ -8,6 +8,7 @@ from console import lab
 from console.cli.commands.status import run_blocking
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import get_settings, with_common_options
+from console.cli.output.tables import describe_tolerance
 from console.cluster.text import clean
 from console.fleet import ClusterStatus, Fleet
 from console.ports.config.clusterfile import ClusterFile
@@ -65,7 +66,7 @@ def make_cluster_status_document(cluster: ClusterStatus) -> dict[str, object]:
 def _format_line(cluster: ClusterStatus) -> str:
     if cluster.snapshot is None:
         return f"{cluster.name}: cannot be read: {cluster.problem}"
-    tolerance = f"tolerates the loss of: {cluster.snapshot.fault_tolerance.description}"
+    tolerance = describe_tolerance(cluster.snapshot)
     answers = "; ".join(
         f"{name} succeed: {answer.result}" for name, answer in cluster.snapshot.availability.by_name.items()
     )

@@ -63,7 +63,7 @@ CONFIRM_OPTION = click.option(
 def runbook() -> None:
     """Run maintenance in guided stages, such as a rolling restart.
 
-    An unfinished run can be resumed at the stage where it stopped; runbook resume lists these runs.
+    An unfinished run can be resumed at the stage where it stopped; `runbook resume` lists these runs.
     """
 
 

@@ -161,7 +161,8 @@ def _print_progress(event: RunbookEvent, run: RunbookRun, as_json: bool) -> None
         for line in event.message.splitlines():  # it may have several paragraphs
             echo(f"  {clean(line, limit=1000)}".rstrip())
     elif event.kind != "plan":
-        if text := describe_event(event) if is_for_person else f"{event.kind}: {event.message}":
+        text = describe_event(event) if is_for_person else f"{event.kind}: {event.message}"
+        if text:
             echo(f"  {clean(text, limit=1000)}")
 
 

@@ -25,7 +25,7 @@ APP_NAME = "watchkeeper"
 CommandT = TypeVar("CommandT", bound=Callable[..., Any])
 PATH_OPTION_TYPE = click.Path(path_type=Path)
 CLUSTER_OPTION_HELP = "Cluster file, or its name (default: WATCHKEEPER_CLUSTER, else the only one, else the lab)."
-STATE_DIR_HELP = "Directory of the journal and the lab (default: WATCHKEEPER_STATE_DIR, or as watchkeeper info shows)."
+STATE_DIR_HELP = "Directory of the journal and the lab (default: WATCHKEEPER_STATE_DIR, or as `info` shows)."
 JSON_OPTION = click.option("--json", "as_json", is_flag=True, help="Print one JSON document.")
 JSON_LINES_OPTION = click.option("--json", "as_json", is_flag=True, help="Print one JSON object per line.")
 

@@ -1,5 +1,6 @@
 """Text output: every state is a word, so that nothing depends on color."""
 
+import sys
 from collections.abc import Iterable, Sequence
 
 from rich.console import Console
@@ -47,11 +48,17 @@ def enable_plain_output() -> None:
     is_plain_output = True
 
 
+def describe_tolerance(snapshot: Snapshot) -> str:
+    """How many nodes can be lost; scripts get the label that they know."""
+    label = "can lose" if sys.stdout.isatty() else "tolerates the loss of"
+    return f"{label}: {snapshot.fault_tolerance.description}"
+
+
 def print_snapshot(snapshot: Snapshot) -> None:
     """Print the three tiers, how many nodes can be lost, and the findings."""
     environment = f" ({snapshot.environment})" if snapshot.environment not in ("", snapshot.cluster) else ""
     print_line(make_text(f"{snapshot.cluster}{environment} at {format_time(snapshot.at)}"))
-    print_line(make_text(f"tolerates the loss of: {snapshot.fault_tolerance.description}"))
+    print_line(make_text(describe_tolerance(snapshot)))
     print_service_status(snapshot)
     for tier in ("app", "balancer", "replica_set"):
         print_tier(snapshot, tier)
