@@ -119,7 +119,7 @@ def present_servers(snapshot: Snapshot) -> TierTable:
         _make_response_time_column(snapshot),
         TierColumn(ShortForm("sess", _present_sessions)),
         TierColumn(ShortForm("wgt", present_weight) if reweighted else None),
-        TierColumn(ShortForm("share", present_share)),
+        TierColumn(ShortForm("traffic", present_share)),
         AGE_COLUMN,
     ]
     return TierTable("application server", snapshot.app_servers, snapshot.spare_servers, columns)

@@ -17,6 +17,7 @@ from console.change.runbook.cluster_state import capture_state
 from console.cli.output.plan_text import print_plan
 from console.cli.output.tables import print_sections, print_snapshot
 from console.cluster.base.times import format_time
+from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Admin, Hold, Snapshot
 from console.presentation.nodes import list_components, present_node
 from console.presentation.plan_json import plan_to_json
@@ -109,7 +110,7 @@ async def test_a_hold_has_one_wording_and_its_date_if_that_is_not_today(
     assert expected in capsys.readouterr().out
     assert Row("hold", expected) in present_node(snapshot, "app", "app2")[0].rows
     assert status_to_json(snapshot)["holds"][0]["says"].replace("2026-11-23 ", "") == expected
-    async with opened(StillSession(snapshot)) as pilot:
+    async with opened(StillSession(assess_snapshot(snapshot))) as pilot:
         assert keep_words(expected) in keep_words(pilot.read("findings"))
         assert pilot.app.screen.query_one("#findings").content_size.height >= len(pilot.read("findings").splitlines())
 

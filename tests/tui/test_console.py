@@ -233,7 +233,7 @@ async def test_the_journal_is_read_and_verified(tmp_path: Path) -> None:
         assert isinstance(pilot.app.screen, JournalScreen)
         while table(pilot, "records").selected_key is None:
             await pilot.pause()
-        assert "not finished" in pilot.read("whole")
+        assert "unfinished" in pilot.read("whole")
         await pilot.press("v")
         await pilot.until(lambda: "verified" in pilot.read("verdict"))
         assert "why   kernel" in pilot.read("whole")

@@ -9,14 +9,10 @@ from tests.cluster.pictures import calm, with_pools
 QUIET = with_pools(calm(), "app2", "lb2", sessions=None)
 
 
-def cells(name: str) -> list[str]:
-    [row] = [row for row in make_server_table(QUIET).rows if row.key == name]
-    return [cell.text for cell in row.cells]
-
-
 def test_the_table_shows_a_dash_where_one_balancer_does_not_tell() -> None:
-    assert "-" in cells("app2")
-    assert "-" not in cells("app1")
+    table = make_server_table(QUIET)
+    column = [column.title for column in table.columns].index("sess")
+    assert [row.cells[column].text for row in table.rows] == ["24", "-", "32"]
 
 
 def test_the_document_says_null_for_the_place_alone() -> None:

@@ -45,7 +45,7 @@ COLUMN_BY_TITLE = {
         Column("check", 5, 5, align_right=True, priority=8),
         Column("sess", 4, 4, align_right=True, priority=5),
         Column("wgt", align_right=True, priority=6),
-        Column("share", USAGE_METER_WIDTH, align_right=True, priority=2),
+        Column("traffic", USAGE_METER_WIDTH, align_right=True, priority=2),
         Column("state", 12, 12),
         Column("lag", 6, 6, align_right=True, priority=8),
         Column("oplog", 6, 6, align_right=True, priority=4),

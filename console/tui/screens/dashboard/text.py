@@ -97,7 +97,7 @@ def draw_events_panel(events: Iterable[TimelineEntry], width: int, height: int |
     """Events, newest first, as many as fit."""
     lines: list[Content] = []
     for event in islice(events, height):
-        prefix = Cell(f" {format_time_of_day(event.at, zone=False)}  ", styles.MUTED)
+        prefix = Cell(f" {format_time_of_day(event.at)}  ", styles.MUTED)
         lines += draw_paragraph(prefix, event.message, width).split("\n")
     return "HISTORY", cut_lines(lines, height or len(lines)) or [draw_note(f" {empty_text}")]
 
