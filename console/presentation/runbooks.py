@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from console.change.journal.stage_numbers import format_stage_number, get_rolled_back_key
 from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
 from console.change.runbook.dry_run import DryRunStage
@@ -9,7 +10,7 @@ from console.change.runbook.format import PLACEHOLDER_PATTERN, TARGET_PARAMETER,
 from console.change.runbook.operator import RunbookEvent, StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import ALL_NODES_KEYWORD, NO_NODES_KEYWORD
-from console.change.runbook.stage_keys import format_stage_number, get_rolled_back_key, list_stages
+from console.change.runbook.stage_keys import list_stages
 from console.presentation.plans import present_result
 from console.presentation.rows import Row, Status, StatusLevel, make_note_row
 

@@ -284,7 +284,7 @@ def killed_run(tmp_path: Path, memory: str) -> str:
         ("run restart db2 --reason x", 2, "Not confirmed: give --confirm db2. This plan is degraded: "),
         ("run add-secondary", 2, "add-secondary needs a target; there are: db4"),
         ("run drain app9", 2, "no application server 'app9'; did you mean 'app"),
-        ("run add-server app2", 3, "Add app2 to the pools: refused: "),
+        ("run add-server app2", 3, "Add app2 to the backends: refused: "),
         ("journal resume zzz", 2, "no run 'zzz' on cli in this journal"),
         ("journal undo zzz", 2, "no run 'zzz' on cli in this journal"),
     ],

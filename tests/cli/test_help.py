@@ -28,3 +28,8 @@ def test_each_command_is_listed_once_under_its_task_and_before_the_options() -> 
     listed = {task: re.findall(r"^  (\S+)", rows, re.MULTILINE) for task, rows in sections}
     assert listed == {task: list(modules) for task, modules in COMMAND_MODULES_BY_TASK.items()}
     assert "--read-only" in options
+
+
+def test_no_summary_is_cut_off_and_no_limit_is_a_formula() -> None:
+    faulty = [name for name, text in list_help_texts() if re.search(r"[a-z,;]\.\.\.$|x>=|<=x", text, re.MULTILINE)]
+    assert faulty == []

@@ -219,7 +219,7 @@ def test_at_the_end_it_names_a_change_that_was_stopped(tmp_path: Path) -> None:
     asyncio.run(stop_a_restart())
     code, _, err = script(tmp_path, "quit")
     assert code == 0
-    assert re.search(r"restart app2 of .* is not finished \(partial\)", err)
+    assert re.search(r"restart app2 of .* is unfinished", err)
 
 
 @pytest.mark.real_time

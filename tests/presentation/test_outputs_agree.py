@@ -127,7 +127,7 @@ def test_a_time_of_another_zone_is_shown_in_utc() -> None:
         ("plan.confirmed", {"plan": "cut"}, "does not contain the complete plan"),
         ("runbook.reached", {"runbook_run": "1a", "seen": capture_state(unknown()), "compared": False}, "compared no"),
         ("runbook.answered", {"way": "unwind", "targets": ["app1", "app2"]}, "answer roll back targets app1 app2"),
-        ("runbook.started", {"way_back": {"action": "ready", "parameters": {}}}, "reversed by action ready"),
+        ("runbook.started", {"way_back": {"action": "ready", "parameters": {}}}, "rolled back by action ready"),
     ],
 )
 def test_a_record_is_shown_without_dictionaries(kind: str, detail: dict[str, object], expected: str) -> None:

@@ -59,7 +59,7 @@ BEGUN = (
 BALANCER = (
     ok("lb1", "answers", "version 2.8.16", 0.021),
     ok("lb1", "backends", "passwork", 0.0),
-    ok("lb1", "servers", "every server matches a node; in no pool: app3", 0.0),
+    ok("lb1", "servers", "every server matches a node; in no backend: app3", 0.0),
 )
 SET = (
     ok("replica set", "majority", "3 of 3 members answer; a majority is 2", 0.031),

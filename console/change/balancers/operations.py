@@ -46,7 +46,7 @@ class RestorePools(Immutable, Operation, tag="RestorePools"):
     async def apply(self, plugins: PluginInstances) -> None:
         target, source = await self.read_balancer_views(plugins)
         if target.health is not Health.UP:
-            raise Refused(f"cannot read the pools of {self.balancer}: {target.reason}")
+            raise Refused(f"cannot read the backends of {self.balancer}: {target.reason}")
         for change in list_restore_operations(target, source, self.disabled_servers):
             await change.apply(plugins)
 

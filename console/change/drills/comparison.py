@@ -30,7 +30,7 @@ def describe_result(result: DrillResult, earlier: Sequence[DrillResult]) -> Iter
         yield f"Writes: longest gap {_format_gap(writes)} (measured by the probe); {comparison}."
     elif (gap_s := result.primary_gap_s) is not None:
         comparison = _compare_times(gap_s, [p.primary_gap_s for p in earlier if p.primary_gap_s is not None])
-        yield f"Writes: interrupted for at least {gap_s:.2f} s (estimated: time without a Primary); {comparison}."
+        yield f"Writes: paused for at least {gap_s:.2f} s (estimated: time without a Primary); {comparison}."
     if requests := result.request_probe:
         earlier_s = [past.request_probe.longest_outage_s for past in earlier if past.request_probe]
         comparison = _compare_times(requests.longest_outage_s, earlier_s)
@@ -58,7 +58,7 @@ def add_step_down_notes(plan: Plan, history: DrillHistory, plugins: PluginInstan
         failures = f"Failed requests in the last {_name_step_downs(counts)} with traffic here: {', '.join(counts)}."
         notes.append(failures if has_failed else Abridged(failures))
     if times := list(filter(None, map(_describe_writes, results)))[:MAX_RESULTS_IN_PLAN]:
-        notes.append(Abridged(f"The last {_name_step_downs(times)} here interrupted writes for {', '.join(times)}."))
+        notes.append(Abridged(f"The last {_name_step_downs(times)} here paused writes for {', '.join(times)}."))
     adviser = plugins.replica_set if has_failed and not supports(plugins.health, AdvisesOnStepDown) else plugins.health
     if supports(adviser, AdvisesOnStepDown):
         advice = adviser.get_step_down_advice()

@@ -43,7 +43,7 @@ def find_interrupted_run(journal: Journal, run: str) -> RunState:
     cluster = journal.cluster
     if state is None or state.cluster != cluster:
         run_ids = ", ".join(other.run_id for other in journal.list_unfinished_runs() if other.cluster == cluster)
-        raise PlanError(f"no run '{run}' on {cluster} in this journal; interrupted runs: {run_ids or 'none'}")
+        raise PlanError(f"no run '{run}' on {cluster} in this journal; unfinished runs: {run_ids or 'none'}")
     if state.running or state.outcome.is_final:
         raise PlanError(f"{state.summary}. It cannot be resumed, rolled back or closed")
     return state

@@ -31,7 +31,7 @@ KEY_LABELS = {
     "says": "message",
     "seen": "observed",
     "way": "answer",
-    "way_back": "reversed by",
+    "way_back": "rolled back by",
     "values": "parameters",
     "admin": "state",
     "fence": "lease number",

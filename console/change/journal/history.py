@@ -6,6 +6,7 @@ from pathlib import Path
 
 from console.change.journal import Journal, Record, RunState, events, list_past_changes
 from console.change.journal.past_changes import MAX_RECORDS, read_newest_records
+from console.change.journal.stage_numbers import describe_stage_key
 from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.snapshot.activity import Activity
 from console.cluster.text import clean
@@ -60,7 +61,7 @@ def _make_entry(record: Record, change: RunState) -> TimelineEntry:
     event = record.event
     title = f"{record.action or ''} {record.target or ''}".strip() or record.kind
     if isinstance(event, events.StageEvent) and event.stage:
-        title = f"runbook stage {event.stage}"
+        title = f"runbook {describe_stage_key(event.stage)}"
     stage_outcome = event.outcome if isinstance(event, events.StageEnded) else ""
     summary = "; ".join(filter(None, (stage_outcome, *record.texts)))
     reason = f" ({record.reason})" if record.reason else ""

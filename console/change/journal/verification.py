@@ -124,7 +124,7 @@ def _verify_records(path: Path) -> VerificationResult:
         expected_prev = digest
         previous_moved = moved
     if not problems and runs.records != open_records:
-        message = f"{path.with_name(CHECKPOINT_FILE)} was changed and may hide interrupted runs: delete this file"
+        message = f"{path.with_name(CHECKPOINT_FILE)} was changed and may hide unfinished runs: delete this file"
         problems.append(JournalIntegrityProblem(checkpoint_seq, "changed", message))
     return VerificationResult(total, digest.hex(), tuple(problems))
 

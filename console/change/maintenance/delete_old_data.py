@@ -64,7 +64,7 @@ def _check_deletion(snapshot: Snapshot, member: Member, data: DataDirectoryInfo)
         ok=data.old_data_state is not OldDataState.PARTLY_MOVED,
         actual=f"{data.old_data_state} at {moved_at}",
         expected="completely moved aside",
-        fix="resume or roll back the interrupted resync",
+        fix="resume or roll back the unfinished resync",
     )
     yield checks.check_other_data_copies(snapshot, member.name)
     # Only a warning: the member may need the space to finish its sync, or may need another resync.

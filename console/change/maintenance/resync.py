@@ -39,7 +39,7 @@ PREALLOCATED_JOURNAL_BYTES = 300 * 2**20
 RESYNCABLE_STATES = (MemberState.SECONDARY, MemberState.RECOVERING)
 
 PARAMETERS = make_deadline_parameters(
-    86400.0, "How long to wait for the initial sync", "the sync is not finished", CHOICES_ON_TIMEOUT, max_s=604800
+    86400.0, "How long to wait for the initial sync", "the sync is unfinished", CHOICES_ON_TIMEOUT, max_s=604800
 )
 
 

@@ -39,7 +39,7 @@ PARAMETERS = (
         is_rare=True,
     ),
     *make_deadline_parameters(
-        3600.0, "How long to wait for the initial sync", "the sync is not finished", CHOICES_ON_TIMEOUT, max_s=604800
+        3600.0, "How long to wait for the initial sync", "the sync is unfinished", CHOICES_ON_TIMEOUT, max_s=604800
     ),
 )
 

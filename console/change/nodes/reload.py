@@ -156,7 +156,7 @@ def _check_resets(view: BalancerView) -> Iterator[Check]:
     ]
     if changes:
         value = f"the configuration {join_names(changes)}"
-        name = f"changes of the pools of {view.balancer}"
+        name = f"changes of the backends of {view.balancer}"
         yield Check(name=name, ok=False, actual=value, expected="none", is_warning_only=True)
 
 

@@ -1,4 +1,4 @@
-"""start: start the service of a node, wait until it works, and put a stopped server back into its pools."""
+"""start: start the service of a node, wait until it works, and put a stopped server back into service."""
 
 from collections.abc import Iterator, Mapping
 
@@ -99,7 +99,7 @@ def _list_notes(snapshot: Snapshot, roles: NodeToStart) -> Iterator[str]:
     primary = snapshot.replica_set.primary
     states = roles.app_server.admin_states - {Admin.READY} if roles.app_server else ()
     if states and not roles.server_to_enable:
-        yield f"{name} stays out of service ({join_names(states)}). `ready {name}` puts it back into its pools."
+        yield f"{name} stays out of service ({join_names(states)}). `ready {name}` puts it back into service."
     if roles.server_to_enable:
         yield from reload.list_admin_state_reset_notes(snapshot, roles.server_to_enable, Admin.READY, {})
     if roles.member and primary and roles.member.priority > primary.priority:

@@ -124,7 +124,7 @@ def _check_common(snapshot: Snapshot, plan: Plan) -> Iterator[Check]:
         value = f"{lease.says} by {lease.owner} (run {lease.run}, {snapshot.lease_expiry_text})"
         yield Check(name="other running changes", ok=False, actual=value, expected="none", is_warning_only=True)
     if (node := snapshot.find_node(plan.target)) and node.identity_problem:
-        label = f"member or pool server of {node.name}"
+        label = f"member or backend server of {node.name}"
         yield Check(name=label, ok=False, actual=node.identity_problem, expected="exactly one")
     if snapshot.lease_error:
         yield Check(name="lease", ok=False, actual=snapshot.lease_error, expected="available", is_warning_only=True)

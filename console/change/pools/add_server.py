@@ -90,7 +90,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     serving = (replace(entry.make_pool_member(), admin=Admin.READY, check=Health.UP) for entry in entries)
     after = replace(server, entries=(*server.entries, *serving))
     plan = Plan(
-        title=f"Add {target} to the pools",
+        title=f"Add {target} to the backends",
         checks=(_check_missing(server, entries), check_health(server), *check_balancers(snapshot)),
         steps=ramp.make_ramp_up_steps(snapshot, target, entries, float(parameters["hold"])) if entries else (),
         impact=assess_impact(snapshot, simulate_server_added(snapshot, after), tier="app"),
@@ -191,7 +191,7 @@ def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
 
 ACTION = Action(
     name="add-server",
-    description="Add a spare application server to every pool, and raise its weight in steps while no request fails",
+    description="Add a spare application server to every backend, and raise its weight while no request fails",
     tier="app",
     effect=Effect.ADD,
     new_node_role="app",

@@ -38,7 +38,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 
 ACTION = Action(
     name="maint",
-    description="Drain a server, then put it into maintenance in every pool",
+    description="Drain a server, then put it into maintenance in every backend",
     tier="app",
     effect=Effect.MAINT,
     draft_plan=skip_down_balancers(make_plan),

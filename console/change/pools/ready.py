@@ -91,7 +91,7 @@ def _is_out_of_service(snapshot: Snapshot, target: str) -> bool:
 
 ACTION = Action(
     name="ready",
-    description="Check the health of a server, then put it back into service in every pool",
+    description="Check the health of a server, then put it back into service in every backend",
     tier="app",
     effect=Effect.READY,
     draft_plan=skip_down_balancers(make_plan),

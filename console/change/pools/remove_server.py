@@ -31,7 +31,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     steps = (*maint_plan.steps, wait) if wait and wait not in maint_plan.steps else maint_plan.steps
     plan = replace(
         maint_plan,
-        title=f"Remove {target} from the pools",
+        title=f"Remove {target} from the backends",
         checks=(*maint_plan.checks, *_check_deletable(server)),
         steps=(*steps, _make_delete_step(server)) if server.entries else (),
         impact=assess_impact(snapshot, simulate_server_removed(snapshot, target), tier="app"),
@@ -103,7 +103,7 @@ def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
 
 ACTION = Action(
     name="remove-server",
-    description="Drain a server, then delete it from every pool",
+    description="Drain a server, then delete it from every backend",
     tier="app",
     effect=Effect.REMOVE,
     draft_plan=skip_down_balancers(make_plan),

@@ -108,7 +108,7 @@ def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
 
 ACTION = Action(
     name="set-weight",
-    description="Set the weight of a server in every pool",
+    description="Set the weight of a server in every backend",
     tier="app",
     effect=Effect.OTHER,
     draft_plan=skip_down_balancers(make_plan),

@@ -42,7 +42,7 @@ def list_lasting_changes(
         since = format_time(change.at, "minutes", snapshot.at)
         unfinished = change.outcome in (Outcome.INTERRUPTED, Outcome.UNKNOWN) or change.run_id in stopped
         if unfinished and change.operator == identify_operator():
-            lines.append(f"{change.action_and_target} of {since} is not finished ({change.outcome})")
+            lines.append(f"{change.action_and_target} of {since} is unfinished")
         state = change.effect.resulting_state
         ends_state = change.effect.returns_to_service or change.effect is Effect.UNFREEZE
         if change.outcome != Outcome.DONE or not (state or ends_state) or change.target in seen:

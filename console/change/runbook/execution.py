@@ -15,6 +15,7 @@ from itertools import dropwhile, takewhile
 from msgspec.structs import replace
 
 from console.change.journal import events
+from console.change.journal.stage_numbers import describe_stage_key
 from console.change.model.action import ParameterValue
 from console.change.model.events import join_sentences
 from console.change.model.plan import PlanError
@@ -41,7 +42,7 @@ from console.change.runbook.progress import RunbookProgress, get_runbook_run, re
 from console.change.runbook.rollback import explain_reverted_change, list_newest_changes, list_rollbacks
 from console.change.runbook.selectors import list_unavailable_nodes
 from console.change.runbook.stage import StageRunner
-from console.change.runbook.stage_keys import describe_stage_key, list_stages
+from console.change.runbook.stage_keys import list_stages
 from console.change.team.sharing import RunTakenOver
 from console.cluster.base.outcome import Outcome
 

@@ -8,10 +8,10 @@ from datetime import datetime
 
 import msgspec
 
+from console.change.journal.stage_numbers import format_stage_number, get_rolled_back_key
 from console.change.model.client_impact import find_primary_change
 from console.change.model.plan import Check
 from console.change.runbook.measurements import ClusterState, describe_requests
-from console.change.runbook.stage_keys import format_stage_number, get_rolled_back_key
 from console.cluster.base.duration import format_measured_duration
 from console.cluster.base.immutable import Immutable
 

@@ -7,6 +7,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from console.change.journal import Record, RunState, events
+from console.change.journal.stage_numbers import describe_stage_key, get_rolled_back_key
 from console.change.model.plan import Check, PlanError
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.measurements import (
@@ -24,7 +25,7 @@ from console.change.runbook.report_model import (
     StageReport,
     format_period,
 )
-from console.change.runbook.stage_keys import describe_stage_key, get_rolled_back_key, get_stage_title
+from console.change.runbook.stage_keys import get_stage_title
 from console.cluster.base.outcome import Outcome
 from console.cluster.base.times import format_time
 from console.cluster.text import clean

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
 from console.change.journal import Record, find_run
+from console.change.journal.stage_numbers import describe_stage_key
 from console.change.model.action import ReverseAction
 from console.change.model.plan import Plan
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan
@@ -12,7 +13,6 @@ from console.change.runbook.conditions import HOST_REBOOTED_CONDITION, TARGET_CO
 from console.change.runbook.format import StageTable
 from console.change.runbook.operator import StageTask
 from console.change.runbook.progress import RunbookProgress
-from console.change.runbook.stage_keys import describe_stage_key
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import ServiceState, Snapshot
 

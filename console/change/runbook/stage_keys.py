@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
+from console.change.journal.stage_numbers import format_stage_number
 from console.change.model.action import ParameterValue
 from console.change.runbook.format import Runbook, StageTable, fill_placeholders
 from console.change.runbook.selectors import NO_NODES_KEYWORD
@@ -34,17 +35,6 @@ def list_stage_positions(runbook: Runbook) -> Iterator[StagePosition]:
             yield StagePosition(str(number), None, stage)
 
 
-def format_stage_number(key: str) -> str:
-    """The number of a stage in its file: `4.1` for `4/app1/1`."""
-    number, *inner = key.split("/")
-    return f"{number}.{inner[-1]}" if inner else number
-
-
-def get_rolled_back_key(key: str) -> str:
-    """`4/app1/1` for its rollback `back/4/app1/1/app1`; any other key as it is."""
-    return key.removeprefix("back/").rpartition("/")[0] if key.startswith("back/") else key
-
-
 def find_stage_position(runbook: Runbook, key: str) -> StagePosition | None:
     """The stage with this key; None if there is none."""
     wanted = format_stage_number(key)
@@ -63,14 +53,6 @@ def get_stage_title(runbook: Runbook, key: str) -> str:
     position = find_stage_position(runbook, key)
     (_, *inner) = key.split("/")
     return "" if position is None else format_stage_label(position.stage.name, "".join(inner[:1]))
-
-
-def describe_stage_key(key: str) -> str:
-    """`stage 4.1 for app1`, or `rollback of stage 2`; the key itself is not for people."""
-    own_key = get_rolled_back_key(key)
-    (_, *inner) = own_key.split("/")
-    text = f"stage {format_stage_number(own_key)}" + (f" for {inner[0]}" if inner else "")
-    return text if own_key == key else f"rollback of {text}"
 
 
 def get_selector(runbook: Runbook, key: str) -> str:

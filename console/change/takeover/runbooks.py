@@ -5,6 +5,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from console.change.journal import RunState
+from console.change.journal.stage_numbers import get_rolled_back_key
 from console.change.model.action import ReverseAction
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
@@ -14,7 +15,7 @@ from console.change.runbook.format import TARGET_PARAMETER
 from console.change.runbook.operator import StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import SELECTORS
-from console.change.runbook.stage_keys import find_stage_position, get_rolled_back_key
+from console.change.runbook.stage_keys import find_stage_position
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import join_names
 from console.ports.config.locations import find_runbooks

@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable, Sequence
 
 from console.change.journal import Record, RunState, events, list_past_changes
 from console.change.journal.run_state import list_unfinished_runs
+from console.change.journal.stage_numbers import describe_stage_key, format_stage_number, get_rolled_back_key
 from console.change.team.content import SharedRecord, SharedRunContent, compress_json
 from console.cluster.base.outcome import Outcome
 from console.cluster.snapshot.activity import read_effect
@@ -78,7 +79,9 @@ def _make_line(change: RunState) -> ChangeSummary:
 def _describe_position(run: RunState) -> str:
     for record in reversed(run.records):
         if isinstance(reached := record.event, events.StageReached):
-            return f"stage {reached.stage} ({reached.title})" if reached.title else f"stage {reached.stage}"
+            if reached.title:
+                return f"stage {format_stage_number(get_rolled_back_key(reached.stage))} ({reached.title})"
+            return describe_stage_key(reached.stage)
     if run.last_started_step:
         return f"step {run.last_started_step} of {run.step_count} ({run.last_step_description})"
     return "its start"

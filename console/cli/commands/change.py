@@ -21,6 +21,7 @@ from console.change.planning.registry import ACTIONS, find_action
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.cli.commands.status import ask_operator, run_blocking
 from console.cli.common.echo import echo, echo_json, ignore_output_errors
+from console.cli.common.help import CommandGroup
 from console.cli.common.settings import (
     JSON_LINES_OPTION,
     JSON_OPTION,
@@ -84,7 +85,7 @@ DETAILS_OPTION = click.option(
 )
 
 
-class ActionGroup(click.Group):
+class ActionGroup(CommandGroup):
     """A group with one command per action."""
 
     def resolve_command(self, context: click.Context, args: list[str]) -> Any:
@@ -109,7 +110,7 @@ def plan() -> None:
 
 @click.group(cls=ActionGroup)
 def run() -> None:
-    """Run an action.
+    """Run an action, such as drain, step-down or restart.
 
     At a terminal, without --yes or --confirm, it shows the plan and asks. The checks are repeated first.
     Each step is verified and recorded in the journal. If a step fails, the completed steps are rolled back.

@@ -14,6 +14,7 @@ from console.change.planning.registry import ACTIONS
 from console.cli.commands.roles import roles
 from console.cli.commands.status import read_snapshot, run_blocking
 from console.cli.common.echo import echo, echo_json
+from console.cli.common.help import CommandGroup
 from console.cli.common.settings import JSON_LINES_OPTION, JSON_OPTION, UsageError, get_settings, with_common_options
 from console.cli.output.connections import print_connection_test
 from console.cluster.identity.address import split
@@ -57,7 +58,7 @@ def info(as_json: bool) -> None:
         echo(f"{name}: {value}")
 
 
-@click.group()
+@click.group(cls=CommandGroup)
 def config() -> None:
     """Check and test the cluster file, and print the permissions that it needs."""
 

@@ -43,6 +43,7 @@ from console.cli.commands.team import (
     show_team,
 )
 from console.cli.common.echo import echo, echo_encoded_json, echo_json
+from console.cli.common.help import CommandGroup, NumberRange
 from console.cli.common.settings import JSON_LINES_OPTION, JSON_OPTION, get_settings, with_common_options
 from console.cluster.base.times import format_time
 from console.cluster.text import clean, inflect, pluralize
@@ -51,10 +52,10 @@ from console.presentation.records import change_to_json, summarize_change, summa
 from console.session import Session
 
 
-@click.group(invoke_without_command=True)
+@click.group(cls=CommandGroup, invoke_without_command=True)
 @click.pass_context
 def journal(context: click.Context) -> None:
-    """Show and verify the journal; resume or roll back interrupted runs.
+    """Show and verify the journal; resume or roll back unfinished runs.
 
     The journal records each change: who, when, why, and the result of each step. Without a command, the newest
     records are shown.
@@ -65,7 +66,7 @@ def journal(context: click.Context) -> None:
 
 @journal.command()
 @JSON_LINES_OPTION
-@click.option("--last", type=click.IntRange(min=1), default=50, show_default=True, help="Number of records to show.")
+@click.option("--last", type=NumberRange(min=1), default=50, show_default=True, help="Number of records to show.")
 @click.option("--changes", is_flag=True, help="Show one line for each change instead of its records.")
 @with_common_options
 def show(as_json: bool = False, last: int = 50, changes: bool = False) -> None:
@@ -112,7 +113,7 @@ def verify_journal(copies: bool, as_json: bool) -> None:
 @JSON_LINES_OPTION
 @with_common_options
 def unfinished(as_json: bool) -> None:
-    """List interrupted runs, for example after a crash or a power failure.
+    """List unfinished runs, for example after a crash or a power failure.
 
     Runbooks are not included: `runbook resume` lists those. The runs of other operators are named on stderr.
     """
@@ -219,8 +220,8 @@ async def _recover(
 
 
 journal.add_command(show_team)
-journal.add_command(_make_recovery_command("resume", "Resume an interrupted run after its last completed step."))
-journal.add_command(_make_recovery_command("undo", "Roll back the steps of an interrupted run, in reverse order."))
+journal.add_command(_make_recovery_command("resume", "Resume an unfinished run after its last completed step."))
+journal.add_command(_make_recovery_command("undo", "Roll back the steps of an unfinished run, in reverse order."))
 
 
 @journal.command()
@@ -231,7 +232,7 @@ journal.add_command(_make_recovery_command("undo", "Roll back the steps of an in
 @TAKE_OVER_OPTION
 @with_common_options
 def close(run: str, reason: str, take_over: bool) -> None:
-    """Close an interrupted run without changing the cluster."""
+    """Close an unfinished run without changing the cluster."""
     run_blocking(_close(run, require_reason(reason), take_over))
 
 

@@ -197,12 +197,12 @@ PLAIN_COMMANDS = (
     ),
     PlainCommand("promote", "MEMBER", "Make a secondary the Primary", cli_equivalent="run promote"),
     PlainCommand("follow", "", "Show the progress of the running or last change", _follow),
-    PlainCommand("wayback", "", "Compare the cluster with before the last change, and reverse that change", _reverse),
-    PlainCommand("unfinished", "", "List interrupted runs", cli_equivalent="journal unfinished"),
-    PlainCommand("resume", "RUN", "Resume an interrupted run", cli_equivalent="journal resume"),
-    PlainCommand("undo", "RUN", "Roll back an interrupted run", cli_equivalent="journal undo"),
+    PlainCommand("wayback", "", "Compare the cluster with before the last change, and roll it back", _reverse),
+    PlainCommand("unfinished", "", "List unfinished runs", cli_equivalent="journal unfinished"),
+    PlainCommand("resume", "RUN", "Resume an unfinished run", cli_equivalent="journal resume"),
+    PlainCommand("undo", "RUN", "Roll back an unfinished run", cli_equivalent="journal undo"),
     PlainCommand(
-        "close", "RUN", "Close an interrupted run without changing the cluster", cli_equivalent="journal close"
+        "close", "RUN", "Close an unfinished run without changing the cluster", cli_equivalent="journal close"
     ),
     PlainCommand("runbooks", "", "List runbooks for guided maintenance", cli_equivalent="runbook list"),
     PlainCommand(

@@ -6,6 +6,7 @@ from pathlib import Path
 import click
 
 from console.cli.common.echo import echo, echo_json
+from console.cli.common.help import NumberRange
 from console.cli.common.settings import (
     JSON_OPTION,
     PATH_OPTION_TYPE,
@@ -24,7 +25,7 @@ from console.replay.player import RECENT_EVENTS_WINDOW, Player, ReplayPosition, 
 from console.replay.typed_time import parse_time
 
 MAX_PRINTED_EVENTS = 10
-OFFSET_OPTION_TYPE = click.IntRange(-1000, 1000)
+OFFSET_OPTION_TYPE = NumberRange(-1000, 1000)
 LATEST_ALLOWED_TIME = datetime(9000, 1, 1, tzinfo=UTC)
 
 
@@ -52,7 +53,7 @@ def replay(
     end: str | None,
     as_json: bool,
 ) -> None:
-    """Show the cluster at a time in the past, from its recording or from an exported FILE.
+    """Show the cluster at a time in the past, from its recording or from a saved FILE.
 
     Nothing can be changed, and the cluster is not contacted. Without a terminal, that moment is printed.
     """
@@ -85,7 +86,7 @@ def open_archive(path: Path | None) -> tuple[Archive, ClusterFile | None]:
     """An exported file, or the recording of the selected cluster with its cluster file. Raises OperatorError."""
     if path is not None:
         if not path.exists():
-            raise UsageError(f"No such file: {path}. Give an exported recording, or a time with --at")
+            raise UsageError(f"No such file: {path}. Give a saved recording, or a time with --at")
         return Archive.from_export(path), None
     file = get_settings().read_cluster_file()
     return Archive.from_cluster(file, get_settings().state_dir), file

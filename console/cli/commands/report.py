@@ -29,7 +29,7 @@ MAX_LISTED_INCIDENTS = 10
 def report(path: Path | None, at: str | None, incident_id: str | None, as_html: bool) -> None:
     """Print the report of an incident: impact, cause, sequence, actions of operators, and charts.
 
-    FILE is an export of `replay`; with it, no cluster is needed.
+    FILE is a recording that `replay` has saved; with it, no cluster is needed.
     """
     if at and incident_id:
         raise UsageError("Give --at or --id, not both")

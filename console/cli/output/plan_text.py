@@ -79,7 +79,7 @@ def print_post_change_report(aftercare: PostChangeReport) -> None:
     style = {ChangeVerdict.WORSE: "down", ChangeVerdict.SAME: "up", ChangeVerdict.UNKNOWN: "unknown"}[aftercare.verdict]
     print_line(make_text(aftercare.summary, style))
     if aftercare.verdict is ChangeVerdict.WORSE and aftercare.reversal:
-        print_line(make_text(f"to reverse the change: watchkeeper plan {aftercare.reversal}"))
+        print_line(make_text(f"to roll back the change: watchkeeper plan {aftercare.reversal}"))
 
 
 def print_plan_to_confirm(required: RequiredConfirmation, *, details: bool = False) -> None:

@@ -59,8 +59,8 @@ def match_pool_members(nodes: NodeIndex, entries: Iterable[PoolMember]) -> Match
     could_be = ", ".join(f"{name} ({group[0].address or 'no address'})" for name, group in suggested) + more
     line = suggest_alias_setting(group[0].address or group[0].server for _, group in suggested)
     problems = {
-        node.name: f"no server in the pools has its address {node.address}. It could be {could_be}. If so, add {line} "
-        "to its [[nodes]] table; if it is in no pool, set `spare = true` there"
+        node.name: f"no backend server has its address {node.address}. It could be {could_be}. If so, add {line} "
+        "to its [[nodes]] table; if it is in no backend, set `spare = true` there"
         for node in nodes
         if others and not by_node[node.name] and not node.spare
     }

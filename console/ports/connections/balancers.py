@@ -139,13 +139,13 @@ async def _check_servers(view: BalancerView, nodes: NodeIndex) -> str:
     if unknown := [name for name in matched.members_by_node if name not in known]:
         address, port = split(matched.members_by_node[unknown[0]][0].address)
         raise CheckFailed(
-            f"unknown servers in its pools: {', '.join(unknown)}; no node has this name or address",
+            f"unknown servers in its backends: {', '.join(unknown)}; no node has this name or address",
             f'Add [[nodes]] with name = "{unknown[0]}", address = "{address}" and roles = ["app"]'
             + (f", port = {port}" if port else "")
             + ", or add its address to `also` of its node",
         )
     unused = sorted(name for name, node in known.items() if not matched.members_by_node[name] and not node.spare)
-    return "every server matches a node" + (f"; in no pool: {', '.join(unused)}" if unused else "")
+    return "every server matches a node" + (f"; in no backend: {', '.join(unused)}" if unused else "")
 
 
 async def _check_copy(port: JournalCopy) -> str:

@@ -59,7 +59,7 @@ def list_seconds(text: str) -> list[float]:
 async def test_a_failover_is_measured_compared_and_shown_in_the_next_plan(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         add_probes(session, lambda: world.primary is not None)
-        assert "interrupted writes" not in " ".join(session.make_plan("step-down", "").notes)
+        assert "paused writes" not in " ".join(session.make_plan("step-down", "").notes)
         world.election_duration_s = 1.0
         first = await run_drill(session)
         world.election_duration_s = 3.0
@@ -69,7 +69,7 @@ async def test_a_failover_is_measured_compared_and_shown_in_the_next_plan(tmp_pa
     assert list_seconds(second) == pytest.approx([3, 1, 3, 1], abs=0.25)
     async with memory_session(tmp_path, name=session.cluster, read_only=True) as (session, _):
         note = session.make_plan("step-down", "").notes[-1]
-    assert note.startswith("The last step-downs here interrupted writes for")
+    assert note.startswith("The last step-downs here paused writes for")
     assert list_seconds(note) == pytest.approx([3, 1], abs=0.15)
 
 

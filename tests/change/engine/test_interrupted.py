@@ -309,7 +309,7 @@ async def test_a_step_down_that_happened_is_not_undone_and_says_why(tmp_path: Pa
 
 async def test_an_unknown_run_is_told_with_those_that_there_are(tmp_path: Path) -> None:
     async with killed(tmp_path, 3) as (session, _, run):
-        with pytest.raises(PlanError, match=f"no run 'ffff' on .* interrupted runs: {run}"):
+        with pytest.raises(PlanError, match=f"no run 'ffff' on .* unfinished runs: {run}"):
             session.resume("ffff", YES)
 
 

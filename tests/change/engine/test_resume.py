@@ -31,7 +31,7 @@ async def test_a_run_cannot_be_closed_while_it_runs_or_from_another_cluster(
 ) -> None:
     stopped = await interrupt(session, world)
     async with memory_session(tmp_path) as (other, _):
-        with pytest.raises(PlanError, match="interrupted runs: none"):
+        with pytest.raises(PlanError, match="unfinished runs: none"):
             await other.close_run(stopped, "checked")
     run = session.resume(stopped, NAMED)
     await asyncio.sleep(0.7)

@@ -197,7 +197,7 @@ def test_verify_reports_a_checkpoint_that_hides_a_run(journal: Journal, tmp_path
     file.write_text(json.dumps(json.loads(file.read_text()) | change))
     result = verify_chain(journal.path)
     assert result.exit_code == 1
-    assert "may hide interrupted runs" in result.problems[0].message
+    assert "may hide unfinished runs" in result.problems[0].message
 
 
 def test_the_first_read_of_a_long_journal_is_announced_on_stderr(journal: Journal, tmp_path: Path) -> None:

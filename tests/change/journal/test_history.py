@@ -41,5 +41,5 @@ def test_records_of_a_runbook_name_their_stage_and_contain_no_data(tmp_path: Pat
     journal.append_blocking("runbook.ended", detail=detail | {"outcome": "done"})
     journal.close()
     reached, ended = [entry.message.partition(": ")[2] for entry in read_timeline(None, tmp_path, "prod")]
-    assert reached == "runbook stage 4/app1/1, reached"
-    assert ended == "runbook stage 4/app1/1, done"
+    assert reached == "runbook stage 4.1 for app1, reached"
+    assert ended == "runbook stage 4.1 for app1, done"

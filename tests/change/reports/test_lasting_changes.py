@@ -58,7 +58,7 @@ def past(does: str, target: str, minutes: int = 42, **changes: Any) -> RunState:
         (
             [past("resize", "db3", outcome="interrupted")],
             calm(),
-            "resize db3 of 02:18 UTC is not finished (interrupted)",
+            "resize db3 of 02:18 UTC is unfinished",
         ),
     ],
 )
@@ -90,7 +90,7 @@ def test_what_is_over_or_was_done_by_another_operator_does_not_remain(
 def test_a_change_that_was_stopped_is_shown_while_it_can_be_resumed() -> None:
     changes = [past("restart", "db3", outcome="partial")]
     assert list_lasting_changes(changes, calm()) == ()
-    assert list_lasting_changes(changes, calm(), ["1a"]) == ("restart db3 of 02:18 UTC is not finished (partial)",)
+    assert list_lasting_changes(changes, calm(), ["1a"]) == ("restart db3 of 02:18 UTC is unfinished",)
 
 
 @pytest.mark.parametrize(
@@ -99,7 +99,7 @@ def test_a_change_that_was_stopped_is_shown_while_it_can_be_resumed() -> None:
         ("restart", "db3", 1, Outcome.PARTIAL, f"db3 stays stopped {RESUME_HINT}"),
         ("restart", "db3", 2, Outcome.DONE, ""),
         ("maint", "app2", 1, Outcome.PARTIAL, f"app2 stays drained {RESUME_HINT}"),
-        ("add-server", "app4", 1, Outcome.PARTIAL, f"Add app4 to the pools: incomplete {RESUME_HINT}"),
+        ("add-server", "app4", 1, Outcome.PARTIAL, f"Add app4 to the backends: incomplete {RESUME_HINT}"),
     ],
 )
 async def test_a_run_that_is_stopped_shows_what_it_leaves(

@@ -5,13 +5,13 @@ from collections.abc import Mapping, Sequence
 from textual.content import Content
 
 from console.change.journal import JournalError
+from console.change.journal.stage_numbers import describe_stage_key, format_stage_number
 from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
 from console.change.runbook.dry_run import DryRunStage, combine_impacts
 from console.change.runbook.estimate import estimate_duration
 from console.change.runbook.parameters import ParameterTable
 from console.change.runbook.progress import RunbookProgress
-from console.change.runbook.stage_keys import describe_stage_key, format_stage_number
 from console.cluster.base.immutable import Immutable
 from console.presentation.plans import present_impact
 from console.presentation.rows import Row, make_labelled_rows
