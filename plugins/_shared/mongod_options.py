@@ -12,6 +12,8 @@ from plugins._shared.host.processes import ProcessListError, list_processes
 DEFAULT_CONFIG_PATH = "/etc/mongod.conf"
 DEFAULT_DATA_PATH = "/data/db"
 DEFAULT_PORT = 27017
+STREAM_PREFIXES = ("/dev/std", "/dev/fd/", "/dev/null", "/proc/")
+"""A log with such a path is no file: another process would read its own output there."""
 COMMAND_TIMEOUT_S = 8.0
 DEFAULT_MONGOD_ARGUMENTS = ("--config", DEFAULT_CONFIG_PATH)
 DEFAULT_PORT_BY_ROLE = {"shardsvr": 27018, "configsvr": 27019}
@@ -59,7 +61,8 @@ async def find_path_option(commands: CommandRunner, port: int, option: str) -> s
     argvs = [p.arguments for p in processes if not p.in_container] if processes else [DEFAULT_MONGOD_ARGUMENTS]
     found = [await _read_options(commands, arguments) for arguments in argvs]
     paths = [options.get(option, "") for options in found if add_defaults(options)["--port"] == str(port)]
-    return paths[0] if len(paths) == 1 and paths[0].startswith("/") else ""
+    path = paths[0] if len(paths) == 1 else ""
+    return path if path.startswith("/") and not path.startswith(STREAM_PREFIXES) else ""
 
 
 async def _read_options(commands: CommandRunner, arguments: Sequence[str]) -> dict[str, str]:

@@ -5,7 +5,9 @@ from collections.abc import Sequence
 from console import api
 from plugins._shared.mongod_options import (
     DEFAULT_CONFIG_PATH,
+    DEFAULT_DATA_PATH,
     DEFAULT_PORT,
+    STREAM_PREFIXES,
     add_defaults,
     parse_arguments,
     parse_config,
@@ -15,7 +17,7 @@ from .services import Service, read_arguments
 
 PROGRAM_NAME_PATTERN = r"mongo|mongod|mongodb|psmdb|percona-server-mongodb|mongodb-(community|enterprise)-server"
 OPTION_BY_SETTING = {"data_path": "--dbpath", "log_path": "--logpath"}
-SET_PATHS_FIX = "set `data_path` and `log_path` of the node"
+SET_PATHS_FIX = "check `data_path` and `log_path` of the node"
 
 
 async def find_mongod_service(
@@ -35,6 +37,8 @@ async def find_mongod_service(
         return [], {}, [f"{problem}; {SET_PATHS_FIX}" for _, _, problem in found if problem]
     [(service, options, problem)] = found
     paths = {key: options[option] for key, option in OPTION_BY_SETTING.items() if option in options}
+    if paths.get("log_path", "").startswith(STREAM_PREFIXES):
+        del paths["log_path"]
     notes = [f"{problem}; {SET_PATHS_FIX}"] if problem else []
     notes += [
         f"mongod's path {api.clean(path)} is relative; set `{key}`" for key, path in paths.items() if path[:1] != "/"
@@ -43,7 +47,7 @@ async def find_mongod_service(
 
 
 async def _read_options(shell: api.Shell, service: Service) -> tuple[dict[str, str], str]:
-    """From the command line and the configuration file; if that cannot be read, without defaults and with the cause."""
+    """From the command line and the configuration file; and what is unknown or assumed."""
     arguments = await read_arguments(shell, service)
     options = parse_arguments(arguments)
     path = options.get("--config") or (DEFAULT_CONFIG_PATH if "$OPTIONS" in arguments else "")
@@ -55,6 +59,9 @@ async def _read_options(shell: api.Shell, service: Service) -> tuple[dict[str, s
     if result.status:
         return options, f"this user cannot read {host_path}"
     try:
-        return add_defaults(parse_config(result.stdout) | options), ""
+        options = parse_config(result.stdout) | options
     except api.Refused as problem:
         return options, f"{host_path}: {problem}"
+    # The name may also be misspelled, or in the wrong block.
+    assumption = f"{host_path} has no storage.dbPath, so {DEFAULT_DATA_PATH} is assumed"
+    return add_defaults(options), "" if "--dbpath" in options else assumption

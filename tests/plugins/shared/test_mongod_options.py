@@ -54,9 +54,10 @@ def test_mongod_reads_the_same(text: str, tmp_path: Path) -> None:
         ("a: &a {b: *a}", "line 1: an alias contains itself"),
         ("a: {{ b }}", "line 1: expected the name of a setting"),
         ("dbpath=/d\nfork\n", "line 2: expected name=value"),
+        ('\na: "\\U99999999"', "line 2: invalid YAML"),
         ("[" * 5000, "nested too deeply"),
     ],
-    ids=range(13),
+    ids=range(14),
 )
 def test_what_is_not_read_has_line_and_cause(text: str, cause: str) -> None:
     with pytest.raises(api.Refused, match=cause):
@@ -76,7 +77,7 @@ def test_the_default_port_depends_on_the_role() -> None:
 @pytest.mark.parametrize(
     ("files", "note"),
     [
-        ({}, "this user cannot read /m.conf; set `data_path`"),
+        ({}, "this user cannot read /m.conf; check `data_path`"),
         ({"/m.conf": "storage:\n\tdbPath: /d"}, "/m.conf: line 2: invalid YAML"),
         ({"/m.conf": "storage.dbPath: data"}, "mongod's path data is relative; set `data_path`"),
     ],
@@ -86,3 +87,17 @@ async def test_discovery_gives_a_note_instead_of_a_default(files: dict[str, str]
     services, paths, [found] = await find_mongod_service(cast(api.Shell, ScriptedShell(files)), [unit], 27017)
     assert (services, paths) == ([unit], {})
     assert found.startswith(note)
+
+
+@pytest.mark.parametrize("path", ["/dev/stdout", "/proc/1/fd/1"])
+async def test_a_stream_is_no_log_file(path: str) -> None:
+    unit = Service(plugin="systemd", name="mongod.service", program="mongod", arguments=("--logpath", path))
+    assert await find_mongod_service(cast(api.Shell, ScriptedShell({})), [unit], 27017) == ([unit], {}, [])
+
+
+async def test_the_default_data_path_is_not_assumed_silently() -> None:
+    unit = Service(plugin="systemd", name="mongod.service", program="mongod", arguments=("-f", "/m.conf"))
+    shell = cast(api.Shell, ScriptedShell({"/m.conf": "storage:\n  dbpath: /misspelled"}))
+    _, paths, [note] = await find_mongod_service(shell, [unit], 27017)
+    assert paths == {"data_path": "/data/db"}
+    assert note.startswith("/m.conf has no storage.dbPath, so /data/db is assumed")
