@@ -208,6 +208,30 @@ def parse_statements(file: str, text: str) -> Iterator[Statement]:
         words = []
 
 
+def check_syntax(file: str, text: str) -> None:
+    """Raises ParseError where nginx rejects the file and servers would be overlooked, as in a template."""
+
+    def make_error(offset: int, cause: str) -> ParseError:
+        return ParseError(f"{file}: line {text.count(chr(10), 0, offset) + 1}: {cause}; nginx does not accept this")
+
+    blocks: list[Statement] = []
+    end_offset = 0
+    for statement in parse_statements(file, text):
+        end_offset = statement.end_offset
+        is_end = statement.terminator == "}"
+        if is_end == bool(statement.words) or (is_end and not blocks):
+            raise make_error(end_offset, f"unexpected `{statement.terminator}`")
+        later_servers = [start for word, start, _ in statement.words[1:] if word == "server"]
+        if later_servers and blocks and blocks[-1].name == "upstream":
+            raise make_error(later_servers[0], "`;` is missing before `server`")
+        if statement.terminator != ";":
+            blocks = blocks[:-1] if is_end else [*blocks, statement]
+    if blocks:
+        raise make_error(blocks[-1].end_offset, "the block is not closed")
+    if SPACE_OR_COMMENT_PATTERN.sub("", text[end_offset:]):
+        raise make_error(len(text.rstrip()), "the last directive has no `;`")
+
+
 def _read_word(file: str, text: str, pos: int) -> tuple[str, int]:
     start = pos
     quote = text[pos] if text[pos] in "'\"" else ""
@@ -220,7 +244,7 @@ def _read_word(file: str, text: str, pos: int) -> tuple[str, int]:
             return text[start + 1 : pos], pos + 1
         elif char == "$" and text[pos + 1 : pos + 2] == "{":
             pos = max(pos, text.find("}", pos))
-        elif not quote and (char.isspace() or char in ";{}"):
+        elif not quote and (char.isspace() or char in ";{"):
             return text[start:pos], pos
         pos += 1
     if quote:

@@ -12,7 +12,7 @@ from plugins.nginx.edits import (
     set_server_weight,
 )
 from plugins.nginx.pools import make_backend
-from plugins.nginx.upstreams import ParseError, ServerLine, Upstream, parse_upstreams, split_config_dump
+from plugins.nginx.upstreams import ParseError, ServerLine, Upstream, check_syntax, parse_upstreams, split_config_dump
 
 MAIN = "/etc/nginx/nginx.conf"
 
@@ -98,6 +98,28 @@ def test_what_is_no_configuration_says_where() -> None:
         split_config_dump("nonsense")
     with pytest.raises(ParseError, match="unclosed quote in line 2"):
         read("\nset $x 'a;")
+
+
+@pytest.mark.parametrize(
+    ("text", "cause"),
+    [
+        ("upstream app {\n server {{ host }}:80;\n}", "line 2: unexpected `{`"),
+        ("upstream app {\n server a:1\n server b:1;\n}", "line 3: `;` is missing before `server`"),
+        ("upstream app {\n server a:1\n}", "line 3: unexpected `}`"),
+        ("events {}\n}", "line 2: unexpected `}`"),
+        ("http {\n upstream app { server a:1; }\n", "line 1: the block is not closed"),
+        ("events {}\ninclude a.conf\n", "line 2: the last directive has no `;`"),
+    ],
+)
+def test_what_nginx_rejects_has_line_and_cause(text: str, cause: str) -> None:
+    with pytest.raises(ParseError, match=cause):
+        check_syntax(MAIN, text)
+
+
+def test_a_closing_brace_inside_a_word_is_part_of_it() -> None:
+    text = "upstream app { hash a}b; server a:1; } # end"
+    check_syntax(MAIN, text)
+    assert [line.address for line in read(text)["app"].servers] == ["a:1"]
 
 
 @pytest.mark.parametrize(
