@@ -35,7 +35,7 @@ DIRECTIVES_REPORTED_IF_SKIPPED = (
 HostPort = tuple[str, int | None]
 FORWARDING_DIRECTIVES = frozenset({"default_backend", "use_backend", "server", "server-template"})
 """A section without any of these only redirects, or shows statistics."""
-TCP_PREFIXES = ("ipv4@", "ipv6@", "tcp@", "tcp4@", "tcp6@")
+TCP_PREFIXES = ("ipv4@", "ipv6@", "tcp@", "tcp4@", "tcp6@", "mptcp@", "mptcp4@", "mptcp6@")
 WEB_PORTS = (80, 443)
 """Ports that are taken for HTTP in `mode tcp`, too."""
 SectionLines = list[list[str]]
@@ -233,7 +233,12 @@ def _add_server(draft: DiscoveredBalancerConfig, name: str, host: str, port: int
     if port is None and check.settings.port is None:
         draft.notes.append(f"{name} in {backend} has no port of its own: add `port` to its node")
     if not check.enabled:
-        draft.servers.setdefault(key, server)
+        known = draft.servers.setdefault(key, server)
+        if key not in draft.health_check_backend_by_server and known.check != server.check:
+            draft.notes.append(
+                f"backends send requests to {known.name} with different Host headers or TLS: "
+                f"this file has those of {draft.backends_by_server[key][0]}"
+            )
         return
     for phrase in check.unsupported_features:
         note = f"HAProxy {phrase} to check {backend}, which Watchkeeper does not: adapt `health`"

@@ -23,6 +23,7 @@ from .upstreams import (
     ParseError,
     ServerLine,
     Statement,
+    check_syntax,
     parse_statements,
     parse_upstreams,
 )
@@ -180,6 +181,7 @@ async def _read_with_includes(
     texts[path] = await files.read(path)
     if sum(map(len, texts.values())) > CONFIG_LIMIT_BYTES:
         raise ValueError(f"{path} and the files before it are larger than {CONFIG_LIMIT_BYTES // 1024} KiB together")
+    check_syntax(path, texts[path])
     for statement in parse_statements(path, texts[path]):
         if statement.include_pattern and depth < MAX_INCLUDE_DEPTH:
             for included in await files.matching(str(folder / statement.include_pattern)):

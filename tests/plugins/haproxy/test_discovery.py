@@ -273,3 +273,19 @@ async def test_too_many_large_files_are_refused() -> None:
 
     with pytest.raises(ValueError, match="larger than 4096 KiB together"):
         await ConfigReader.read("/etc/haproxy", Large("#" * 3_000_000, "", ""))
+
+
+async def test_an_unchecked_server_that_gets_several_host_headers_has_a_note() -> None:
+    backends = (f"backend {name}\n http-request set-header Host {name}\n server in 10.0.0.1:80\n" for name in "ab")
+    found = await ConfigReader.read("/etc/haproxy/haproxy.cfg", OneFile(SOCKET + "".join(backends), "lb1", "10.0.1.1"))
+    assert [server.check.host for server in found.servers] == ["a"]
+    assert found.notes == ("backends send requests to in with different Host headers or TLS: this file has those of a",)
+
+
+async def test_multipath_tcp_addresses_are_read() -> None:
+    text = f"{SOCKET}listen shop\n mode http\n bind mptcp@10.0.0.9:81\n server app1 mptcp4@10.0.0.1:80\n"
+    found = await ConfigReader.read("/etc/haproxy/haproxy.cfg", OneFile(text, "lb1", "10.0.1.1"))
+    assert [(end.address, end.port) for end in (*found.frontends, *found.servers)] == [
+        ("10.0.0.9", 81),
+        ("10.0.0.1", 80),
+    ]

@@ -40,3 +40,9 @@ async def test_a_state_file_is_reported_with_the_plugin_for_nginx_plus() -> None
     [note] = found.notes
     assert "`state` file /var/lib/nginx/app.conf" in note
     assert 'plugin = "nginx-plus"' in note
+
+
+async def test_a_template_is_refused_with_its_line() -> None:
+    text = "upstream app {\n server a:1;\n server {{ host }};\n}\n"
+    with pytest.raises(ValueError, match="line 3: unexpected"):
+        await ConfigReader.read("/etc/nginx/nginx.conf", OneFile(text, "lb1", "10.0.0.1"))
