@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 from console.cluster.analysis.oplog import get_full_oplog_window_s
 from console.cluster.analysis.serving import find_unusual_weights, format_weight
 from console.cluster.base.duration import format_rounded_duration
+from console.cluster.base.freshness import is_not_read_yet
 from console.cluster.history.samples import sum_known_values
 from console.cluster.snapshot import Admin, AppServer, Balancer, Fault, Health, Member, Node, Snapshot, SpareMember
 from console.cluster.snapshot.outcomes import add_up
@@ -164,7 +165,7 @@ def present_members(snapshot: Snapshot) -> TierTable:
 def present_hosts(snapshot: Snapshot) -> TierTable:
     """Each host with its size and load."""
     columns = [
-        TierColumn(ShortForm("host", lambda node: STATUS_BY_HEALTH[node.health]), LongForm("health", _describe_health)),
+        TierColumn(ShortForm("host", _present_host_health), LongForm("health", _describe_health)),
         TierColumn(long=LongForm("roles", lambda node: format_value(node.roles))),
         TierColumn(
             ShortForm("domain", lambda node: Phrase(node.domain or "-", StatusLevel.QUIET)),
@@ -254,10 +255,14 @@ def _present_health(node: AppServer | Balancer) -> Status:
     return _present_old_data(node) or STATUS_BY_HEALTH[node.health]
 
 
+def _present_host_health(node: Node) -> Status:
+    return Status("reading", StatusLevel.QUIET) if is_not_read_yet(node) else STATUS_BY_HEALTH[node.health]
+
+
 def _present_spare(node: AppServer | SpareMember) -> Status:
     if node.health is Health.UP:
         return SPARE_NODE_STATUS
-    return Status(f"spare {node.health}", STATUS_BY_HEALTH[node.health].severity)
+    return Status("spare", STATUS_BY_HEALTH[node.health].severity)
 
 
 def _describe_health(node: ObservedNode | Node) -> Phrase:

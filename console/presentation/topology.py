@@ -49,7 +49,7 @@ def present_health_reports(snapshot: Snapshot, part: AppServer | Balancer | Memb
         rows = [
             Row("own health", part.reason or format_number(part.latency_ms, "{:.0f} ms", ""), health),
             Row("database", status=STATUS_BY_HEALTH[database]) if database else Row("database", "not reported"),
-            *(map(present_pool_member, part.entries) if part.entries else [make_note_row("in no pool")]),
+            *(map(present_pool_member, part.entries) if part.entries else [make_note_row("in no backend")]),
         ]
     else:
         kind = "member"

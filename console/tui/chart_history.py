@@ -23,6 +23,10 @@ RELOAD_INTERVAL_S = 600.0
 """Less than the time for which a session keeps its own samples."""
 
 
+def format_span(span_s: float) -> str:
+    return TIME_SPAN_LABELS.get(int(span_s), f"{span_s / 60:g} min")
+
+
 class ChartHistory:
     """Shared by the charts of all screens."""
 
@@ -32,10 +36,6 @@ class ChartHistory:
         self.revision = 0
         """Changes whenever the period or the recorded samples do."""
         self._loaded_s: float | None = None
-
-    @property
-    def span_label(self) -> str:
-        return TIME_SPAN_LABELS[self.span_s]
 
     def fit_span_s(self, samples: "Sequence[Sample]") -> int:
         """The period that is drawn: a longer one as chosen, the shortest one growing with the data."""

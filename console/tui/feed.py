@@ -118,7 +118,7 @@ class SnapshotFeed:
         if self._session is None:
             return ()
         recent = self._session.samples
-        if not recent and self.charts.recorded:
+        if not recent and self.snapshot is not None and self.snapshot.has_been_read:
             recent = (self._session.take_sample(),)
         return self.charts.combine_samples(recent)
 

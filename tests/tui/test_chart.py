@@ -80,7 +80,7 @@ def test_the_time_axis_is_as_wide_as_its_chart(width: int) -> None:
 
 
 def test_the_time_axis_marks_events_at_their_time() -> None:
-    assert "".join(cell.text for cell in draw_time_axis(60, 25, "now", (30,))) == "    ╰-60 s ────▲───── now"
+    assert "".join(cell.text for cell in draw_time_axis(60, 25, "now", (30,))) == "    ╰-1 min ───▲───── now"
 
 
 @pytest.mark.parametrize(("count", "span_s"), [(1, 60), (13, 60), (14, 120), (100, 600), (180, 900)])

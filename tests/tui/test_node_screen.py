@@ -90,20 +90,21 @@ async def test_a_run_that_ends_is_there_without_opening_the_screen_again(tmp_pat
 
 
 @pytest.mark.thorough
-async def test_charts_grow_with_the_samples_and_have_a_time_axis() -> None:
+async def test_charts_grow_with_the_samples_and_say_since_when() -> None:
     session = StillSession(calm(), journal())
     async with opened(session) as pilot:
         await on(pilot, "app", "app1")
-        assert "collecting data: first sample" in pilot.read("charts")
+        assert "sessions 24" in pilot.read("charts")
         session.samples = samples(session.picture, 13, range(0))
         pilot.app.feed.refresh()
         await pilot.pause()
         assert "requests" in pilot.read("charts")
-        assert "-60 s ─" in pilot.read("charts")
+        assert "-1 min ─" in pilot.read("charts")
+        assert "data since 02:59:00 UTC, 60 s ago" in pilot.read("charts")
         session.samples = samples(session.picture)
         pilot.app.feed.refresh()
         await pilot.pause()
-        assert "collecting" not in pilot.read("charts")
+        assert "-15 min ─" in pilot.read("charts")
 
 
 @pytest.mark.thorough

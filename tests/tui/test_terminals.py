@@ -73,7 +73,7 @@ def test_a_terminal_gets_only_characters_that_it_can_show(
     opens: Opens, environment: dict[str, str], up: str, primary: str
 ) -> None:
     terminal = opens(**environment)
-    lines = screen_of(terminal, "db3   " + up[0] + " SECONDARY")
+    lines = screen_of(terminal, f"{up[0]} SECONDARY")
     assert up in lines[4]
     assert any(primary in line for line in lines)
     if environment.get("LC_ALL") != "C.UTF-8" and up == "+ up":
@@ -82,14 +82,14 @@ def test_a_terminal_gets_only_characters_that_it_can_show(
 
 def test_no_color_removes_all_colours_and_the_cursor_stays_visible(opens: Opens) -> None:
     terminal = opens(**MODERN, NO_COLOR="1")
-    screen_of(terminal, "db3   ● SECONDARY")
+    screen_of(terminal, "● SECONDARY")
     assert not COLOUR.search(terminal.seen)
     assert re.search(rb"\x1b\[(?:0;)?1;7m\S*app1", terminal.seen)
 
 
 def test_a_terminal_with_16_colours_gets_no_others(opens: Opens) -> None:
     terminal = opens(TERM="screen", LC_ALL="C.UTF-8")
-    screen_of(terminal, "db3   ● SECONDARY")
+    screen_of(terminal, "● SECONDARY")
     assert COLOUR.search(terminal.seen)
     assert b"38;5;" not in terminal.seen
     assert b"38;2;" not in terminal.seen
@@ -110,7 +110,7 @@ def test_a_window_that_is_too_small_shows_a_notice_until_it_has_grown(opens: Ope
     screen_of(terminal, "too small", (20, 5))
     terminal.resize((80, 24))
     terminal.seen = b""
-    assert "Watchkeeper" in screen_of(terminal, "db3   ● SECONDARY")[0]
+    assert "Watchkeeper" in screen_of(terminal, "● SECONDARY")[0]
     terminal.resize((60, 20))
     terminal.seen = b""
     assert "quit" in screen_of(terminal, "quit", (60, 20))[-1]
@@ -118,7 +118,7 @@ def test_a_window_that_is_too_small_shows_a_notice_until_it_has_grown(opens: Ope
 
 def test_input_that_is_not_utf_8_is_ignored(opens: Opens) -> None:
     terminal = opens(**MODERN)
-    screen_of(terminal, "db3   ● SECONDARY")
+    screen_of(terminal, "● SECONDARY")
     terminal.press(b"\xe9\xff")
     for _ in range(10):  # keys that are read together with invalid input are lost
         terminal.press(b"?")

@@ -35,7 +35,7 @@ from console.cluster.service.visibility import is_unresponsive
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, PoolMember, Snapshot
 from console.cluster.text import format_grouped_by_value, inflect, join_names, pluralize
 
-DOCS_SECTION_TITLE = "Application servers and pools"
+DOCS_SECTION_TITLE = "Application servers and backends"
 
 
 @register_diagnosis(

@@ -14,7 +14,7 @@ from console.cluster.diagnoses.finding import (
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.installation import ComparedItemKind
 
-DOCS_SECTION_TITLE = "Application servers and pools"
+DOCS_SECTION_TITLE = "Application servers and backends"
 
 
 @register_diagnosis(

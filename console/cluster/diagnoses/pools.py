@@ -16,7 +16,7 @@ from console.cluster.diagnoses.finding import (
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, PoolMember, Snapshot
 from console.cluster.text import format_grouped_by_value, inflect, join_names
 
-DOCS_SECTION_TITLE = "Application servers and pools"
+DOCS_SECTION_TITLE = "Application servers and backends"
 
 
 @register_diagnosis(

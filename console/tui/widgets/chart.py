@@ -7,9 +7,9 @@ from operator import itemgetter
 
 from textual.content import Content
 
-from console.cluster.base.duration import format_rounded_duration
 from console.cluster.history.samples import RETENTION_S, SAMPLE_INTERVAL_S
 from console.cluster.history.series import DataPoint, Series
+from console.tui.chart_history import format_span
 from console.tui.widgets import styles
 from console.tui.widgets.styled_text import Cell, draw_line
 
@@ -47,7 +47,7 @@ def draw_chart_grid(
 def draw_time_axis(span_s: float, width: int, end_label: str, mark_ages_s: Sequence[float] = ()) -> list[Cell]:
     """The line below a chart: its start, its end, and a mark for each event."""
     length = width - AXIS_LABEL_WIDTH - 1
-    start = f"-{format_rounded_duration(span_s)} "
+    start = f"-{format_span(span_s)} "
     text = start + f" {end_label}".rjust(length - len(start), "─")
     marked = {floor(length * (1 - age_s / span_s)) for age_s in mark_ages_s if 0 <= age_s <= span_s}
     cells = [Cell(letter, "$frame" if letter == "─" else styles.MUTED) for letter in text[:length]]
@@ -76,7 +76,7 @@ def format_latest_value(series: Series) -> Cell:
     value = series.points[-1][1] if series.points else None
     if value is None:
         return Cell("unknown", styles.MUTED)
-    return Cell(_format_with_unit(round(value, 1), series.unit), styles.BOLD)
+    return Cell(_format_with_unit(value, series.unit), styles.BOLD)
 
 
 def _format_with_unit(value: float, unit: str) -> str:
@@ -120,14 +120,14 @@ def format_number(value: float) -> str:
     """A number in at most six characters."""
     if abs(value) >= 10_000:
         return f"{value / 1000:.0f}k" if abs(value) < 10_000_000 else f"{value / 1_000_000:.0f}M"
-    return f"{value:.0f}" if abs(value) >= 100 or value == round(value) else f"{value:.3g}"
+    return f"{value:.0f}" if abs(value) >= 10 else f"{round(value, 1):g}"
 
 
 def _draw_title(series: Series, width: int) -> list[Cell]:
     value = format_latest_value(series)
     title = series.title if len(series.title) + len(value.text) < width else series.title.split()[0]
     cells = [Cell(f"{title} ", styles.MUTED), value]
-    peak = f"  max {format_number(round(max(series.known_values), 1))}" if any(series.known_values) else ""
+    peak = f"  max {format_number(max(series.known_values))}" if any(series.known_values) else ""
     room = width - sum(len(cell.text) for cell in cells)
     return [*cells, Cell((peak if len(peak) < room else "").ljust(room), styles.MUTED)]
 

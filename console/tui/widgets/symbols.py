@@ -28,8 +28,6 @@ SYMBOL_BY_STATUS_LEVEL = {
 MEMBER_STATE_SYMBOLS: dict[str, Cell] = {
     MemberState.PRIMARY: Cell("◆", styles.KEY_HINT),
     MemberState.ARBITER: Cell("○", styles.UP),
-    "spare down": Cell("○", styles.DOWN),
-    "spare unknown": Cell("○", styles.UNKNOWN),
 }
 """The states with a symbol of their own."""
 
@@ -78,8 +76,8 @@ CELL_BY_JOURNAL_OUTCOME = {
     "CORRUPT": Cell("■ CORRUPT", styles.DOWN),
 }
 
-FAULT_TOLERANCE_SYMBOLS = {True: Cell("●"), False: Cell("■", styles.DOWN), None: Cell("?", styles.UNKNOWN)}
-"""Whether service and writes continue without a failure domain."""
+FAULT_TOLERANCE_SYMBOLS = {True: Cell("●"), False: Cell("▲", styles.WARNING), None: Cell("?", styles.UNKNOWN)}
+"""Whether service and writes continue without a failure domain; what would happen is not red."""
 
 
 def format_domain_failure_impact(domain: FailureDomain) -> Cell:

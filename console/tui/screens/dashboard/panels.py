@@ -10,11 +10,11 @@ from textual.content import Content
 from console.cluster.analysis.serving import group_by_state
 from console.cluster.assessment.topology import sort_by_domain
 from console.cluster.assessment.verdict import Condition
-from console.cluster.base.duration import format_rounded_duration
 from console.cluster.base.times import format_time_of_day
 from console.cluster.history.samples import RETENTION_S, SAMPLE_INTERVAL_S
 from console.cluster.history.series import Series, make_cluster_series
 from console.cluster.snapshot import Admin, AppServer, Health, Snapshot
+from console.tui.chart_history import format_span
 from console.tui.feed import SnapshotFeed
 from console.tui.screens.dashboard.layout import MIN_CHART_HEIGHT
 from console.tui.screens.dashboard.tables import MIN_SERVERS_FOR_GRID
@@ -49,7 +49,7 @@ def draw_trends(feed: SnapshotFeed, width: int, height: int) -> PanelContent:
             else samples
         )
     curves = make_cluster_series(samples, span_s)
-    title = f"LAST {format_rounded_duration(span_s).upper()}"
+    title = f"LAST {format_span(span_s).upper()}"
     if height < MIN_CHART_HEIGHT:
         return title, [_draw_sparklines(curves, samples[-1].at_s, width)]
     rows = 2 if height >= MIN_HEIGHT_FOR_TWO_ROWS else 1

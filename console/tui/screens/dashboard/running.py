@@ -29,7 +29,7 @@ def _draw_current_run(feed: SnapshotFeed, driver: "RunbookDriver | None", width:
     lines = []
     has_runbook = driver is not None and driver.is_active
     if driver and has_runbook:
-        stage = f": {driver.task.title}" if driver.task else ""
+        stage = f": {driver.task.label}" if driver.task else ""
         lines.append(draw_paragraph(Cell(" ► runbook  ", styles.CHANGING), f"{driver.title}{stage} (r)", width))
     run = feed.run
     if run is not None and run.outcome is None:

@@ -74,7 +74,7 @@ def _describe_activity(feed: SnapshotFeed, driver: "RunbookDriver | None") -> li
 
 def _describe_runbook(driver: "RunbookDriver") -> list[Cell]:
     """The state of the runbook, then its stage, which is cut where there is no room."""
-    title = driver.task.title if driver.task is not None else driver.title
+    title = driver.task.label if driver.task is not None else driver.title
     if driver.run is not None and driver.run.paused:
         return [Cell(f"  ▲ paused (r): {title}", styles.WARNING)]
     if driver.question is not None or driver.is_change_awaiting_answer:

@@ -1,7 +1,7 @@
 """The details of one server, balancer, member or node: facts, charts, events and changes."""
 
 import asyncio
-from datetime import datetime
+from datetime import datetime, timedelta
 from pathlib import Path
 
 from textual.app import ComposeResult
@@ -11,12 +11,12 @@ from textual.content import Content
 from console.change.journal import JournalError, RunState, read_recent_changes
 from console.cluster.assessment.next_step import list_row_findings
 from console.cluster.base.times import format_time_with_age
-from console.cluster.history.samples import SAMPLE_INTERVAL_S
 from console.cluster.history.series import METRICS_BY_TIER, NODE_LABEL_BY_TIER, make_node_series
 from console.cluster.snapshot import Snapshot
 from console.presentation.nodes import present_node
 from console.presentation.rows import Row, Section
 from console.presentation.states import present_finding
+from console.tui.chart_history import format_span
 from console.tui.feed import SnapshotFeed
 from console.tui.screens.dashboard.panels import draw_axis
 from console.tui.screens.dashboard.text import draw_events_panel
@@ -135,18 +135,18 @@ class DetailScreen(View[None]):
         if snapshot is None or self._tier not in METRICS_BY_TIER or width < 40:
             return []
         wide = self.has_class("wide")
-        title = draw_heading("TRENDS", width)
-        if not samples:
-            message = f"collecting data: first sample after {SAMPLE_INTERVAL_S:g} s"
-            return [title, draw_paragraph("  ", message, width, styles.MUTED), Content("")]
-        curves = make_node_series(samples, self._tier, self._node_name, self._feed.charts.fit_span_s(samples))
+        span_s = self._feed.charts.fit_span_s(samples)
+        curves = make_node_series(samples, self._tier, self._node_name, span_s)
         if not any(curve.known_values for curve in curves):
-            return [title, draw_note("  no data in this period"), Content("")]
+            return []
+        now = self._feed.newest_snapshot_time
+        since = format_time_with_age(now - timedelta(seconds=samples[-1].at_s - samples[0].at_s), now)
         columns = 1 if wide else 2
         size = width // columns - 1, CHART_HEIGHT_BY_IS_WIDE[wide]
-        axis = draw_axis(self._feed, curves[0].span_s, size[0])
+        axis = draw_axis(self._feed, span_s, size[0])
         charts = draw_chart_grid(curves, samples[-1].at_s, size, columns, axis)
-        return [title, *charts, Content("")]
+        title = draw_heading(f"LAST {format_span(span_s).upper()}", width)
+        return [title, *charts, draw_paragraph(" ", f"data since {since}", width, styles.MUTED), Content("")]
 
     def _draw_events(self, width: int) -> list[Content]:
         events = self._feed.events.list_for_node(self._node_name)

@@ -93,7 +93,9 @@ def make_domain_table(snapshot: Snapshot) -> TableData:
         Column("impact if lost", 30, expands=True),
     )
     tolerated = [domain.is_loss_tolerated for domain in all_domains if domain.name]
-    summary = format_ratio(tolerated.count(True), len(tolerated), "can be lost, one at a time", None in tolerated)
+    summary = format_ratio(tolerated.count(True), len(tolerated), "domains", None in tolerated)
+    if tolerated and None not in tolerated:
+        summary = Cell(f"can lose {summary.text}, one at a time", summary.style)
     rows = [_make_domain_row(domain) for domain in all_domains]
     return TableData("FAILURE DOMAINS", summary, columns, rows, "no failure domains configured")
 
