@@ -113,7 +113,7 @@ async def test_of_a_spare_nothing_is_drawn_and_its_facts_are_there() -> None:
     session.samples = samples(session.picture)
     async with opened(session) as pilot:
         await on(pilot, "replica_set", "db4")
-        assert "no data in this period" in pilot.read("charts")
+        assert not pilot.read("charts")
         assert "awaits a config" in pilot.read("facts")
 
 

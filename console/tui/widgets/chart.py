@@ -98,13 +98,11 @@ def compute_column_peaks(
     times = [at_s for at_s, _ in points]
     column_s = span_s / columns
     peaks: list[float | None] = []
-    for column in range(columns):
-        start_s = now_s - span_s + column * column_s
-        first = bisect_right(times, start_s)
-        end = bisect_right(times, start_s + column_s)
-        values = [value for _, value in points[first:end] if value is not None]
-        middle_s = start_s + column_s / 2
-        peaks.append(max(values, default=None) if first < end else _interpolate(points, middle_s))
+    for later_columns in reversed(range(columns)):
+        end_s = now_s - later_columns * column_s  # exactly `now_s` for the last one, which has the newest sample
+        inside = points[bisect_right(times, end_s - column_s) : bisect_right(times, end_s)]
+        values = (value for _, value in inside if value is not None)
+        peaks.append(max(values, default=None) if inside else _interpolate(points, end_s - column_s / 2))
     return peaks
 
 
