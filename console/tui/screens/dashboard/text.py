@@ -8,11 +8,8 @@ from textual.content import Content
 
 from console.cluster.base.times import format_time, format_time_of_day
 from console.cluster.events.timeline_entry import TimelineEntry
-from console.cluster.snapshot import Snapshot
-from console.presentation.card import present_card
 from console.presentation.incidents import describe_recent_incident
 from console.tui.feed import SnapshotFeed
-from console.tui.screens.dashboard.card import draw_card
 from console.tui.screens.title import format_environment, format_replay_indicator
 from console.tui.widgets import styles
 from console.tui.widgets.panel import PanelContent
@@ -80,17 +77,6 @@ def _describe_runbook(driver: "RunbookDriver") -> list[Cell]:
     if driver.question is not None or driver.is_change_awaiting_answer:
         return [Cell("  "), Cell(" ► answer (r) ", styles.ALERT), Cell(f" {title}", styles.CHANGING)]
     return [Cell("  ► running (r): ", styles.CHANGING + " bold"), Cell(title, styles.CHANGING)]
-
-
-class FindingsText:
-    """The card, for the screen of a runbook."""
-
-    def __init__(self, snapshot: Snapshot, width: int) -> None:
-        self._card = present_card(snapshot)
-        self._width = width
-
-    def draw_panel(self, height: int) -> PanelContent:
-        return "", draw_card(self._card, self._width, height) if self._card else []
 
 
 def draw_events_panel(events: Iterable[TimelineEntry], width: int, height: int | None, empty_text: str) -> PanelContent:

@@ -11,15 +11,17 @@ from textual.widgets import Button, Input
 from console.change.engine.run import Confirmation
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, OperatorChoice, StageQuestion
 from console.cluster.text import clean
+from console.presentation.card import present_card
 from console.tui.commands import make_bindings
 from console.tui.feed import SnapshotFeed
 from console.tui.form import compose_field, draw_confirm_prompt
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.confirm import ConfirmDialog
+from console.tui.screens.dashboard.card import draw_card
 from console.tui.screens.dashboard.layout import TIERS
 from console.tui.screens.dashboard.screen import WIDE_LAYOUT_MIN_WIDTH
 from console.tui.screens.dashboard.tables import TABLE_BUILDERS
-from console.tui.screens.dashboard.text import FindingsText, draw_events_panel
+from console.tui.screens.dashboard.text import draw_events_panel
 from console.tui.screens.runbooks.stages import draw_progress
 from console.tui.screens.runbooks.text import draw_evidence, draw_stage, draw_status, get_active_stage
 from console.tui.screens.text import QuestionDialog
@@ -239,10 +241,10 @@ class RunbookRunScreen(Screen[None]):
         return [*lines, *draw_evidence(self._driver, width)]
 
     def _draw_findings(self, width: int) -> list[Content]:
-        """The findings and the events."""
+        """The card and the events."""
         snapshot = self._feed.snapshot
         if snapshot is None:
             return []
-        findings = FindingsText(snapshot, width).draw_panel(MAX_PANEL_LINES)
+        card = present_card(snapshot)
         events = draw_events_panel(self._feed.events, width, MAX_PANEL_LINES, self._feed.no_events_text)
-        return [*draw_with_heading(findings, width), Content(""), *draw_with_heading(events, width)]
+        return [*(draw_card(card, width, MAX_PANEL_LINES) if card else ()), *draw_with_heading(events, width)]
