@@ -5,6 +5,7 @@ from datetime import datetime, timedelta
 
 from console.cluster.base.duration import format_measured_duration
 from console.cluster.base.times import format_time, format_time_of_day
+from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.incidents.ending import find_ending
 from console.cluster.incidents.incident import Incident, describe_interruptions
 from console.cluster.snapshot import Snapshot
@@ -59,8 +60,8 @@ def describe_duration(incident: Incident) -> str:
     return f"{bound} {format_measured_duration(incident.duration_s)} (estimated)"
 
 
-def present_events(incident: Incident) -> list[Row]:
-    return [Row(f"t+{incident.get_seconds_since_start(entry.at):.1f} s", entry.message) for entry in incident.entries]
+def present_events(incident: Incident, entries: Iterable[TimelineEntry]) -> list[Row]:
+    return [Row(f"t+{incident.get_seconds_since_start(entry.at):.1f} s", entry.message) for entry in entries]
 
 
 def describe_election_history_error(snapshot: Snapshot | None) -> str:
@@ -69,21 +70,28 @@ def describe_election_history_error(snapshot: Snapshot | None) -> str:
     return f"Past elections may be missing: {reason}" if reason else ""
 
 
-def describe_recent_incident(incidents: Iterable[Incident], now: datetime, width: int) -> tuple[str, int]:
-    """The line for the dashboard, and the number of other recent incidents; the findings show what is still wrong."""
-    recent = [
-        i
-        for i in incidents
-        if i.is_failure and i.started_at <= now and now - (i.ended_at or now) <= RECENT_INCIDENT_WINDOW
-    ]
-    if not (candidates := [incident for incident in recent if incident.ended_at or incident.interruptions]):
-        return "", 0
-    newest = max(incident.started_at for incident in candidates)
+def find_mentioned_incident(incidents: Iterable[Incident], now: datetime) -> Incident | None:
+    """The recent incident that the dashboard mentions; the findings show what is still wrong."""
+    candidates = [i for i in _list_recent_incidents(incidents, now) if i.ended_at or i.interruptions]
+    newest = max((incident.started_at for incident in candidates), default=now)
     # An outage is preferred to a later incident without one: after a lost Primary, its restart says less.
-    shown = max(
+    return max(
         candidates,
         key=lambda i: (bool(i.interruptions) and newest - i.started_at <= RELATED_INCIDENT_WINDOW, i.started_at),
+        default=None,
     )
+
+
+def _list_recent_incidents(incidents: Iterable[Incident], now: datetime) -> list[Incident]:
+    failures = (incident for incident in incidents if incident.is_failure and incident.started_at <= now)
+    return [failure for failure in failures if now - (failure.ended_at or now) <= RECENT_INCIDENT_WINDOW]
+
+
+def describe_recent_incident(incidents: Iterable[Incident], now: datetime, width: int) -> tuple[str, int]:
+    """The line for the dashboard, and the number of other recent incidents."""
+    recent = _list_recent_incidents(incidents, now)
+    if (shown := find_mentioned_incident(recent, now)) is None:
+        return "", 0
     formatter = format_time_of_day if now - shown.started_at < RECENT_INCIDENT_WINDOW else format_time
     state = "recovered" if (shown.ended_at or now) <= now else "not yet recovered"
     time = formatter(shown.started_at, "minutes", zone=False)

@@ -1,13 +1,74 @@
 """Runs and journal records: as one line, in full, and as JSON."""
 
+import re
 from collections.abc import Iterator, Mapping
 
-from console.change.journal import Record, RunState, events
+from console.change.journal import Record, RunState, VerificationResult, events
+from console.change.journal.stage_numbers import describe_stage_key
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.cluster.base.outcome import Outcome
 from console.cluster.base.times import format_time
+from console.cluster.text import pluralize
 from console.presentation.plans import present_plan
-from console.presentation.rows import Row, Section, format_value, make_labelled_rows, make_note_row
+from console.presentation.rows import Row, Section, Status, StatusLevel, format_value, make_labelled_rows, make_note_row
+
+OUTCOME_LABELS: dict[str, str] = {
+    Outcome.RUNNING: "running",
+    Outcome.INTERRUPTED: "unfinished",
+    Outcome.PARTIAL: "stopped",
+    Outcome.FAILED: "failed, rolled back",
+    Outcome.UNKNOWN: "result unknown",
+}
+"""The outcomes whose stored word is not the one for people."""
+RECORD_LABELS: dict[type[events.JournalEvent], str] = {
+    events.PlanConfirmed: "started",
+    events.PlanUndoing: "rolling back",
+    events.PlanAbandoned: "closed",
+    events.PlanFinished: "ended",
+    events.RunStopRequested: "asked to stop",
+    events.StepIntent: "step started",
+    events.StepResult: "step answered",
+    events.StepUndo: "rollback started",
+    events.StepUndone: "rollback verified",
+    events.StepReconciled: "step checked",
+    events.HoldBegun: "out of service",
+    events.HoldEnded: "back in service",
+    events.LeaseSkipped: "without the lease",
+    events.RollbackStarted: "rolling back",
+    events.StageReached: "stage reached",
+    events.StageEnded: "stage ended",
+    events.ChangeStarted: "change started",
+}
+"""For other records, the words of their kind are used."""
+MAX_LISTED_PROBLEMS = 5
+
+
+def describe_outcome(outcome: str, message: str = "") -> str:
+    """`done`, `refused: app2 is the last server`; the message is left out if it says nothing more."""
+    label = OUTCOME_LABELS.get(outcome, outcome)
+    if outcome == Outcome.RECORDED or message.lower().startswith(label):
+        return message or label
+    return f"{label}: {message}" if message else label
+
+
+def label_record(record: Record) -> str:
+    """What kind of record it is, in words."""
+    if record.corruption_reason:
+        return "CORRUPT"
+    if isinstance(record.event, events.ProofEvaluated) and record.outcome == "failure":
+        return "rollback failed" if isinstance(record.event, events.StepUndone) else "step failed"
+    return RECORD_LABELS.get(type(record.event), re.sub(r"[._]", " ", record.kind.removeprefix("plan.")))
+
+
+def present_verification(result: VerificationResult) -> list[Row]:
+    """That the whole journal is unchanged, or its first problems."""
+    if result.ok:
+        text = (
+            f"{pluralize(result.record_count, 'record')}, all unchanged; newest hash {result.head_hash[:16] or 'none'}"
+        )
+        return [Row("", text, Status("verified", StatusLevel.OK))]
+    problems = result.problems[:MAX_LISTED_PROBLEMS]
+    return [Row("", problem.message, Status(problem.kind, StatusLevel.FAILED)) for problem in problems]
 
 
 def summarize_change(change: RunState) -> str:
@@ -60,7 +121,7 @@ def summarize_record(record: Record) -> str:
 
 def _list_runbook_facts(event: events.JournalEvent) -> Iterator[str]:
     if isinstance(event, events.StageEvent) and event.stage:
-        yield f"stage {event.stage}"
+        yield describe_stage_key(event.stage)
     match event:
         case events.RunbookBegan() if event.name:
             values = (f"{key}={format_value(value)}" for key, value in event.values.items() if value != "")

@@ -31,6 +31,7 @@ class IncidentReport(Immutable, kw_only=True):
     """Its texts are safe for a terminal; other formats must escape them."""
 
     incident: Incident
+    cluster: str
     title: str
     subtitle: str
     sections: tuple[Section, ...]
@@ -78,6 +79,7 @@ def build_incident_report(archive: Archive, incident: Incident, now: datetime) -
     }
     return IncidentReport(
         incident=incident,
+        cluster=archive.cluster,
         title=clean(incident.summary, MAX_TEXT_LENGTH),
         subtitle=clean(f"Cluster {archive.cluster}, {format_time(incident.started_at)}, {incident.kind} {incident.id}"),
         sections=tuple(

@@ -1,17 +1,21 @@
 """An incident report as Markdown, and as one HTML file without scripts or external content."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from datetime import datetime
 from functools import partial
 from pathlib import Path
 
+from console.change.reports.timeline_document import export_timeline
 from console.change.runbook.html_report import load_template
 from console.cluster.base.markdown import escape, format_heading, format_list, join_blocks
 from console.cluster.base.times import format_time
 from console.cluster.history.series import Series
+from console.cluster.incidents.incident import Incident
 from console.ports.system.error import OperatorError
 from console.ports.system.files import write_atomically
+from console.presentation.incidents import DATA_SOURCES_NOTE
 from console.recording.summaries import choose_resolution_s
+from console.replay.archive import make_file_stem
 from console.replay.report import IncidentReport
 
 TEMPLATE_PATH = Path(__file__).with_name("report.html")
@@ -43,14 +47,25 @@ def render_html(report: IncidentReport) -> str:
     )
 
 
-def save_report(report: IncidentReport, stem: Path) -> None:
-    """Write both formats, readable by their owner only. Raises OperatorError."""
+def save_report(report: IncidentReport, folder: Path) -> str:
+    """Write both formats, readable by their owner only, and say where. Raises OperatorError."""
+    stem = folder / make_file_stem("report", report.cluster, report.incident.id)
     try:
         write_atomically(stem.with_suffix(".md"), render_markdown(report))
         write_atomically(stem.with_suffix(".html"), render_html(report))
     except OSError as error:
         fix = "`watchkeeper report` prints it"
-        raise OperatorError(f"Cannot save the report in {stem.parent}: {error.strerror}. {fix}") from None
+        raise OperatorError(f"Cannot save the report in {folder}: {error.strerror}. {fix}") from None
+    return f"Saved the report as {stem}.html and .md"
+
+
+def save_history(folder: Path, cluster: str, timeline: Sequence[Incident], now: datetime | None) -> str:
+    """Write all rows as Markdown, and say where. Raises OperatorError."""
+    try:
+        return f"Saved the history as {export_timeline(folder, cluster, timeline, now, DATA_SOURCES_NOTE)}"
+    except OSError as error:
+        fix = "`watchkeeper timeline --markdown` prints it"
+        raise OperatorError(f"Cannot save the history in {folder}: {error.strerror}. {fix}") from None
 
 
 def draw_text_charts(report: IncidentReport, width: int) -> Iterator[str]:

@@ -17,7 +17,7 @@ from textual.binding import Binding, BindingType
 from textual.containers import ScrollableContainer
 from textual.content import Content
 from textual.events import Event, InputEvent, Key, Resize
-from textual.screen import Screen
+from textual.screen import ModalScreen, Screen
 from textual.timer import Timer
 from textual.widgets import Button, Input
 
@@ -30,15 +30,13 @@ from console.tui.commands import make_bindings
 from console.tui.failsafe import FailSafeApp, describe_crash
 from console.tui.feed import SnapshotFeed
 from console.tui.keymap import Keymap
-from console.tui.palette import Palette
 from console.tui.screens.dashboard.screen import Dashboard
 from console.tui.screens.too_small import TooSmallScreen, is_terminal_large_enough
 from console.tui.shutdown import ShutdownHandler
 from console.tui.themes import DEFAULT_THEME, ThemeLibrary, get_variable_defaults
 from console.tui.unfinished_work import describe_interrupted_runs
-from console.tui.view import Navigation
-from console.tui.widgets.common import KeyBar, Prompt
-from console.tui.widgets.table import Table
+from console.tui.view import Navigation, View, show_errors
+from console.tui.widgets.common import KeyBar
 
 if TYPE_CHECKING:
     from console.change.engine.run import Run
@@ -76,7 +74,7 @@ class Console(FailSafeApp):
     """The interactive console of one cluster."""
 
     CSS_PATH = "console.tcss"
-    COMMANDS: ClassVar = {Palette}
+    ENABLE_COMMAND_PALETTE = False
     BINDINGS: ClassVar[list[BindingType]] = [
         *make_bindings("everywhere", "replay", "page"),
         # With priority, because text that is typed after the key belongs to the next field.
@@ -188,12 +186,25 @@ class Console(FailSafeApp):
             if self.live_feed.snapshot is not None:
                 await self._session_opened.wait()
             self.live_feed.record_user_activity()
-        # In a table, run each key at once: a key with priority must not overtake those that select its row.
-        if isinstance(event, Key) and not event.is_forwarded and isinstance(self.focused, Table):
+        # In views and in the finder, run each key at once: a key with priority must not overtake those before it.
+        if isinstance(event, Key) and not event.is_forwarded and self._needs_ordered_keys:
+            if isinstance(self.focused, Input) and event.character and event.is_printable:
+                self.focused.insert_text_at_cursor(event.character)
+                return
             for priority in (True, False):
                 if await self._check_bindings(event.key, priority):
                     return
         await super().on_event(event)
+
+    @property
+    def _needs_ordered_keys(self) -> bool:
+        return "finder" in self.key_scopes or (isinstance(self.screen, View) and not isinstance(self.focused, Input))
+
+    @property
+    def key_scopes(self) -> tuple[str, ...]:
+        """The groups of the commands that work on the current screen, the most specific first."""
+        shared = {"replay": self.replay is not None, "view": isinstance(self.screen, View), "everywhere": True}
+        return getattr(self.screen, "key_scope", ""), *(scope for scope, applies in shared.items() if applies)
 
     def on_resize(self, event: Resize) -> None:
         """Cover the screen while the terminal is too small."""
@@ -201,7 +212,9 @@ class Console(FailSafeApp):
             self.push_screen(TooSmallScreen())
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
-        """The keys of a replay work only during one, and not in the prompt."""
+        """The keys of a replay work only during one, and not in a field. The finder does not cover a dialog."""
+        if action == "open_finder":
+            return not isinstance(self.screen, ModalScreen)
         if action == "replay_export" and hasattr(self.screen, "action_save"):
             return False  # the screen has something of its own to save
         return not action.startswith("replay_") or (self.replay is not None and not isinstance(self.focused, Input))
@@ -251,7 +264,7 @@ class Console(FailSafeApp):
             self._view_history = [*self._view_history[: self._view_index + 1], name][-MAX_VIEW_HISTORY:]
             self._view_index = len(self._view_history) - 1
 
-    def action_step_view_history(self, step: int) -> None:
+    def action_step_view(self, step: int) -> None:
         """Go back or forward through the visited views."""
         index = self._view_index + step
         if 0 <= index < len(self._view_history) and self.show_view(self._view_history[index]):
@@ -293,7 +306,7 @@ class Console(FailSafeApp):
         while len(self.screen_stack) > self.dashboard_depth:
             self.pop_screen()
         for screen in screens:
-            self.push_screen(screen, self._show_started_run)
+            self.push_screen(screen)
         return True
 
     def action_tour(self) -> None:
@@ -317,10 +330,6 @@ class Console(FailSafeApp):
         if self.screen_stack:
             self.redraw_key_bar()
 
-    def _show_started_run(self, run: "Run | None") -> None:
-        if run is not None:  # closing a view must not load the navigator
-            self.navigator.show_started_run(run)
-
     def _create_view(self, name: str) -> Screen[Any]:
         """Raises OperatorError if the view is not available now."""
         if problem := self.feed.find_view_problem(name):
@@ -340,10 +349,10 @@ class Console(FailSafeApp):
     def action_move_focus(self, step: int) -> None:
         """Go to the next or previous field. Raises SkipAction outside a form, so that the key keeps its meaning."""
         focused = self.screen.focused
-        if not isinstance(focused, Input | Button) or isinstance(focused, Prompt):
-            raise SkipAction
         fields = [widget for widget in self.screen.focus_chain if isinstance(widget, Input | Button)]
-        if focused in fields and 0 <= (index := fields.index(focused) + step) < len(fields):
+        if focused not in fields or len(fields) == 1:
+            raise SkipAction
+        if 0 <= (index := fields.index(focused) + step) < len(fields):
             self.screen.set_focus(fields[index])
 
     def on_key(self, event: Key) -> None:
@@ -418,10 +427,8 @@ class Console(FailSafeApp):
             self.show_notice(self.live_feed.interrupted_notices[0].text, "warning")
 
     async def _find_interrupted(self) -> None:
-        try:
+        with show_errors(self):
             self.live_feed.interrupted_notices = await describe_interrupted_runs(self.live_feed)
-        except OperatorError as error:
-            self.show_notice(str(error), "error")
 
     def _save_last_state(self) -> None:
         """Write what this console shows at its next start until the cluster has been read."""

@@ -1,14 +1,12 @@
-"""Parses what is typed at the `:` prompt: a command, an action with its targets, or a theme."""
+"""Parses what is typed in the finder: a command, or a verb such as an action with its targets."""
 
 import re
 import shlex
 from collections.abc import Sequence
 
 from console.change.members.promote import PROMOTE_ACTION_NAME
-from console.change.members.step_down_to import list_successors
 from console.change.model.action import ParameterValue
 from console.change.planning.registry import ACTIONS, find_action
-from console.cluster.snapshot import Snapshot
 from console.cluster.text import format_name_suggestion
 from console.ports.system.error import OperatorError
 from console.tui.commands import Command, list_commands
@@ -24,14 +22,19 @@ ALIASES = {
     "reverse": "roll back",
     "last event": "replay",
     "clear": "back",
-    "command": "palette",
+    "command": "help",
+    "palette": "help",
     "look again": "refresh",
     "view before": "go back",
     "view after": "go forward",
 }
 """Other names for commands, among them their former titles."""
 RECOVERY_COMMANDS = ("journal resume", "journal undo", "journal close")
-"""Shell commands that messages suggest for an interrupted run; here they open the list of these runs."""
+"""Shell commands that messages suggest for an unfinished run; here they open the list of these runs."""
+REPLAY_VERBS = ("replay", "save", "export", "live")
+"""They check their own arguments."""
+OPENING_VERBS = ("show", "runbook", "report")
+"""They open a node, a runbook or an incident. They cannot be abbreviated, as `:run` is a command of its own."""
 
 
 class InvalidCommandError(OperatorError):
@@ -40,22 +43,17 @@ class InvalidCommandError(OperatorError):
 
 def get_commands_by_title() -> dict[str, Command]:
     """The commands that can be typed, by title: those of the dashboard, of all views and of all screens."""
-    return {c.title: c for c in list_commands("dashboard", "view", "everywhere") if c.id != "view.command"}
-
-
-def list_completions(snapshot: Snapshot | None, themes: Sequence[str]) -> list[str]:
-    """All valid inputs in the current state of the cluster; without one, no actions."""
-    actions = [f"{action.name} {target}" for action in ACTIONS if snapshot for target in action.list_targets(snapshot)]
-    actions += [f"{PROMOTE_ACTION_NAME} {name}" for name in list_successors(snapshot)] if snapshot else []
-    return [*actions, *get_commands_by_title(), *(f"theme {theme}" for theme in themes)]
+    return {c.title: c for c in list_commands("dashboard", "view", "everywhere") if c.title != "find"}
 
 
 def parse_command(text: str, faults: Sequence[str] = ()) -> Command | tuple[str, str]:
-    """The command for a typed text; or a verb (`theme`, `cluster`, an action or a fault) and its target.
+    """The command for a typed text; or a verb, such as an action or a fault, and its arguments.
 
     Raises InvalidCommandError with the nearest valid word.
     """
     verb, _, rest = text.partition(" ")
+    if verb in REPLAY_VERBS or (verb in OPENING_VERBS and rest):
+        return verb, rest.strip()
     actions = [action.name for action in ACTIONS]
     verbs = (*actions, PROMOTE_ACTION_NAME, "theme", "cluster", *faults)
     matches = [name for name in verbs if name.startswith(verb)] if rest else []
@@ -68,7 +66,7 @@ def parse_command(text: str, faults: Sequence[str] = ()) -> Command | tuple[str,
     if (command := _find_command(text)) is not None:
         return command
     hint = format_name_suggestion(text, [*verbs, *get_commands_by_title()]) or format_name_suggestion(verb, verbs)
-    raise InvalidCommandError(f"'{text}' is not a command; {hint}press ? for all keys, ctrl+p for all commands")
+    raise InvalidCommandError(f"Nothing matches '{text}'; {hint}try other or fewer words")
 
 
 def parse_arguments(rest: str) -> tuple[tuple[str, ...], dict[str, ParameterValue]]:

@@ -1,4 +1,4 @@
-"""All commands of the console: source of the key bar, the help, the palette and the key bindings."""
+"""All commands of the console: source of the key bar, the help, the finder and the key bindings."""
 
 from msgspec.structs import replace
 from textual.binding import Binding, BindingType
@@ -30,7 +30,8 @@ PRIORITY_BINDING_ACTIONS = (
     "navigator.replay_seek",
     "navigator.replay_export",
     "screen.filter",
-    "screen.open_prompt",
+    "navigator.open_finder",
+    "screen.open_match",
     "screen.open_menu",
     "screen.toggle_details",
     "screen.show_options",
@@ -46,16 +47,21 @@ CHART_PERIOD_HELP = "Change the period of the charts: 15 minutes, 1, 6 or 24 hou
 REPLAY_HELP = "Show the cluster at that time, from the recording"
 LAST_EVENT_HELP = "Replay the newest event of this screen"
 GO_BACK_HELP = "Return to the previous screen"
+FIND_HELP = "Find a task, a node, a runbook or an incident, or type a command"
+VERIFY_HELP = "Check that no record of the journal was altered"
 CANCEL_HELP = "Close without changing anything"
 
 
 SCREEN_TITLES = {
     "everywhere": "Everywhere",
     "view": "Views: on every full screen",
+    "finder": "Finder",
     "dashboard": "Dashboard",
     "topology": "Topology",
     "timeline": "History",
     "report": "Incident report",
+    "journal": "A change in the history",
+    "records": "Records of a change",
     "replay": "Replay: p on a row, or :replay 03:10",
     "table": "Tables",
     "page": "Pages of text",
@@ -68,8 +74,6 @@ SCREEN_TITLES = {
     "findings": "Findings",
     "operations": "Running operations",
     "unfinished": "Unfinished work",
-    "journal": "Journal",
-    "records": "Journal: records of a change",
     "fleet": "Fleet",
     "connections": "Connections",
     "themes": "Themes",
@@ -97,6 +101,10 @@ class Command(Immutable):
         return self.id.partition(".")[0]
 
     @property
+    def opens_view(self) -> bool:
+        return self.action.startswith("app.open_view")
+
+    @property
     def always_in_key_bar(self) -> bool:
         """Whether the key bar shows it at any width: the commands for the finder, for help and for leaving."""
         return self.scope == "everywhere" or self.id == "view.command" or "escape" in self.keys.split(",")
@@ -116,97 +124,65 @@ def _make_view_command(name: str, keys: str, help: str, *, title: str = "") -> C
 
 
 COMMANDS = (
-    Command(
-        "dashboard.actions", "a", "actions", "Choose an action for the selected or marked rows", "screen.open_menu"
-    ),
+    Command("dashboard.actions", "a", "actions", "Choose an action for the selected rows", "screen.open_menu"),
     Command("dashboard.detail", "enter,d", "details", "Show everything about the selected row", "screen.detail"),
     Command("dashboard.raw", "y", "raw", RAW_OUTPUT_HELP, "screen.open_page('raw')", False),
     Command("dashboard.logs", "l", "logs", LOGS_HELP, "screen.open_page('logs')", False),
     Command("dashboard.next", "tab", "next", "Go to the next table", "app.focus_next", False),
     Command("dashboard.previous", "shift+tab", "previous", "Go to the previous table", "app.focus_previous", False),
     Command(
-        "dashboard.wayback",
-        "b",
-        "roll back",
-        "Plan the rollback of the last change",
-        "navigator.reverse_last_change",
+        "dashboard.wayback", "b", "roll back", "Plan to roll back the last change", "navigator.reverse_last_change"
     ),
     Command("dashboard.run", "R", "run", "Show the running change", "navigator.show_progress"),
     Command("dashboard.pause", "Z", "pause", "Pause or resume live updates", "app.pause", False),
     Command("dashboard.period", "z", "chart period", CHART_PERIOD_HELP, "navigator.next_chart_period", False),
-    Command("dashboard.replay", "p", "replay", LAST_EVENT_HELP, "screen.replay", False),
+    Command("dashboard.replay", "p,v", "replay", LAST_EVENT_HELP, "screen.replay", False),
     Command("dashboard.clear", "escape", "back", "Clear filters and marks, then end a replay", "app.leave_dashboard"),
-    Command(
-        "view.filter",
-        "slash",
-        "filter",
-        "Filter rows: db, !db (without db), -f abc (letters in order)",
-        "screen.filter",
-    ),
+    Command("view.filter", "slash", "filter", "Filter rows: db, !db (without), -f abc (fuzzy)", "screen.filter"),
     _make_view_command("dashboard", "1", "Show the whole cluster on one screen"),
-    Command("topology.actions", "a", "actions", "Choose an action for the selected or marked rows", "screen.open_menu"),
+    Command("topology.actions", "a", "actions", "Choose an action for the selected rows", "screen.open_menu"),
     Command("topology.detail", "enter,d", "details", "Show everything about the selected row", "screen.detail"),
     Command("topology.next", "tab", "next", "Go to the next table in the request path", "app.focus_next"),
     Command("topology.previous", "shift+tab", "previous", "Go to the previous table", "app.focus_previous", False),
     Command("topology.back", "escape", "back", "Clear filters and marks, then return to the dashboard", "screen.back"),
-    _make_view_command(
-        "topology", "t,2", "Show the request path, conflicting health checks and the impact of losing a failure domain"
-    ),
-    Command("timeline.detail", "enter", "details", "Show every event of the incident or change", "screen.detail"),
+    _make_view_command("topology", "t,2", "Show the request path and the failure domains"),
+    Command("timeline.detail", "enter", "details", "Show the report, or the steps of a change", "screen.detail"),
     Command("timeline.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
-    Command("timeline.report", "i", "report", "Show the report of the incident, on one page", "screen.report"),
-    Command("timeline.export", "x", "save", "Save as Markdown in the state directory", "screen.save"),
+    Command("timeline.report", "i", "report", "Show the report of the incident", "screen.report", False),
+    Command("timeline.export", "x", "save", "Save the report; on other rows, the whole history", "screen.save"),
+    Command("timeline.next", "tab", "next", "Show all, only incidents, or only changes", "screen.switch_tab(1)", False),
+    Command("timeline.previous", "shift+tab", "previous", "Go to the previous tab", "screen.switch_tab(-1)", False),
+    Command("timeline.verify", "ctrl+v", "verify", VERIFY_HELP, "screen.records", False),
     Command("timeline.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
-    _make_view_command("findings", "f,4", "Show all findings, the worst first, and the next step for each"),
-    _make_view_command("timeline", "e,3", "Show what happened: incidents, changes and events", title="history"),
+    _make_view_command("findings", "f,4", "Show what is wrong, and the next step"),
+    _make_view_command("timeline", "e,3", "Show incidents, changes and events", title="history"),
     _make_view_command("runbooks", "r,5", "Read, start or return to a runbook"),
     _make_view_command("journal", "6", "Show who changed what, and why"),
-    Command("view.command", "colon", "find", "Find anything, or type a command: drain app2", "screen.open_prompt"),
-    Command(
-        "view.mark",
-        "space",
-        "mark",
-        "Mark the row and go to the next one; an action then applies to all marked rows",
-        "screen.mark",
-    ),
-    _make_view_command("headroom", "h,7", "Show the capacity needed at peak load, and whether to scale out or up"),
-    _make_view_command("unfinished", "u,8", "Resume, roll back or close unfinished changes and runbooks"),
-    _make_view_command("fleet", "9", "Show all known clusters, the worst first"),
-    _make_view_command("connections", "0", "Test every connection in the cluster file, and show how to fix failures"),
-    _make_view_command("operations", "o", "Show the running operations of the members, and end a slow query"),
-    Command(
-        "operations.end",
-        "enter",
-        "end operation",
-        "Plan to end the operation or the backup lock; nothing is changed yet",
-        "screen.end_operation",
-    ),
+    Command("view.command", "colon", "find", FIND_HELP, "navigator.open_finder", False),
+    Command("view.mark", "space", "mark", "Mark the row, for one action on several rows", "screen.mark"),
+    _make_view_command("headroom", "h,7", "Show whether to scale out or up"),
+    _make_view_command("unfinished", "u,8", "Resume or roll back a change or runbook"),
+    _make_view_command("fleet", "9", "Show all clusters, the worst first"),
+    _make_view_command("connections", "0", "Test every connection, and show the fixes"),
+    _make_view_command("operations", "o", "Find and end a slow query"),
+    Command("operations.end", "enter", "end operation", "Plan to end the operation or lock", "screen.end_operation"),
     Command("operations.back", "escape", "back", GO_BACK_HELP, "screen.back"),
     Command("view.themes", "T", "themes", "Preview and choose a colour theme", "app.open_view('themes')", False),
     Command("themes.keep", "enter", "use", "Use this theme until the console closes", "screen.use_theme(False)"),
     Command("themes.remember", "x", "save", "Save this theme for this cluster", "screen.use_theme(True)"),
     Command("themes.back", "escape", "back", "Restore the previous theme", "screen.back"),
     Command(
-        "view.earlier",
-        "left_square_bracket,minus",
-        "go back",
-        "Go to the previous view",
-        "app.step_view_history(-1)",
-        False,
+        "view.earlier", "left_square_bracket,minus", "go back", "Show the previous view", "app.step_view(-1)", False
     ),
-    Command(
-        "view.later", "right_square_bracket", "go forward", "Go to the next view", "app.step_view_history(1)", False
-    ),
+    Command("view.later", "right_square_bracket", "go forward", "Show the next view", "app.step_view(1)", False),
     Command("view.look", "ctrl+r", "refresh", "Read every source again now", "app.read_sources", False),
-    Command(
-        "view.faults", "exclamation_mark", "faults", "Show only rows with problems", "screen.toggle_problems", False
-    ),
+    Command("view.faults", "exclamation_mark", "faults", "Show only rows with faults", "screen.toggle_problems", False),
     Command("view.copy", "c", "copy", "Copy to your terminal's clipboard (OSC 52)", "app.copy", False),
     Command("detail.actions", "a", "actions", "Choose an action", "screen.open_menu"),
     Command("detail.raw", "y", "raw", RAW_OUTPUT_HELP, "screen.open_page('raw')"),
     Command("detail.logs", "l", "logs", LOGS_HELP, "screen.open_page('logs')"),
     Command("detail.period", "z", "chart period", CHART_PERIOD_HELP, "navigator.next_chart_period"),
-    Command("detail.replay", "p", "replay", LAST_EVENT_HELP, "screen.replay", False),
+    Command("detail.replay", "p,v", "replay", LAST_EVENT_HELP, "screen.replay", False),
     Command("detail.back", "escape", "back", GO_BACK_HELP, "screen.back"),
     Command("raw.search", "slash", "search", "Search for text", "screen.search"),
     Command("raw.next", "n", "next match", "Go to the next match", "screen.go_to_match(1)"),
@@ -218,33 +194,18 @@ COMMANDS = (
     Command("logs.follow", "f", "follow", "Start or stop reading the log every 2 s", "screen.follow"),
     Command("logs.faults", "exclamation_mark", "warnings", "Show only errors and warnings", "screen.toggle_problems"),
     Command("logs.more", "m", "more", "Read the last 1,000 lines instead of 200", "screen.read_more"),
-    Command(
-        "logs.connections",
-        "o",
-        "connections",
-        "Show or hide a member's lines about connections",
-        "screen.toggle_connections",
-        False,
-    ),
+    Command("logs.connections", "o", "connections", "Show or hide connections", "screen.toggle_connections", False),
     Command("logs.search", "slash", "search", "Search for text", "screen.search"),
     Command("logs.next", "n", "next match", "Go to the next match", "screen.go_to_match(1)"),
     Command("logs.previous", "N", "previous match", "Go to the previous match", "screen.go_to_match(-1)", False),
     Command("logs.wrap", "w", "wrap", "Wrap long lines, or scroll sideways", "screen.wrap"),
     Command("logs.again", "ctrl+r", "refresh", "Read it again now", "screen.reload"),
     Command("logs.back", "escape", "back", GO_BACK_HELP, "screen.back"),
-    Command(
-        "menu.choose",
-        "enter",
-        "plan",
-        "Show the plan of the selected or typed action; nothing is changed yet",
-        "screen.choose",
-    ),
+    Command("menu.choose", "enter", "plan", "Show the plan of the action; nothing is changed yet", "screen.choose"),
     Command("menu.back", "escape", "back", CANCEL_HELP, "screen.back"),
     Command("plan.next", "tab", "next field", NEXT_FIELD_HELP, NEXT_FIELD_ACTION),
     Command("plan.previous", "shift+tab", "previous field", PREVIOUS_FIELD_HELP, PREVIOUS_FIELD_ACTION, False),
-    Command(
-        "plan.details", "ctrl+e", "details", "Show or hide all checks, commands and proofs", "screen.toggle_details"
-    ),
+    Command("plan.details", "ctrl+e", "details", "Show or hide checks, commands and proofs", "screen.toggle_details"),
     Command("plan.options", "ctrl+o", "options", "Show the options that are rarely needed", "screen.show_options"),
     Command("plan.again", "ctrl+r", "refresh", "Plan again from the current state", "screen.reload", False),
     Command("plan.copy", "c", "copy", "Copy the shell command that does the same", "app.copy", False),
@@ -257,70 +218,46 @@ COMMANDS = (
     Command("progress.details", "ctrl+e", "events", "Show or hide every event of the change", "screen.toggle_details"),
     Command("progress.undo", "b,u", "roll back", STEP_TIMEOUT_CHOICES["undo"], "screen.decide('undo')"),
     Command("progress.back", "escape", "back", "Leave the change running; R shows it again", "screen.back"),
-    Command("journal.verify", "v", "verify", "Check that no record was altered", "screen.verify"),
-    Command("journal.detail", "enter", "records", "Show every record of the change", "screen.detail"),
+    Command("journal.detail", "enter", "records", "Show the records of the change in the journal", "screen.records"),
+    Command("journal.verify", "v", "verify", VERIFY_HELP, "screen.records", False),
     Command("journal.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
-    Command("journal.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
+    Command("journal.back", "escape", "back", GO_BACK_HELP, "screen.back"),
     Command("records.detail", "enter", "details", "Show the whole record", "screen.detail"),
     Command("records.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
     Command("records.back", "escape", "back", GO_BACK_HELP, "screen.back"),
     Command(
-        "findings.mend",
-        "enter",
-        "next step",
-        "Open the next step: a plan, a runbook or details; nothing is changed yet",
-        "screen.open_next_step",
+        "findings.mend", "enter", "next step", "Open the next step; nothing is changed yet", "screen.open_next_step"
     ),
     Command("findings.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
     Command("fleet.open", "enter", "open", "Close this cluster and open the selected one", "screen.open"),
     Command("fleet.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
     Command("connections.detail", "enter", "details", "Show the full result and how to fix it", "screen.detail"),
-    Command(
-        "connections.again", "ctrl+r", "refresh", "Read the cluster file again and repeat all tests", "screen.reload"
-    ),
+    Command("connections.again", "ctrl+r", "refresh", "Read the cluster file and test again", "screen.reload"),
     Command("connections.back", "escape", "back", "Stop testing and return to the dashboard", "screen.back"),
     Command("connections.copy", "c", "copy", "Copy the fix, or its command", "app.copy"),
-    Command("unfinished.resume", "enter", "resume", "Continue after the last completed step", "screen.resume"),
-    Command(
-        "unfinished.undo", "b", "roll back", "Roll back every step that was started, the newest first", "screen.undo"
-    ),
-    Command("unfinished.close", "X", "close", "Close the run without changing the cluster", "screen.close_run"),
+    Command("unfinished.resume", "enter,r", "resume", "Continue where it stopped", "screen.recover('resume')"),
+    Command("unfinished.undo", "b,u", "roll back", "Roll back its steps, the newest first", "screen.recover('undo')"),
+    Command("unfinished.close", "c", "close", "Close the run, and change nothing", "screen.recover('close')"),
     Command("unfinished.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
     Command("runbooks.open", "enter", "read", "Show the stages and a dry run; nothing is changed yet", "screen.open"),
-    Command("runbooks.agree", "ctrl+y", "approve", "Approve another operator's runbook", "screen.approve(True)"),
-    Command(
-        "runbooks.refuse",
-        "ctrl+n",
-        "reject",
-        "Reject another operator's runbook; it does not continue",
-        "screen.approve(False)",
-    ),
+    Command("runbooks.agree", "y", "approve", "Approve another operator's runbook", "screen.approve(True)"),
+    Command("runbooks.refuse", "n", "reject", "Reject another operator's runbook", "screen.approve(False)"),
     Command("runbooks.next", "tab", "next", "Go to the other table", "app.focus_next"),
     Command("runbooks.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
     Command("reading.page-down", "pagedown", "page down", "Show the next page", "screen.scroll_pages(1)"),
     Command("reading.page-up", "pageup", "page up", "Show the previous page", "screen.scroll_pages(-1)", False),
     Command("reading.next", "tab", "next field", NEXT_FIELD_HELP, NEXT_FIELD_ACTION),
     Command("reading.previous", "shift+tab", "previous field", PREVIOUS_FIELD_HELP, PREVIOUS_FIELD_ACTION, False),
-    Command(
-        "reading.again", "ctrl+r", "refresh", "Repeat the dry run on the current state of the cluster", "screen.reload"
-    ),
+    Command("reading.again", "ctrl+r", "refresh", "Repeat the dry run on the current state", "screen.reload"),
     Command("reading.copy", "c", "copy", "Copy the shell command that does the same", "app.copy", False),
     Command("reading.back", "escape", "cancel", CANCEL_HELP, "screen.back"),
     Command("guided.again", "r", "retry", "Read the cluster again and repeat this stage", "screen.answer('again')"),
-    Command(
-        "guided.accept", "g", "accept", "Accept the current state of the cluster and continue", "screen.answer('go on')"
-    ),
+    Command("guided.accept", "g", "accept", "Accept the current state and continue", "screen.answer('go on')"),
     Command("guided.skip", "s", "skip", "Skip this stage; a reason is required", "screen.answer('skip')"),
     Command("guided.pause", "p", "pause", "Finish this stage, then pause", "screen.pause"),
     Command("guided.carry-on", "c", "continue", "End the pause", "screen.unpause"),
     Command("guided.stop", "x", "stop runbook", "Stop the runbook; it can be resumed later", "screen.answer('stop')"),
-    Command(
-        "guided.unwind",
-        "b,u",
-        "roll back",
-        "Stop, and roll back all changes, the newest first",
-        "screen.answer('unwind')",
-    ),
+    Command("guided.unwind", "b,u", "roll back", "Stop, and roll back all its changes", "screen.answer('unwind')"),
     Command("guided.run", "R", "change", "Show the running change, step by step", "navigator.show_progress"),
     Command("guided.next", "tab", "next", "Go to the next field or button", "app.focus_next", False),
     Command("guided.back", "escape", "back", "Leave the runbook running; r shows it again", "screen.back"),
@@ -348,10 +285,15 @@ COMMANDS = (
         "replay.minute", "greater_than_sign", "minute forward", "Go forward one minute", "navigator.replay_skip(60)"
     ),
     Command("replay.seek", "at", "go to", "Type a time: 03:10, 2026-11-23T03:10, -10m, +2h", "navigator.replay_seek"),
-    Command("replay.export", "x,s", "save", "Save a period as a file that can be replayed", "navigator.replay_export"),
+    Command("replay.export", "x,s", "save", "Save a period as a file to replay", "navigator.replay_export"),
     Command("replay.live", "B", "back to live", "End the replay", "app.replay_end"),
     Command("text.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
     Command("text.back", "escape", "back", GO_BACK_HELP, "screen.back"),
+    Command("finder.choose", "enter", "open", "Open the row; an action only shows its plan", "screen.open_match"),
+    Command("finder.complete", "tab", "complete", "Complete the text, to add options", "screen.complete"),
+    Command("finder.up", "up", "up", "Go to the row above", "screen.move(-1)", False),
+    Command("finder.down", "down", "down", "Go to the row below", "screen.move(1)", False),
+    Command("finder.back", "escape", "back", CANCEL_HELP, "screen.back"),
     Command("question.back", "escape", "back", CANCEL_HELP, "screen.back"),
     Command("table.up", "up,k", "up", "Go to the row above, or to the table above", "move(-1)", False),
     Command("table.down", "down,j", "down", "Go to the row below, or to the table below", "move(1)", False),
@@ -367,12 +309,15 @@ COMMANDS = (
     ),
     Command("page.up", "k", "up", "Scroll up one line; also with Up", "app.scroll_page(-1)", False),
     Command("page.down", "j", "down", "Scroll down one line; also with Down", "app.scroll_page(1)", False),
-    Command("everywhere.help", "question_mark,f1", "help", "Show all keys", "navigator.help"),
-    Command("everywhere.palette", "ctrl+p", "palette", "Find a command by name", "app.command_palette", False),
+    Command(
+        "everywhere.help", "question_mark,f1", "help", "Show the keys of this screen, then all others", "navigator.help"
+    ),
+    Command("everywhere.palette", "ctrl+p", "find", FIND_HELP, "navigator.open_finder", False),
     Command("everywhere.redraw", "ctrl+l", "redraw", "Redraw the screen", "app.redraw", False),
     Command("everywhere.tour", "f2", "tour", "Show or hide the tour (only in the demo)", "app.tour", False),
     Command("everywhere.quit", "q,f10", "quit", "Quit the console", "app.request_quit"),
 )
+COMMANDS_BY_ID = {command.id: command for command in COMMANDS}
 
 
 def format_keys(keys: str) -> str:

@@ -15,7 +15,7 @@ from textual.keys import Keys, key_to_character
 from console.cluster.text import format_name_suggestion
 from console.ports.system.files import describe_world_writable_risk, read_limited
 from console.ports.toml.textfile import MAX_FILE_BYTES, decode_text, parse_toml
-from console.tui.commands import COMMANDS, Command, format_keys, list_commands
+from console.tui.commands import COMMANDS, COMMANDS_BY_ID, Command, format_keys, list_commands
 from console.tui.terminal.internals import character_to_key
 
 KEYMAP_FILE = "keys.toml"
@@ -49,12 +49,12 @@ FORMER_KEYS = {
     "progress.undo": ("u",),
     "guided.unwind": ("u",),
     "replay.export": ("s",),
-    "runbooks.agree": ("y",),
-    "runbooks.refuse": ("n",),
     "table.down": ("down",),
     "table.up": ("up",),
     "themes.remember": ("k",),
-    "unfinished.close": ("c",),
+    "timeline.next": (),
+    "timeline.previous": (),
+    "timeline.verify": (),
     "unfinished.resume": ("r",),
     "unfinished.undo": ("u",),
 }
@@ -126,9 +126,8 @@ def _join_keys(keys: list[str]) -> str:
 
 def _parse_keys(id: str, value: object) -> str:
     """The keys of one entry in textual's format. Raises ValueError."""
-    ids = [command.id for command in COMMANDS]
-    if id not in ids:
-        raise ValueError(f"no command '{id}'; {format_name_suggestion(id, ids)}to list all ids, run: watchkeeper keys")
+    if id not in COMMANDS_BY_ID:
+        raise ValueError(f"no command '{id}'; {format_name_suggestion(id, COMMANDS_BY_ID)}`watchkeeper keys` lists all")
     keys = value if isinstance(value, list) else [value]
     if not keys or not all(isinstance(key, str) and key.strip() for key in keys):
         raise ValueError(f'{id}: expected a key or a list of keys, such as "x" or ["x", "f5"]')

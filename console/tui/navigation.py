@@ -1,7 +1,7 @@
-"""Opens the screens that keys, typed commands and the palette lead to. It is loaded when the first one is needed."""
+"""Opens the screens that keys, typed commands and the finder lead to. It is loaded when the first one is needed."""
 
 import asyncio
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import partial
 from typing import Any
@@ -10,29 +10,30 @@ from textual.screen import Screen
 
 from console.change.engine.run import Run
 from console.change.members.promote import resolve_promote_alias
-from console.change.members.step_down_to import list_successors
 from console.change.model.action import ParameterValue
 from console.change.nodes.service import is_down
-from console.change.planning.registry import ACTIONS, find_action
+from console.change.planning.registry import find_action
 from console.change.runbook import Runbook
 from console.change.runbook.batch import make_batch_runbook
 from console.change.runbook.library import load_runbook
 from console.change.runbook.progress import RunbookProgress
 from console.cluster.assessment.next_step import find_row_for_finding, suggest_next_step
 from console.cluster.snapshot import Finding
-from console.ports.config.clusterfile import ClusterFile, ClusterFileError
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.system.error import OperatorError
 from console.tui import quitting
 from console.tui.app import Console
-from console.tui.commandline import list_completions, parse_arguments, parse_command
-from console.tui.commands import Command
+from console.tui.commandline import REPLAY_VERBS, parse_arguments, parse_command
+from console.tui.commands import COMMANDS_BY_ID, Command
 from console.tui.replay_navigation import ReplayNavigator
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.connections import ConnectionsScreen
+from console.tui.screens.finder import Finder, list_entries
 from console.tui.screens.findings import FindingsScreen
 from console.tui.screens.headroom import draw_headroom
+from console.tui.screens.help import HelpScreen
+from console.tui.screens.history import HistoryScreen
 from console.tui.screens.interrupted import InterruptedRunsScreen
-from console.tui.screens.journal import JournalScreen
 from console.tui.screens.new_host import AdoptMemberDialog, NewHostDialog
 from console.tui.screens.node.actions import ActionMenu
 from console.tui.screens.node.output import LogScreen, RawOutputScreen
@@ -43,12 +44,11 @@ from console.tui.screens.plan.screen import PlanScreen
 from console.tui.screens.runbooks.library import RunbooksScreen
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 from console.tui.screens.runbooks.run import RunbookRunScreen
-from console.tui.screens.text import HelpScreen, TextScreen
+from console.tui.screens.text import TextScreen
 from console.tui.screens.themes import ThemesScreen
-from console.tui.screens.timeline import TimelineScreen
 from console.tui.screens.topology.screen import TopologyScreen
 from console.tui.themes import save_theme
-from console.tui.view import PaletteEntry
+from console.tui.view import show_errors
 from console.tui.widgets.table import Table
 
 SERVICE_READ_TIMEOUT_S = 2.0
@@ -70,10 +70,10 @@ class Navigator(ReplayNavigator):
             return RunbookRunScreen(feed, self.runbook_driver)
         views: dict[str, Callable[[], Screen[Any]]] = {
             "topology": lambda: TopologyScreen(feed),
-            "timeline": lambda: TimelineScreen(feed, app.journal_folder, app.cluster),
+            "timeline": lambda: HistoryScreen(feed, app.journal_folder, app.cluster, "all"),
             "findings": lambda: FindingsScreen(feed),
             "runbooks": lambda: RunbooksScreen(feed, app.config_dir),
-            "journal": lambda: JournalScreen(feed, app.journal_folder, app.cluster),
+            "journal": lambda: HistoryScreen(feed, app.journal_folder, app.cluster, "changes"),
             "headroom": lambda: TextScreen("Headroom and scaling", partial(draw_headroom, feed), feed),
             "unfinished": lambda: InterruptedRunsScreen(feed, self.runbook_driver, app.config_dir),
             "connections": lambda: ConnectionsScreen(feed),
@@ -85,7 +85,7 @@ class Navigator(ReplayNavigator):
     def open_plan(self, action: str, target: str, values: Mapping[str, ParameterValue] | None = None) -> None:
         """Show a plan; this changes nothing in the cluster."""
         feed = self._app.feed
-        with self._show_errors():
+        with show_errors(self._app):
             if feed.session.is_new_host(action, target):
                 self._open_new_host_dialog(action, target, values or {})
             elif action == "end-operation" and not values:
@@ -104,7 +104,7 @@ class Navigator(ReplayNavigator):
 
         def show_plan(name: str | None) -> None:
             if name is not None:
-                with self._show_errors():
+                with show_errors(self._app):
                     self._app.push_screen(PlanScreen(feed, action, name, parameters), finish)
                     return
             finish(None)
@@ -125,7 +125,7 @@ class Navigator(ReplayNavigator):
             self._app.show_notice(
                 "Options apply to one target only; for several targets, set them in the form", "warning"
             )
-        with self._show_errors():
+        with show_errors(self._app):
             self.open_runbook(make_batch_runbook(self._app.feed.session.snapshot, action, targets))
 
     def open_action_menu(self, names: tuple[str, ...]) -> None:
@@ -148,7 +148,7 @@ class Navigator(ReplayNavigator):
 
     def action_help(self) -> None:
         if not isinstance(self._app.screen, HelpScreen):
-            self._app.push_screen(HelpScreen(self._app.keymap, self._app.feed))
+            self._app.push_screen(HelpScreen(self._app.keymap, self._app.feed, self._app.key_scopes))
 
     def open_next_step(self, finding: Finding) -> None:
         if self._app.check_connected():
@@ -239,51 +239,54 @@ class Navigator(ReplayNavigator):
         for table in (table for screen in self._app.screen_stack for table in screen.query(Table)):
             table.marked_names = frozenset()
 
+    async def action_open_finder(self, text: str = "") -> None:
+        """Wait until it is open: the next keys belong to it."""
+        await self._app.push_screen(Finder(text, list(list_entries(self._app, self._faults)), tuple(self._faults)))
+
+    @property
+    def _faults(self) -> Mapping[str, Callable[[str], object]]:
+        return self._app.tour.fault_commands if self._app.tour and not self._app.replay else {}
+
     async def run_command(self, text: str) -> None:
-        """Run what was typed at the `:` prompt."""
-        tour = self._app.tour
-        faults = tour.fault_commands if tour is not None and self._app.replay is None else {}
+        """Run a typed command, or the command with this id."""
         try:
-            if await self._run_replay_command(text):
-                return
-            command = parse_command(text, tuple(faults))
+            command = COMMANDS_BY_ID.get(text) or parse_command(text, tuple(self._faults))
             if isinstance(command, Command):
                 if command.scope == "dashboard":
                     self._app.action_open_view("dashboard")
                 await self._app.screen.run_action(command.action)
-                return
-            verb, target = command
-            if tour is not None and verb in faults:
-                tour.used_faults.add(verb)
-                await asyncio.to_thread(faults[verb], target)
-                self._app.show_notice(f"{verb} {target}: done")
-            elif verb == "cluster":
-                await self.go_to_cluster(target)
-            elif verb == "theme":
-                self._app.theme = self._app.theme_library.find(target).name
             else:
-                self.open_plans(verb, *parse_arguments(target))
+                await self._run_verb(*command)
         except (OperatorError, ValueError) as error:
             self._app.show_notice(str(error), "error")
 
-    def list_completions(self) -> list[str]:
-        themes = [theme.name for theme in self._app.theme_library.themes]
-        return list_completions(self._app.feed.snapshot if self._app.feed.connected else None, themes)
+    async def _run_verb(self, verb: str, target: str) -> None:
+        app = self._app
+        if verb in REPLAY_VERBS:
+            await self._run_replay_command(verb, target)
+        elif app.tour and verb in self._faults:
+            app.tour.used_faults.add(verb)
+            app.run_worker(self._cause_fault(verb, target))
+        elif verb == "cluster":
+            await self.go_to_cluster(target)
+        elif verb == "theme":
+            app.theme = app.theme_library.find(target).name
+        elif verb == "runbook":
+            self.open_runbook(load_runbook(target, app.config_dir))
+        elif verb == "report":
+            await self.open_report(target)
+        elif verb != "show":
+            self.open_plans(verb, *parse_arguments(target))
+        elif app.feed.snapshot and (row := find_row_for_finding(target, app.feed.snapshot)):
+            self.open_page("detail", *row)
+        else:
+            raise OperatorError(f"There is no node '{target}'")
 
-    def list_palette_entries(self) -> Iterator[PaletteEntry]:
-        """Entries of the palette: each action for each target, and the themes."""
-        if self._app.feed.connected and self._app.feed.snapshot is not None:
-            for name in list_successors(self._app.feed.snapshot):
-                callback = partial(self.open_plan, "step-down", "", {"to": name})
-                title = f"make {name} Primary (promote {name}, step-down)"
-                yield title, f"Step down the Primary in favour of {name}", callback
-            for action in ACTIONS:
-                if action.new_node_role:
-                    yield f"{action.name} (new host)", action.description, partial(self.open_plan, action.name, "")
-                for target in action.list_targets(self._app.feed.snapshot):
-                    yield f"{action.name} {target}", action.description, partial(self.open_plan, action.name, target)
-        for theme in self._app.theme_library.themes:
-            yield f"theme {theme.name}", "Use this colour theme", partial(self.use_theme, theme.name, False)
+    async def _cause_fault(self, verb: str, node: str) -> None:
+        try:
+            self._app.show_notice(str(await asyncio.to_thread(self._faults[verb], node) or f"{verb} {node}: done"))
+        except (OperatorError, ValueError) as error:
+            self._app.show_notice(str(error), "error")
 
     async def go_to_cluster(self, name: str) -> None:
         """Close this cluster and open another, unless its cluster file has an error."""
@@ -292,10 +295,8 @@ class Navigator(ReplayNavigator):
             available = ", ".join(fleet.paths) if fleet else "none"
             self._app.show_notice(f"No cluster '{name}'; available: {available}", "error")
             return
-        try:
+        with show_errors(self._app):
             self._app.request_quit(await asyncio.to_thread(fleet.read_file, fleet.paths[name]))
-        except ClusterFileError as error:
-            self._app.show_notice(str(error), "error")
 
     async def confirm_quit(self, next_cluster: ClusterFile | None) -> None:
         await quitting.confirm_quit(self._app, self.runbook_driver, next_cluster)

@@ -2,8 +2,7 @@
 
 import asyncio
 import shlex
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from datetime import datetime
 from pathlib import Path
 
@@ -18,7 +17,8 @@ from console.tui.app import Console
 from console.tui.replay.bar import draw_replay_bar
 from console.tui.replay.feed import ReplayFeed
 from console.tui.screens.dashboard.screen import Dashboard
-from console.tui.view import View
+from console.tui.screens.report import ReportScreen, read_report
+from console.tui.view import show_errors
 
 
 class ReplayNavigator:
@@ -38,7 +38,7 @@ class ReplayNavigator:
 
     async def open_replay(self, at: datetime) -> None:
         """Show the dashboard at the time of a row, unless that time was not recorded."""
-        with self._show_errors():
+        with show_errors(self._app):
             player, moment = await self._find_moment(at, later=True)
             if moment.seek_note:
                 nearest = format_time(moment.at, now=at)
@@ -46,19 +46,23 @@ class ReplayNavigator:
             await self._show_moment(player, moment)
             self._app.action_open_view("dashboard")
 
-    async def _run_replay_command(self, text: str) -> bool:
-        """Run `replay TIME`, `export FROM TO [FILE]` or `live`; False for other commands. Raises OperatorError."""
-        verb, _, rest = text.partition(" ")
+    async def open_report(self, id: str) -> None:
+        """Show the report of an incident."""
+        with show_errors(self._app):
+            report = await read_report(self._app.feed, id)
+            await self._app.push_screen(ReportScreen(self._app.feed, report, self._app.journal_folder))
+
+    async def _run_replay_command(self, verb: str, rest: str) -> None:
+        """Run `replay TIME`, `live`, or `save FROM TO [FILE]`, also named `export`. Raises OperatorError."""
         if verb == "replay":
-            typed = rest.strip().removeprefix("--at") or "0s"
+            typed = rest.removeprefix("--at") or "0s"
             at = parse_time(typed, self._app.feed.newest_snapshot_time, in_past=self._app.replay is None)
             await self._show_moment(*await self._find_moment(at, later=typed.startswith("+")))
-        elif verb == "export":
-            sentences = await asyncio.to_thread(self._export, shlex.split(rest))
-            self._app.show_notice(". ".join(sentences), "warning" if sentences[1:] else "information")
         elif verb == "live":
             self._app.action_replay_end()
-        return verb in ("replay", "export", "live")
+        else:
+            sentences = await asyncio.to_thread(self._export, shlex.split(rest))
+            self._app.show_notice(". ".join(sentences), "warning" if sentences[1:] else "information")
 
     async def action_replay_step(self, direction: int) -> None:
         await self._move(lambda player, moment: player.step(moment, direction))
@@ -69,22 +73,19 @@ class ReplayNavigator:
     async def action_replay_seek_event(self, direction: int) -> None:
         await self._move(lambda player, moment: player.seek_event(moment, direction))
 
-    def action_replay_seek(self) -> None:
-        if isinstance(self._app.screen, View):
-            self._app.screen.action_open_prompt("replay ")
+    async def action_replay_seek(self) -> None:
+        await self._app.run_action("navigator.open_finder('replay ')")
 
-    def action_replay_export(self) -> None:
-        """Suggest the period around this moment in the prompt."""
-        if isinstance(self._app.screen, View):
-            times = (self._app.feed.newest_snapshot_time + EXPORT_TIME_MARGIN * side for side in (-1, 1))
-            self._app.screen.action_open_prompt(
-                f"export {' '.join(format_time_of_day(at, 'minutes', zone=False) for at in times)}"
-            )
+    async def action_replay_export(self) -> None:
+        """Suggest the period around this moment in the finder."""
+        times = (self._app.feed.newest_snapshot_time + EXPORT_TIME_MARGIN * side for side in (-1, 1))
+        period = " ".join(format_time_of_day(at, "minutes", zone=False) for at in times)
+        await self._app.run_action(f"navigator.open_finder('save {period}')")
 
     async def action_next_chart_period(self) -> None:
         """Show the next longer period in all charts."""
         self._app.feed.charts.select_next_span()
-        with self._show_errors():
+        with show_errors(self._app):
             await self._app.feed.load_charts()
 
     async def _find_moment(self, at: datetime, *, later: bool) -> tuple[Player, ReplayPosition]:
@@ -117,13 +118,13 @@ class ReplayNavigator:
 
     async def _move(self, find: Callable[[Player, ReplayPosition], ReplayPosition]) -> None:
         if self._app.replay is not None:
-            with self._show_errors():
+            with show_errors(self._app):
                 await self._app.replay.move_position(find)
             self._app.redraw_key_bar()
 
     def _export(self, arguments: list[str]) -> list[str]:
         if len(arguments) not in (2, 3):
-            raise OperatorError("Type: export FROM TO [FILE], for example: export 03:00 03:20")
+            raise OperatorError("Type: save FROM TO [FILE], for example: save 03:00 03:20")
         start, end = (
             parse_time(text, self._app.feed.newest_snapshot_time, in_past=self._app.replay is None)
             for text in arguments[:2]
@@ -133,10 +134,3 @@ class ReplayNavigator:
         default = self._app.journal_folder / f"{make_file_stem('replay', self._app.cluster, start, end)}.sqlite3"
         target = Path(arguments[2]).expanduser().absolute() if arguments[2:] else default
         return self._app.feed.require_archive().export(target, start, end)
-
-    @contextmanager
-    def _show_errors(self) -> Iterator[None]:
-        try:
-            yield
-        except OperatorError as error:
-            self._app.show_notice(str(error), "error")

@@ -1,4 +1,4 @@
-"""The notices about interrupted changes and runbooks, also those of other operators."""
+"""The notices about unfinished changes and runbooks, also those of other operators."""
 
 import asyncio
 
@@ -6,7 +6,7 @@ from console.tui.feed import InterruptedRunNotice, SnapshotFeed
 
 
 async def describe_interrupted_runs(feed: SnapshotFeed) -> tuple[InterruptedRunNotice, ...]:
-    """A notice for each interrupted change and runbook. Raises JournalError."""
+    """A notice for each unfinished change and runbook. Raises JournalError."""
     changes, runbooks = await asyncio.to_thread(feed.session.list_interrupted_runs_and_runbooks)
     # A single run that is running is shown with its lease.
     shared = [work for work in feed.session.team.list_unfinished_runs() if work.is_runbook or not work.is_running]
@@ -18,5 +18,5 @@ async def describe_interrupted_runs(feed: SnapshotFeed) -> tuple[InterruptedRunN
             for w in shared
         ),
         *(InterruptedRunNotice(f"{run.action} {run.target} by {run.user}", "u") for run in changes),
-        *(InterruptedRunNotice(f"runbook {run.runbook.name} by {run.operator}", "r") for run in runbooks),
+        *(InterruptedRunNotice(f"runbook {run.runbook.name} by {run.operator}", "u") for run in runbooks),
     )

@@ -1,6 +1,7 @@
-"""The bases of all views: filter, command prompt, copying and selected nodes; `commands.py` has the keys."""
+"""The bases of all views: filter, copying and selected nodes; `commands.py` has the keys."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, ClassVar, Protocol, cast
 
@@ -9,6 +10,7 @@ from textual.content import Content
 from textual.screen import Screen, ScreenResultType
 from textual.widgets import Input
 
+from console.ports.system.error import OperatorError
 from console.tui.commands import make_bindings
 from console.tui.widgets.common import KeyBar, Prompt
 from console.tui.widgets.table import Table
@@ -21,10 +23,6 @@ if TYPE_CHECKING:
     from console.cluster.snapshot import Finding
     from console.ports.config.clusterfile import ClusterFile
     from console.tui.runbook_driver import RunbookDriver
-
-
-PaletteEntry = tuple[str, str, Callable[[], object]]
-"""Name, help text and callback."""
 
 
 class Navigation(Protocol):
@@ -40,14 +38,13 @@ class Navigation(Protocol):
     def open_runbook(self, runbook: "Runbook", resumed_run: "RunbookProgress | None" = None) -> None: ...
     def show_started_run(self, run: "Run | None") -> None: ...
     def use_theme(self, name: str, save: bool) -> None: ...
-    def list_completions(self) -> list[str]: ...
-    def list_palette_entries(self) -> Iterator[PaletteEntry]: ...
     def draw_replay_bar(self, width: int) -> list[Content]: ...
     async def run_command(self, text: str) -> None: ...
     async def start_runbook(
         self, runbook: "Runbook", values: "Mapping[str, ParameterValue]", reason: str, resumed_id: str
     ) -> None: ...
     async def open_replay(self, at: datetime) -> None: ...
+    async def open_report(self, id: str) -> None: ...
     async def begin_replay(self) -> None: ...
     async def go_to_cluster(self, name: str) -> None: ...
     async def confirm_quit(self, next_cluster: "ClusterFile | None") -> None: ...
@@ -57,6 +54,15 @@ class Navigation(Protocol):
 def get_navigator(app: App[Any]) -> Navigation:
     navigator: Navigation = cast(Any, app).navigator
     return navigator
+
+
+@contextmanager
+def show_errors(app: App[Any]) -> Iterator[None]:
+    """End the block at an OperatorError, and show its message."""
+    try:
+        yield
+    except OperatorError as error:
+        cast(Any, app).show_notice(str(error), "error")
 
 
 class View(Screen[ScreenResultType]):
@@ -82,7 +88,7 @@ class View(Screen[ScreenResultType]):
         yield KeyBar(self.key_scope, "view")
 
     def make_prompt(self) -> Prompt:
-        return Prompt(lambda: get_navigator(self.app).list_completions())
+        return Prompt(tuple)
 
     @property
     def visible_tables(self) -> Iterator[Table]:
@@ -109,11 +115,6 @@ class View(Screen[ScreenResultType]):
         self._prompt_table = self.current_table
         if self._prompt_table is not None:
             self.query_one(Prompt).open("/", self._prompt_table.filter_text)
-
-    def action_open_prompt(self, start: str = "") -> None:
-        """Open the prompt for a command that begins with this text."""
-        self._prompt_table = self.current_table
-        self.query_one(Prompt).open(":", start)
 
     @property
     def selected_time(self) -> datetime | None:
@@ -149,9 +150,9 @@ class View(Screen[ScreenResultType]):
             self.dismiss()
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
-        """Disable filters on pages of text, marks where there are no actions, and both prompts in an input field."""
-        if action in ("filter", "open_prompt"):
-            return not isinstance(self.focused, Input) and (action == "open_prompt" or self.current_table is not None)
+        """Disable filters on pages of text, marks where there are no actions, and a filter in an input field."""
+        if action == "filter":
+            return not isinstance(self.focused, Input) and self.current_table is not None
         return action != "mark" or hasattr(self, "action_mark")
 
     def on_descendant_focus(self) -> None:
@@ -160,21 +161,21 @@ class View(Screen[ScreenResultType]):
             bar.redraw()
 
     def on_input_changed(self, event: Input.Changed) -> None:
-        """Apply a filter while it is typed."""
-        if self._prompt_table is not None and isinstance(event.input, Prompt) and event.input.mode == "/":
-            self._prompt_table.filter_text = event.value
+        if isinstance(event.input, Prompt):
+            self.apply_filter(event.value)
+
+    def apply_filter(self, text: str) -> None:
+        """Called while a filter is typed."""
+        if self._prompt_table is not None:
+            self._prompt_table.filter_text = text
 
     def on_input_submitted(self, event: Input.Submitted) -> None:
-        """Close the prompt: a typed command is run, a typed filter stays active."""
-        mode = self.query_one(Prompt).mode
+        """Close the prompt; the typed filter stays active."""
         self._close_prompt()
-        if mode == ":" and event.value.strip():
-            self.app.call_later(get_navigator(self.app).run_command, event.value.strip())
 
     def on_prompt_cancelled(self) -> None:
         """Close the prompt, and clear the filter that was typed in it."""
-        if self._prompt_table is not None and self.query_one(Prompt).mode == "/":
-            self._prompt_table.filter_text = ""
+        self.apply_filter("")
         self._close_prompt()
 
     def _close_prompt(self) -> None:

@@ -27,7 +27,7 @@ MOVES = "next previous up down page-up page-down first last earlier later"
 LEAVES = "clear back tour pause wrap search themes keep remember"
 SCREEN = frozenset(f"{MOVES} {LEAVES} copy command palette redraw".split())
 """Functions without meaning in plain mode: they move a cursor, open or close a screen, or copy text."""
-PLACES = frozenset({"text", "question", "table"})
+PLACES = frozenset({"text", "question", "table", "finder"})
 """Key groups that only have such functions."""
 PLAIN = {
     "dashboard.actions": "show app2",
@@ -65,6 +65,7 @@ PLAIN = {
     "logs.connections": "logs db2 --connections",
     "logs.follow": "logs app2 --follow",
     "timeline.detail": "timeline",
+    "timeline.verify": "journal verify",
     "timeline.export": "timeline --markdown",
     "topology.actions": "show app2",
     "topology.detail": "show app2",

@@ -10,18 +10,7 @@ from tests.compat.interface import interface
 
 pytestmark = pytest.mark.virtual_time
 
-MOVED_KEYS = {
-    "dashboard.pause": "p",
-    "dashboard.replay": "v",
-    "detail.replay": "v",
-    "runbooks.agree": "y",
-    "runbooks.refuse": "n",
-    "themes.remember": "k",
-    "unfinished.close": "c",
-    "unfinished.resume": "r",
-    "unfinished.undo": "u",
-    "view.journal": "j",
-}
+MOVED_KEYS = {"dashboard.pause": "p", "themes.remember": "k", "view.journal": "j"}
 """Default keys that had two meanings. The changelog lists them, and `keys.toml` can restore each."""
 
 

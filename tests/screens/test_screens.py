@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 from textual.containers import VerticalScroll
-from textual.widgets import Input, OptionList
+from textual.widgets import Input
 
 from console.change.engine.run import Confirmation
 from console.change.journal import Journal, JournalIntegrityProblem, VerificationResult
@@ -103,8 +103,6 @@ async def read_journal(pilot: Driver, _: StillSession) -> None:
     await pilot.press("6")
     while pilot.app.screen.query_one(Table).selected_key is None:
         await pilot.pause()
-    await pilot.press("v")
-    await pilot.pause(0.1)
 
 
 async def a_change(pilot: Driver, session: StillSession) -> None:
@@ -114,8 +112,14 @@ async def a_change(pilot: Driver, session: StillSession) -> None:
     await pilot.pause()
 
 
-async def a_record(pilot: Driver, session: StillSession) -> None:
+async def its_records(pilot: Driver, session: StillSession) -> None:
     await a_change(pilot, session)
+    await pilot.press("enter")
+    await pilot.until(lambda: "verifying" not in pilot.read("verdict"))
+
+
+async def a_record(pilot: Driver, session: StillSession) -> None:
+    await its_records(pilot, session)
     await pilot.press("enter")
 
 
@@ -144,12 +148,6 @@ async def together(pilot: Driver, session: StillSession) -> None:
     screen.query_one("#field-reason Input", Input).value = "kernel update"
     await pilot.until(lambda: not screen.dry_run_pending)
     screen.query_one("#page", VerticalScroll).scroll_to(y=4, animate=False)
-
-
-async def palette(pilot: Driver, _: StillSession) -> None:
-    await pilot.press("ctrl+p", *"drain")
-    await pilot.until(lambda: pilot.app.screen.query_one("CommandList", OptionList).option_count)
-    await pilot.pause(0.3)
 
 
 def moved(then: Snapshot, steps: Steps) -> Steps:
@@ -222,7 +220,6 @@ SCREENS: dict[str, State] = {
     "dashboard-read-only": (calm(), keys()),
     "dashboard-filter": (large(), keys("slash", "1", "9", "enter")),
     "dashboard-no-pattern": (large(), keys("slash", "left_square_bracket")),
-    "dashboard-command": (calm(), keys("colon", "d", "r")),
     "dashboard-begun": (begun(), keys()),
     "dashboard-sorted": (draining(), keys("S", "S")),
     "dashboard-faults": (primary_lost(), keys("exclamation_mark")),
@@ -265,19 +262,23 @@ SCREENS: dict[str, State] = {
     "progress-result-unknown": (calm(), progress(*DRAINED[:1], end=(Outcome.UNKNOWN, LOST))),
     "journal": (calm(), read_journal),
     "journal-change": (calm(), a_change),
+    "journal-records": (calm(), its_records),
     "journal-record": (calm(), a_record),
-    "journal-filter": (calm(), keys("j", "slash", *"maint", "enter")),
-    "journal-empty": (calm(), keys("j")),
-    "journal-loading": (calm(), keys("j")),
-    "journal-unreadable": (calm(), keys("j")),
+    "journal-filter": (calm(), keys("6", "slash", *"maint", "enter")),
+    "journal-empty": (calm(), keys("6")),
+    "journal-loading": (calm(), keys("6")),
+    "journal-unreadable": (calm(), keys("6")),
     "unfinished": (calm(), keys("u")),
     "unfinished-undone": (calm(), keys("u", "down")),
     "unfinished-sure": (calm(), keys("u", "u")),
     "unfinished-unreadable": (calm(), keys("u")),
     "unfinished-none": (calm(), keys("u")),
     "help": (calm(), keys("question_mark")),
+    "help-search": (calm(), keys("question_mark", "slash", *"save", "enter")),
     "themes": (calm(), keys("T")),
-    "palette": (calm(), palette),
+    "finder": (calm(), keys("ctrl+p", *"failover")),
+    "finder-empty": (calm(), keys("colon")),
+    "finder-no-match": (calm(), keys("colon", *"jurnal")),
     "quit-while-running": (calm(), leave_while_running),
     "quit-with-changes": (draining(), leave_with_changes),
     **{f"dashboard-{name}": (electing(), theme(name)) for name in OTHER_THEMES},
@@ -310,7 +311,7 @@ async def test_a_screen_is_as_approved(
     if name.startswith("dashboard-") and snapshot.has_been_read:
         session.samples = samples(snapshot)
     monkeypatch.setattr(
-        "console.tui.screens.journal.verify_chain", lambda _: VerificationResult(9, "5be2f00d00112233", (CHANGED,))
+        "console.tui.screens.records.verify_chain", lambda _: VerificationResult(9, "5be2f00d00112233", (CHANGED,))
     )
     try:
         await as_approved(console_on(session, tmp_path), name, lambda pilot: steps(pilot, session))

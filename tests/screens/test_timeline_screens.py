@@ -8,7 +8,7 @@ import pytest
 
 from console.cluster.incidents.tracker import IncidentTracker
 from console.cluster.snapshot import Snapshot
-from console.tui.screens.timeline import TimelineScreen
+from console.tui.screens.history import HistoryScreen
 from console.tui.widgets.table import Table
 from tests.cluster.incidents.histories import REPAIRED
 from tests.cluster.incidents.series import fail_over
@@ -51,7 +51,7 @@ async def test_the_timeline_is_as_approved(name: str, as_approved: Gallery, tmp_
             pilot.app.feed.publish(picture)
         await pilot.press("3")
         screen = pilot.app.screen
-        assert isinstance(screen, TimelineScreen)
+        assert isinstance(screen, HistoryScreen)
         while screen._problem == "reading the journal…" and not isinstance(kept, SlowJournal):
             await pilot.pause(0.02)
         screen.query_one("#records", Table).cursor = 0

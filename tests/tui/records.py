@@ -21,7 +21,7 @@ class FixedJournal(Journal):
         self._left = left
 
     def read_records(self, after: int = 0) -> Iterator[Record]:
-        return iter(self._fixed)
+        return (record for record in self._fixed if not after or record.seq > after)
 
     def read_newest(self, count: int) -> Iterator[Record]:
         return iter(list(self.read_records())[-count:])

@@ -1,27 +1,19 @@
-"""Keyboard use of the console: tables, filter, menu, commands, palette, journal and terminal size."""
+"""Keyboard use of the console: tables, filter, menu, commands and terminal size."""
 
-from pathlib import Path
 from typing import cast
 
 import pytest
 from msgspec.structs import replace
-from textual.command import CommandPalette
 from textual.widgets import Input, OptionList
 
-from console.change.journal import Journal
 from console.cluster.snapshot import Admin, Snapshot
 from console.tui.commandline import InvalidCommandError, parse_command
-from console.tui.commands import COMMANDS, Command
-from console.tui.keymap import DEFAULT_KEYMAP
-from console.tui.palette import Palette
+from console.tui.commands import Command
 from console.tui.screens.dashboard.screen import Dashboard
-from console.tui.screens.journal import JournalScreen
 from console.tui.screens.node.actions import ActionMenu
 from console.tui.screens.node.screen import DetailScreen
 from console.tui.screens.plan.screen import PlanScreen
-from console.tui.screens.text import draw_help
 from console.tui.screens.too_small import TooSmallScreen
-from console.tui.widgets.common import Prompt
 from console.tui.widgets.table import Table
 from tests.cluster.pictures import calm, draining, large, primary_lost, with_pools
 from tests.tui.driver import Driver, drive
@@ -149,7 +141,7 @@ async def test_the_command_line_completes() -> None:
         await pilot.press("colon", *"theme", "space", "h")
         await pilot.pause(0.1)
         await pilot.press("tab")
-        assert pilot.app.screen.query_one(Prompt).value == "theme high-contrast"
+        assert pilot.app.screen.query_one(Input).value == "theme high-contrast"
         await pilot.press("enter")
         await pilot.pause()
         assert pilot.app.theme == "high-contrast"
@@ -177,41 +169,8 @@ def test_former_titles_and_suggested_shell_commands_can_be_typed(typed: str, id:
 
 
 async def test_a_mistyped_action_with_a_target_is_recognized() -> None:
-    with pytest.raises(InvalidCommandError, match=r"'drian app1' is not a command; did you mean 'drain'\?"):
+    with pytest.raises(InvalidCommandError, match=r"Nothing matches 'drian app1'; did you mean 'drain'\?"):
         parse_command("drian app1")
-
-
-@pytest.mark.thorough
-async def test_an_invalid_command_is_reported_with_the_nearest_valid_one() -> None:
-    async with opened(StillSession(calm())) as pilot:
-        await pilot.press("colon", *"jurnal", "enter")
-        await pilot.pause()
-        [notice] = pilot.notices
-        assert "did you mean 'journal'?" in notice
-
-
-async def test_the_palette_lists_every_command_of_the_dashboard_and_every_action() -> None:
-    session = StillSession(calm())
-    async with opened(session) as pilot:
-        found = [entry[0] for entry in Palette(pilot.app.screen)._list_entries()]
-        told = DEFAULT_KEYMAP.list_commands("dashboard", "view", "everywhere")
-        assert {f"{command.title} ({keys})" for keys, command in told} <= set(found)
-        assert {f"drain {name}" for name in ("app1", "app2", "app3")} <= set(found)
-        assert "theme watchkeeper-light" in found
-        assert {"make db2 Primary (promote db2, step-down)", "make db3 Primary (promote db3, step-down)"} <= set(found)
-        await pilot.press("ctrl+p", *"drain", "space", *"app3")
-        await pilot.pause(0.5)
-        assert isinstance(pilot.app.screen, CommandPalette)
-        await pilot.press("enter")
-        await pilot.pause(0.3)
-        assert isinstance(pilot.app.screen, PlanScreen)
-
-
-async def test_help_names_every_command_that_is_bound() -> None:
-    text = "\n".join(line.plain for line in draw_help(120, DEFAULT_KEYMAP))
-    told = " ".join(text.split())
-    for command in COMMANDS:
-        assert command.help in told
 
 
 @pytest.mark.thorough
@@ -223,26 +182,6 @@ async def test_the_key_bar_keeps_help_and_quit_when_it_is_narrow() -> None:
         assert "? help" in line
         assert "q quit" in line
         assert len(line) <= 60
-
-
-async def test_the_journal_is_read_and_verified(tmp_path: Path) -> None:
-    journal = Journal.open(tmp_path, "passwork-prod")
-    journal.append_blocking("plan.confirmed", run="a3f2", action="drain", target="app2", reason="kernel")
-    async with opened(StillSession(calm(), journal), tmp_path) as pilot:
-        await pilot.press("6")
-        assert isinstance(pilot.app.screen, JournalScreen)
-        while table(pilot, "records").selected_key is None:
-            await pilot.pause()
-        assert "unfinished" in pilot.read("whole")
-        await pilot.press("v")
-        await pilot.until(lambda: "verified" in pilot.read("verdict"))
-        assert "why   kernel" in pilot.read("whole")
-        await pilot.press("enter")
-        await pilot.pause()
-        await pilot.press("enter")
-        assert "reason kernel" in " ".join(pilot.read("text").split())
-        assert '"event.reason": "kernel"' in getattr(pilot.app.screen, "clipboard_text", "")
-    journal.close()
 
 
 async def test_a_terminal_that_is_too_small_shows_a_notice_until_it_is_resized() -> None:

@@ -76,7 +76,7 @@ async def every_screen(pilot: Driver, session: StillSession) -> set[str]:
     assert isinstance(app, Console)
     seen = drawn(pilot)
     name = session.picture.app_servers[0].name
-    for keys in (("enter",), ("f",), ("e",), ("j",), ("a",), ("question_mark",), ("ctrl+p",)):
+    for keys in (("enter",), ("f",), ("e",), ("6",), ("a",), ("question_mark",), ("ctrl+p",)):
         await pilot.press(*keys)
         await pilot.pause(0.1)
         seen |= drawn(pilot)

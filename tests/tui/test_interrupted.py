@@ -24,7 +24,7 @@ pytestmark = pytest.mark.virtual_time
     ("journal", "text", "next_screen"),
     [
         (earlier_runs(calm().cluster), " runbook ", RunbookPreviewScreen),
-        (FixedJournal(), "● no interrupted runs", InterruptedRunsScreen),
+        (FixedJournal(), "● nothing is unfinished", InterruptedRunsScreen),
     ],
 )
 async def test_stopped_runbooks_are_listed_and_can_be_resumed(

@@ -15,8 +15,21 @@ from tests.tui.driver import drive
 from tests.tui.fakes import StillSession, console_on, opened
 
 pytestmark = pytest.mark.virtual_time
-SCREENS_WITH_OWN_KEYS = ("raw", "logs", "menu", "plan", "progress", "reading", "guided", "question")
+SCREENS_WITH_OWN_KEYS = (
+    "raw",
+    "logs",
+    "finder",
+    "menu",
+    "plan",
+    "progress",
+    "reading",
+    "guided",
+    "question",
+    "unfinished",
+)
 """The pagers, and the screens that ask a question and name the key of each answer. All others are main screens."""
+EXEMPT_COMMANDS = ("runbooks.agree", "runbooks.refuse", "journal.verify")
+"""The answers to a request for approval, and a second key for the records of a change."""
 
 
 def test_no_declared_key_is_one_that_tmux_screen_or_a_shell_takes() -> None:
@@ -45,7 +58,11 @@ def test_the_key_of_a_screen_overrides_the_same_key_of_all_views() -> None:
 def test_no_key_has_two_meanings_on_the_main_screens() -> None:
     """Enter opens the selected row everywhere; its title says what that row leads to."""
     meanings: dict[str, set[str]] = {}
-    for command in (command for command in COMMANDS if command.scope not in SCREENS_WITH_OWN_KEYS):
+    for command in (
+        command
+        for command in COMMANDS
+        if command.scope not in SCREENS_WITH_OWN_KEYS and command.id not in EXEMPT_COMMANDS
+    ):
         for key in command.keys.split(","):
             meanings.setdefault(key, set()).add(command.title)
     assert {key for key, titles in meanings.items() if len(titles) > 1} == {"enter"}

@@ -8,11 +8,14 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.planning.registry import ACTIONS
+from console.cluster.base.duration import format_rounded_duration
 from console.recording.writer import RecordingWriter
 from console.replay.archive import Archive
+from console.tui.chart_history import TIME_SPAN_LABELS
 from console.tui.commands import list_commands
 from console.tui.keymap import Keymap
 from console.tui.replay.feed import ReplayFeed
+from console.tui.screens.finder import list_entries
 from console.tui.screens.node.actions import ActionMenu
 from tests.replay.failover import CLUSTER, END_S, get_time, make_snapshot, record_failover
 from tests.tui.driver import Driver
@@ -93,7 +96,7 @@ async def test_no_key_or_command_of_a_replay_reaches_the_session(tmp_path: Path)
                 assert "REPLAY" in pilot.read("header" if app.screen is dashboard else "title")
                 app.action_open_view("dashboard")
         assert not app._reported_errors
-        assert all(name.startswith("theme") for name, *_ in app.navigator.list_palette_entries())
+        assert not {"action", "runbook"} & {entry.tag for entry in list_entries(app, {})}
 
 
 @pytest.mark.thorough
@@ -103,10 +106,10 @@ async def test_a_journal_row_opens_its_moment_unless_that_was_not_recorded(tmp_p
     records = (replace(record, seq=seconds, run_id=str(seconds), at=get_time(seconds)) for seconds in (338, 100))
     async with opened(StillSession(make_snapshot(END_S), FixedJournal(*records)), tmp_path) as pilot:
         app = pilot.app
-        await press(pilot, "6", "p")
+        await press(pilot, "6", "down", "p")
         origin = app.screen
         assert "03:01:40 UTC is not in the recording" in take_notices(pilot)
-        await press(pilot, "down", "p")
+        await press(pilot, "up", "p")
         assert "REPLAY 2026-11-23 03:05:40" in pilot.read("header")
         await press(pilot, "B")
         assert app.screen is origin
@@ -119,10 +122,9 @@ async def test_charts_start_in_the_past_and_reach_back_a_week(tmp_path: Path) ->
             writer.append(replace(make_snapshot(0), at=datetime.now(UTC) - timedelta(minutes=minutes)))
     async with opened(StillSession(make_snapshot(0)), tmp_path) as pilot:
         await press(pilot, "enter")
-        ages = {"15 MIN": "10 min", "1 H": "50 min", "6 H": "5 h", "24 H": "20 h", "7 DAYS": "6 d"}
-        for label, age in ages.items():
-            assert f"LAST {label}" in pilot.read("charts")
-            assert f"{age} ago" in pilot.read("charts")
+        for count, span_s in enumerate(TIME_SPAN_LABELS, 1):
+            assert f"-{format_rounded_duration(span_s)} " in pilot.read("charts")
+            assert len(pilot.app.feed.charts.recorded) == count
             await press(pilot, "z")
 
 
@@ -148,7 +150,7 @@ async def test_details_and_the_dashboard_replay_their_event(tmp_path: Path) -> N
         await press(pilot, "p")
         assert "REPLAY 2026-11-23 03:05:00" in pilot.read("header")
         await press(pilot, ">", "e", *"/db1 failed", "enter", "enter")
-        assert (app.screen.key_scope, "p replay" in pilot.read("keys")) == ("text", True)
+        assert (app.screen.key_scope, "p replay" in pilot.read("keys")) == ("report", True)
         await press(pilot, "p")
         assert "REPLAY 2026-11-23 03:05:00" in pilot.read("header")
         await press(pilot, "B")

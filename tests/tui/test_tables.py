@@ -6,6 +6,7 @@ import threading
 from dataclasses import replace
 
 import pytest
+from textual.widgets import Input
 
 from console.change.engine.run import Confirmation
 from console.change.runbook.batch import make_batch_runbook
@@ -14,7 +15,6 @@ from console.tui.screens.dashboard.tables import format_usage_meter, make_node_t
 from console.tui.screens.node.actions import ActionMenu, find_unavailable_reason
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 from console.tui.terminal.app import make_clipboard_sequence
-from console.tui.widgets.common import Prompt
 from console.tui.widgets.styled_text import Cell
 from console.tui.widgets.table import HEADER_HEIGHT, HIGHLIGHT_DURATION_S, Table
 from console.tui.widgets.table_data import Column, LazyRows, Row, SortOrder, TableData, sort_rows
@@ -225,22 +225,6 @@ async def test_only_visible_rows_of_a_large_table_are_made() -> None:
         assert len(pilot.read_rows("node")) == len(made) < 30
 
 
-@pytest.mark.thorough
-async def test_completions_are_determined_once_for_a_command_and_never_for_a_filter(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    asked = []
-    monkeypatch.setattr(
-        "console.tui.navigation.Navigator.list_completions", lambda _: asked.append(1) or ["drain app1"]
-    )
-    async with opened(StillSession(calm())) as pilot:
-        await pilot.press("slash", *"app2", "escape")
-        assert not asked
-        await pilot.press("colon", *"drai", "tab")
-        assert pilot.app.screen.query_one(Prompt).value == "drain app1"
-        assert len(asked) == 1
-
-
 def test_one_action_for_several_targets_is_a_runbook_that_can_be_parsed_again() -> None:
     runbook = make_batch_runbook(calm(), "resize", ("db2", "db3", "db2"))
     again = type(runbook).decode(runbook.name, runbook.text, runbook.path)
@@ -282,7 +266,7 @@ async def test_numbers_open_views_and_brackets_go_back_and_forward() -> None:
         for key in ("4", "6", "left_square_bracket", "left_square_bracket", "right_square_bracket", "7", "1"):
             await pilot.press(key)
             seen.append(getattr(app.screen, "key_scope", ""))
-        assert seen == ["findings", "journal", "findings", "dashboard", "findings", "text", "dashboard"]
+        assert seen == ["findings", "timeline", "findings", "dashboard", "findings", "text", "dashboard"]
         assert len(app.screen_stack) == 1
 
 
@@ -291,9 +275,9 @@ async def test_a_command_that_arrives_in_one_piece_is_read_completely() -> None:
     async with opened(StillSession(calm())) as pilot:
         pilot.send(*":drain app2")
         await pilot.pause()
-        assert pilot.app.screen.query_one(Prompt).value == "drain app2"
+        assert pilot.app.screen.query_one(Input).value == "drain app2"
         await pilot.press("slash", "colon")
-        assert pilot.app.screen.query_one(Prompt).value == "drain app2/:"
+        assert pilot.app.screen.query_one(Input).value == "drain app2/:"
         pilot.send("enter")
         await pilot.pause()
         assert any("is not possible for" in notice or "app2/:" in notice for notice in pilot.notices)

@@ -5,7 +5,7 @@ from datetime import datetime
 from pathlib import Path
 
 from console.change.journal import Journal, Record, RunState, events, list_past_changes
-from console.change.journal.past_changes import MAX_RECORDS, read_newest_records
+from console.change.journal.past_changes import MAX_RECORDS, open_for_reading, read_newest_records
 from console.change.journal.stage_numbers import describe_stage_key
 from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.snapshot.activity import Activity
@@ -31,6 +31,26 @@ STATE_LABELS: dict[type[events.JournalEvent], str] = {
 """The state of a run or step after a record; for the others it is the last word of their kind."""
 ENTRY_KIND_BY_TOPIC = {"plan": "action", "refused": "action", "step": "step", "runbook": "runbook"}
 """By the first word of the kind of a record."""
+
+
+class JournalHistory:
+    """The changes of one cluster, and timeline entries for its newest records; each record is read once."""
+
+    def __init__(self, folder: Path, cluster: str) -> None:
+        self.changes: tuple[RunState, ...] = ()
+        self.entries: tuple[TimelineEntry, ...] = ()
+        self._folder = folder
+        self._cluster = cluster
+        self._records: list[Record] = []
+
+    def read_new(self, journal: Journal | None) -> None:
+        """Add what has been written since the last call. Raises JournalError."""
+        with open_for_reading(self._folder, journal) as opened:
+            new = list(opened.read_records(self._records[-1].seq if self._records else 0)) if opened else []
+        self._records += new
+        if new or any(change.running for change in self.changes):  # its process may have died
+            self.entries = tuple(to_timeline_entries(self._records[-MAX_RECORDS:], self._cluster))
+            self.changes = list_past_changes(record for record in self._records if record.may_belong_to(self._cluster))
 
 
 def read_timeline(journal: Journal | None, folder: Path, cluster: str) -> tuple[TimelineEntry, ...]:

@@ -78,7 +78,7 @@ def format_timeline(rows: Sequence[Incident], *, with_events: bool = False) -> I
     """Each row with its details below it."""
     for row in rows:
         yield f"{format_time(row.started_at)}: {row.summary}"
-        events = present_events(row) if with_events or not row.is_failure else []
+        events = present_events(row, row.entries) if with_events or not row.is_failure else []
         label = ""
         for detail in (*present_incident(row), *events):
             if detail.value != row.summary:

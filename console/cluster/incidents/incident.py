@@ -14,6 +14,8 @@ from console.cluster.snapshot.outcomes import Traffic, join_periods
 
 ServiceName = Literal["requests", "writes"]
 IncidentKind = Literal["incident", "change", "event"]
+MIN_SHOWN_DURATION_S = 0.05
+"""A shorter one would be shown as 0.0 s."""
 
 
 class Interruption(Immutable, kw_only=True):
@@ -203,8 +205,8 @@ class Incident(Immutable, kw_only=True):
         return ", ".join((self.title, *self.impact))
 
 
-def describe_interruptions(*parts: Interruption) -> str:
-    """The total of one or more interruptions of the same service."""
+def describe_interruptions(*parts: Interruption, is_brief: bool = False) -> str:
+    """The total of one or more interruptions of the same service; unless it is brief, with its evidence."""
     service = parts[0].service
     is_partial = all(part.is_partial for part in parts)
     is_waiting = all(part.is_waiting for part in parts)
@@ -219,9 +221,13 @@ def describe_interruptions(*parts: Interruption) -> str:
     bound = "" if is_measured else "about "
     if any(part.is_duration_lower_bound for part in parts):
         bound = "at least "
-    length = format_measured_duration(sum(part.duration_s or 0.0 for part in parts), is_exact=is_measured)
+    total_s = sum(part.duration_s or 0.0 for part in parts)
+    length = f"{bound}{format_measured_duration(total_s, is_exact=is_measured)}"
+    if total_s < MIN_SHOWN_DURATION_S:
+        length = "a moment"
     periods = f" in {len(parts)} periods" if len(parts) > 1 else ""
-    return f"{subject} {verb} for {bound}{length}{periods} ({'measured' if is_measured else 'estimated'}{counts})"
+    evidence = "" if is_brief else f" ({'measured' if is_measured else 'estimated'}{counts})"
+    return f"{subject} {verb} for {length}{periods}{evidence}"
 
 
 def _describe_counts(traffic: Traffic, *, is_partial: bool) -> str:

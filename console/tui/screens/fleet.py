@@ -24,7 +24,7 @@ COLUMNS = (
     Column("cluster", 7, 24),
     Column("environment", 11, 14, priority=5),
     Column("status", 10, 12),
-    Column("may lose", 8, 20, priority=7),
+    Column("can lose", 8, 20, priority=7),
     Column("Primary", 7, 12, priority=4),
     Column("seen UTC", 8, 8, priority=3),
     Column("worst finding", 20, expands=True),
@@ -103,7 +103,7 @@ def _make_cells(state: ClusterStatus, current: str) -> tuple[Cell, ...]:
     primary = snapshot.replica_set.primary
     status = CELL_BY_SEVERITY[state.worst_finding.severity] if state.worst_finding else Cell("● ok", styles.UP)
     status = CELL_BY_SEVERITY[Severity.CRITICAL] if snapshot.availability.is_failing else status
-    may_lose = Cell(
+    can_lose = Cell(
         tolerance.short_description, styles.UP if tolerance.app_servers and tolerance.members else styles.DOWN
     )
     message = Cell(state.worst_finding.message if state.worst_finding else "")
@@ -111,4 +111,4 @@ def _make_cells(state: ClusterStatus, current: str) -> tuple[Cell, ...]:
         Cell("none", styles.DOWN) if snapshot.replica_set.has_primary is False else Cell("unknown", styles.UNKNOWN)
     )
     primary_cell = Cell(primary.name) if primary else missing
-    return name, format_environment(snapshot.environment or "-"), status, may_lose, primary_cell, seen, message
+    return name, format_environment(snapshot.environment or "-"), status, can_lose, primary_cell, seen, message

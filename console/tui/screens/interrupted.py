@@ -11,8 +11,9 @@ from textual.app import ComposeResult
 from textual.content import Content
 
 from console.change.engine.reconcile import StepObservation, StepState
-from console.change.engine.run import Confirmation, Run
+from console.change.engine.run import Confirmation
 from console.change.journal import JournalError, RunState
+from console.change.journal.stage_numbers import describe_stage_key
 from console.change.model.plan import Plan, PlanError
 from console.change.runbook.context import check_no_runbook_is_running
 from console.change.runbook.progress import RunbookProgress
@@ -21,31 +22,30 @@ from console.change.takeover.transfer import Takeover
 from console.change.team.sharing import list_team_problems
 from console.change.team.work import list_shared_changes
 from console.cluster.base.times import format_time, format_time_of_day
-from console.cluster.text import clean, pluralize
+from console.cluster.text import pluralize
 from console.ports.system.error import OperatorError
 from console.ports.team.summaries import SharedRun
+from console.presentation.records import describe_outcome
 from console.tui import shell_command as shell
 from console.tui.feed import SnapshotFeed
+from console.tui.list_view import ListView
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.confirm import ConfirmDialog
 from console.tui.screens.takeover import RunTakeoverDialog
 from console.tui.screens.text import QuestionDialog
 from console.tui.screens.title import compose_header
-from console.tui.view import View, get_navigator
+from console.tui.view import get_navigator
 from console.tui.widgets import styles
 from console.tui.widgets.common import TextBlock, redraw_text_blocks
-from console.tui.widgets.styled_text import Cell, draw_heading, draw_line, draw_paragraph
+from console.tui.widgets.styled_text import Cell, draw_heading, draw_line, draw_paragraph, draw_problem, draw_warning
 from console.tui.widgets.symbols import format_outcome
-from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
 
 COLUMNS = (
-    Column("run", 8, 8),
-    Column("change", 8, 30),
+    Column("started UTC", 5, 16, priority=5),
     Column("who", 3, 14, priority=6),
-    Column("started UTC", 19, 19, priority=5),
-    Column("steps", 5, align_right=True),
-    Column("last step", 20, expands=True),
+    Column("what", 8, 30),
+    Column("where it stands", 20, expands=True),
 )
 STEP_STATE_CELLS = {
     StepState.APPLIED: Cell("● applied", styles.UP),
@@ -58,23 +58,23 @@ UnfinishedRun = RunState | RunbookProgress | SharedRun
 RecoveryChoice = Literal["resume", "undo", "close"]
 RECOVERY_TEXTS: dict[RecoveryChoice, tuple[str, str]] = {
     "resume": ("Resume", "Resume this run after its last completed change"),
-    "undo": ("Roll back", "Roll back every started step of this run, in reverse order"),
+    "undo": ("Roll back", "Roll back every started step of this run, the newest first"),
     "close": ("Close", "Close this run without changing the cluster"),
 }
 """For each choice: the label of its button, and what it does."""
 
 
-class InterruptedRunsScreen(View[Run | None]):
-    """Returns the run that was resumed or rolled back, or None."""
+class InterruptedRunsScreen(ListView[UnfinishedRun]):
+    """The one list of unfinished work."""
 
     key_scope = "unfinished"
+    open_action = "recover('resume')"
 
     def __init__(self, feed: SnapshotFeed, driver: RunbookDriver, config_dir: Path) -> None:
         super().__init__()
         self._feed = feed
         self._driver = driver
         self._config_dir = config_dir
-        self._runs: dict[str, UnfinishedRun] = {}
         self._shared: list[SharedRun] = []
         self._observations: dict[str, tuple[StepObservation, ...]] = {}
         self._requested_run = ""
@@ -82,34 +82,26 @@ class InterruptedRunsScreen(View[Run | None]):
         self._problem = ""
 
     def compose(self) -> ComposeResult:
-        """The runs, and the current state of the selected one."""
-        yield from compose_header(self._feed, "Interrupted runs")
-        yield Table(id="records")
-        yield TextBlock(self._draw_state, id="whole")
-        yield from self.compose_footer()
+        yield from compose_header(self._feed, "Unfinished work")
+        yield TextBlock(self._draw_problems, id="evidence")
+        yield from self.compose_list()
 
     def on_mount(self) -> None:
-        """Read the journal and remove the notification about interrupted runs."""
+        """Read the journal and remove the notification about unfinished work."""
         self.app.clear_notifications()
         self.set_interval(SHARED_RUNS_POLL_INTERVAL_S, self._follow_team)
         self._read_journal()
 
     def on_table_cursor_moved(self) -> None:
         """Read the current state of the selected run."""
-        redraw_text_blocks(self, "whole")
-        run = self.query_one(Table).selected_key
-        if run and isinstance(self._runs.get(run), RunState) and run not in (*self._observations, self._requested_run):
-            self._requested_run = run
-            self.run_worker(self._reconcile(run), exclusive=True)
+        super().on_table_cursor_moved()
+        run = self.selected_item
+        if isinstance(run, RunState) and run.run_id not in (*self._observations, self._requested_run):
+            self._requested_run = run.run_id
+            self.run_worker(self._reconcile(run.run_id), exclusive=True)
 
-    def action_resume(self) -> None:
-        self._confirm("resume")
-
-    def action_undo(self) -> None:
-        self._confirm("undo")
-
-    def action_close_run(self) -> None:
-        self._confirm("close")
+    def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
+        return self.selected_item is not None if action == "recover" else super().check_action(action, parameters)
 
     def _follow_team(self) -> None:
         if self._feed.session.team.list_unfinished_runs() != self._shared:
@@ -117,39 +109,38 @@ class InterruptedRunsScreen(View[Run | None]):
 
     def _read_journal(self) -> None:
         session = self._feed.session
-        self._runs = {}
+        runs: dict[str, UnfinishedRun] = {}
         try:
             changes, runbooks = session.list_interrupted_runs_and_runbooks()
-            self._runs |= {change.run_id: change for change in changes}
-            self._runs |= {runbook.id: runbook for runbook in runbooks}
+            runs |= {change.run_id: change for change in changes}
+            runs |= {runbook.id: runbook for runbook in runbooks}
             self._problem = ""
         except JournalError as error:
             self._problem = str(error)
         self._shared = session.team.list_unfinished_runs()
-        self._runs |= {work.id: work for work in self._shared}
-        rows = tuple(Row(run, _make_cells(change)) for run, change in self._runs.items())
+        self.items = runs | {work.id: work for work in self._shared}
+        rows = tuple(Row(id, _make_cells(run, session.snapshot.at)) for id, run in self.items.items())
         summary = Cell(pluralize(len(rows), "run"), styles.WARNING if rows else styles.UP)
-        empty_text = "● no interrupted runs"
+        empty_text = "● nothing is unfinished"
         if self._problem:
             summary = Cell("? unknown", styles.UNKNOWN)
             empty_text = "the journal cannot be read"
-        self.query_one(Table).show(TableData("INTERRUPTED", summary, COLUMNS, rows, empty_text))
-        self.on_table_cursor_moved()
+        self.show_table(TableData("UNFINISHED", summary, COLUMNS, rows, empty_text))
+        self._show_problem(self._problem)
 
     async def _reconcile(self, run: str) -> None:
         try:
             self._observations[run] = await self._feed.session.reconcile(run)
-            self._problem = ""
+            self._show_problem("")
         except (PlanError, JournalError) as error:
-            self._problem = str(error)
-        redraw_text_blocks(self, "whole")
+            self._show_problem(str(error))
 
     def _show_problem(self, problem: str) -> None:
         self._problem = problem
-        redraw_text_blocks(self, "whole")
+        redraw_text_blocks(self, "evidence", "whole")
 
-    def _confirm(self, choice: RecoveryChoice) -> None:
-        run = self._runs.get(self.query_one(Table).selected_key or "")
+    def action_recover(self, choice: RecoveryChoice) -> None:
+        run = self.selected_item
         is_runbook = run.is_runbook if isinstance(run, SharedRun) else isinstance(run, RunbookProgress)
         if is_runbook and choice == "close":
             self._show_problem("A runbook cannot be closed. Resume it or roll it back; you can skip each stage.")
@@ -229,30 +220,27 @@ class InterruptedRunsScreen(View[Run | None]):
         if choice == "close":
             await session.close_run(run, confirmation.reason)
             self._read_journal()
-        elif choice == "resume":
-            self.dismiss(session.resume(run, confirmation, shown))
-        else:
-            self.dismiss(session.undo(run, confirmation))
+            return
+        started = session.resume(run, confirmation, shown) if choice == "resume" else session.undo(run, confirmation)
+        self.dismiss()
+        get_navigator(self.app).show_started_run(started)
 
-    def _draw_state(self, width: int) -> list[Content]:
-        run = self.query_one(Table).selected_key if self.is_mounted else None
-        lines = [draw_paragraph(Cell(" ■ ", styles.DOWN), self._problem, width, styles.DOWN)] if self._problem else []
-        problems = list_team_problems(self._feed.session.team, self._feed.session.sharing)
-        lines += [draw_paragraph(Cell(" ▲ ", styles.WARNING), problem, width, styles.WARNING) for problem in problems]
-        if run is None or run not in self._runs:
-            return lines
-        lines = [draw_heading("CURRENT STATE", width), draw_paragraph("  ", self._runs[run].summary, width), *lines]
-        if isinstance(work := self._runs[run], SharedRun):
-            return [*lines, *_draw_shared_work(work, width)]
-        if isinstance(work, RunbookProgress):
-            return lines
-        if run not in self._observations:
+    def _draw_problems(self, width: int) -> list[Content]:
+        team_problems = list_team_problems(self._feed.session.team, self._feed.session.sharing)
+        lines = [draw_problem(self._problem, width)] if self._problem else []
+        return [*lines, *(draw_warning(problem, width) for problem in team_problems)] or [Content("")]
+
+    def draw_item(self, item: UnfinishedRun, width: int) -> list[Content]:
+        lines = [draw_heading("CURRENT STATE", width), draw_paragraph("  ", item.summary, width)]
+        if not isinstance(item, RunState):
+            return [*lines, *_draw_shared_work(item, width)] if isinstance(item, SharedRun) else lines
+        if item.run_id not in self._observations:
             return [*lines, draw_line(Cell("  reading the state of the cluster…", styles.CHANGING))]
-        for observed in self._observations[run]:
+        for observed in self._observations[item.run_id]:
             label = STEP_STATE_CELLS[observed.state]
             prefix = (Cell(f"  {observed.step}  ", "bold"), Cell(f"{label.text:<17} ", label.style))
             lines.append(draw_paragraph(prefix, f"{observed.description}: {observed.evidence}", width))
-        return lines if self._observations[run] else [*lines, draw_line(Cell("  no step was started", styles.MUTED))]
+        return lines if self._observations[item.run_id] else [*lines, draw_line("  no step was started")]
 
 
 def _draw_shared_work(work: SharedRun, width: int) -> list[Content]:
@@ -272,20 +260,17 @@ def _draw_shared_work(work: SharedRun, width: int) -> list[Content]:
     return [*rows, draw_paragraph("  ", hint, width, styles.MUTED)]
 
 
-def _make_cells(run: UnfinishedRun) -> tuple[Cell, ...]:
-    def make_row(id: str, subject: str, who: str, at: datetime, position: Cell, steps: str = "") -> tuple[Cell, ...]:
-        count = Cell(steps) if steps else Cell("-", styles.MUTED)
-        return Cell(id), Cell(subject, "bold"), Cell(who), Cell(format_time(at, zone=False)), count, position
-
+def _make_cells(run: UnfinishedRun, now: datetime) -> tuple[Cell, ...]:
     if isinstance(run, SharedRun):
-        position = Cell(clean(f"{run.state} at {run.progress_text}"), styles.CHANGING if run.is_running else "")
-        return make_row(
-            run.id, clean(run.main_change.action_and_target), clean(run.owner), run.main_change.at, position
-        )
-    if isinstance(run, RunbookProgress):
+        at, who, what = run.main_change.at, run.owner, run.main_change.action_and_target
+        position = f"{describe_outcome(run.state)} at {run.progress_text}"
+    elif isinstance(run, RunbookProgress):
+        at, who, what = run.started_at, run.operator, f"runbook {run.runbook.name}"
         key = run.current_stage or "1"
-        position = Cell(f"stage {key} {get_stage_title(run.runbook, key)}")
-        return make_row(run.id, f"runbook {run.runbook.name}", run.operator, run.started_at, position)
-    position = Cell(run.last_step_description or "none", "" if run.last_step_description else styles.MUTED)
-    steps = f"{run.verified_step_count}/{run.step_count}"
-    return make_row(run.run_id, f"{run.action} {run.target}", run.user, run.at, position, steps)
+        position = f"{describe_stage_key(key)}: {get_stage_title(run.runbook, key)}"
+    else:
+        at, who, what = run.at, run.user, run.action_and_target
+        position = (
+            f"{run.verified_step_count} of {run.step_count} steps done; last: {run.last_step_description or 'none'}"
+        )
+    return Cell(format_time(at, "minutes", now, zone=False)), Cell(who), Cell(what, "bold"), Cell(position)

@@ -1,8 +1,7 @@
-"""Screens with text only: pages, help and questions."""
+"""Screens with text only: pages and questions."""
 
 from collections.abc import Callable
 from datetime import datetime
-from functools import cache
 
 from textual.app import ComposeResult
 from textual.containers import Horizontal, Vertical, VerticalScroll
@@ -10,15 +9,13 @@ from textual.content import Content
 from textual.screen import ModalScreen, ScreenResultType
 from textual.widgets import Button
 
-from console.tui.commands import SCREEN_TITLES, make_bindings
+from console.tui.commands import make_bindings
 from console.tui.feed import SnapshotFeed
-from console.tui.keymap import Keymap
 from console.tui.screens.title import compose_header
 from console.tui.view import View
 from console.tui.widgets import styles
 from console.tui.widgets.common import DrawFunction, KeyBar, TextBlock, redraw_text_blocks
-from console.tui.widgets.styled_text import Cell, draw_heading, draw_paragraph
-from console.tui.widgets.table import CHANGED_ROW_SYMBOL, CURSOR_SYMBOL, MARKED_ROW_SYMBOL
+from console.tui.widgets.styled_text import Cell, draw_paragraph
 
 
 class TextScreen(View[None]):
@@ -57,13 +54,6 @@ class TextScreen(View[None]):
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Only a page about the past has a replay."""
         return self.selected_time is not None if action == "replay" else super().check_action(action, parameters)
-
-
-class HelpScreen(TextScreen):
-    """Every key of this console's keymap."""
-
-    def __init__(self, keymap: Keymap, feed: SnapshotFeed) -> None:
-        super().__init__("Help: every key", cache(lambda width: draw_help(width, keymap)), feed)
 
 
 class Dialog(ModalScreen[ScreenResultType | None]):
@@ -125,16 +115,3 @@ class QuestionDialog(Dialog[bool]):
 
     def confirm(self) -> None:
         self.dismiss(True)
-
-
-def draw_help(width: int, keymap: Keymap) -> list[Content]:
-    """The signs in tables, and all commands by screen."""
-    legend = f"Before a row: {CURSOR_SYMBOL} selected, {MARKED_ROW_SYMBOL} marked, {CHANGED_ROW_SYMBOL} just changed."
-    lines = [draw_paragraph("  ", legend, width, styles.MUTED), Content("")]
-    for scope, title in SCREEN_TITLES.items():
-        lines.append(draw_heading(title, width))
-        for keys, command in keymap.list_commands(scope):
-            prefix = Cell(f"  {keys:<12}", styles.KEY_HINT), Cell(f"{command.title:<16}", "bold")
-            lines.append(draw_paragraph(prefix, command.help, width))
-        lines.append(Content(""))
-    return lines

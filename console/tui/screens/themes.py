@@ -83,12 +83,12 @@ class ThemesScreen(View[None]):
     def _draw_preview(self, width: int) -> list[Content]:
         """Every style of the screens with an example."""
         health = [CELL_BY_HEALTH[state] for state in Health]
-        pools = [make_cell(present_server_state(admin, check)) for admin in Admin for check in (Health.UP, Health.DOWN)]
+        backends = [make_cell(present_server_state(admin, up)) for admin in Admin for up in (Health.UP, Health.DOWN)]
         severity = [CELL_BY_SEVERITY[level] for level in Severity]
         members = [format_status(Status(*state)) for state in SEVERITY_BY_MEMBER_STATE.items()]
         examples = {
             "health": [*_add_gaps(health), SPARE_NODE_CELL],
-            "pools": _add_gaps(pools),
+            "backends": _add_gaps(backends),
             "members": _add_gaps(members),
             "findings": [*_add_gaps([*severity, format_environment("production")]), format_environment("test")],
             "text": [

@@ -1,0 +1,136 @@
+"""What the finder offers, and how it is found: by name, description, and the words that operators use."""
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from datetime import datetime
+from functools import lru_cache
+from pathlib import Path
+from typing import NamedTuple
+
+from console.change.members.promote import PROMOTE_ACTION_NAME
+from console.change.members.step_down_to import list_successors
+from console.change.planning.registry import ACTIONS
+from console.change.runbook import Runbook
+from console.change.runbook.error import RunbookError
+from console.cluster.base.times import format_time
+from console.cluster.incidents.incident import Incident
+from console.cluster.snapshot import Snapshot
+from console.ports.config.locations import find_runbooks
+
+SYNONYMS = {
+    "operations": "running slow long query queries currentop killop lock",
+    "journal": "who did changed changes audit verify",
+    "history": "what happened timeline events incidents outage report postmortem",
+    "findings": "problems alerts warnings errors tips wrong",
+    "unfinished": "interrupted left stopped resume continue",
+    "headroom": "capacity scale sizing",
+    "roll back": "undo reverse revert rollback",
+    "drain": "maintenance disable offline take out",
+    "ready": "enable undrain return online",
+    "maint": "maintenance disable",
+    "add-server": "scale out new node",
+    "remove-server": "scale in decommission",
+    "step-down": "failover switchover stepdown election",
+    "promote": "failover switchover",
+    "add-secondary": "scale out new node replica",
+    "remove-member": "scale in decommission secondary",
+    "move-address": "failover vip",
+    "restart": "reboot bounce",
+    "resize": "scale up vertical ram grow",
+    "rotate-certificates": "tls ssl renew",
+    "end-operation": "kill cancel killop",
+    "rolling-patch": "reboot maintenance kernel os",
+    "rolling-update": "deploy release",
+    "add-capacity": "scale out",
+}
+"""By the name of a view, a command, an action or a bundled runbook."""
+IGNORED_WORDS = frozenset({"a", "an", "the", "of", "to"})
+MIN_STEM_LENGTH = 5
+"""A word of this length also matches a query that continues it: `drain` matches `draining`."""
+
+
+class Entry(NamedTuple):
+    """One row of the finder."""
+
+    name: str
+    description: str
+    tag: str
+    """The key of a command, or else the kind of the entry."""
+    command: str = ""
+    """The typed command or the id of the command that it runs, if that is not its name."""
+    verb: str = ""
+    """Of the entries with one verb, only the first match is listed until the verb has been typed."""
+
+
+def find_entries(query: str, entries: Sequence[Entry]) -> list[Entry]:
+    """The matching entries, the best first."""
+    ranks = ((rank_match(query, e.name, f"{e.description} {e.tag}", e.verb), e) for e in entries)
+    matches = sorted(((rank, entry) for rank, entry in ranks if rank is not None), key=lambda match: match[0])
+    best: dict[object, Entry] = {}
+    for _, entry in matches:
+        is_verb_typed = set(split_words(entry.verb)) <= set(split_words(query))
+        best.setdefault(entry if is_verb_typed else entry.verb, entry)
+    return list(best.values())
+
+
+def list_nodes(snapshot: Snapshot) -> list[tuple[str, str]]:
+    return [
+        *((server.name, "application server") for server in snapshot.app_servers),
+        *((balancer.name, "load balancer") for balancer in snapshot.balancers),
+        *((member.name, "member of the replica set") for member in snapshot.replica_set.members),
+    ]
+
+
+def list_action_entries(snapshot: Snapshot, selected: tuple[str, str] | None) -> Iterator[Entry]:
+    """For each action its likely target first: one that it repairs, else the selected one."""
+    for action in ACTIONS:
+        targets = action.list_targets(snapshot)
+        likely = {name: (action.would_repair_target(snapshot, name), name in (selected or ())) for name in targets}
+        for target in sorted(targets, key=likely.__getitem__, reverse=True):
+            yield Entry(f"{action.name} {target}", action.description, "action", verb=action.name)
+        if action.new_node_role:
+            yield Entry(action.name, f"{action.description}; asks for a new host", "action", verb=action.name)
+    for name in list_successors(snapshot):
+        description = f"Make {name} Primary: step down in its favour"
+        yield Entry(f"{PROMOTE_ACTION_NAME} {name}", description, "action", verb=PROMOTE_ACTION_NAME)
+
+
+def list_incident_entries(incidents: Iterable[Incident], now: datetime) -> Iterator[Entry]:
+    """The newest first."""
+    for incident in sorted((one for one in incidents if one.is_failure), key=lambda one: one.started_at, reverse=True):
+        name = f"{format_time(incident.started_at, 'minutes', now, zone=False)} {incident.cause.text}"
+        yield Entry(name, f"Show the report: {incident.summary}", "incident", f"report {incident.id}")
+
+
+def list_runbook_entries(config_dir: Path) -> Iterator[Entry]:
+    for name, path in find_runbooks(config_dir).items():
+        with suppress(RunbookError):  # the list of runbooks shows the error
+            yield Entry(name, Runbook.read(path).table.title, "runbook", f"runbook {name}")
+
+
+def rank_match(query: str, name: str, description: str, subject: str = "") -> int | None:
+    """0 for the exact name, 1 for its words and synonyms, 2 for its description; None unless every word matches.
+
+    The synonyms are those of the subject, by default those of the name.
+    """
+    if split_words(query) == split_words(name):
+        return 0
+    names = f"{name} {SYNONYMS.get(subject or name, '')}"
+    wanted = [word for word in split_words(query) if word not in IGNORED_WORDS] or split_words(query)
+    for rank, text in enumerate((names, f"{names} {description}"), 1):
+        if all(any(_is_match(typed, word) for word in split_words(text)) for typed in wanted):
+            return rank
+    return None
+
+
+@lru_cache(maxsize=8192)
+def split_words(text: str) -> tuple[str, ...]:
+    """In lower case; a time of day or an IP address is one word."""
+    return tuple(re.findall(r"\d+(?:[:.]\d+)+|\w+", text.lower()))
+
+
+def _is_match(typed: str, word: str) -> bool:
+    if any(letter.isdigit() for letter in typed):
+        return typed == word  # app1 must not find app10
+    return word.startswith(typed) or (len(word) >= MIN_STEM_LENGTH and typed.startswith(word))

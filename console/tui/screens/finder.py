@@ -1,0 +1,147 @@
+"""The finder: one line of input above everything that matches it."""
+
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+
+from textual.app import ComposeResult
+from textual.containers import Vertical
+from textual.content import Content
+from textual.events import Click
+from textual.screen import ModalScreen
+
+from console.cluster.text import clean
+from console.presentation import search
+from console.presentation.search import Entry
+from console.tui.app import Console
+from console.tui.commandline import InvalidCommandError, parse_command
+from console.tui.commands import COMMANDS_BY_ID, Command, make_bindings
+from console.tui.view import get_navigator
+from console.tui.widgets import styles
+from console.tui.widgets.common import KeyBar, TextBlock, is_command_enabled
+from console.tui.widgets.fields import TextField
+from console.tui.widgets.styled_text import Cell, draw_line, draw_paragraph, pad_to_width
+from console.tui.widgets.table import CURSOR_SYMBOL
+
+PLACEHOLDER = "a task, a name or a command: slow query · who changed · drain app2"
+EXACT_ARGUMENTS_PATTERN = re.compile(r"\S*\d\S*|.*--.*")
+"""A name with a number, or options: a similar entry must not replace them."""
+MAX_ROWS = 12
+TAG_WIDTH = 9
+
+
+class Finder(ModalScreen[None]):
+    """Enter runs the selected row; the application gives this screen its keys in the order in which they were typed."""
+
+    BINDINGS = make_bindings("finder", "everywhere")
+    key_scope = "finder"
+
+    def __init__(self, text: str, entries: Sequence[Entry], verbs: Sequence[str]) -> None:
+        super().__init__()
+        self._entries = entries
+        self._verbs = verbs
+        self._field = TextField(text, PLACEHOLDER, compact=True, select_on_focus=False)
+        self._list = TextBlock(self._draw_matches, id="matches")
+        self._matches: list[Entry] = []
+        self._problem = ""
+        self._cursor = 0
+        self._top = 0
+
+    def compose(self) -> ComposeResult:
+        yield Vertical(self._field, self._list, id="finder")
+        yield KeyBar("finder")
+
+    def on_mount(self) -> None:
+        self.query_one("#finder").border_title = "Find"
+        self.set_focus(self._field)
+        self.watch(self._field, "value", self._search)
+
+    def action_move(self, rows: int) -> None:
+        self._cursor = max(0, min(len(self._matches) - 1, self._cursor + rows))
+        self._top = max(min(self._top, self._cursor), self._cursor - MAX_ROWS + 1)
+        self._list.redraw_text()
+        position = f"{self._cursor + 1} of {len(self._matches)}" if self._matches else ""
+        self.query_one("#finder").border_subtitle = position
+
+    def action_complete(self) -> None:
+        """Put the selected name into the field, so that options can be added."""
+        if self._matches:
+            self._field.value = self._matches[self._cursor].name
+            self._field.action_end()
+
+    async def action_open_match(self) -> None:
+        """Run the selected row; without any, the text stays, so that it can be corrected."""
+        if self._matches:
+            entry = self._matches[self._cursor]
+            self.dismiss()
+            await get_navigator(self.app).run_command(entry.command or entry.name)
+
+    def action_back(self) -> None:
+        self.dismiss()
+
+    def on_click(self, event: Click) -> None:
+        if event.widget is self._list and self._top + event.y < len(self._matches):
+            self._cursor = self._top + event.y
+            self.app.call_later(self.action_open_match)
+
+    def _search(self, text: str) -> None:
+        """What was typed as a command comes first."""
+        self._matches = search.find_entries(text, self._entries)
+        try:
+            first = self._find_typed_entry(text.strip())
+        except InvalidCommandError as error:
+            self._problem = str(error)
+        else:
+            self._matches = [first, *(entry for entry in self._matches if entry is not first)]
+        self.action_move(-self._cursor)
+
+    def _find_typed_entry(self, text: str) -> Entry:
+        """Words after a verb may be a search, as in `step down`. Raises InvalidCommandError."""
+        typed = parse_command(text, self._verbs)
+        if isinstance(typed, Command):
+            return next(
+                (e for e in self._entries if e.command == typed.id), Entry(typed.title, typed.help, "", typed.id)
+            )
+        name = " ".join(typed).strip()
+        if self._matches and not EXACT_ARGUMENTS_PATTERN.fullmatch(typed[1]) and typed[0] != "replay":
+            return self._matches[0]
+        return next((e for e in self._matches if e.name == name and not e.command), Entry(name, "Run this command", ""))
+
+    def _draw_matches(self, width: int) -> list[Content]:
+        if not self._matches:
+            return [draw_paragraph("  ", self._problem, width, styles.MUTED)]
+        rows = list(enumerate(self._matches))[self._top : self._top + MAX_ROWS]
+        name_width = min(width - TAG_WIDTH - 6, max(len(entry.name) for entry in self._matches)) + 2
+        lines = [_draw_entry(entry, name_width, width, index == self._cursor) for index, entry in rows]
+        return [*lines, Content(""), draw_paragraph("  ", self._matches[self._cursor].description, width)]
+
+
+def list_entries(app: Console, faults: Mapping[str, Callable[[str], object]]) -> Iterator[Entry]:
+    """Everything that is possible on the current screen, in the order in which equally good matches are listed."""
+    commands = {
+        command: Entry(command.title, command.help, keys.split()[0], command.id)
+        for keys, command in app.keymap.list_commands(*app.key_scopes)
+        if is_command_enabled(app.screen, command) and command.title != "find"
+    }
+    yield from (entry for command, entry in commands.items() if command.opens_view)
+    if snapshot := app.feed.snapshot:
+        nodes = search.list_nodes(snapshot)
+        yield from (Entry(name, f"Show this {role}", "node", f"show {name}") for name, role in nodes)
+        if app.feed.connected:
+            yield from search.list_action_entries(snapshot, app.dashboard.selected_node)
+            yield from search.list_runbook_entries(app.config_dir)
+        for verb, fault in faults.items():
+            yield from (Entry(f"{verb} {name}", fault.__doc__ or "", "lab", verb=verb) for name, _ in nodes)
+        yield from search.list_incident_entries(app.feed.tracker.incidents if app.feed.tracker else (), snapshot.at)
+    yield from (entry for command, entry in commands.items() if not command.opens_view)
+    yield from (Entry(f"theme {t.name}", "Use this theme", "theme", verb="theme") for t in app.theme_library.themes)
+
+
+def _draw_entry(entry: Entry, name_width: int, width: int, is_selected: bool) -> Content:
+    room = width - name_width - TAG_WIDTH - 3
+    line = draw_line(
+        Cell(f"{CURSOR_SYMBOL if is_selected else ' '} ", "$accent"),
+        Cell(pad_to_width(clean(entry.name, name_width - 2), name_width), styles.BOLD),
+        Cell(pad_to_width(clean(entry.description, room), room), styles.MUTED),
+        Cell(f"{entry.tag:>{TAG_WIDTH}} ", styles.KEY_HINT if entry.command in COMMANDS_BY_ID else styles.MUTED),
+    )
+    return line.stylize_before("on $cursor") if is_selected else line

@@ -1,0 +1,221 @@
+"""The history, newest first: incidents with their repairs, changes, and other events."""
+
+import asyncio
+from datetime import datetime
+from functools import partial
+from pathlib import Path
+
+from msgspec.structs import replace
+from textual.app import ComposeResult
+from textual.content import Content
+
+from console.change.journal import JournalError, RunState
+from console.change.journal.history import JournalHistory
+from console.change.takeover.transfer import read_shared_records
+from console.change.team.work import list_shared_changes
+from console.cluster.base.times import format_time
+from console.cluster.incidents.incident import Incident
+from console.cluster.incidents.timeline import build_timeline
+from console.cluster.text import clean
+from console.presentation import history
+from console.presentation.history import TABS, HistoryEntry, present_entry
+from console.presentation.incidents import describe_election_history_error
+from console.replay.player import find_detection_time
+from console.replay.report_formats import save_history, save_report
+from console.tui.feed import SnapshotFeed
+from console.tui.keymap import get_keymap
+from console.tui.list_view import ListView
+from console.tui.screens.records import ChangeScreen, JournalRecordsScreen
+from console.tui.screens.report import read_report
+from console.tui.screens.text import TextScreen
+from console.tui.screens.title import compose_header
+from console.tui.view import get_navigator, show_errors
+from console.tui.widgets import styles
+from console.tui.widgets.common import TextBlock, redraw_text_blocks
+from console.tui.widgets.rows import draw_rows, draw_sections
+from console.tui.widgets.styled_text import Cell, draw_heading, draw_warning
+from console.tui.widgets.symbols import format_outcome
+from console.tui.widgets.table import Table
+from console.tui.widgets.table_data import Column, Row, TableData
+
+TAB_STYLES = {True: "$background on $primary bold", False: styles.MUTED}
+"""By whether the tab is the current one."""
+
+
+class HistoryScreen(ListView[HistoryEntry]):
+    """Enter shows the report of an incident, and the steps of a change."""
+
+    key_scope = "timeline"
+    hides_open_key = True
+
+    def __init__(self, feed: SnapshotFeed, folder: Path, cluster: str, tab: str) -> None:
+        super().__init__()
+        self._feed = feed
+        self._folder = folder
+        """The directory of the journal and of saved files."""
+        self._cluster = cluster
+        self._tab = tab
+        self._has_journal = not feed.is_replay or feed.require_archive().state_dir is not None
+        self._journal = JournalHistory(folder, cluster)
+        self._problem = "reading the journal…" if self._has_journal else ""
+        self._is_reading = False
+        self._sources: object = None
+        self._timeline: tuple[Incident, ...] = ()
+        self._entries: list[HistoryEntry] = []
+
+    def compose(self) -> ComposeResult:
+        yield from compose_header(self._feed, "History, newest first")
+        yield TextBlock(self._draw_warnings, id="since")
+        yield from self.compose_list()
+
+    def on_mount(self) -> None:
+        self._feed.change_signal.subscribe(self, lambda _: self._update())
+        self._update()
+        if self._feed.snapshot:
+            key = history.find_first_key(self.items.values(), self._feed.snapshot.at, is_replay=self._feed.is_replay)
+            self.query_one(Table).cursor = list(self.items).index(key) if key else 0
+
+    @property
+    def selected_failure(self) -> Incident | None:
+        """The incident whose report Enter shows."""
+        return self.selected_item.failure if self.selected_item and not self.selected_item.change else None
+
+    @property
+    def key_titles(self) -> dict[str, str]:
+        """The key bar says what Enter and `x` do now."""
+        return {
+            "timeline.detail": "report" if self.selected_failure else "details",
+            "timeline.export": "save" if self.selected_item and self.selected_item.failure else "save list",
+        }
+
+    @property
+    def selected_time(self) -> datetime | None:
+        if failure := self.selected_failure:
+            return find_detection_time(failure)
+        return self.selected_item.at if self.selected_item else None
+
+    @property
+    def clipboard_text(self) -> str:
+        return self.selected_item.summary if self.selected_item else ""
+
+    def action_switch_tab(self, step: int) -> None:
+        self._tab = TABS[(TABS.index(self._tab) + step) % len(TABS)]
+        self._fill_table()
+
+    async def action_detail(self) -> None:
+        """Open the report of an incident, or else all that is known about the row."""
+        entry = self.selected_item
+        if self.selected_failure:
+            await self.action_report()
+        elif entry and entry.change and not entry.change.records and self._feed.connected:
+            self.run_worker(self._open_shared_change(entry, entry.change), group="shared", exclusive=True)
+        elif entry and entry.change and self._has_journal:
+            self.app.push_screen(ChangeScreen(self._feed, entry, self._folder))
+        elif entry:
+            draw = partial(draw_sections, present_entry(entry))
+            self.app.push_screen(TextScreen(entry.title, draw, self._feed, entry.summary, entry.at))
+
+    async def action_report(self) -> None:
+        if self.selected_item and self.selected_item.failure:
+            await get_navigator(self.app).open_report(self.selected_item.failure.id)
+
+    def action_records(self) -> None:
+        if self._has_journal:
+            change = self.selected_item.change if self.selected_item else None
+            self.app.push_screen(JournalRecordsScreen(self._feed, change, self._folder))
+
+    async def action_save(self) -> None:
+        """Save the report of the selected incident; on other rows, the whole history as Markdown."""
+        failure = self.selected_item.failure if self.selected_item else None
+        now = self._feed.snapshot.at if self._feed.snapshot else None
+        with show_errors(self.app):
+            if failure:
+                saved = await asyncio.to_thread(save_report, await read_report(self._feed, failure.id), self._folder)
+            else:
+                saved = await asyncio.to_thread(save_history, self._folder, self._cluster, self._timeline, now)
+            self.notify(saved, markup=False, timeout=12)
+
+    def draw_item(self, item: HistoryEntry, width: int) -> list[Content]:
+        summary = [row for _, rows in present_entry(item)[:1] for row in rows]
+        return [draw_heading(clean(item.subject, width - 6), width), *draw_rows(summary, width)]
+
+    async def _open_shared_change(self, entry: HistoryEntry, change: RunState) -> None:
+        """The records of a colleague's change are in the replica set; without them, its summary is shown."""
+        team = self._feed.session.team
+        work = team.find_run(change.run_id)
+        with show_errors(self.app):
+            records = await read_shared_records(team, work.id if work else change.run_id, self._cluster)
+            own = tuple(record for record in records if record.run_id == change.run_id) or tuple(records)
+            entry = replace(entry, change=replace(change, records=own))
+        self.app.push_screen(ChangeScreen(self._feed, entry, self._folder))
+
+    def _update(self) -> None:
+        self._merge_sources()
+        if self._has_journal and not self._is_reading:
+            self._is_reading = True
+            self.run_worker(self._read_journal())
+
+    async def _read_journal(self) -> None:
+        """Other processes write to the journal too."""
+        try:
+            await asyncio.to_thread(
+                self._journal.read_new, self._feed.session.journal if self._feed.connected else None
+            )
+            self._problem = ""
+        except JournalError as error:
+            self._problem = str(error)
+        self._is_reading = False
+        self._merge_sources()
+
+    def _merge_sources(self) -> None:
+        feed = self._feed
+        shared = list_shared_changes(feed.session.team.list_runs_of_others()) if feed.connected else []
+        changes = (*self._journal.changes, *shared) if self._has_journal else None
+        incidents, events = (feed.tracker.incidents, tuple(feed.tracker.events)) if feed.tracker else ((), ())
+        sources = incidents, (*events, *(feed.recorded_actions or self._journal.entries)), changes, self._problem
+        if sources != self._sources:
+            self._sources = sources
+            self._timeline = build_timeline(*sources[:2])
+            self._entries = history.build_history(self._timeline, changes)
+            self._fill_table()
+        redraw_text_blocks(self, "since")
+
+    def _fill_table(self) -> None:
+        self.items = {entry.key: entry for entry in history.select_entries(self._entries, self._tab)}
+        now = self._feed.snapshot.at if self._feed.snapshot else None
+        rows = tuple(Row(key, _make_cells(entry, now)) for key, entry in self.items.items())
+        what = Column("what", 24, self.app.size.width // 2)
+        columns = Column("UTC", 5, 16), Column(""), what, Column("result", 12, expands=True)
+        empty_text = "the journal has not been read" if self._problem else "nothing is known yet"
+        tabs = tuple(
+            Cell(f" {tab} {history.count_entries(self._entries, tab)} ", TAB_STYLES[tab == self._tab]) for tab in TABS
+        )
+        hint = Cell(f"  {get_keymap(self.app).keys.get('timeline.next', 'tab')} switches", styles.MUTED)
+        self.show_table(TableData("HISTORY", hint, columns, rows, empty_text, tabs=tabs))
+
+    def _draw_warnings(self, width: int) -> list[Content]:
+        """What is missing, and what needs the operator."""
+        gap = self._feed.tracker.monitoring_gap_reason if self._feed.tracker else ""
+        problems = (
+            self._problem,
+            *self._feed.damage,
+            gap and f"Not observed at present: {gap}.",
+            describe_election_history_error(self._feed.snapshot),
+            "" if self._feed.snapshot else "Not connected yet: only changes from the journal are shown.",
+            *history.list_journal_warnings(self._entries),
+        )
+        return [draw_warning(problem, width) for problem in problems if problem] or [Content("")]
+
+
+def _make_cells(entry: HistoryEntry, now: datetime | None) -> tuple[Cell, ...]:
+    time = format_time(entry.at, "minutes", now, zone=False)
+    mark = Cell("·", styles.INACTIVE)
+    if entry.change:
+        mark = format_outcome(entry.change.outcome)
+    elif entry.failure and not entry.parent:
+        mark = Cell("■", styles.DOWN if entry.failure.is_open else styles.WARNING)
+    result = Cell(entry.result, styles.MUTED if mark.style in (styles.UP, styles.INACTIVE) else mark.style)
+    if entry.parent:
+        return Cell(""), Cell(""), Cell(f"└ {time} {entry.title}", styles.MUTED), result
+    title = Cell(entry.title, styles.BOLD if entry.is_incident else "")
+    return Cell(time, styles.MUTED), Cell(mark.text[0], mark.style), title, result
