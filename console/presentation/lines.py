@@ -1,5 +1,6 @@
 """Lays out short texts in lines of styled parts, which the screen and the terminal only have to colour."""
 
+import re
 import textwrap
 from typing import NamedTuple
 
@@ -7,7 +8,11 @@ from console.cluster.text import clean
 from console.presentation.rows import StatusLevel
 
 MAX_WIDTH = 100
-"""Longer lines are hard to read, and a remark would be far from its text."""
+"""Longer lines are hard to read."""
+REMARK_END_COLUMN = 78
+"""Further to the right, a remark would be far from its text."""
+SPACE_BEFORE_UNIT_PATTERN = re.compile(r"(?<=\d) (?=(ms|s|min|h|d|[KMGT]iB)\b)")
+NO_BREAK_SPACE = "\xa0"
 MIN_TEXT_WIDTH = 20
 
 
@@ -27,7 +32,7 @@ def wrap(prefix: Span, text: Span, width: int, remark: Span | None = None) -> li
     width = min(width, MAX_WIDTH)
     indent = len(prefix.text) if len(prefix.text) <= width // 2 else 2
     rows = textwrap.wrap(
-        clean(text.text, limit=4000),
+        SPACE_BEFORE_UNIT_PATTERN.sub(NO_BREAK_SPACE, clean(text.text, limit=4000)),
         max(width, len(prefix.text) + MIN_TEXT_WIDTH),
         initial_indent=" " * len(prefix.text),
         subsequent_indent=" " * indent,
@@ -37,11 +42,12 @@ def wrap(prefix: Span, text: Span, width: int, remark: Span | None = None) -> li
     lines: list[Line] = []
     ticks = 0
     for row in rows:
-        parts = enumerate(row.split("`"), ticks)
+        parts = enumerate(row.replace(NO_BREAK_SPACE, " ").split("`"), ticks)
         lines.append(tuple(Span(part, StatusLevel.PROMINENT if n % 2 else text.level) for n, part in parts))
         ticks += row.count("`")
     lines[0] = (prefix, *lines[0])
     if remark and remark.text:
+        width = min(width, REMARK_END_COLUMN)
         gap = width - measure(lines[-1]) - len(remark.text)
         if gap < 2:
             lines.append(())

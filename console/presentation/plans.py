@@ -60,6 +60,11 @@ def describe_missing_value(settings: CurrentParameterValues) -> str:
     return f"Nothing to change yet: enter a new value for {names}." if names else ""
 
 
+def format_form_title(plan: Plan, missing_value_hint: str) -> str:
+    """Without a value while the plan changes nothing."""
+    return plan.title if plan.steps or not missing_value_hint else f"{plan.action.capitalize()} {plan.target}"
+
+
 def present_notes(plan: Plan) -> list[Row]:
     """What to know before confirming."""
     return [Row("", note, Status("note", StatusLevel.WARNING)) for note in plan.notes]

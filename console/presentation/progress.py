@@ -8,7 +8,7 @@ from console.change.model.events import Event, EventKind, join_sentences
 from console.change.model.plan import Plan, Step
 from console.cluster.base.duration import format_measured_duration
 from console.cluster.base.outcome import Outcome
-from console.presentation.lines import MAX_WIDTH, Line, Span, capitalize, wrap
+from console.presentation.lines import REMARK_END_COLUMN, Line, Span, capitalize, wrap
 from console.presentation.rows import StatusLevel
 from console.presentation.short_plan import describe_step
 
@@ -40,17 +40,27 @@ MIN_SHOWN_TIME_S = 0.1
 
 
 def present_steps(plan: Plan, events: Sequence[Event], width: int, now: datetime | None = None) -> list[Line]:
-    """Each step with its mark and its time; `now` is given while the run continues."""
+    """Each step with its mark and its time; without `now`, the running step has no time."""
     has_ended = any(event.step is None and event.kind is not EventKind.STEP_STARTED for event in events)
     warnings = [event for event in events if event.step is None and event.kind is EventKind.STEP_STARTED]
     lines = [line for event in warnings for line in wrap(Span("▲ ", StatusLevel.WARNING), Span(event.message), width)]
+    first = next((event.step for event in events if event.step), 1)
     for number, step in enumerate(plan.steps, 1):
-        own = [event for event in events if event.step == number]
-        lines += _present_step(number, step, own, width, now, has_ended=has_ended)
+        if own := [event for event in events if event.step == number]:
+            lines += _present_step(number, step, own, width, now, has_ended=has_ended)
+        else:  # a run that is resumed or rolled back begins at a later step
+            mark = MARK_BY_EVENT_KIND[EventKind.STEP_VERIFIED] if number < first else WAITING_MARK
+            remark = Span("done earlier", StatusLevel.QUIET) if number < first else None
+            lines += wrap(_make_prefix(mark, number), Span(describe_step(step), StatusLevel.QUIET), width, remark)
     return lines
 
 
-def present_bar(run: Run, width: int, now: datetime) -> Line:
+def present_status(run: Run, width: int, now: datetime) -> list[Line]:
+    """A bar while the run continues, then its outcome."""
+    return _present_outcome(run, run.outcome, width) if run.outcome and run.events else [_present_bar(run, width, now)]
+
+
+def _present_bar(run: Run, width: int, now: datetime) -> Line:
     """How many steps are in effect, and the time since the first one began."""
     total = len(run.plan.steps)
     newest = next((event for event in reversed(run.events) if event.step), None)
@@ -58,47 +68,42 @@ def present_bar(run: Run, width: int, now: datetime) -> Line:
         return (Span("► ", StatusLevel.CHANGING), Span("Repeating the checks", StatusLevel.PROMINENT))
     is_rolling_back = any(event.kind in (EventKind.UNDOING, EventKind.FAILED) for event in run.events)
     label = f"{'Rolling back step' if is_rolling_back else 'Step'} {newest.step} of {total}  "
-    elapsed = _format_time(run.events[0].at, now).rjust(10)
-    length = max(0, min(width, MAX_WIDTH) - len(label) - len(elapsed) - 2)
+    elapsed = _format_time(run.events[0].at, max(now, newest.at)).rjust(10)
+    length = max(0, min(width, REMARK_END_COLUMN) - len(label) - len(elapsed) - 2)
     filled = length * (newest.step if newest.kind is EventKind.STEP_VERIFIED else newest.step - 1) // total
     bar = Span("━" * filled, StatusLevel.CHANGING), Span("─" * (length - filled), StatusLevel.QUIET)
     return Span("► ", StatusLevel.CHANGING), Span(label, StatusLevel.PROMINENT), *bar, Span(elapsed, StatusLevel.QUIET)
 
 
-def present_outcome(run: Run, width: int) -> list[Line]:
-    """`Done in 48 s. Writes paused for 0.2 s; none of 11420 requests failed.`; empty while the run continues."""
-    if run.outcome is None or not run.events:
-        return []
+def _present_outcome(run: Run, outcome: Outcome, width: int) -> list[Line]:
+    """`Done in 48 s. None of 11420 requests failed; writes paused for 200 ms.`"""
     last = run.events[-1]
     text = last.message.removeprefix(f"{run.plan.title}: ")
-    if run.outcome is Outcome.DONE:
+    if outcome is Outcome.DONE:
         duration = f" in {_format_time(run.events[0].at, last.at)}"
         text = f"Done{duration}{text.removeprefix('done')}" if text.startswith("done") else capitalize(text)
-    if run.outcome is Outcome.REFUSED and "No changes were made" not in text:
+    if outcome is Outcome.REFUSED and "No changes were made" not in text:
         text = join_sentences(text, "No changes were made")
     if clients := last.client_impact and last.client_impact.summary:
         text = join_sentences(text, capitalize(clients))
-    level = StatusLevel.PROMINENT if run.outcome is Outcome.DONE else StatusLevel.PLAIN
-    return wrap(LABEL_BY_OUTCOME[run.outcome], Span(f"{text.removesuffix('.')}.", level), width)
+    level = StatusLevel.PROMINENT if outcome is Outcome.DONE else StatusLevel.PLAIN
+    return wrap(LABEL_BY_OUTCOME[outcome], Span(f"{text.removesuffix('.')}.", level), width)
 
 
 def _present_step(
     number: int, step: Step, events: Sequence[Event], width: int, now: datetime | None, *, has_ended: bool
 ) -> Iterator[Line]:
-    if not events:
-        prefix = Span(f"{WAITING_MARK.text}{number:>3}  ", WAITING_MARK.level)
-        yield from wrap(prefix, Span(describe_step(step), StatusLevel.QUIET), width)
-        return
     last = events[-1]
     has_failed = any(event.kind is EventKind.FAILED for event in events)
     mark = MARK_BY_EVENT_KIND[EventKind.FAILED if has_failed else last.kind]
     is_running = last.kind is EventKind.STEP_STARTED and not has_ended
-    remark = STATE_BY_EVENT_KIND.get(last.kind) or _format_time(events[0].at, now if is_running and now else last.at)
+    until = now and max(now, last.at) if is_running else last.at
+    remark = STATE_BY_EVENT_KIND.get(last.kind) or (_format_time(events[0].at, until) if until else "")
     if has_ended and last.kind in (EventKind.STEP_STARTED, EventKind.UNDOING):
         mark = Span("▲", StatusLevel.WARNING)
         remark = "unfinished" if last.kind is EventKind.STEP_STARTED else "not rolled back"
     text = Span(describe_step(step), StatusLevel.PROMINENT if is_running else StatusLevel.PLAIN)
-    yield from wrap(Span(f"{mark.text}{number:>3}  ", mark.level), text, width, Span(remark, StatusLevel.QUIET))
+    yield from wrap(_make_prefix(mark, number), text, width, Span(remark, StatusLevel.QUIET))
     for message in _list_messages(step, events, has_ended=has_ended):
         yield from wrap(DETAIL_INDENT, Span(message, StatusLevel.QUIET), width)
 
@@ -113,6 +118,10 @@ def _list_messages(step: Step, events: Sequence[Event], *, has_ended: bool) -> l
         return [last.message] if step.op.moves_primary else []
     is_news = last.kind in (EventKind.STEP_STARTED, EventKind.UNKNOWN) and last.message != step.description
     return [last.message] if is_news and not last.choices else []
+
+
+def _make_prefix(mark: Span, number: int) -> Span:
+    return Span(f"{mark.text}{number:>3}  ", mark.level)
 
 
 def _format_time(start: datetime, end: datetime) -> str:

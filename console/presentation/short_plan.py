@@ -102,7 +102,7 @@ def _present_problems(checks: Iterable[Check], width: int) -> Iterator[Line]:
 
 
 def _describe_problem(check: Check) -> str:
-    expected = abridge(check.expected)
+    expected = "" if check.unread_cause else abridge(check.expected)
     return f"{check.name}: {abridge(check.actual)}" + (f" (expected: {expected})" if expected else "")
 
 

@@ -27,12 +27,12 @@ class Flow(NamedTuple):
 
 
 FLOWS = {
-    "drain": Flow({"down a enter": "Drain app2", "O S enter": "--reason OS"}, {"enter": "● DONE"}),
-    "step-down": Flow({"tab a s t e enter": "Step down db1", "enter O S enter": "--reason OS"}, {"enter": "● DONE"}),
-    "add-secondary": Flow({"tab end a enter": "Add db4", "O S enter": "--reason OS"}, {"d b 4 enter": "● DONE"}),
+    "drain": Flow({"down a enter": "Drain app2", "O S enter": "--reason OS"}, {"enter": "● Done in"}),
+    "step-down": Flow({"tab a s t e enter": "Step down db1", "O S enter": "--reason OS"}, {"enter": "● Done in"}),
+    "add-secondary": Flow({"tab end a enter": "Add db4", "O S enter": "--reason OS"}, {"d b 4 enter": "● Done in"}),
     "resize": Flow(
         {"tab down a r e s i enter": "Nothing to change yet", "8 G i B enter O S enter": "--reason OS"},
-        {"d b 2 enter": "● DONE"},
+        {"d b 2 enter": "● Done in"},
     ),
     "runbook": Flow(
         {"r slash m o v e minus enter enter": "Purpose", "d b 2 enter O S enter": "in favour of db2"},

@@ -60,3 +60,45 @@ async def test_a_main_plan_is_complete_at_80x24_in_few_words(
         assert (f"type {target}" in screen) == (plan.text_to_type is not None)
         assert "Cancel" in screen
         assert len([word for word in screen.split() if re.search(r"\w", word)]) <= MAX_WORDS
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("action", "target", "field"),
+    [
+        ("step-down", "db1", "reason"),
+        ("drain", "app2", "reason"),
+        ("resize", "db2", "memory"),
+        ("set-weight", "app2", "weight"),
+    ],
+)
+async def test_the_cursor_starts_in_the_first_field_that_must_be_filled_in(
+    action: str, target: str, field: str, tmp_path: Path
+) -> None:
+    async with showing(tmp_path, action, target, {}) as pilot:
+        assert pilot.app.focused is pilot.app.screen.incomplete_fields[0]
+        assert pilot.app.focused.name == field
+
+
+@pytest.mark.thorough
+async def test_details_and_options_are_one_key_away_also_in_a_field(tmp_path: Path) -> None:
+    async with showing(tmp_path, "drain", "app2", {"until": "2h"}) as pilot:
+
+        def list_fields() -> list[str]:
+            return re.findall(r"^ (deadline|at-deadline|until) ", "\n".join(pilot.lines), re.MULTILINE)
+
+        assert list_fields() == ["until"], "a value that was given is never folded"
+        await pilot.press("ctrl+e")
+        assert "lb1: set server app/app2 state drain" in pilot.read("text")
+        assert "expected:" not in pilot.read("text")
+        await pilot.press("ctrl+e", "ctrl+o")
+        await pilot.pause()
+        assert "set server" not in pilot.read("text")
+        assert list_fields() == ["deadline", "at-deadline", "until"]
+
+
+@pytest.mark.thorough
+async def test_the_cache_that_the_form_shows_is_the_one_that_is_planned(tmp_path: Path) -> None:
+    async with showing(tmp_path, "resize", "db1", {"memory": "8GiB"}) as pilot:
+        assert "--cache" not in pilot.app.screen.clipboard_text
+        assert "3.5 GiB of cache" in pilot.read("text")

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 from console.change.members import configuration as members
 from console.change.members.candidate import check_spare_can_join, describe_sync_duration
 from console.change.members.configuration_proofs import HasReplicaSetConfig, MemberSynced
-from console.change.model.abridged import Abridged
+from console.change.model.abridged import Abridged, abridge
 from console.change.model.action import (
     Action,
     Parameter,
@@ -139,11 +139,12 @@ def _assess_impact(snapshot: Snapshot, spare: SpareMember, votes: int) -> Impact
 
 
 def _list_notes(snapshot: Snapshot, spare: SpareMember) -> tuple[str, ...]:
-    deletion = f"The initial sync deletes all databases on {spare.name}. {describe_sync_duration(snapshot.replica_set)}"
+    deletion = f"The initial sync deletes all databases on {spare.name}."
+    duration = describe_sync_duration(snapshot.replica_set)
     data_note = (
         f"{spare.name} was a member of this set: it continues from its data if the oplog still reaches back far enough."
         if spare.former
-        else deletion.rstrip()
+        else Abridged(f"{deletion} {duration}".rstrip(), f"{deletion} {abridge(duration)}".rstrip())
     )
     sync_note = f"The initial sync is finished when {spare.name} is SECONDARY. Until then it adds no fault tolerance."
     return data_note, Abridged(sync_note)

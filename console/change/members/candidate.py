@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from console.change.model.abridged import Abridged
 from console.change.model.listing import format_sizes
 from console.change.model.plan import Check
 from console.cluster.analysis import oplog
@@ -27,7 +28,9 @@ def describe_sync_duration(replica_set: ReplicaSet) -> str:
     """The note on the time of an initial sync; empty while the size of the data is unknown."""
     if (estimate_s := _estimate_sync_duration_s(replica_set)) is None:
         return ""
-    return f"Estimated time: {format_rounded_duration(estimate_s)}. It puts load on the member from which it copies."
+    duration = format_rounded_duration(estimate_s)
+    text = f"Estimated time: {duration}. It puts load on the member from which it copies."
+    return Abridged(text, f"It loads another member for about {duration}.")
 
 
 def check_spare_can_join(replica_set: ReplicaSet, spare: SpareMember, votes: int) -> Iterator[Check]:
@@ -107,7 +110,7 @@ def _check_databases(spare: SpareMember) -> Check:
         name=f"databases on {spare.name}",
         ok=spare.databases == (),
         actual=value,
-        expected="none, as the initial sync deletes them",
+        expected=Abridged("none, as the initial sync deletes them"),  # a note says so
         fix=fix,
         is_warning_only=True,
     )

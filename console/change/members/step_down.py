@@ -168,10 +168,11 @@ def _check_cut_off(replica_set: ReplicaSet, successor: str) -> tuple[Check, ...]
 def _check_eligible(candidates: list[Candidate], ready_soon: list[str]) -> Check:
     eligible = [candidate.member for candidate in candidates if candidate.is_eligible]
     reasons = "; ".join(f"{c.member}: {c.rejection_reason}" for c in candidates)
+    none = Abridged(f"none ({reasons})", "none") if reasons else "none (there is no other member)"
     return Check(
         name="secondaries that can take over",
         ok=bool(eligible),
-        actual=join_names(eligible) if eligible else f"none ({reasons or 'there is no other member'})",
+        actual=join_names(eligible) if eligible else none,
         expected="at least 1",
         is_warning_only=not eligible and bool(ready_soon),
     )
@@ -181,8 +182,8 @@ def _check_candidate(candidate: Candidate) -> Check:
     return Check(
         name=f"candidate {candidate.member}",
         ok=candidate.is_eligible,
-        actual=", ".join(f"{p.name} {p.value}" for p in candidate.criteria),
-        expected=", ".join(f"{p.name} {p.limit}" for p in candidate.criteria),
+        actual=Abridged(", ".join(f"{p.name} {p.value}" for p in candidate.criteria), candidate.rejection_reason),
+        expected=Abridged(", ".join(f"{p.name} {p.limit}" for p in candidate.criteria)),
         is_warning_only=True,
     )
 

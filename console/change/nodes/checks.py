@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from console.change.balancers.checks import check_balancer_writable, check_handover
 from console.change.members import stop_checks
+from console.change.model.abridged import Abridged
 from console.change.model.action import ParameterValue
 from console.change.model.plan import Check, Plan, Step
 from console.change.nodes.service import NodeComponents, find_node_components, plan_step_down
@@ -135,7 +136,7 @@ def _check_verification(name: str, result: Verification, expected: str) -> Check
         name=name,
         ok=bool(result.is_passed),
         actual=f"not checked: {result.detail}" if is_unchecked else result.detail,
-        expected=expected,
+        expected=Abridged(expected) if is_unchecked else expected,
         fix=result.fix,
         is_warning_only=is_unchecked,
     )

@@ -26,6 +26,7 @@ UNTIL_PARAMETER = Parameter(
     value_type=str,
     default=NO_END_TIME,
     description="How long the server will be out of service, such as 30min, 2h or 1d; shown to other operators",
+    hint="out of service for, such as 2h",
     is_rare=True,
 )
 DEADLINE_PARAMETERS = make_deadline_parameters(

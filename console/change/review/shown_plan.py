@@ -59,6 +59,11 @@ class ShownPlan:
         is_expired = time.monotonic() - self._read_s > PLAN_EXPIRY_S
         return f"This plan is more than {PLAN_EXPIRY_S:g} s old." if is_expired else ""
 
+    @property
+    def is_outdated(self) -> bool:
+        """Whether the operator has to ask for a new plan. A refusal is shown at once."""
+        return bool(self.stale_reason) and not self.latest.blocking_checks
+
     def renew(self) -> None:
         """Show a new plan, because the operator has asked for it or changed a parameter."""
         if plan := self._try_to_plan():

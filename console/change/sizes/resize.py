@@ -208,7 +208,7 @@ def _describe_limit(
     if limit is not None:
         return f"at most {unit(int(limit)) if unit else f'{limit:g}'}"
     if total is not None and total > size:  # a virtual machine is its own host, which says nothing about the maximum
-        return f"the host has {unit(total) if unit else total}"
+        return f"host has {unit(total) if unit else total}"
     return "maximum unknown"
 
 

@@ -2,11 +2,13 @@
 
 import asyncio
 import contextlib
+import select
 import signal
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
 from datetime import UTC, datetime
 from functools import partial
+from math import inf
 from typing import Any, TypeVar
 
 import click
@@ -51,6 +53,7 @@ from console.session import Session
 
 BASELINE_PERIOD_S = 21.0
 """How long the cluster is watched before a change, to compare with the time after it."""
+MISSING_REASON_MESSAGE = "--reason is required; it is recorded in the journal"
 EXIT_NEEDS_MANUAL_CHECK = 5
 EXIT_CODES = {
     Outcome.DONE: 0,
@@ -80,6 +83,7 @@ OVERRIDE_OPTIONS = (
     click.option("--again", is_flag=True, help="Run even if the replica set was changed a short time ago."),
 )
 """The options that continue where a change would be refused because of other changes."""
+DETAILS_HINT = "--details shows checks, commands, proofs"
 DETAILS_OPTION = click.option(
     "--details", is_flag=True, help="Print all checks, commands and events, as is always done without a terminal."
 )
@@ -140,16 +144,12 @@ def confirm_from_options(plan: Plan, reason: str, yes: bool, confirm: str | None
     return Confirmation(require_reason(reason), confirm, is_script=not sys.stdin.isatty())
 
 
-def _ask_for_reason() -> str:
-    return str(click.prompt("reason", default="", show_default=False, err=True))
-
-
-def require_reason(reason: str, *, may_ask: bool = True) -> str:
+def require_reason(reason: str) -> str:
     """The reason from the option, or from the prompt. Raises UsageError if there is none."""
-    if not reason.strip() and may_ask and get_settings().interactive:
-        reason = _ask_for_reason()
+    if not reason.strip() and get_settings().interactive:
+        reason = click.prompt("reason", default="", show_default=False, err=True)
     if not reason.strip():
-        raise UsageError("--reason is required; it is recorded in the journal")
+        raise UsageError(MISSING_REASON_MESSAGE)
     return reason
 
 
@@ -176,21 +176,31 @@ async def confirm_plan(
         for warning in list_warnings(plan):  # the plan itself is not shown
             echo(warning, err=True)
         return confirmation
-    print_plan_to_confirm(required, details=details)
+    print_plan_to_confirm(required, details=details, hint=DETAILS_HINT)
     if required.refusal:
         echo(clean(required.refusal, limit=1000), err=True)
     if plan.blocking_checks or required.refusal:
         raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
-    if not reason.strip():
-        reason = require_reason(await ask_operator(_ask_for_reason), may_ask=False)
+    if not (reason := reason.strip() or await _ask_line("reason")).strip():
+        raise UsageError(MISSING_REASON_MESSAGE)
     if is_confirmed:
         return Confirmation(reason, confirm)
     expected = required.text_to_type or "yes"
-    question = partial(click.prompt, f"Type {expected} to confirm", default="", show_default=False, err=True)
-    if required.complete(await ask_operator(question)) != expected:
+    if required.complete(await _ask_line(f"Type {expected} to confirm")) != expected:
         echo("Not confirmed: nothing was changed", err=True)
         raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
     return required.confirm(reason, expected)
+
+
+async def _ask_line(question: str) -> str:
+    """Raises click.Abort at the end of the input."""
+    if get_settings().background_loop:
+        return str(await ask_operator(partial(click.prompt, question, default="", show_default=False, err=True)))
+    echo(f"{question}: ", err=True, nl=False)
+    await wait_until(lambda: select.select([sys.stdin], [], [], 0)[0], inf)  # Ctrl+C cannot end a thread that reads
+    if not (line := sys.stdin.buffer.readline()):
+        raise click.Abort
+    return line.decode(errors="replace").strip()
 
 
 def add_overrides(confirmation: Confirmation, without_lease: bool, again: bool) -> Confirmation:
@@ -209,7 +219,7 @@ def _make_plan_command(action: Action) -> click.Command:
         if as_json:
             echo_json(plan_to_json(new_plan))
         else:
-            print_plan(new_plan, details=details)
+            print_plan(new_plan, details=details, hint=DETAILS_HINT)
             if not new_plan.blocking_checks and (details or not sys.stdout.isatty()):
                 echo(f"options for `run`: {new_plan.cli_confirm_option} --reason TEXT")
         if new_plan.blocking_checks:

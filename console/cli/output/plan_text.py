@@ -23,7 +23,6 @@ from console.presentation.short_plan import present_short_plan
 STYLE_BY_LEVEL = {**tables.CELL_STYLES, StatusLevel.CHANGING: "cyan", StatusLevel.OFF: "dim"}
 WORD_BY_SYMBOL = str.maketrans({"●": "ok:", "▲": "warning:", "■": "failed:", "→": "to"})
 """For screen readers, and for terminals without these symbols."""
-DETAILS_HINT = "--details shows checks, commands, proofs"
 
 
 def has_symbols() -> bool:
@@ -37,15 +36,15 @@ def convert_lines(lines: Iterable[Line]) -> Text:
     )
 
 
-def print_plan(plan: Plan, *, details: bool = False) -> None:
-    """Print the short form at a terminal. Otherwise, and with `details`, print everything."""
+def print_plan(plan: Plan, *, details: bool = False, hint: str = "") -> None:
+    """Print the short form at a terminal. Otherwise, and with `details`, print everything; `hint` says how."""
     print_line(make_text(f"{plan.title} on {plan.cluster}", "bold"))
     if details or not sys.stdout.isatty():
         _print_details(plan, is_for_people=sys.stdout.isatty())
     elif has_symbols():
-        print_line(convert_lines([*present_short_plan(plan, tables.stdout.width, DETAILS_HINT), ()]))
+        print_line(convert_lines([*present_short_plan(plan, tables.stdout.width, hint), ()]))
     else:
-        for line in filter(None, present_short_plan(plan, tables.stdout.width, DETAILS_HINT)):
+        for line in filter(None, present_short_plan(plan, tables.stdout.width, hint)):
             echo(_spell_out(line))
 
 
@@ -82,9 +81,9 @@ def print_post_change_report(aftercare: PostChangeReport) -> None:
         print_line(make_text(f"to roll back the change: watchkeeper plan {aftercare.reversal}"))
 
 
-def print_plan_to_confirm(required: RequiredConfirmation, *, details: bool = False) -> None:
+def print_plan_to_confirm(required: RequiredConfirmation, *, details: bool = False, hint: str = "") -> None:
     """The plan, and the safeguard that its confirmation overrules."""
-    print_plan(required.plan, details=details)
+    print_plan(required.plan, details=details, hint=hint)
     if required.warning:
         echo(f"warning: {clean(required.warning, limit=1000)}", err=True)
 

@@ -10,7 +10,7 @@ from console.cli.common.echo import ignore_output_errors
 from console.cli.output import tables
 from console.cli.output.plan_text import convert_lines, has_symbols
 from console.presentation.lines import Line
-from console.presentation.progress import present_bar, present_outcome, present_steps
+from console.presentation.progress import present_status, present_steps
 
 REDRAW_INTERVAL_S = 0.5
 
@@ -55,5 +55,5 @@ class ProgressDisplay:
     def _present(self) -> list[Line]:
         width = tables.stdout.width
         now = datetime.now(UTC)
-        ending = present_outcome(self._run, width) or [present_bar(self._run, width, now)]
-        return [(), *present_steps(self._run.plan, self._run.events, width, now), (), *ending]
+        steps = present_steps(self._run.plan, self._run.events, width, now)
+        return [(), *steps, (), *present_status(self._run, width, now)]

@@ -35,7 +35,6 @@ class ParameterFields(Vertical):
         self._settings = self._action.read_current_values(session.snapshot, target, {})
 
     def compose(self) -> ComposeResult:
-        """One line for each parameter."""
         if self._settings:
             with Horizontal(classes="field setting"):
                 yield TextBlock(fixed=True)

@@ -1,7 +1,7 @@
 """A running change: its steps with their progress, the outcome, and the choice that it offers at a timeout."""
 
 from collections.abc import Sequence
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import Any, ClassVar
 
 from textual.app import ComposeResult
@@ -14,7 +14,7 @@ from console.change.model.events import Event
 from console.change.model.plan import Plan
 from console.cluster.base.outcome import Outcome
 from console.cluster.base.times import format_time_of_day
-from console.presentation.progress import present_bar, present_outcome, present_steps
+from console.presentation.progress import present_status, present_steps
 from console.presentation.step_choices import CONFIRM_QUESTIONS
 from console.tui.commands import make_bindings
 from console.tui.feed import SnapshotFeed
@@ -31,7 +31,6 @@ from console.tui.widgets.symbols import CELL_BY_EVENT_KIND
 WAITING_CELL = Cell("· waiting", styles.MUTED)
 RECOVERY_HINT = "To roll it back or resume it: Esc, then u"
 RUNNING_HINT = "Esc closes this screen; the change continues"
-REDRAW_INTERVAL_S = 0.5
 
 
 class RunScreen(Screen[None]):
@@ -48,7 +47,6 @@ class RunScreen(Screen[None]):
         self._shows_details = False
 
     def compose(self) -> ComposeResult:
-        """Steps, events, and the question."""
         yield from compose_header(self._feed, self._run.plan.title, self._run.id)
         yield VerticalScroll(TextBlock(self._draw_page, id="text"), id="page")
         yield TextBlock(self._draw_status, id="question")
@@ -56,6 +54,7 @@ class RunScreen(Screen[None]):
 
     def on_mount(self) -> None:
         self.screen_layout_refresh_signal.subscribe(self, lambda _: fit_page(self, "question"))
+        self._feed.change_signal.subscribe(self, lambda _: self._show())
         self.run_worker(self._follow(), exclusive=True)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
@@ -92,10 +91,8 @@ class RunScreen(Screen[None]):
         return events[-1].choices if is_asking else ()
 
     async def _follow(self) -> None:
-        timer = self.set_interval(REDRAW_INTERVAL_S, self._show)
         async for _ in self._run.follow():
             self._show()
-        timer.stop()
         self._show()
 
     def _show(self) -> None:
@@ -103,7 +100,7 @@ class RunScreen(Screen[None]):
         self.query_one(KeyBar).redraw()
 
     def _draw_page(self, width: int) -> list[Content]:
-        steps = [Content(""), *draw_steps(self._run.plan, self._run.events, width)]
+        steps = [Content(""), *draw_steps(self._run.plan, self._run.events, width, self._feed.newest_snapshot_time)]
         if not self._shows_details:
             return steps
         events = [draw_event(event, width) for event in reversed(self._run.events)]
@@ -112,7 +109,7 @@ class RunScreen(Screen[None]):
     def _draw_status(self, width: int) -> list[Content]:
         if self._choices:
             return [Content(""), *draw_choices(self, self._run.events[-1].question, "screen.decide", width)]
-        lines = present_outcome(self._run, width - 2) or [present_bar(self._run, width - 2, datetime.now(UTC))]
+        lines = present_status(self._run, width - 2, self._feed.newest_snapshot_time)
         hint = {None: RUNNING_HINT, Outcome.PARTIAL: RECOVERY_HINT}.get(self._run.outcome, "")
         return [Content(""), *draw_lines(lines, " "), draw_note(f"   {hint}")]
 
@@ -127,9 +124,8 @@ def draw_choices(screen: Screen[Any], question: str, action: str, width: int) ->
     return lines
 
 
-def draw_steps(plan: Plan, events: Sequence[Event], width: int) -> list[Content]:
-    """Each step of a plan with its mark and its time."""
-    return draw_lines(present_steps(plan, events, width, datetime.now(UTC)))
+def draw_steps(plan: Plan, events: Sequence[Event], width: int, now: datetime | None = None) -> list[Content]:
+    return draw_lines(present_steps(plan, events, width, now))
 
 
 def draw_event(event: Event, width: int) -> Content:

@@ -14,7 +14,7 @@ from console.change.review.shown_plan import ShownPlan
 from console.cluster.assessment.verdict import Condition
 from console.cluster.snapshot import Snapshot
 from console.presentation.lines import drop_blank_lines
-from console.presentation.plans import describe_risk
+from console.presentation.plans import describe_risk, format_form_title
 from console.presentation.short_plan import present_short_plan
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
@@ -42,6 +42,7 @@ class PlanScreen(Form[Run | None]):
     DEFAULT_CSS = """
     PlanScreen .planned .note, PlanScreen #says-reason { visibility: hidden; }
     PlanScreen .planned .here > .note, PlanScreen .here > #says-reason { visibility: visible; }
+    PlanScreen .outdated { text-opacity: 50%; }
     """
     AUTO_FOCUS = "#cancel"  # of a plan that cannot be started; else the first field to fill in
     key_scope: ClassVar[str] = "plan"
@@ -56,7 +57,7 @@ class PlanScreen(Form[Run | None]):
         """Whether the plan could be started at any time since this screen was opened."""
         self._started = False
         self._shows_details = False
-        self._room = 0
+        self._room = self.app.size.height
         self._shown = ShownPlan(feed.session, self._parameters.make_plan)
         self._required = feed.session.find_required_confirmation(self._shown.plan)
 
@@ -136,7 +137,7 @@ class PlanScreen(Form[Run | None]):
     def incomplete_fields(self) -> list[Input]:
         """The fields that must be filled in before the plan can start."""
         if self._blocker:
-            return self._parameters.setting_inputs if self._blocker == self._parameters.missing_value_hint else []
+            return self._parameters.setting_inputs if self._needs_value else []
         reason = self._get_field("reason")
         confirm = self._get_field("confirm")
         missing = [] if reason.value.strip() else [reason]
@@ -150,6 +151,10 @@ class PlanScreen(Form[Run | None]):
         if reason := self._shown.error_text or self._refusal:
             return reason
         return "" if self._shown.latest.steps else self._parameters.missing_value_hint or "No change needed"
+
+    @property
+    def _needs_value(self) -> bool:
+        return self._blocker == self._parameters.missing_value_hint != ""
 
     @property
     def _refusal(self) -> str:
@@ -200,7 +205,9 @@ class PlanScreen(Form[Run | None]):
         self.query_one("#go", Button).label = Content(title if len(title) <= MAX_BUTTON_LENGTH else "Run")
         self._parameters.update_from_plan(self._shown.latest)
         self._parameters.set_class(bool(self._parameters.missing_value_hint) and not self._blocker, "planned")
-        self.query_one("#same").display = not self._blocker
+        self.query_one("#same").display = can_start
+        self.query_one("#state").display = not can_start or bool(describe_risk(self._required))
+        self.query_one("#text").set_class(self._shown.is_outdated, "outdated")
         self.query_one("#says-confirm", TextBlock).show(lambda _: draw_confirm_prompt(confirm_text))
         redraw_text_blocks(self, "title", "text", "state", "same")
         if can_start and not self._can_start and (self.focused is None or self.focused.id == "cancel"):
@@ -214,13 +221,12 @@ class PlanScreen(Form[Run | None]):
         self.query_one(KeyBar).redraw()
 
     def _draw_page(self, width: int) -> list[Content]:
-        is_incomplete = self._blocker and self._blocker == self._parameters.missing_value_hint
-        if self._shown.is_waiting or (is_incomplete and not self._shows_details):
+        if self._shown.is_waiting or (self._needs_value and not self._shows_details):
             return []  # the form says what is missing
-        plan = self._shown.latest
+        plan = self._shown.plan if self._shown.is_outdated else self._shown.latest
         if self._shows_details:
             return [*draw_plan(plan, width), Content(""), shell.draw_wrapped_command(self.clipboard_text, width)]
-        return draw_lines(drop_blank_lines([*present_short_plan(plan, width), ()], self._room or self.app.size.height))
+        return draw_lines(drop_blank_lines([*present_short_plan(plan, width), ()], self._room))
 
     def _draw_verdict(self, width: int) -> Content:
         """While all is well, without the figures: the plan has its own."""
@@ -228,12 +234,10 @@ class PlanScreen(Form[Run | None]):
         return draw_verdict(self._feed, BRIEF_VERDICT_WIDTH if is_healthy else width)
 
     def _draw_title(self, width: int) -> list[Content]:
-        plan = self._shown.plan
-        title = plan.title if plan.steps or not self._parameters.missing_value_hint else f"{plan.action} {plan.target}"
-        return [draw_title(title, self._feed, width)]
+        return [draw_title(format_form_title(self._shown.plan, self._parameters.missing_value_hint), self._feed, width)]
 
     def _draw_status(self, width: int) -> list[Content]:
-        if self._blocker and self._blocker in (WAITING_TEXT, self._parameters.missing_value_hint):
+        if self._blocker == WAITING_TEXT or self._needs_value:
             return [draw_paragraph(Cell(" ► ", styles.BOLD), self._blocker, width, styles.BOLD)]
         if self._blocker:
             return [draw_problem(self._blocker, width)]

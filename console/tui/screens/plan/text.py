@@ -24,7 +24,7 @@ def draw_lines(lines: Iterable[Line], margin: str = "") -> list[Content]:
     ]
 
 
-def draw_confirm_hint(required: RequiredConfirmation, width: int, *, needs_reason: bool = False) -> Content:
+def draw_confirm_hint(required: RequiredConfirmation, width: int) -> Content:
     """The risk of a runbook's plan, and how to confirm it."""
     if required.text_to_type is None:
         hint = f"Not started. To run it: Tab to [{required.plan.title}], then Enter."
