@@ -29,6 +29,7 @@ from console.cli.commands.change import (
     CONFIRM_OPTIONS,
     OVERRIDE_OPTIONS,
     add_overrides,
+    can_ask,
     confirm_plan,
     follow_run,
     open_session,
@@ -188,8 +189,8 @@ def _make_recovery_command(verb: str, description: str) -> click.Command:
         as_json: bool,
     ) -> None:
         async def ask(required: RequiredConfirmation) -> Confirmation:
-            answer = add_overrides(await confirm_plan(required, reason, yes, confirm), without_lease, again)
-            return replace(answer, plan_hash=None)
+            answer = await confirm_plan(required, reason, yes, confirm, as_json=as_json, details=True)
+            return replace(add_overrides(answer, without_lease, again), plan_hash=None)
 
         raise click.exceptions.Exit(run_blocking(_recover(verb, run, ask, take_over, as_json)))
 
@@ -211,7 +212,7 @@ async def _recover(
             confirmation = await ask(session.find_required_confirmation(plan, run))
             await confirm_takeover(session, takeover, confirmation.reason, is_confirmed=take_over)
         else:
-            if get_settings().interactive:
+            if can_ask() and not as_json:
                 await _print_step_states(session, run)
             plan = session.plan_resume(run) if verb == "resume" else session.load_interrupted_plan(run)
             confirmation = await ask(session.find_required_confirmation(plan, run))
