@@ -12,7 +12,6 @@ from console.cluster.text import inflect, join_names, pluralize
 from console.presentation.rows import Status, StatusLevel
 from console.presentation.states import FINDING_SEVERITY_LEVELS
 
-MAX_OTHER_CAUSES = 2
 PHRASE_BY_ACTION = {
     "maint": "put {} into maintenance",
     "ready": "put {} back into service",
@@ -45,13 +44,12 @@ def present_card(snapshot: Snapshot) -> Card | None:
     cause, *others = causes
     consequences = [finding for finding in snapshot.findings if finding.cause == cause.key]
     severity = min((finding.severity for finding in (cause, *consequences)), key=list(Severity).index)
-    titles = [make_title(other) for other in others[:MAX_OTHER_CAUSES]]
-    more = [f"{len(others) - len(titles)} more"] if len(others) > len(titles) else []
+    more = f", and {len(others) - 1} more" if others[1:] else ""
     texts = {
         "Details": make_explanation(cause),
         "Clients": describe_clients(snapshot.availability),
         **_list_steps(cause, snapshot),
-        "Also": "; ".join((*titles, *more)),
+        "Also": make_title(others[0]) + more if others else "",
     }
     level = StatusLevel.OFF if severity is Severity.INFO else FINDING_SEVERITY_LEVELS[severity]
     return Card(Status(make_title(cause), level), {k: text for k, text in texts.items() if text}, len(consequences))

@@ -43,7 +43,7 @@ from tests.screens.steps import ONE_IN_MAINT, Steps, keys, plan
 from tests.tui.driver import Driver
 from tests.tui.fakes import StillSession, checking, console_on, never_connected
 from tests.tui.records import FixedJournal, SlowJournal, UnreadableJournal, interrupted, journal, left_drained
-from tests.tui.samples import samples
+from tests.tui.samples import samples, samples_until_fault
 
 pytestmark = pytest.mark.thorough
 
@@ -309,7 +309,7 @@ async def test_a_screen_is_as_approved(
     kept = _kept(name, snapshot)
     session = StillSession(snapshot, kept, READ_ONLY if name.endswith("read-only") else "")
     if name.startswith("dashboard-") and snapshot.has_been_read:
-        session.samples = samples(snapshot)
+        session.samples = samples_until_fault(healthy(), snapshot) if "-fault-" in name else samples(snapshot)
     monkeypatch.setattr(
         "console.tui.screens.records.verify_chain", lambda _: VerificationResult(9, "5be2f00d00112233", (CHANGED,))
     )

@@ -21,6 +21,12 @@ def samples(snapshot: Snapshot, count: int = 180, gap: range = range(70, 85)) ->
     )
 
 
+def samples_until_fault(before: Snapshot, after: Snapshot) -> tuple[Sample, ...]:
+    """Those of a healthy cluster, and those of the last 20 s with the fault."""
+    past = samples(before, gap=range(0))
+    return (*past[:-4], *(make_sample(after, sample.at_s) for sample in past[-4:]))
+
+
 def _sample(sample: Sample, number: int, unknown: bool) -> Sample:
     wave = 1 + sin(number / 9) / 2
     spike = 40.0 if number in range(120, 124) else 0.0
@@ -45,6 +51,7 @@ def _sample(sample: Sample, number: int, unknown: bool) -> Sample:
         requests_per_s=180 * wave,
         errors_per_s=sample.errors_per_s if sample.errors_per_s and number >= 177 else spike / 20,
         latency_ms=4.0 + spike * wave,
+        response_ms=sample.response_ms and sample.response_ms * (0.65 + wave / 4),
         lag_s=spike / 10,
         servers=tuple(
             replace(

@@ -94,6 +94,15 @@ async def test_a_tip_is_counted_beside_its_key_and_f_selects_the_finding_of_the_
         assert "app2 is out of service" in pilot.read("whole")
 
 
+async def test_the_card_does_not_pause() -> None:
+    async with opened(StillSession(draining())) as pilot:
+        pilot.app.feed.set_paused(True)
+        pilot.app.feed.publish(primary_lost())
+        await pilot.pause()
+        assert "writes fail" in pilot.read("findings")
+        assert "PRIMARY" in pilot.read_rows("replica_set")[0]
+
+
 async def test_each_server_has_its_requests_errors_and_response_time() -> None:
     async with opened(StillSession(with_traffic(calm(), app2=FAILED))) as pilot:
         assert [" ".join(row[1:].split()[:9]) for row in pilot.read_rows("app")[:2]] == [

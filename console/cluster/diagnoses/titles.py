@@ -8,7 +8,7 @@ from console.cluster.text import clean
 
 MAX_TITLE_LENGTH = 60
 END_OF_STATEMENT = re.compile(r"[.;] |\.$|$")
-END_OF_CLAUSE = re.compile(r": |, (?=but |although |because |so |whose )| \(")
+END_OF_CLAUSE = re.compile(r", (?=but |although |because |so |whose )| \(")
 
 
 def make_title(finding: Finding) -> str:
@@ -16,7 +16,8 @@ def make_title(finding: Finding) -> str:
     declared = FINDING_TYPES[finding.code].title if finding.code in FINDING_TYPES else ""
     text = declared.replace("{subject}", finding.subject) or finding.message
     statement = END_OF_STATEMENT.split(text, 1)[0]
-    beginnings = [statement, *reversed([statement[: end.start()] for end in END_OF_CLAUSE.finditer(statement)])]
+    claim = statement.partition(": ")[0]
+    beginnings = [statement, claim, *reversed([claim[: end.start()] for end in END_OF_CLAUSE.finditer(claim)])]
     whole = (part for part in beginnings if len(part) <= MAX_TITLE_LENGTH and part.count("(") == part.count(")"))
     return (next(whole, None) or clean(statement, MAX_TITLE_LENGTH)).replace("`", "")
 

@@ -123,7 +123,7 @@ def format_number(value: float) -> str:
 
 def _draw_title(series: Series, width: int) -> list[Cell]:
     value = format_latest_value(series)
-    title = series.title if len(series.title) + len(value.text) < width else series.title.split()[0]
+    title = series.title if len(series.title) + len(value.text) + 1 < width else series.title.split()[0]
     cells = [Cell(f"{title} ", styles.MUTED), value]
     peak = f"  max {format_number(max(series.known_values))}" if any(series.known_values) else ""
     room = width - sum(len(cell.text) for cell in cells)

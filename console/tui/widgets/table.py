@@ -340,8 +340,8 @@ class Table(ScrollView, can_focus=True):
         margin = "" if self._framed else " "
         pointer = "►" if self.has_focus else margin
         summary = [] if self._title_width and (flags or more) else [Cell(f"{data.summary.text}  ", data.summary.style)]
-        *cells, last = Cell(f"{pointer}{data.title}  ", "bold"), *data.tabs, *flags, *summary, *more
-        return [*cells, Cell(last.text.rstrip(), last.style)]
+        cells = [Cell(f"{pointer}{data.title}  ", "bold"), *data.tabs, *flags, *summary, *more]
+        return [*cells[:-1], Cell(cells[-1].text.rstrip(), cells[-1].style)]
 
     def _format_heading(self, index: int) -> str:
         """The title of a column, with an arrow if the rows are sorted by it."""

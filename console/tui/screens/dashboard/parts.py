@@ -73,7 +73,7 @@ class DashboardParts:
         return draw_header(self._feed, width, self.driver)
 
     def draw_status(self, width: int) -> Content:
-        return draw_verdict(self._feed, width, has_card=not self._feed.paused)
+        return draw_verdict(self._feed, width, has_card=True)
 
     def fill_tables(self, snapshot: Snapshot) -> None:
         for tier, make_table in TABLE_BUILDERS.items():
@@ -91,7 +91,7 @@ class DashboardParts:
         spares = {"app": len(snapshot.spare_servers), "replica_set": len(snapshot.spare_members)}
         heights = compute_tier_heights(height, tiers, spares, wide=wide)
         room = max(0, height - FIXED_LINES - heights["tiers"] - (screen.query_one(KeyBar).line_count - 1))
-        card = present_card(snapshot)
+        card = present_card(feed.newest_snapshot or snapshot)  # like the verdict, it does not pause
         card_lines = draw_card(card, width, room, self._list_card_keys(card, snapshot)) if card else []
         inner_width = width - FRAME_HEIGHT if wide else width
         has_events = len(feed.events) > 0 and (wide or card is None)
@@ -118,7 +118,7 @@ class DashboardParts:
     def _list_card_keys(self, card: Card, snapshot: Snapshot) -> list[Cell]:
         related = f", {pluralize(card.consequence_count, 'consequence')}" if card.consequence_count else ""
         keys = [*make_key_hint(self._get_key("view.findings"), f"details and next step{related}")]
-        if all(node.health is not Health.UP for node in (*snapshot.balancers, *snapshot.replica_set.members)):
+        if not any(node.health is Health.UP for node in snapshot.balancers) and not snapshot.replica_set.voters_up:
             keys += make_key_hint(self._get_key("view.connections"), "test the connections")
         return keys
 
