@@ -14,7 +14,7 @@ from console import api
 ROOT = Path(__file__).resolve().parents[1]
 NAMES = sorted(name for name, value in vars(api).items() if not name.startswith("_") and not inspect.ismodule(value))
 Function = ast.FunctionDef | ast.AsyncFunctionDef
-TWIN_DOCSTRING = re.compile(r"Return what `(\w+)` would (?:send|do)(, one command per line)?, for the plan[^.]*\.(.*)")
+TWIN_DOCSTRING = re.compile(r"Return what `(\w+)` would (?:send|do)(, one command per line)?, for the plan.*")
 
 
 class Definition(NamedTuple):
@@ -72,9 +72,7 @@ def describe_methods(methods: list[Function]) -> list[str]:
     for node in methods:
         twin = TWIN_DOCSTRING.fullmatch(get_docstring(node))
         if twin and twin[1] in lines and arguments[twin[1]] == arguments[node.name]:
-            lines[twin[1]] += (
-                f" Shown by `{node.name}`{twin[2] or ''}{twin[3].replace(' Raises', ', which raises') or '.'}"
-            )
+            lines[twin[1]] += f" Shown by `{node.name}`{twin[2] or ''}."
         else:
             lines[node.name] = describe_function(node)
     return list(lines.values())
