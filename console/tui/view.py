@@ -24,6 +24,8 @@ if TYPE_CHECKING:
     from console.ports.config.clusterfile import ClusterFile
     from console.tui.runbook_driver import RunbookDriver
 
+FILTER_PLACEHOLDER = "filter: db · !db (without db) · -f abc (letters in order)"
+
 
 class Navigation(Protocol):
     """What screens and the application need from the navigator, which imports all of them."""
@@ -84,11 +86,8 @@ class View(Screen[ScreenResultType]):
 
     def compose_footer(self) -> ComposeResult:
         """The last lines of the screen: the prompt and the key bar."""
-        yield self.make_prompt()
+        yield Prompt()
         yield KeyBar(self.key_scope, "view")
-
-    def make_prompt(self) -> Prompt:
-        return Prompt(tuple)
 
     @property
     def visible_tables(self) -> Iterator[Table]:
@@ -114,7 +113,7 @@ class View(Screen[ScreenResultType]):
         """Open the prompt for a filter of this table."""
         self._prompt_table = self.current_table
         if self._prompt_table is not None:
-            self.query_one(Prompt).open("/", self._prompt_table.filter_text)
+            self.query_one(Prompt).open(self._prompt_table.filter_text, FILTER_PLACEHOLDER)
 
     @property
     def selected_time(self) -> datetime | None:
@@ -179,9 +178,8 @@ class View(Screen[ScreenResultType]):
         self._close_prompt()
 
     def _close_prompt(self) -> None:
-        self.query_one(Prompt).close()
-        if table := self._prompt_table or self.current_table:
-            table.focus()
+        self.query_one(Prompt).display = False
+        self.set_focus(self._prompt_table or next(iter(self.focus_chain), None))
 
 
 class NodesView(View[None]):

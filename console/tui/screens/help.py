@@ -29,8 +29,7 @@ class HelpScreen(TextScreen):
         return action == "filter" or super().check_action(action, parameters)
 
     def action_filter(self) -> None:
-        self.query_one(Prompt).open("/", self._query)
-        self.query_one(Prompt).placeholder = "words to find"
+        self.query_one(Prompt).open(self._query, "words to find")
 
     def apply_filter(self, text: str) -> None:
         self._query = text

@@ -14,7 +14,6 @@ from textual.notifications import Notification
 from textual.screen import Screen
 from textual.strip import Strip
 from textual.style import Style
-from textual.suggester import Suggester
 from textual.visual import RenderOptions, Visual
 from textual.widget import Widget
 from textual.widgets import Input
@@ -25,7 +24,7 @@ from console.tui.widgets import styles
 from console.tui.widgets.fields import TextField
 from console.tui.widgets.styled_text import Cell, cut_lines, draw_line, draw_paragraph, make_key_hint
 
-PROMPT_KEYS = (("enter", "accept"), ("tab", "complete"), ("esc", "cancel"))
+PROMPT_KEYS = (("enter", "accept"), ("esc", "cancel"))
 DrawFunction = Callable[[int], Sequence[Content]]
 """Returns the lines for a width."""
 NOTICE_MAX_HEIGHT_DIVISOR = 5
@@ -215,60 +214,27 @@ def is_command_enabled(screen: Screen[Any], command: Command) -> bool:
     return is_offered(name, parameters) and screen.check_action(name, parameters) is not False
 
 
-class CommandSuggester(Suggester):
-    """Completes commands and names; they are determined once each time the prompt is opened for a command."""
-
-    def __init__(self, names: Callable[[], Sequence[str]]) -> None:
-        super().__init__(use_cache=False, case_sensitive=True)
-        self._names = names
-        self._cached: Sequence[str] | None = ()
-
-    def reset(self, *, complete: bool) -> None:
-        """Complete what is typed from now on, or nothing."""
-        self._cached = None if complete else ()
-
-    async def get_suggestion(self, value: str) -> str | None:
-        """The first name that starts with the typed text."""
-        if not value:
-            return None
-        if self._cached is None:
-            self._cached = self._names()
-        return next((name for name in self._cached if name.startswith(value)), None)
-
-
 class Prompt(TextField):
-    """The input line at the bottom, for a command or a filter; esc closes it."""
+    """The input line at the bottom, for a filter or a search; esc closes it."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("escape", "cancel", "cancel", show=False),
-        Binding("tab", "cursor_right", "complete", show=False),
+        Binding("tab", "end", "end", show=False),
     ]
 
     class Cancelled(Message):
         """The prompt was closed with esc."""
 
-    def __init__(self, names: Callable[[], Sequence[str]]) -> None:
-        self._completions = CommandSuggester(names)
-        super().__init__(id="prompt", compact=True, select_on_focus=False, suggester=self._completions)
+    def __init__(self) -> None:
+        super().__init__(id="prompt", compact=True, select_on_focus=False)
         self.display = False
-        self.mode = ""
 
-    def open(self, mode: str, value: str = "") -> None:
-        """Open the prompt for a command (`:`) or a filter (`/`)."""
-        self.mode = mode
-        self._completions.reset(complete=mode == ":")
-        self.placeholder = {
-            "/": "filter: db · !db (without db) · -f abc (letters in order)",
-            ":": "command: drain app2 · topology · theme NAME",
-        }[mode]
+    def open(self, value: str, placeholder: str) -> None:
+        self.placeholder = placeholder
         self.value = value
         self.cursor_position = len(value)
         self.display = True
         self.screen.set_focus(self)  # at once: the next keys must not run commands of the dashboard
-
-    def close(self) -> None:
-        self.display = False
-        self.mode = ""
 
     def action_cancel(self) -> None:
         """Close the prompt without a result."""

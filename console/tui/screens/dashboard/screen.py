@@ -19,7 +19,7 @@ from console.tui.last_state import LastState, draw_last_state
 from console.tui.unfinished_work import describe_interrupted_runs
 from console.tui.view import NodesView
 from console.tui.widgets import styles
-from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
+from console.tui.widgets.common import KeyBar, Prompt, TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import Cell, draw_line, draw_paragraph
 
 if TYPE_CHECKING:
@@ -145,7 +145,7 @@ class Dashboard(NodesView):
     async def _mount_parts(self) -> None:
         self._wait_timer.stop()
         await self.query_one("#before").remove()
-        await self.mount(*self._parts.make_widgets(), self.make_prompt(), before=self.query_one(KeyBar))
+        await self.mount(*self._parts.make_widgets(), Prompt(), before=self.query_one(KeyBar))
         self._is_built = True
         self.query_one("#app").focus()
 

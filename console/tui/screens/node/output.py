@@ -65,9 +65,7 @@ class NodeOutputScreen(View[None]):
 
     def action_search(self) -> None:
         """Ask for the search text."""
-        prompt = self.query_one(Prompt)
-        prompt.open("/", self.query_one(Pager).search_text)
-        prompt.placeholder = "text to find"
+        self.query_one(Prompt).open(self.query_one(Pager).search_text, "text to find")
 
     def action_go_to_match(self, step: int) -> None:
         """Go to the next or previous match."""
@@ -88,17 +86,8 @@ class NodeOutputScreen(View[None]):
         return action != "filter" and super().check_action(action, parameters)
 
     def on_input_submitted(self, event: Input.Submitted) -> None:
-        """Search for the text; commands are handled by the view."""
-        if self.query_one(Prompt).mode != "/":
-            super().on_input_submitted(event)
-            return
         self.query_one(Pager).start_search(event.value)
-        self._close_prompt()
         self.action_go_to_match(1)
-
-    def _close_prompt(self) -> None:
-        self.query_one(Prompt).close()
-        self.query_one(Pager).focus()
 
     def _show_status(self) -> None:
         redraw_text_blocks(self, "standing")
