@@ -22,7 +22,7 @@ from console.change.journal.opening import open_journal
 from console.change.journal.run_state import list_unfinished_runs
 from console.change.journal.self_test import check_journal
 from console.change.members.step_down_to import SUCCESSOR_PARAMETER
-from console.change.model.action import Action, ParameterValue
+from console.change.model.action import Action, ParameterValue, ReverseAction
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.data_wait import FreshDataWaiter, find_pending_inspection
 from console.change.planning.planner import make_plan
@@ -31,6 +31,7 @@ from console.change.planning.remaining_impact import reassess_remaining_steps
 from console.change.pools.down_balancers import drop_down_balancers_from_plan
 from console.change.reports.aftercare import Baseline, PostChangeReport, compare_with_baseline, is_change_to_blame
 from console.change.reports.lasting_changes import read_lasting_changes
+from console.change.reports.reversals import ReversalStack
 from console.change.review.required_confirmation import RequiredConfirmation, find_required_confirmation
 from console.change.runbook import Runbook
 from console.change.runbook.dry_run import DryRunStage, dry_run
@@ -78,6 +79,7 @@ class Session(Monitor):
         self.sharing: RunSharing | None = None
         self._copier: JournalCopier | None = None
         self._baseline: tuple[Run, Baseline] | None = None
+        self._reversals = ReversalStack()
         self._warned_run: Run | None = None
         self._started_targets: set[str] = set()
         self._drill_history = DrillHistory(state_dir, self.cluster)
@@ -270,6 +272,11 @@ class Session(Monitor):
             return None
         changed = run.outcome is Outcome.DONE and bool(run.plan.steps)
         return compare_with_baseline(run.plan, before, self.samples, run.ended_s) if changed else None
+
+    @property
+    def next_reversal(self) -> ReverseAction | None:
+        """The action that rolls back the newest change of this session that is still in effect."""
+        return self._reversals.find_next(self.run, self.assess_last_change())
 
     def take_regression_warning(self) -> str:
         """What is worse since the last change, if that may be the reason; only once for each change."""

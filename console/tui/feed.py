@@ -13,7 +13,6 @@ from console.cluster.events.grouping import EventLog
 from console.ports.system.error import OperatorError
 from console.tui import find_verdict
 from console.tui.chart_history import ChartHistory
-from console.tui.reversals import ReversalStack
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -77,7 +76,6 @@ class SnapshotFeed:
         self.damage: list[str] = []
         """In a replay: what is missing in the recording."""
         self._session: Session | None = None
-        self._reversals: ReversalStack | None = None
 
     @property
     def connected(self) -> bool:
@@ -131,10 +129,7 @@ class SnapshotFeed:
     @property
     def last_change_reversal(self) -> "ReverseAction | None":
         """The action that reverses the newest change of this console that is still in effect; None if there is none."""
-        if self._session is None or self._session.run is None:
-            return None
-        self._reversals = self._reversals or ReversalStack(self._session)
-        return self._reversals.next_reversal
+        return self._session.next_reversal if self._session else None
 
     def start_recording(self) -> None:
         self.is_recording = True

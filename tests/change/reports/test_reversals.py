@@ -1,4 +1,4 @@
-"""The key `b` reverses one change after the other, the newest first."""
+"""A session rolls back one change after the other, the newest first."""
 
 from pathlib import Path
 
@@ -6,7 +6,6 @@ import pytest
 
 from console.change.engine.run import Confirmation
 from console.session import Session
-from console.tui.reversals import ReversalStack
 from tests.change.memory_session import memory_session
 
 pytestmark = pytest.mark.virtual_time
@@ -20,17 +19,16 @@ async def done(session: Session, action: str, target: str, **given: int) -> None
 
 async def test_each_reversal_leads_to_the_change_before_it(tmp_path: Path) -> None:
     async with memory_session(tmp_path, name="reversals") as (session, _):
-        reversals = ReversalStack(session)
-        assert reversals.next_reversal is None
+        assert session.next_reversal is None
         await done(session, "set-weight", "app1", weight=50)
-        assert str(reversals.next_reversal) == "set-weight app1 --weight 100"
+        assert str(session.next_reversal) == "set-weight app1 --weight 100"
         await done(session, "set-weight", "app1", weight=20)
-        assert str(reversals.next_reversal) == "set-weight app1 --weight 50"
+        assert str(session.next_reversal) == "set-weight app1 --weight 50"
         await done(session, "maint", "app2")
-        assert str(reversals.next_reversal) == "ready app2"
+        assert str(session.next_reversal) == "ready app2"
         await done(session, "ready", "app2")
-        assert str(reversals.next_reversal) == "set-weight app1 --weight 50"
+        assert str(session.next_reversal) == "set-weight app1 --weight 50"
         await done(session, "set-weight", "app1", weight=50)
-        assert str(reversals.next_reversal) == "set-weight app1 --weight 100"
+        assert str(session.next_reversal) == "set-weight app1 --weight 100"
         await done(session, "set-weight", "app1", weight=100)
-        assert reversals.next_reversal is None
+        assert session.next_reversal is None
