@@ -5,7 +5,7 @@ import shlex
 import time
 from asyncio import StreamReader, StreamWriter
 from collections.abc import AsyncIterator, Callable, Sequence
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager, nullcontext, suppress
 from typing import Any, cast
 
 from console.api import Completed, ReasonCode, ShellError, classify
@@ -40,11 +40,18 @@ class _SessionLimit:
 class HostConnection:
     """The shell of one host; `spec` is its name, or a jump list that ends with it."""
 
-    def __init__(self, spec: str, settings: ConnectionSettings, get_host: Callable[[str], "HostConnection"]) -> None:
+    def __init__(
+        self,
+        spec: str,
+        settings: ConnectionSettings,
+        get_host: Callable[[str], "HostConnection"],
+        proxy_logins: asyncio.Semaphore,
+    ) -> None:
         self.spec = spec
         self.name = spec.rpartition(",")[2]
         self._settings = settings
         self._get_host = get_host
+        self._proxy_logins = proxy_logins
         self._connection: asyncssh.SSHClientConnection | None = None
         self._connecting: asyncio.Task[asyncssh.SSHClientConnection] | None = None
         self._backoff_s = MIN_BACKOFF_S
@@ -175,7 +182,8 @@ class HostConnection:
             target = await resolve_target(self.spec, self._settings)
             jump = await self._get_host(target.proxy_jump).get_connection() if target.proxy_jump else None
             tunnel = jump or target.proxy_command
-            async with asyncio.timeout(target.timeout_s):
+            permit = self._proxy_logins if target.proxy_command else nullcontext()
+            async with permit, asyncio.timeout(target.timeout_s):
                 yield target, {**target.options, "tunnel": tunnel, "client_factory": lambda: client}
         except ShellError as problem:
             raise ShellError(explain_jump_error(problem, self.name, target)) from None

@@ -13,6 +13,9 @@ from .target import ConnectionSettings, resolve_target
 # asyncssh logs every connection and channel.
 logging.getLogger("asyncssh").setLevel(logging.WARNING)
 
+MAX_PROXY_LOGINS = 8
+"""Each ProxyCommand may log in to the same gateway, and sshd drops connections above 10 unfinished logins."""
+
 
 class HostConnections:
     """Connects to each host when it is first used."""
@@ -21,11 +24,12 @@ class HostConnections:
         self._settings = settings
         self._hosts: dict[str, HostConnection] = {}
         self._gateways: dict[str, Gateway] = {}
+        self._proxy_logins = asyncio.Semaphore(MAX_PROXY_LOGINS)
 
     def get_host_connection(self, spec: str) -> HostConnection:
         """A host by node name or alias, or a jump list that ends with it."""
         if spec not in self._hosts:
-            self._hosts[spec] = HostConnection(spec, self._settings, self.get_host_connection)
+            self._hosts[spec] = HostConnection(spec, self._settings, self.get_host_connection, self._proxy_logins)
         return self._hosts[spec]
 
     def get_gateway(self, spec: str) -> Gateway:
