@@ -49,7 +49,7 @@ OPTIONS_WITH_VALUE = frozenset(
     | {"id", "idle-ping", "init-addr", "init-state", "inter", "interface", "log-bufsize", "log-proto", "max-reuse"}
     | {"maxconn", "maxqueue", "minconn", "namespace", "npn", "observe", "on-error", "on-marked-down", "on-marked-up"}
     | {"pool-conn-name", "pool-low-conn", "pool-max-conn", "pool-purge-delay", "port", "proto", "proxy-v2-options"}
-    | {"redir", "resolve-net", "resolve-opts", "resolve-prefer", "resolvers", "rise", "set-proxy-v2-tlv-fmt", "shard"}
+    | {"redir", "resolve-net", "resolve-opts", "resolve-prefer", "resolvers", "rise", "shard"}
     | {"sigalgs", "slowstart", "sni", "socks4", "source", "ssl-max-ver", "ssl-min-ver", "tcp-md5sig", "tcp-ut", "track"}
     | {"verify", "verifyhost", "weight", "ws", "ktls", "quic-cc-algo"}
 )
@@ -87,7 +87,8 @@ def parse_options(words: Iterable[str]) -> dict[str, str]:
     for word in rest:
         if word.startswith("no-"):
             options.pop(word.removeprefix("no-"), None)
-        options[word] = next(rest, "") if word in OPTIONS_WITH_VALUE else ""
+        has_value = word in OPTIONS_WITH_VALUE or word.startswith("set-proxy-v2-tlv-fmt(")
+        options[word] = next(rest, "") if has_value else ""
     return options
 
 

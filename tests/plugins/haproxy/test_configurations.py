@@ -131,6 +131,8 @@ CHECKS = {
     "TCP on another port": "option tcp-check\n tcp-check connect port {other}\n tcp-check send PING",
 }
 
+CHECKS_SINCE_3_1 = {"header after the version": "option httpchk HEAD /own HTTP/1.1 own.example"}
+
 
 @dataclass
 class Recorder:
@@ -171,10 +173,12 @@ async def test_health_checks_are_those_of_haproxy(tmp_path: Path) -> None:
     recorders = [Recorder(name) for name in CHECKS]
     async with AsyncExitStack() as stack:
         text = HEAD
+        version_test = await asyncio.create_subprocess_exec(programs.find_haproxy(), "-cc", "version_atleast(3.1)")
+        checks = CHECKS if await version_test.wait() else CHECKS | CHECKS_SINCE_3_1
         for number, recorder in enumerate(recorders):
             await recorder.start(stack)
             port, other = recorder.ports
-            rules = CHECKS[recorder.name].format(other=other)
+            rules = checks[recorder.name].format(other=other)
             text += f"backend b{number} from base\n {rules}\n server app{number} 127.0.0.1:{port}\n"
         (tmp_path / "haproxy.cfg").write_text(text)
         found = await stack.enter_async_context(running(tmp_path / "haproxy.cfg"))

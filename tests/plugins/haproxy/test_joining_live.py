@@ -162,7 +162,7 @@ async def test_whether_a_backend_takes_servers_and_weights_is_known_before(
     name = f"b{number}-{kind}"
     [backend] = [pool for pool in (await haproxy.look()).pools if pool.name == name]
     added = await refusal(haproxy.add_server(name, "new", address="127.0.0.1:9", weight=1, options=backend.options))
-    assert ("must use a dynamic load balancing" in added) is bool(backend.refuses_servers)
+    assert ("dynamic load balancing" in added) is bool(backend.refuses_servers)
     weighed = await refusal(haproxy.set_weight(name, "app1", 5))
     assert ("static LB algorithm" in weighed) is bool(backend.refuses_weights)
     await haproxy.delete_server(name, "new")

@@ -25,6 +25,11 @@ pytestmark = pytest.mark.live
 
 
 @pytest.fixture(scope="module")
+def printed_version() -> str:
+    return subprocess.run([programs.find_haproxy(), "-v"], capture_output=True, text=True, check=True).stdout
+
+
+@pytest.fixture(scope="module")
 def folder() -> Iterator[Path]:
     made = Path(tempfile.mkdtemp(prefix="wk"))  # the path of a socket must be short
     yield made
@@ -107,11 +112,11 @@ def server(view: BalancerView, backend: str, name: str) -> PoolMember:
 
 
 async def test_a_look_tells_the_process_and_its_backends(
-    haproxy: HAProxy, process: subprocess.Popen[bytes], folder: Path
+    haproxy: HAProxy, process: subprocess.Popen[bytes], folder: Path, printed_version: str
 ) -> None:
     view = await haproxy.look()
     assert (view.health, view.reason, view.process_id, view.writable) == (Health.UP, "", process.pid, True)
-    assert view.version.startswith("2.")
+    assert f" version {view.version} " in printed_version
     assert view.backends == ("app", "table", "plain")
     user = await connect(f"unix://{folder}/user").look()
     assert (user.health, user.writable) == (Health.UP, False)
