@@ -2,30 +2,13 @@
 
 from msgspec.structs import replace
 from textual.binding import Binding, BindingType
+from textual.keys import key_to_character
 
 from console.cluster.base.immutable import Immutable
 from console.presentation.step_choices import STEP_TIMEOUT_CHOICES
 
-KEY_NAMES = {
-    "slash": "/",
-    "colon": ":",
-    "question_mark": "?",
-    "exclamation_mark": "!",
-    "left_square_bracket": "[",
-    "minus": "-",
-    "right_square_bracket": "]",
-    "comma": ",",
-    "full_stop": ".",
-    "less_than_sign": "<",
-    "greater_than_sign": ">",
-    "left_curly_bracket": "{",
-    "right_curly_bracket": "}",
-    "at": "@",
-    "escape": "esc",
-    "pagedown": "PgDn",
-    "pageup": "PgUp",
-}
-
+KEY_NAMES = {"slash": "/", "minus": "-", "at": "@", "escape": "esc", "pagedown": "PgDn", "pageup": "PgUp"}
+"""Other keys are shown as the character that they type, or by their name."""
 PRIORITY_BINDING_ACTIONS = (
     "navigator.replay_seek",
     "navigator.replay_export",
@@ -37,7 +20,7 @@ PRIORITY_BINDING_ACTIONS = (
     "screen.show_options",
 )
 """Actions that run before the next key is handled: the text typed after them belongs to what they open."""
-SORT_HELP = "Sort by the column that starts with this letter; press again to reverse, a third time to reset"
+SORT_HELP = "Sort by the column with this first letter: ascending, descending, then as before"
 RAW_OUTPUT_HELP = "Show raw output from HAProxy, nginx or MongoDB"
 LOGS_HELP = "Show the last lines of the service log"
 GO_TO_DASHBOARD_HELP = "Return to the dashboard"
@@ -225,9 +208,7 @@ COMMANDS = (
     Command("records.detail", "enter", "details", "Show the whole record", "screen.detail"),
     Command("records.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
     Command("records.back", "escape", "back", GO_BACK_HELP, "screen.back"),
-    Command(
-        "findings.mend", "enter", "next step", "Open the next step; nothing is changed yet", "screen.open_next_step"
-    ),
+    Command("findings.mend", "enter", "next step", "Open the next step; nothing changes yet", "screen.open_next_step"),
     Command("findings.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
     Command("fleet.open", "enter", "open", "Close this cluster and open the selected one", "screen.open"),
     Command("fleet.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
@@ -271,14 +252,10 @@ COMMANDS = (
         "left_curly_bracket",
         "previous event",
         "Go back one event",
-        "navigator.replay_seek_event(-1)",
+        "navigator.replay_event(-1)",
     ),
     Command(
-        "replay.next-event",
-        "right_curly_bracket,n",
-        "next event",
-        "Go forward one event",
-        "navigator.replay_seek_event(1)",
+        "replay.next-event", "right_curly_bracket,n", "next event", "Go forward one event", "navigator.replay_event(1)"
     ),
     Command("replay.minute-back", "less_than_sign", "minute back", "Go back one minute", "navigator.replay_skip(-60)"),
     Command(
@@ -309,9 +286,7 @@ COMMANDS = (
     ),
     Command("page.up", "k", "up", "Scroll up one line; also with Up", "app.scroll_page(-1)", False),
     Command("page.down", "j", "down", "Scroll down one line; also with Down", "app.scroll_page(1)", False),
-    Command(
-        "everywhere.help", "question_mark,f1", "help", "Show the keys of this screen, then all others", "navigator.help"
-    ),
+    Command("everywhere.help", "question_mark,f1", "help", "Show and search all keys", "navigator.help"),
     Command("everywhere.palette", "ctrl+p", "find", FIND_HELP, "navigator.open_finder", False),
     Command("everywhere.redraw", "ctrl+l", "redraw", "Redraw the screen", "app.redraw", False),
     Command("everywhere.tour", "f2", "tour", "Show or hide the tour (only in the demo)", "app.tour", False),
@@ -322,7 +297,7 @@ COMMANDS_BY_ID = {command.id: command for command in COMMANDS}
 
 def format_keys(keys: str) -> str:
     """The names of keys as users know them."""
-    return " ".join(KEY_NAMES.get(key, key) for key in keys.split(","))
+    return " ".join(KEY_NAMES.get(key) or (key_to_character(key) or "").strip() or key for key in keys.split(","))
 
 
 def list_commands(*scopes: str) -> tuple[Command, ...]:

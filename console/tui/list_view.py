@@ -38,6 +38,10 @@ class ListView(View[None], Generic[ItemT]):
         self.query_one(Table).show(data)
         self.on_table_cursor_moved()
 
+    def select_row(self, key: str | None) -> None:
+        """Select the row with this key, or else the first one."""
+        self.query_one(Table).cursor = list(self.items).index(key) if key in self.items else 0
+
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         if action == self.open_action and self.hides_open_key:
             return self.selected_item is not None

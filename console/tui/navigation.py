@@ -122,9 +122,7 @@ class Navigator(ReplayNavigator):
             self.open_plan(action, next(iter(targets), ""), values)
             return
         if values:
-            self._app.show_notice(
-                "Options apply to one target only; for several targets, set them in the form", "warning"
-            )
+            self._app.show_notice("For several targets, set the options in the form", "warning")
         with show_errors(self._app):
             self.open_runbook(make_batch_runbook(self._app.feed.session.snapshot, action, targets))
 

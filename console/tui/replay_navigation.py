@@ -70,7 +70,7 @@ class ReplayNavigator:
     async def action_replay_skip(self, seconds: int) -> None:
         await self._move(lambda player, moment: player.skip(moment, seconds))
 
-    async def action_replay_seek_event(self, direction: int) -> None:
+    async def action_replay_event(self, direction: int) -> None:
         await self._move(lambda player, moment: player.seek_event(moment, direction))
 
     async def action_replay_seek(self) -> None:

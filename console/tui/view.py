@@ -100,11 +100,6 @@ class View(Screen[ScreenResultType]):
         return self.focused if isinstance(self.focused, Table) else next(self.visible_tables, None)
 
     @property
-    def active_table(self) -> Table | None:
-        """The table that keys act on: it has the focus, or had it before the prompt."""
-        return self.focused if isinstance(self.focused, Table) else self._prompt_table
-
-    @property
     def clipboard_text(self) -> str:
         """The text for the clipboard; by default the selected name."""
         return (self.current_table.selected_key or "") if self.current_table else ""

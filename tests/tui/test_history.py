@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from console.change.journal import Journal
 from console.cluster.events.timeline_entry import TimelineEntry
-from console.cluster.incidents.incident import Incident, UnobservedPeriod
+from console.cluster.incidents.incident import Incident, Interruption, UnobservedPeriod, describe_interruptions
 from console.cluster.incidents.observation import make_monitoring_gap_incident
 from console.cluster.incidents.tracker import IncidentTracker
 from tests.cluster.pictures import calm
@@ -123,3 +123,8 @@ async def test_corrupt_records_and_unfinished_changes_are_named() -> None:
         await pilot.see("The journal has 1 corrupt record")
         assert "Unfinished: maint app3. Press u" in pilot.words
         assert "refused: another server must serve" in pilot.words
+
+
+def test_an_interruption_too_short_to_measure_is_not_called_zero_seconds() -> None:
+    part = Interruption(service="writes", started_at=get_time(0), ended_at=get_time(0.01))
+    assert describe_interruptions(part) == "writes stopped for a moment (estimated)"

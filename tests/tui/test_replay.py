@@ -8,10 +8,8 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.planning.registry import ACTIONS
-from console.cluster.base.duration import format_rounded_duration
 from console.recording.writer import RecordingWriter
 from console.replay.archive import Archive
-from console.tui.chart_history import TIME_SPAN_LABELS
 from console.tui.commands import list_commands
 from console.tui.keymap import Keymap
 from console.tui.replay.feed import ReplayFeed
@@ -55,7 +53,7 @@ async def test_keys_move_export_and_return_to_live(tmp_path: Path) -> None:
         await press(pilot, "x", "enter")
         assert "NO PRIMARY" in pilot.read("standing")
         assert "B live ● HEALTHY" in pilot.read("keys")
-        assert "Exported 2026-11-23 03:00:00 to 03:07:00 UTC" in take_notices(pilot)
+        assert "Saved 2026-11-23 03:00:00 to 03:07:00 UTC" in take_notices(pilot)
         assert (
             Archive.from_export(tmp_path / f"replay-{CLUSTER}-20261123T025000Z-20261123T032000Z.sqlite3").cluster
             == CLUSTER
@@ -122,8 +120,8 @@ async def test_charts_start_in_the_past_and_reach_back_a_week(tmp_path: Path) ->
             writer.append(replace(make_snapshot(0), at=datetime.now(UTC) - timedelta(minutes=minutes)))
     async with opened(StillSession(make_snapshot(0)), tmp_path) as pilot:
         await press(pilot, "enter")
-        for count, span_s in enumerate(TIME_SPAN_LABELS, 1):
-            assert f"-{format_rounded_duration(span_s)} " in pilot.read("charts")
+        for count, label in enumerate(("15 MIN", "1 H", "6 H", "24 H", "7 DAYS"), 1):
+            assert f"LAST {label}" in pilot.read("charts")
             assert len(pilot.app.feed.charts.recorded) == count
             await press(pilot, "z")
 

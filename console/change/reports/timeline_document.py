@@ -16,7 +16,7 @@ TIME_SOURCE_NOTE = "All times are by the clock of the host that runs this consol
 
 def render_markdown(cluster: str, incidents: Sequence[Incident], now: datetime, since: str) -> str:
     """One document, newest incident first; the same incidents give the same text."""
-    heading = format_heading(1, f"Timeline of {clean(cluster)}")
+    heading = format_heading(1, f"History of {clean(cluster)}")
     introduction = f"Created at {format_time(now)}. {since} {TIME_SOURCE_NOTE}"
     blocks = [block for incident in incidents for block in _render_incident(incident)]
     return join_blocks([heading, introduction, *(blocks or ["No incidents."])])

@@ -1,6 +1,7 @@
 """The command `journal`: show, verify, export and copy records, and handle interrupted runs."""
 
 import asyncio
+import sys
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 
@@ -49,7 +50,14 @@ from console.cli.common.settings import JSON_LINES_OPTION, JSON_OPTION, get_sett
 from console.cluster.base.times import format_time
 from console.cluster.text import clean, inflect, pluralize
 from console.ports.instances import PluginInstances
-from console.presentation.records import change_to_json, summarize_change, summarize_record, unfinished_run_to_json
+from console.presentation.history import HistoryEntry
+from console.presentation.records import (
+    change_to_json,
+    label_record,
+    summarize_change,
+    summarize_record,
+    unfinished_run_to_json,
+)
 from console.session import Session
 
 
@@ -269,13 +277,18 @@ def _print_record(record: Record, as_json: bool) -> None:
         format_time(record.at),
         record.user,
         record.run_id or record.run_or_runbook_id,
-        record.kind,
     )
-    echo(clean("  ".join((*columns, *filter(None, (subject, record.outcome, summarize_record(record))))), limit=1000))
+    if sys.stdout.isatty():
+        details = label_record(record), subject, summarize_record(record)
+    else:
+        details = record.kind, "  ".join(filter(None, (subject, record.outcome))), summarize_record(record)
+    echo(clean("  ".join((*columns, *filter(None, details))), limit=1000))
 
 
 def _print_change(change: RunState, as_json: bool) -> None:
     if as_json:
         echo_json({**change_to_json(change), "says": change.message, "run": change.run_id, "cluster": change.cluster})
+    elif sys.stdout.isatty():
+        echo(clean(HistoryEntry(key=change.run_id, at=change.at, change=change).summary, limit=1000))
     else:
         echo(clean(summarize_change(change), limit=1000))

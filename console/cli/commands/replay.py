@@ -1,5 +1,6 @@
 """The command `replay`: the cluster at a time in the past, and the export of a period."""
 
+import sys
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -69,7 +70,7 @@ def replay(
         first = parse_replay_time(start, archive) if start else min(wanted, last) - EXPORT_TIME_MARGIN
         if end and file and last < first:  # a time of day that has not come yet
             last = parse_time(end, datetime.now(UTC))
-        echo("\n".join(archive.export(target, first, last)))
+        echo("\n".join(archive.export(target, first, last, "Saved" if sys.stdout.isatty() else "Exported")))
         return
     moment = player.seek(wanted)
     for move, count in ((player.seek_event, events), (player.step, steps)):

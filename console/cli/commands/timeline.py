@@ -1,13 +1,14 @@
 """The command `timeline`: incidents from the recording and from the servers, and changes from the journal."""
 
 import asyncio
+import sys
 from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 
 import click
 
-from console.change.journal.history import read_timeline
+from console.change.journal.history import JournalHistory, read_timeline
 from console.change.reports.timeline_document import render_markdown
 from console.cli.commands.status import open_monitor, run_blocking
 from console.cli.common.echo import echo, echo_json
@@ -19,6 +20,7 @@ from console.cluster.incidents.tracker import IncidentTracker
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.system.error import OperatorError
+from console.presentation.history import HistoryEntry, build_history
 from console.presentation.incidents import (
     DATA_SOURCES_NOTE,
     EMPTY_TIMELINE_TEXT,
@@ -57,6 +59,11 @@ def timeline(as_json: bool, as_markdown: bool, with_events: bool, seconds: float
     elif as_json:
         for row in rows:
             echo_json(incident_to_json(row))
+    elif sys.stdout.isatty() and not with_events:
+        journal = JournalHistory(state_dir, file.table.name)
+        journal.read_new(None)
+        for line in format_history(build_history(rows, journal.changes)):
+            echo(clean(line, limit=1000))
     else:
         for line in format_timeline(rows, with_events=with_events):
             echo(clean(line, limit=1000))
@@ -72,6 +79,16 @@ def read_incidents(file: ClusterFile, state_dir: Path, seconds: float | None = N
         _warn(f"Only stored incidents and changes are shown, because the cluster cannot be read: {error}")
         tracker = _load_tracker(file, state_dir)
     return build_timeline(tracker.incidents, [*tracker.events, *read_timeline(None, state_dir, file.table.name)])
+
+
+def format_history(entries: Sequence[HistoryEntry]) -> Iterable[str]:
+    """For people: one line for each entry, as on the screen, and the details of each incident."""
+    for entry in entries:
+        yield f"  └ {entry.summary}" if entry.parent else entry.summary
+        if entry.incident and entry.is_incident:
+            yield from (f"  {row.label:<12}  {row.value}" for row in present_incident(entry.incident))
+    if not entries:
+        yield EMPTY_TIMELINE_TEXT
 
 
 def format_timeline(rows: Sequence[Incident], *, with_events: bool = False) -> Iterable[str]:

@@ -98,9 +98,8 @@ class Finder(ModalScreen[None]):
         """Words after a verb may be a search, as in `step down`. Raises InvalidCommandError."""
         typed = parse_command(text, self._verbs)
         if isinstance(typed, Command):
-            return next(
-                (e for e in self._entries if e.command == typed.id), Entry(typed.title, typed.help, "", typed.id)
-            )
+            listed = (entry for entry in self._entries if entry.command == typed.id)
+            return next(listed, Entry(typed.title, typed.help, "", typed.id))
         name = " ".join(typed).strip()
         if self._matches and not EXACT_ARGUMENTS_PATTERN.fullmatch(typed[1]) and typed[0] != "replay":
             return self._matches[0]

@@ -35,7 +35,6 @@ from console.tui.widgets.common import TextBlock, redraw_text_blocks
 from console.tui.widgets.rows import draw_rows, draw_sections
 from console.tui.widgets.styled_text import Cell, draw_heading, draw_warning
 from console.tui.widgets.symbols import format_outcome
-from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
 
 TAB_STYLES = {True: "$background on $primary bold", False: styles.MUTED}
@@ -72,8 +71,8 @@ class HistoryScreen(ListView[HistoryEntry]):
         self._feed.change_signal.subscribe(self, lambda _: self._update())
         self._update()
         if self._feed.snapshot:
-            key = history.find_first_key(self.items.values(), self._feed.snapshot.at, is_replay=self._feed.is_replay)
-            self.query_one(Table).cursor = list(self.items).index(key) if key else 0
+            now = self._feed.snapshot.at
+            self.select_row(history.find_first_key(self.items.values(), now, is_replay=self._feed.is_replay))
 
     @property
     def selected_failure(self) -> Incident | None:

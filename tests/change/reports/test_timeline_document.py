@@ -32,4 +32,4 @@ def test_an_export_is_readable_only_by_its_owner(tmp_path: Path, found: tuple[In
     path = export_timeline(tmp_path, "prod/eu", found, AT, "since then.")
     assert path.name == "timeline-prod_eu-20261123T030000Z.md"
     assert path.stat().st_mode & 0o077 == 0
-    assert path.read_text().startswith("# Timeline of prod/eu")
+    assert path.read_text().startswith("# History of prod/eu")
