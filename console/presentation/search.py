@@ -1,7 +1,7 @@
 """What the finder offers, and how it is found: by name, description, and the words that operators use."""
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
 from functools import lru_cache
@@ -74,12 +74,21 @@ def find_entries(query: str, entries: Sequence[Entry]) -> list[Entry]:
     return list(best.values())
 
 
-def list_nodes(snapshot: Snapshot) -> list[tuple[str, str]]:
-    return [
-        *((server.name, "application server") for server in snapshot.app_servers),
-        *((balancer.name, "load balancer") for balancer in snapshot.balancers),
-        *((member.name, "member of the replica set") for member in snapshot.replica_set.members),
-    ]
+def list_node_entries(snapshot: Snapshot) -> Iterator[Entry]:
+    tiers = {
+        "application server": snapshot.app_servers,
+        "load balancer": snapshot.balancers,
+        "member of the replica set": snapshot.replica_set.members,
+    }
+    for role, nodes in tiers.items():
+        yield from (Entry(node.name, f"Show this {role}", "node", f"show {node.name}") for node in nodes)
+
+
+def list_fault_entries(snapshot: Snapshot, faults: Mapping[str, object]) -> Iterator[Entry]:
+    """The faults of the lab, the members first; each is described by its docstring."""
+    names = [node.name for node in (*snapshot.replica_set.members, *snapshot.app_servers, *snapshot.balancers)]
+    for verb, fault in faults.items():
+        yield from (Entry(f"{verb} {name}", fault.__doc__ or "", "lab", verb=verb) for name in names)
 
 
 def list_action_entries(snapshot: Snapshot, selected: tuple[str, str] | None) -> Iterator[Entry]:

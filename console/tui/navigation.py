@@ -1,7 +1,7 @@
 """Opens the screens that keys, typed commands and the finder lead to. It is loaded when the first one is needed."""
 
 import asyncio
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from functools import partial
 from typing import Any
@@ -21,6 +21,8 @@ from console.cluster.assessment.next_step import find_row_for_finding, suggest_n
 from console.cluster.snapshot import Finding
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.system.error import OperatorError
+from console.presentation import search
+from console.presentation.search import Entry
 from console.tui import quitting
 from console.tui.app import Console
 from console.tui.commandline import REPLAY_VERBS, parse_arguments, parse_command
@@ -28,7 +30,7 @@ from console.tui.commands import COMMANDS_BY_ID, Command
 from console.tui.replay_navigation import ReplayNavigator
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.connections import ConnectionsScreen
-from console.tui.screens.finder import Finder, list_entries
+from console.tui.screens.finder import Finder
 from console.tui.screens.findings import FindingsScreen
 from console.tui.screens.headroom import draw_headroom
 from console.tui.screens.help import HelpScreen
@@ -49,6 +51,7 @@ from console.tui.screens.themes import ThemesScreen
 from console.tui.screens.topology.screen import TopologyScreen
 from console.tui.themes import save_theme
 from console.tui.view import show_errors
+from console.tui.widgets.common import is_command_enabled
 from console.tui.widgets.table import Table
 
 SERVICE_READ_TIMEOUT_S = 2.0
@@ -239,7 +242,26 @@ class Navigator(ReplayNavigator):
 
     async def action_open_finder(self, text: str = "") -> None:
         """Wait until it is open: the next keys belong to it."""
-        await self._app.push_screen(Finder(text, list(list_entries(self._app, self._faults)), tuple(self._faults)))
+        await self._app.push_screen(Finder(text, list(self.list_entries()), tuple(self._faults)))
+
+    def list_entries(self) -> Iterator[Entry]:
+        """Everything that is possible on the current screen, in the order in which equally good matches are listed."""
+        app = self._app
+        commands = {
+            command: Entry(command.title, command.help, keys.split()[0], command.id)
+            for keys, command in app.keymap.list_commands(*app.key_scopes)
+            if is_command_enabled(app.screen, command) and command.title != "find"
+        }
+        yield from (entry for command, entry in commands.items() if command.opens_view)
+        if snapshot := app.feed.snapshot:
+            yield from search.list_node_entries(snapshot)
+            if app.feed.connected:
+                yield from search.list_action_entries(snapshot, app.dashboard.selected_node)
+                yield from search.list_runbook_entries(app.config_dir)
+            yield from search.list_fault_entries(snapshot, self._faults)
+            yield from search.list_incident_entries(app.feed.tracker.incidents if app.feed.tracker else (), snapshot.at)
+        yield from (entry for command, entry in commands.items() if not command.opens_view)
+        yield from (Entry(f"theme {t.name}", "Use this theme", "theme", verb="theme") for t in app.theme_library.themes)
 
     @property
     def _faults(self) -> Mapping[str, Callable[[str], object]]:

@@ -12,7 +12,7 @@ from console.ports.config.locations import find_runbooks
 from console.presentation.search import SYNONYMS, find_entries, list_action_entries
 from console.tui.commands import COMMANDS
 from console.tui.keymap import DEFAULT_KEYMAP
-from console.tui.screens.finder import Finder, list_entries
+from console.tui.screens.finder import Finder
 from console.tui.screens.help import draw_help
 from tests.cluster.pictures import calm, draining, large
 from tests.replay.failover import END_S, make_snapshot, record_failover
@@ -85,7 +85,7 @@ def test_the_name_of_a_node_does_not_find_a_longer_one() -> None:
 
 async def test_every_action_and_view_is_offered() -> None:
     async with opened(StillSession(calm())) as pilot:
-        entries = list(list_entries(pilot.app, {}))
+        entries = list(pilot.app.navigator.list_entries())
         assert {command.id for command in COMMANDS if command.opens_view} <= {entry.command for entry in entries}
         actions = {f"{action.name} {target}" for action in ACTIONS for target in action.list_targets(calm())}
         assert {*actions, "promote db2", "promote db3", "theme watchkeeper-light"} <= {entry.name for entry in entries}

@@ -13,7 +13,6 @@ from console.replay.archive import Archive
 from console.tui.commands import list_commands
 from console.tui.keymap import Keymap
 from console.tui.replay.feed import ReplayFeed
-from console.tui.screens.finder import list_entries
 from console.tui.screens.node.actions import ActionMenu
 from tests.replay.failover import CLUSTER, END_S, get_time, make_snapshot, record_failover
 from tests.tui.driver import Driver
@@ -94,7 +93,7 @@ async def test_no_key_or_command_of_a_replay_reaches_the_session(tmp_path: Path)
                 assert "REPLAY" in pilot.read("header" if app.screen is dashboard else "title")
                 app.action_open_view("dashboard")
         assert not app._reported_errors
-        assert not {"action", "runbook"} & {entry.tag for entry in list_entries(app, {})}
+        assert not {"action", "runbook"} & {entry.tag for entry in app.navigator.list_entries()}
 
 
 @pytest.mark.thorough

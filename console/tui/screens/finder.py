@@ -1,7 +1,7 @@
 """The finder: one line of input above everything that matches it."""
 
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Sequence
 
 from textual.app import ComposeResult
 from textual.containers import Vertical
@@ -10,14 +10,12 @@ from textual.events import Click
 from textual.screen import ModalScreen
 
 from console.cluster.text import clean
-from console.presentation import search
-from console.presentation.search import Entry
-from console.tui.app import Console
+from console.presentation.search import Entry, find_entries
 from console.tui.commandline import InvalidCommandError, parse_command
 from console.tui.commands import COMMANDS_BY_ID, Command, make_bindings
 from console.tui.view import get_navigator
 from console.tui.widgets import styles
-from console.tui.widgets.common import KeyBar, TextBlock, is_command_enabled
+from console.tui.widgets.common import KeyBar, TextBlock
 from console.tui.widgets.fields import TextField
 from console.tui.widgets.styled_text import Cell, draw_line, draw_paragraph, pad_to_width
 from console.tui.widgets.table import CURSOR_SYMBOL
@@ -85,7 +83,7 @@ class Finder(ModalScreen[None]):
 
     def _search(self, text: str) -> None:
         """What was typed as a command comes first."""
-        self._matches = search.find_entries(text, self._entries)
+        self._matches = find_entries(text, self._entries)
         try:
             first = self._find_typed_entry(text.strip())
         except InvalidCommandError as error:
@@ -112,27 +110,6 @@ class Finder(ModalScreen[None]):
         name_width = min(width - TAG_WIDTH - 6, max(len(entry.name) for entry in self._matches)) + 2
         lines = [_draw_entry(entry, name_width, width, index == self._cursor) for index, entry in rows]
         return [*lines, Content(""), draw_paragraph("  ", self._matches[self._cursor].description, width)]
-
-
-def list_entries(app: Console, faults: Mapping[str, Callable[[str], object]]) -> Iterator[Entry]:
-    """Everything that is possible on the current screen, in the order in which equally good matches are listed."""
-    commands = {
-        command: Entry(command.title, command.help, keys.split()[0], command.id)
-        for keys, command in app.keymap.list_commands(*app.key_scopes)
-        if is_command_enabled(app.screen, command) and command.title != "find"
-    }
-    yield from (entry for command, entry in commands.items() if command.opens_view)
-    if snapshot := app.feed.snapshot:
-        nodes = search.list_nodes(snapshot)
-        yield from (Entry(name, f"Show this {role}", "node", f"show {name}") for name, role in nodes)
-        if app.feed.connected:
-            yield from search.list_action_entries(snapshot, app.dashboard.selected_node)
-            yield from search.list_runbook_entries(app.config_dir)
-        for verb, fault in faults.items():
-            yield from (Entry(f"{verb} {name}", fault.__doc__ or "", "lab", verb=verb) for name, _ in nodes)
-        yield from search.list_incident_entries(app.feed.tracker.incidents if app.feed.tracker else (), snapshot.at)
-    yield from (entry for command, entry in commands.items() if not command.opens_view)
-    yield from (Entry(f"theme {t.name}", "Use this theme", "theme", verb="theme") for t in app.theme_library.themes)
 
 
 def _draw_entry(entry: Entry, name_width: int, width: int, is_selected: bool) -> Content:
