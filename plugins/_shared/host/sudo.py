@@ -70,7 +70,9 @@ async def find_denied_command(
 
 
 def needs_password(command: str, rules: str) -> bool:
-    """Whether the rule for a command needs a password, from the output of `sudo -l -l`."""
+    """Whether the rule for a command needs a password, from the output of `sudo -l -l`; root never needs one."""
+    if re.search(r"^User root may run ", rules, re.MULTILINE):
+        return False
     by_default = NO_PASSWORD_OPTION not in rules.partition("Sudoers entry:")[0]
     required = by_default
     for rule in _parse_rules(rules):

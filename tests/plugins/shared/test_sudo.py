@@ -78,6 +78,10 @@ def test_a_default_of_the_user_counts_where_no_rule_says_otherwise() -> None:
     assert needs_password(STOP, free + entry("authenticate", STOP))
 
 
+def test_root_needs_no_password() -> None:
+    assert not needs_password(STOP, HEAD.replace("ops", "root") + entry("", "ALL"))
+
+
 def test_an_escaped_wildcard_is_the_character_itself() -> None:
     rules = HEAD + entry(
         FREE, r"/usr/bin/env a\*b", r"/usr/bin/env a\[x\]b", r"/usr/bin/env a\\b", r"/usr/bin/env \^a$"
