@@ -8,49 +8,68 @@ import asyncio
 import os
 import signal
 import socket
+import subprocess
+import threading
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 
 from console.api import clean, copy_safe_environment
 
 from .library import asyncssh
 
 MAX_STDERR_BYTES = 4096
+PIPE_CAPACITY_BYTES = 64 * 1024
 STDERR_LINES = 2
 """`ssh -W` prints the cause, and then "stdio forwarding failed"."""
+EXIT_GRACE_PERIOD_S = 2.0
 
 
-class _ProxyProcess(asyncio.SubprocessProtocol):
-    """The running command; asyncssh closes it with the connection."""
+class _ProxyProcess:
+    """The running command; asyncssh closes it with the connection.
 
-    def __init__(self) -> None:
+    It is no subprocess of asyncio, which prints warnings about one that is closed while it exits.
+    """
+
+    def __init__(self, command: str, stdio: int) -> None:
         self.stderr = b""
-        self._transport: asyncio.SubprocessTransport | None = None
-        self._exited = asyncio.Event()
-
-    async def start(self, command: str, stdio: socket.socket) -> None:
+        self._loop = asyncio.get_running_loop()
         argv = (os.environ.get("SHELL") or "/bin/sh", "-c", f"exec {command}")
         # Without a controlling terminal, it cannot ask a question over the screens.
-        self._transport, _ = await asyncio.get_running_loop().subprocess_exec(
-            lambda: self, *argv, stdin=stdio, stdout=stdio, start_new_session=True, env=copy_safe_environment()
+        self._process = subprocess.Popen(
+            argv, stdin=stdio, stdout=stdio, stderr=subprocess.PIPE, start_new_session=True, env=copy_safe_environment()
         )
-
-    def pipe_data_received(self, fd: int, data: bytes) -> None:
-        self.stderr = (self.stderr + data)[-MAX_STDERR_BYTES:]
-
-    def process_exited(self) -> None:
-        self._exited.set()
+        assert self._process.stderr
+        self._pipe = self._process.stderr
+        os.set_blocking(self._pipe.fileno(), False)
+        self._loop.add_reader(self._pipe, self._read_stderr)
 
     def close(self) -> None:
-        if self._transport is None:
-            return
-        if not self._exited.is_set():
-            with suppress(ProcessLookupError, PermissionError):
-                os.killpg(self._transport.get_pid(), signal.SIGHUP)
-        self._transport.close()
+        self._read_stderr()
+        self._loop.remove_reader(self._pipe)
+        self._pipe.close()
+        self._send_signal(signal.SIGHUP)
+        threading.Thread(target=self._wait_for_exit, daemon=True).start()
 
     async def wait_closed(self) -> None:
-        await self._exited.wait()
+        """As in OpenSSH, nothing waits for it."""
+
+    def _read_stderr(self) -> None:
+        with suppress(BlockingIOError):
+            data = os.read(self._pipe.fileno(), PIPE_CAPACITY_BYTES)
+            self.stderr = (self.stderr + data)[-MAX_STDERR_BYTES:]
+            if not data:
+                self._loop.remove_reader(self._pipe)
+
+    def _wait_for_exit(self) -> None:
+        try:
+            self._process.wait(EXIT_GRACE_PERIOD_S)
+        except subprocess.TimeoutExpired:
+            self._send_signal(signal.SIGKILL)
+            self._process.wait()
+
+    def _send_signal(self, number: signal.Signals) -> None:
+        with suppress(ProcessLookupError, PermissionError):
+            os.killpg(self._process.pid, number)
 
 
 class ProxyCommand:
@@ -59,31 +78,30 @@ class ProxyCommand:
     def __init__(self, command: str, *, passes_socket: bool) -> None:
         self.command = command
         self._passes_socket = passes_socket
-        self._process = _ProxyProcess()
+        self._process: _ProxyProcess | None = None
 
     @property
     def error_output(self) -> str:
         """The end of what the command wrote to stderr in the last attempt, in one line."""
-        lines = [line.strip().rstrip(".") for line in self._process.stderr.decode(errors="replace").splitlines()]
+        text = self._process.stderr.decode(errors="replace") if self._process else ""
+        lines = [line.strip().rstrip(".") for line in text.splitlines()]
         return clean("; ".join([line for line in lines if line][-STDERR_LINES:]))
 
     async def create_connection(
         self, make_connection: Callable[[], asyncssh.SSHClientConnection], host: str, port: int
     ) -> tuple[asyncio.BaseTransport, asyncssh.SSHClientConnection]:
         """Start the command, which already contains host and port. Raises OSError."""
-        process = _ProxyProcess()
-        self._process = process
         own_end, stdio = socket.socketpair()
-        try:
-            with stdio:
-                await process.start(self.command, stdio)
+        with stdio, ExitStack() as on_failure:
+            on_failure.enter_context(own_end)
+            process = _ProxyProcess(self.command, stdio.fileno())
+            on_failure.callback(process.close)
+            self._process = process
+            stdio.close()  # or the end of the command would not close the connection
             if self._passes_socket:
-                own_end = await _receive_socket(own_end)
+                own_end = on_failure.enter_context(await _receive_socket(own_end))
             transport, connection = await asyncio.get_running_loop().create_connection(make_connection, sock=own_end)
-        except BaseException:
-            own_end.close()
-            process.close()
-            raise
+            on_failure.pop_all()
         connection.set_tunnel(process)
         return transport, connection
 

@@ -9,6 +9,7 @@ from functools import partial
 from console.cluster.base.reason import Reason, ReasonCode, classify
 from console.cluster.text import parse_digits
 from console.ports.connections.row import (
+    DEFAULT_FIX_HINT,
     CheckFailed,
     CheckSkipped,
     ConnectionCheck,
@@ -103,7 +104,7 @@ async def _check_key(shells: TrustsHosts, host: str, name: str) -> str:
     try:
         key = await shells.shown(host)
     except ShellError as error:
-        raise CheckFailed(str(error)) from None
+        raise CheckFailed(str(error), default_fix=classify(str(error)).fix or DEFAULT_FIX_HINT) from None
     if key.trust == "unknown":
         fix = f"watchkeeper hosts trust {name.split(',')[0]}"
         raise CheckFailed(f"not trusted yet: {key.kind} {key.fingerprint}", fix)

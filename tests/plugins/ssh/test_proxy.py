@@ -2,7 +2,6 @@
 
 import asyncio
 import sys
-from collections.abc import AsyncIterator
 
 import psutil
 import pytest
@@ -12,19 +11,6 @@ from console.ports.connections.run import run_connection_test
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.ports.secrets import resolve_secret
 from tests.plugins.support.ssh_server import Network, SSHServer, refusal
-
-
-@pytest.fixture
-async def proxies_end(network: Network) -> AsyncIterator[None]:
-    """Wait for the end of every ProxyCommand, because the event loop would report an error otherwise."""
-    before = psutil.Process().children()
-    yield
-    await network.close()
-    for _ in range(500):
-        if not set(psutil.Process().children()) - set(before):
-            break
-        await asyncio.sleep(0.01)
-    await asyncio.sleep(0.01)
 
 
 def proxy(network: Network, server: SSHServer) -> str:
@@ -53,23 +39,21 @@ async def connections(network: Network) -> dict[str, ConnectionTestResult]:
     return {row.test: row async for row in rows if row.subject == "db1"}
 
 
-async def test_the_connection_of_a_proxy_command_is_used_and_its_complaints_are_not(
-    network: Network, proxies_end: None
-) -> None:
+async def test_the_connection_of_a_proxy_command_is_used_and_its_complaints_are_not(network: Network) -> None:
     server = await network.server()
     network.know(server)
     network.alias("db1", server.port, proxy(network, server))
     assert (await network.shells().on("db1").run(["echo", "here"])).stdout == "here\n"
 
 
-async def test_a_proxy_command_that_fails_is_named(network: Network, proxies_end: None) -> None:
+async def test_a_proxy_command_that_fails_is_named(network: Network) -> None:
     network.alias("db1", 22, "ProxyCommand false")
     assert await refusal(network.shells().on("db1")) == (
         "db1: the ProxyCommand exited without a connection; test it with: ssh -o BatchMode=yes db1"
     )
 
 
-async def test_the_error_of_a_proxy_command_is_shown(network: Network, proxies_end: None) -> None:
+async def test_the_error_of_a_proxy_command_is_shown(network: Network) -> None:
     network.alias("db1", 22, "ProxyCommand sh -c 'echo no route to %h >&2'")
     assert "without a connection (no route to 127.0.0.1)" in await refusal(network.shells().on("db1"))
 
@@ -77,15 +61,16 @@ async def test_the_error_of_a_proxy_command_is_shown(network: Network, proxies_e
 @pytest.mark.parametrize("passes_socket", ["yes", "no"])
 async def test_a_proxy_command_that_hangs_is_ended(network: Network, passes_socket: str) -> None:
     before = set(psutil.Process().children())
-    network.alias("db1", 22, "ProxyCommand sleep 600", f"ProxyUseFdpass {passes_socket}")
+    network.alias("db1", 22, "ProxyCommand sh -c 'trap \"\" HUP; exec sleep 600'", f"ProxyUseFdpass {passes_socket}")
     error = await refusal(network.shells(connect_timeout_s=0.5).on("db1"))
     assert error.startswith("db1: no connection through the ProxyCommand within 0.5 s; raise ConnectTimeout")
-    _, alive = await asyncio.to_thread(psutil.wait_procs, set(psutil.Process().children()) - before, 10)
-    assert not alive
+    async with asyncio.timeout(30):
+        while set(psutil.Process().children()) - before:  # noqa: ASYNC110
+            await asyncio.sleep(0.05)
 
 
 async def test_a_proxy_command_gets_no_secret_of_the_cluster_file(
-    network: Network, proxies_end: None, monkeypatch: pytest.MonkeyPatch
+    network: Network, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("WK_PROXY_SECRET", "s3cret")
     monkeypatch.setenv("AWS_PROFILE", "shop")
@@ -98,7 +83,7 @@ async def test_a_proxy_command_gets_no_secret_of_the_cluster_file(
 
 @pytest.mark.thorough
 async def test_the_connection_test_passes_a_host_that_only_a_proxy_command_reaches(
-    network: Network, proxies_end: None, unused_port: int
+    network: Network, unused_port: int
 ) -> None:
     server = await network.server()
     network.know(server)
