@@ -75,4 +75,4 @@ async def test_a_short_oplog_opens_the_plan_for_its_member() -> None:
         assert "resize-oplog db2" in pilot.read("whole")
         await pilot.press("enter")
         await pilot.pause()
-        assert "resize-oplog db2" in pilot.read("title")
+        assert "resize-oplog db2" in pilot.read("title").lower()

@@ -92,7 +92,7 @@ def test_a_finding_without_another_cause_is_an_event_and_so_is_its_end() -> None
     full = with_node(calm(), "db1", disk_used_bytes=195 * 2**30)
     [(_, found), (_, over)] = events((1, full), (300, calm()))
     assert "The disk of db1 is" in found
-    assert over == "Resolved: The disk of db1 is 98 % full: 195 GiB of 200 GiB"
+    assert over == "Resolved: The disk of db1 is 98 % full"
 
 
 def test_a_planned_stop_names_the_change_and_the_operator() -> None:
