@@ -119,8 +119,8 @@ def present_servers(snapshot: Snapshot) -> TierTable:
         TierColumn(ShortForm("err", _present_errors)),
         _make_response_time_column(snapshot),
         TierColumn(ShortForm("sess", _present_sessions)),
-        TierColumn(ShortForm("wgt", present_weight) if reweighted else None),
         TierColumn(ShortForm("traffic", present_share)),
+        TierColumn(ShortForm("wgt", present_weight) if reweighted else None),
         AGE_COLUMN,
     ]
     return TierTable("application server", snapshot.app_servers, snapshot.spare_servers, columns)

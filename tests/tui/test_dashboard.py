@@ -18,7 +18,7 @@ from tests.tui.samples import samples
 
 pytestmark = pytest.mark.virtual_time
 
-TRENDS = ["requests 238/s", "errors 0/s", "response time 6", "lag 0 s"]
+TRENDS = ["requests 238/s", "errors 0/s", "response time 5.9 ms", "lag 0 s"]
 
 
 @pytest.mark.thorough

@@ -91,6 +91,18 @@ async def test_a_spare_without_room_is_counted_and_hides_no_server_once_it_is_le
         assert list(find_rows(pilot)) == SERVING_NODES
 
 
+@pytest.mark.parametrize("size", [(80, 24), (120, 40), (160, 45)])
+async def test_long_names_and_four_load_balancers_cut_off_no_essential_column(size: tuple[int, int]) -> None:
+    snapshot = healthy()
+    servers = tuple(replace(server, name=f"passwork-{server.name}") for server in snapshot.app_servers)
+    more = tuple(replace(snapshot.balancers[0], name=name) for name in ("lb3", "lb4"))
+    snapshot = replace(snapshot, app_servers=servers, balancers=(*snapshot.balancers, *more))
+    async with drive(console_on(StillSession(snapshot)), size) as pilot:
+        await pilot.pause()
+        assert "passwork-app1 ● up ready ready absent absent 80 0 % 41" in " ".join(pilot.read_rows("app")[0].split())
+        assert pilot.read_names("replica_set") == ["db1", "db2", "db3"]
+
+
 @pytest.mark.parametrize("wide", [True, False])
 def test_the_panels_never_take_more_than_the_room(wide: bool) -> None:
     for room, card, grid in product(range(60), (0, 1, 6, 60), (0, 3, 50)):
@@ -105,7 +117,7 @@ def test_a_panel_without_content_is_not_drawn() -> None:
 
 
 def test_many_servers_leave_room_for_the_other_tiers() -> None:
-    heights = compute_tier_heights(24, {"balancer": 3, "app": 152, "replica_set": 4}, {}, wide=False)
+    heights = compute_tier_heights(24, {"balancer": 3, "app": 152, "replica_set": 4}, {}, side_by_side=False)
     assert [heights[tier] for tier in TIERS] == [3, 7, 4]
 
 

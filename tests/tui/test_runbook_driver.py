@@ -414,7 +414,7 @@ async def test_a_resumed_change_shows_its_completed_steps_with_their_results(
         await yes(pilot, console)
         assert console.navigator.runbook_driver.question is not None
         assert console.navigator.runbook_driver.question.task.key == "4/app1/2"
-        events = pilot.read("text").partition("HISTORY")[2]
+        events = pilot.read("text").partition("EVENTS")[2]
         assert "● proved   step 2" in events
         assert "running" not in events
 

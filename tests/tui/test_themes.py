@@ -268,7 +268,7 @@ async def test_no_color_removes_all_colours_and_states_are_still_words(monkeypat
         assert not any(s.style and (s.style.color or s.style.bgcolor) for s in drawn)
         assert "PRODUCTION" in {s.text.strip() for s in drawn if s.style and s.style.reverse}
         text = "".join(segment.text for segment in drawn)
-        for word in ("DOWN", "SECONDARY", "critical", "PRODUCTION", "NO PRIMARY"):
+        for word in ("DOWN", "SECONDARY", "■ There is no Primary", "PRODUCTION", "NO PRIMARY"):
             assert word in text
 
 

@@ -93,7 +93,8 @@ class Table(ScrollView, can_focus=True):
     @property
     def _title_width(self) -> int:
         """The room for the title in the line of the headings; 0 if it is not there."""
-        return 0 if self._framed or not self._data.title_columns else max(24, min(32, self.size.width * 2 // 5))
+        free = self.size.width - 2 - self._data.measure_essential_width(self._data.title_columns)
+        return 0 if self._framed or not self._data.title_columns else max(24, min(32, free))
 
     def show(self, data: TableData) -> None:
         """Show other contents; only the differences are drawn."""

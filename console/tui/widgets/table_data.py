@@ -12,6 +12,7 @@ PROBLEM_STYLES = (styles.DOWN, styles.UNKNOWN, styles.WARNING)
 """The styles of cells with problems, including unknown states."""
 ABNORMAL_STATE_STYLES = (*PROBLEM_STYLES, styles.CHANGING, styles.INACTIVE)
 """Also those of nodes that are out of service by plan."""
+ESSENTIAL_PRIORITY = 8
 
 DIGITS_PATTERN = re.compile(r"(\d+)")
 NUMBER_PATTERN = re.compile(r"\d+(?:\.\d+)?(?= |$)")
@@ -102,6 +103,13 @@ class TableData(Immutable):
     """The keys of the rows that may differ from normal operation; None: any row may."""
     title_columns: int = 0
     """Without a frame, the title takes the place of the headings of so many columns; 0: it has a line of its own."""
+
+    def measure_essential_width(self, first_column: int) -> int:
+        """The least width of the columns from this one on that should never be hidden, with a space before each."""
+        return sum(
+            1 + column.min_width for column in self.columns[first_column:] if column.priority >= ESSENTIAL_PRIORITY
+        )
+
     tabs: tuple[Cell, ...] = ()
     """Shown after the title."""
 

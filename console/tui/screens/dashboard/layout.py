@@ -8,6 +8,8 @@ TIERS = ("balancer", "app", "replica_set")
 FIXED_LINES = 4
 """Header, verdict, the recent incident, and the keys."""
 FRAME_HEIGHT = 2
+MIN_TITLE_WIDTHS = {"balancer": 27, "replica_set": 36}
+SESSIONS_WIDTH = 6
 MIN_CHART_HEIGHT = 4
 MAX_HOSTS_HEIGHT = 13
 
@@ -20,12 +22,19 @@ class PanelSize(NamedTuple):
     preferred_height: int
 
 
+def compute_tier_widths(width: int, essential: Mapping[str, int]) -> dict[str, int]:
+    """The shares of the tiers side by side; empty if their columns and titles would not fit."""
+    widths = {tier: max(essential[tier] + FRAME_HEIGHT, MIN_TITLE_WIDTHS.get(tier, 0)) for tier in TIERS}
+    free = width - sum(widths.values())
+    return widths | {"app": widths["app"] + min(free, SESSIONS_WIDTH)} if free >= 0 else {}
+
+
 def compute_tier_heights(
-    height: int, lines: Mapping[str, int], spares: Mapping[str, int], *, wide: bool
+    height: int, lines: Mapping[str, int], spares: Mapping[str, int], *, side_by_side: bool
 ) -> dict[str, int]:
     """A quarter of the terminal is kept free for the card, notices and the tour. Spares get their lines last."""
     room = height - FIXED_LINES - height // 4
-    if wide:
+    if side_by_side:
         return dict.fromkeys((*TIERS, "tiers"), min(max(lines.values()), room, max(8, height * 2 // 5)))
     heights = dict.fromkeys(TIERS, 0)
     for _ in range(min(room, sum(lines.values()))):

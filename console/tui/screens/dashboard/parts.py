@@ -20,6 +20,7 @@ from console.tui.screens.dashboard.layout import (
     TIERS,
     compute_panel_heights,
     compute_tier_heights,
+    compute_tier_widths,
 )
 from console.tui.screens.dashboard.panels import (
     CHART_MARKER_EVENT_KINDS,
@@ -50,6 +51,7 @@ class DashboardParts:
         """None as long as no runbook can have been started, and in a replay."""
         self._screen = screen
         self._feed = feed
+        self._essential_widths: dict[str, int] = {}
         self._heights: dict[str, int] = {}
 
     def make_widgets(self) -> tuple[Widget, ...]:
@@ -77,7 +79,9 @@ class DashboardParts:
 
     def fill_tables(self, snapshot: Snapshot) -> None:
         for tier, make_table in TABLE_BUILDERS.items():
-            self._screen.query_one(f"#{tier}", Table).show(make_table(snapshot))
+            data = make_table(snapshot)
+            self._screen.query_one(f"#{tier}", Table).show(data)
+            self._essential_widths[tier] = data.measure_essential_width(0) + (not data.title_columns)  # a scroll bar
 
     def arrange(self) -> None:
         """Set the height of every part, and fill the panels."""
@@ -87,9 +91,15 @@ class DashboardParts:
             return
         wide = screen.has_class("wide")
         width, height = screen.size
-        tiers = {tier: screen.query_one(f"#{tier}", Table).full_height for tier in TIERS}
+        widths = compute_tier_widths(width, self._essential_widths) if wide else {}
+        screen.query_one("#tiers").set_class(bool(widths), "side-by-side")
+        tiers = {}
+        for tier in TIERS:
+            table = screen.query_one(f"#{tier}", Table)
+            table.styles.width = f"{widths.get(tier, 1)}fr"
+            tiers[tier] = table.full_height
         spares = {"app": len(snapshot.spare_servers), "replica_set": len(snapshot.spare_members)}
-        heights = compute_tier_heights(height, tiers, spares, wide=wide)
+        heights = compute_tier_heights(height, tiers, spares, side_by_side=bool(widths))
         room = max(0, height - FIXED_LINES - heights["tiers"] - (screen.query_one(KeyBar).line_count - 1))
         card = present_card(feed.newest_snapshot or snapshot)  # like the verdict, it does not pause
         card_lines = draw_card(card, width, room, self._list_card_keys(card, snapshot)) if card else []

@@ -4,6 +4,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from msgspec.structs import replace
+from rich.cells import cell_len
 
 from console.cluster.analysis.serving import find_unusual_weights, group_by_state
 from console.cluster.snapshot import Balancer, Health, Node, ReplicaSet, Snapshot
@@ -101,10 +102,11 @@ TABLE_BUILDERS: dict[str, Callable[[Snapshot], TableData]] = {
 def _make_table(table: TierTable, title: str, summary: Cell, name_width: int, empty_text: str) -> TableData:
     titles = [column.short.title for column in table.columns if column.short]
     # The other columns are named after balancers.
-    columns = (COLUMN_BY_TITLE.get(title) or Column(title, 7, 7) for title in titles)
+    columns = (COLUMN_BY_TITLE.get(title) or Column(title, max(7, len(title))) for title in titles)
     nodes = (*table.nodes, *table.spares)
     rows = LazyRows([node.name for node in nodes], lambda index: _make_row(table, nodes[index]))
-    data = TableData(title, summary, (Column("name", 4, name_width), *columns), rows, empty_text)
+    width = min(name_width, max([4, *(cell_len(node.name) for node in nodes)]))
+    data = TableData(title, summary, (Column("name", width, width), *columns), rows, empty_text)
     return replace(data, title_columns=2 if titles[0] else 3) if len(nodes) <= MAX_ROWS_BELOW_ONE_LINE else data
 
 
