@@ -32,6 +32,8 @@ from console.ports.prober import (
 )
 from console.ports.protocols import BalancerPort, JournalCopy, NotKept, ReadsBack
 
+BALANCER_ATTEMPTS = 4
+"""The first deadlines may include the login to its host, which takes seconds through a busy gateway."""
 WRONG_ADDRESS_FIX = "Correct its address in the cluster file"
 WRONG_PATH_FIX = "Correct `path` in the [health] table, or read the log of the server"
 FIX_BY_FAILURE = {
@@ -105,9 +107,10 @@ async def _test_balancer(
 
 
 async def _check_answers(port: BalancerPort) -> tuple[BalancerView, str]:
-    view = await port.look()
-    if classify(view.reason).code is ReasonCode.NO_ANSWER:
-        view = await port.look()  # the first deadline may have included the login to its host
+    for _ in range(BALANCER_ATTEMPTS):
+        view = await port.look()
+        if classify(view.reason).code is not ReasonCode.NO_ANSWER:
+            break
     if view.health is not Health.UP:
         raise CheckFailed(view.reason or str(view.health))
     return view, f"version {view.version}" if view.version else "it answers"
