@@ -110,8 +110,8 @@ def test_a_drain_at_the_prompt_shows_the_plan_asks_and_prints_its_events(typing:
     operator.type("drain app2")
     told = operator.read_until("reason: ")
     assert "Drain app2 on prompt-drain" in told
-    assert "impact: safe" in told
-    assert "  1: drain app2 on every load balancer" in told
+    assert "SAFE: can still lose 1 server" in told
+    assert "step 1: Drain app2" in told
     operator.type("kernel update")
     operator.read_until("Type yes to confirm: ")
     operator.type("yes")
@@ -119,7 +119,7 @@ def test_a_drain_at_the_prompt_shows_the_plan_asks_and_prints_its_events(typing:
     # On a busy machine, each load balancer is read at a different time, and has a line of its own.
     assert "app2 is set to drain" in told, "each change is printed when it happens"
     operator.type("wayback")
-    assert "rollback: app2 is draining on lb1" in operator.read_until("reason: ")
+    assert "serving 2 to 3 of 3" in operator.read_until("reason: ")
     operator.type("")
     assert "--reason is required" in operator.read_until("prompt-drain> ")
     operator.type("quit")

@@ -51,6 +51,14 @@ State = tuple[Snapshot, Steps]
 Told = tuple[EventKind, int | None, str, tuple[str, ...]]
 
 
+def then(steps: Steps, *pressed: str) -> Steps:
+    async def run_both(pilot: Driver, session: StillSession) -> None:
+        await steps(pilot, session)
+        await pilot.press(*pressed)
+
+    return run_both
+
+
 def progress(*events: Told, end: tuple[Outcome, str] | None = None) -> Steps:
     async def run_it(pilot: Driver, session: StillSession) -> None:
         run = session.start(session.make_plan("drain", "app2"), Confirmation("kernel update"))
@@ -228,6 +236,8 @@ SCREENS: dict[str, State] = {
     "detail-held": (with_spares(draining()), keys("down", "enter")),
     "detail-spare": (with_spares(draining()), keys("tab", "end", "enter")),
     "plan-safe": (calm(), plan("drain", "app2")),
+    "plan-details": (calm(), then(plan("restart", "db1"), "ctrl+e")),
+    "plan-options": (calm(), then(plan("drain", "app2"), "ctrl+o")),
     "plan-degraded": (ONE_IN_MAINT, plan("drain", "app2")),
     "plan-moved": (calm(), moved(ONE_IN_MAINT, plan("drain", "app2"))),
     "plan-read-only": (calm(), plan("drain", "app2")),
