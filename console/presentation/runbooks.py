@@ -52,7 +52,7 @@ def describe_stage(stage: StageTable) -> str:
         "wait": f"wait for: {stage.wait}, up to {stage.patience_s:g} s",
         "question": f"question:{gap}{stage.question}",
         "manual": f"manual step:{gap}{stage.manual}",
-        "each": f"for {stage.each}, one at a time",
+        "each": f"for {stage.each}" + ("" if "at a time" in stage.name else ", one at a time"),
     }[stage.kind]
 
 

@@ -91,7 +91,7 @@ def test_bundled_and_user_runbooks_are_listed(tmp_path: Path, folder: Path) -> N
 def test_a_runbook_is_shown_with_its_purpose_and_limits(tmp_path: Path) -> None:
     _, out, _ = watchkeeper(tmp_path, "runbook", "show", "rolling-patch")
     assert "  will not: patch the load balancers" in out
-    assert "  4: application servers, one at a time: for each app server, one at a time" in out
+    assert "  4: application servers, one at a time: for each app server\n" in out
     assert "\n    4.1: stop the node\n" in out
 
 

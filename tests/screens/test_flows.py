@@ -35,8 +35,8 @@ FLOWS = {
         {"d b 2 enter": "● Done in"},
     ),
     "runbook": Flow(
-        {"r slash m o v e minus enter enter": "Purpose", "d b 2 enter O S enter": "in favour of db2"},
-        {"enter": "Not started", "tab enter": "RESULT ─"},
+        {"r slash m o v e minus enter enter": "duration", "d b 2 enter O S enter": "in favour of db2"},
+        {"enter": "Not started", "tab enter": "● DONE"},
     ),
 }
 SCREENS = [f"flow-{name}-{picture}" for name in FLOWS for picture in ("plan", "result")]

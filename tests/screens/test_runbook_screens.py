@@ -145,7 +145,7 @@ def unwinding(session: StillSession) -> dict[str, Any]:
     run = progress(
         targets=TARGETS, is_rolling_back=True, stage_outcomes=dict.fromkeys((*FIRST, "back/5/db2/1/db2"), "done")
     )
-    stage = StageTable(name="back: ready", action="ready", on="app1")
+    stage = StageTable(name="ready", action="ready", on="app1")
     here = StageTask(key="back/4/app1/1/app1", stage=stage, target="app1", values={})
     plan = session.make_plan("ready", "app1")
     says = "rolling back completed changes, newest first"

@@ -230,7 +230,7 @@ async def test_a_runbook_is_read_started_confirmed_answered_and_finished(tmp_pat
         assert "Is app2 idle?" in pilot.read("text")
         await yes(pilot, console)
         await yes(pilot, console)
-        assert "● DONE" in pilot.read("state")
+        assert "● DONE" in pilot.read("text")
         found = kept(console)
         assert (found.outcome, found.reason, found.parameter_values) == (
             "done",
@@ -431,10 +431,10 @@ async def test_a_rollback_consists_of_plans_that_are_confirmed(tmp_path: Path) -
             ),
         )
         await pilot.pause()
-        assert "roll back stage 1 for app2" in pilot.read("stages")
+        assert "roll back stage 1 for app2" in pilot.read("text")
         await pilot.press("x", "tab", "enter")
         await pilot.until(lambda: not console.navigator.runbook_driver.is_active)
-        assert "Esc, then u" in pilot.read("state")
+        assert "Esc, then u" in " ".join(pilot.read("text").split())
         await pilot.press("escape", "u")
         await pilot.until(lambda: kept(console).id in (getattr(console.focused, "selected_key", "") or ""))
         await pilot.press("enter")
@@ -445,7 +445,7 @@ async def test_a_rollback_consists_of_plans_that_are_confirmed(tmp_path: Path) -
         await pilot.pause()
         await yes(pilot, console)
         assert kept(console).outcome == "unwound"
-        assert "ROLLED BACK" in pilot.read("state")
+        assert "ROLLED BACK" in pilot.read("text")
         assert world.command_log[-1].endswith("weight 100")
 
 
@@ -455,7 +455,7 @@ async def test_a_plan_must_be_updated_before_confirmation_if_the_cluster_has_cha
         for balancer in world.balancers.values():
             balancer.weights |= {place: 7 for place in balancer.weights if place[1] == "app2"}
         console.feed.publish(await console.feed.session.refresh())
-        await pilot.until(lambda: "The cluster has changed" in pilot.read("state"))
+        await pilot.until(lambda: "This plan has changed" in pilot.read("state"))
         assert not screen.query_one("#buttons").display
         asked = console.navigator.runbook_driver.question
         await pilot.press("r")

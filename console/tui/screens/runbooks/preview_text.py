@@ -29,7 +29,7 @@ MAX_LISTED_CHANGES = 4
 def draw_overview(runbook: Runbook, duration: str, progress: RunbookProgress | None, width: int) -> list[Content]:
     """The purpose and the expected duration; of a run to resume, its progress instead."""
     if progress is not None:
-        return [draw_heading("PROGRESS", width), *draw_progress(progress, None, width)[0]]
+        return [draw_heading("PROGRESS", width), *draw_progress(progress, None, width)]
     return draw_rows([Row("", runbook.table.purpose), *make_labelled_rows({"duration": duration})], width)
 
 

@@ -36,7 +36,6 @@ from console.tui.widgets.table import Table
 
 MAX_PANEL_LINES = 7
 """The maximum number of lines of findings, and of events, below their titles."""
-MAX_STAGE_LINES = 14
 CONTINUE_LABELS = {"question": "Yes, continue", "manual": "Done, continue"}
 CONFIRM_QUESTIONS: dict[OperatorChoice, tuple[str, str]] = {
     "stop": ("Stop the runbook? Completed changes remain, and the run can be resumed later.", "Stop the runbook"),
@@ -69,10 +68,8 @@ class RunbookRunScreen(Screen[None]):
         yield TextBlock(self._draw_title, id="title", fixed=True)
         yield VerdictLine(self._feed)
         with VerticalScroll(id="guided", can_focus=False):
-            with Vertical(id="runbook"):
-                yield TextBlock(self._draw_stages, id="stages")
-                with VerticalScroll(id="page", can_focus=True):
-                    yield TextBlock(self._draw_page, id="text")
+            with Vertical(id="runbook"), VerticalScroll(id="page", can_focus=True):
+                yield TextBlock(self._draw_page, id="text")
             with Vertical(id="cluster"):
                 for tier in TIERS:
                     table = Table(tier, mark_changes=True)
@@ -191,13 +188,12 @@ class RunbookRunScreen(Screen[None]):
             self._stale_reason = shown.stale_reason
             self.query_one("#buttons").display = not self._stale_reason
             self.query_one("#field-confirm").display = bool(self._question.text_to_type) and not self._stale_reason
-        redraw_text_blocks(self, "title", "stages", "text", "found", "state")
+        redraw_text_blocks(self, "title", "text", "found", "state")
         if self._feed.snapshot is not None:
             for tier in TIERS:
                 table = self.query_one(f"#{tier}", Table)
                 table.show(TABLE_BUILDERS[tier](self._feed.snapshot))
                 table.styles.height = table.full_height + 1
-        self.query_one("#stages").display = self.has_class("wide")
         self.query_one(KeyBar).redraw()
 
     def _reset_form(self) -> None:
@@ -222,23 +218,13 @@ class RunbookRunScreen(Screen[None]):
         run = self._driver.run
         return [draw_title(self._driver.title, self._feed, width, run.progress.id if run else "")]
 
-    def _draw_stages(self, width: int) -> list[Content]:
-        if self._driver.run is None:
-            return []
-        lines, current = draw_progress(self._driver.run.progress, get_active_stage(self._driver), width)
-        if len(lines) <= MAX_STAGE_LINES:
-            return [draw_heading("STAGES", width), *lines]
-        first = max(0, min(current - MAX_STAGE_LINES // 2, len(lines) - MAX_STAGE_LINES))
-        title = f"STAGES, lines {first + 1} to {first + MAX_STAGE_LINES} of {len(lines)}"
-        return [draw_heading(title, width), *lines[first : first + MAX_STAGE_LINES]]
-
     def _draw_page(self, full_width: int) -> list[Content]:
         width = full_width - 1  # text next to the scrollbar is hard to read
         lines = draw_stage(self._driver, self._feed.snapshot, width)
-        if self._driver.run is not None and not self.has_class("wide"):
-            stages, _ = draw_progress(self._driver.run.progress, get_active_stage(self._driver), width)
-            lines += [draw_heading("STAGES", width), *stages]
-        return [*lines, *draw_evidence(self._driver, width)]
+        if self._driver.run is not None:
+            stages = draw_progress(self._driver.run.progress, get_active_stage(self._driver), width)
+            lines += [draw_heading("STAGES", width), *stages, Content("")]
+        return [Content(""), *lines, *draw_evidence(self._driver, width)]
 
     def _draw_findings(self, width: int) -> list[Content]:
         """The card and the events."""

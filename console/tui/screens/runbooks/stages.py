@@ -36,16 +36,14 @@ class ActiveStage(Immutable):
     """Whether the run waits for the operator: the duration is not shown then."""
 
 
-def draw_progress(progress: RunbookProgress, active: ActiveStage | None, width: int) -> tuple[list[Content], int]:
-    """The lines of all stages, and the index of the current line; each target except the current one has one line."""
+def draw_progress(progress: RunbookProgress, active: ActiveStage | None, width: int) -> list[Content]:
+    """The lines of all stages; each target except the current one has one line."""
     lines: list[Content] = []
-    current_line = 0
     for text, status, is_active in (*_list_rows(progress, active), *_list_rollback_rows(progress, active)):
-        current_line = len(lines) if is_active else current_line
         prefix = (Cell(" "), status, Cell(" " * max(1, STATUS_WIDTH + 1 - len(status.text))))
         room = max(10, width - STATUS_WIDTH - 2)
         lines.append(draw_line(*prefix, Cell(clean(text, room), styles.BOLD if is_active else "")))
-    return lines, current_line
+    return lines
 
 
 def _list_rows(progress: RunbookProgress, active: ActiveStage | None) -> Iterator[tuple[str, Cell, bool]]:

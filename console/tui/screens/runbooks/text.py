@@ -66,7 +66,9 @@ def get_active_stage(driver: RunbookDriver) -> ActiveStage | None:
 
 
 def draw_stage(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> list[Content]:
-    """The current stage with its plan, condition or question; empty when the run has ended."""
+    """The current stage with its plan, condition or question; when the run has ended, its result."""
+    if driver.run is not None and not driver.is_active and not driver.problem:
+        return _draw_result(driver.run.progress, driver.events[0][1].message if driver.events else "", width)
     task = driver.question.task if driver.question is not None else driver.task
     if task is None or driver.run is None or not driver.is_active:
         return []
@@ -94,7 +96,7 @@ def draw_evidence(driver: RunbookDriver, width: int) -> list[Content]:
         lines.insert(0, draw_heading("EVENTS, NEWEST FIRST", width))
     if driver.question is not None and driver.question.plan is not None:
         lines = [draw_heading("DETAILS OF THE PLAN", width), *draw_plan(driver.question.plan, width), *lines]
-    if driver.run is not None and not driver.run.progress.is_finished:
+    if driver.run is not None and driver.is_active:
         command = shell.format_runbook_resume_command(driver.run.progress.id)
         lines += [draw_heading("COMMAND TO RESUME", width), shell.draw_wrapped_command(command, width)]
     return lines
@@ -152,10 +154,8 @@ def draw_status(screen: Screen[Any], driver: RunbookDriver, stale_reason: str, w
     run = driver.run
     if driver.problem:
         return [draw_paragraph(Cell(" ■ cannot continue  ", styles.DOWN), driver.problem, width)]
-    if run is None:
+    if run is None or not driver.is_active:
         return []
-    if not driver.is_active:
-        return _draw_result(run.progress, driver.events[0][1].message if driver.events else "", width)
     if question is None:
         return [_draw_running(screen, driver, width)]
     paused = [_draw_paused(screen, "You can still answer this question.", width)] if run.paused else []
@@ -211,7 +211,11 @@ def _draw_result(progress: RunbookProgress, message: str, width: int) -> list[Co
         hint = "Report: " + shell.format_command("runbook", "report", progress.id, "--html")
     else:
         hint = "Its completed changes remain. To resume it or roll it back: Esc, then u."
-    return [draw_paragraph(status, message, width, styles.BOLD, indent=3), draw_paragraph("   ", hint, width)]
+    return [
+        draw_paragraph(status, message, width, styles.BOLD, indent=3),
+        draw_paragraph("   ", hint, width),
+        Content(""),
+    ]
 
 
 def _has_paused(driver: RunbookDriver) -> bool:
