@@ -11,7 +11,7 @@ def present_takeover(review: TakeoverReview) -> list[Section]:
     work = review.work
     progress = review.progress
     facts = {
-        work.state: f"at {work.progress_text}",
+        work.state_label: f"at {work.progress_text}",
         "started": f"{format_time(work.main_change.at, 'minutes')} by {work.main_change.operator}",
         "reason": work.main_change.reason,
     }

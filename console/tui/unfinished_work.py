@@ -13,7 +13,7 @@ async def describe_interrupted_runs(feed: SnapshotFeed) -> tuple[InterruptedRunN
     return (
         *(
             InterruptedRunNotice(
-                f"{w.main_change.action_and_target} by {w.owner}", "u", f"{w.state} at {w.progress_text}"
+                f"{w.main_change.action_and_target} by {w.owner}", "u", f"{w.state_label} at {w.progress_text}"
             )
             for w in shared
         ),

@@ -152,7 +152,7 @@ def test_a_run_killed_with_sigkill_is_listed_as_unfinished(shell: Shell) -> None
     code, out, _ = shell("journal", "unfinished")
     assert code == 0
     assert "drain app2" in out
-    assert "interrupted before its first step" in out
+    assert "unfinished before its first step" in out
     assert shell("journal", "verify")[0] == 0
 
 

@@ -37,7 +37,7 @@ class FixedJournal(Journal):
 
 
 LEFT = (
-    "run 77aa12ff: maint app3 by ada, started 20 min ago, interrupted before its first step was completed; "
+    "run 77aa12ff: maint app3 by ada, started 20 min ago, unfinished before its first step was completed; "
     "last started: drain app3"
 )
 
@@ -48,7 +48,7 @@ class Left(RunState):
     @property
     def summary(self) -> str:
         step = self.last_started_step
-        return f"run {self.run_id}: {self.action} {self.target} by {self.user}, interrupted at step {step}"
+        return f"run {self.run_id}: {self.action} {self.target} by {self.user}, unfinished at step {step}"
 
 
 def interrupted(cluster: str) -> FixedJournal:

@@ -156,7 +156,7 @@ class RunState(Immutable, kw_only=True):
         answer = "answered" if self.has_operation_result else "no answer"
         last = f"; last started: {self.last_step_description} ({answer})" if self.last_step_description else ""
         undoing = "during its rollback, " if isinstance(self.last_intent, events.StepUndo) else ""
-        return f"{prefix}, interrupted {undoing}{when}{last}"
+        return f"{prefix}, unfinished {undoing}{when}{last}"
 
 
 def _find_end(records: Sequence[Record], work: Sequence[Record]) -> Record | None:

@@ -55,7 +55,16 @@ def info(as_json: bool) -> None:
         echo_json(document)
         return
     for name, value in document.items():
-        echo(f"{name}: {value}")
+        echo(f"{name}: {_format_value(value) if sys.stdout.isatty() else value}")
+
+
+def _format_value(value: object) -> str:
+    """Lists and tables in words; of an action, only its name."""
+    if isinstance(value, dict):
+        return ", ".join(f"{key} {item}" for key, item in value.items()) or "none"
+    if isinstance(value, list):
+        return ", ".join(item["name"] if isinstance(item, dict) else item for item in value)
+    return str(value)
 
 
 @click.group(cls=CommandGroup)

@@ -227,14 +227,14 @@ class PlainShell:
         snapshot = session.snapshot
         kind = f" ({session.environment})" if session.environment not in ("", session.cluster) else ""
         yield f"{session.cluster}{kind} at {format_time(snapshot.at)}"
-        yield f"tolerates the loss of: {snapshot.fault_tolerance.description}"
+        yield tables.describe_tolerance(snapshot)
         yield from (f"{name} succeed: {answer.describe()}" for name, answer in snapshot.availability.by_name.items())
         yield f"findings: {len(snapshot.findings)}"
         if session.read_only:
             yield f"read-only: {session.journal_problem}"
         runs, runbooks = session.list_interrupted_runs_and_runbooks()
-        yield from (f"interrupted: {run.summary}; `unfinished` lists them" for run in runs)
-        yield from (f"interrupted: {run.summary}; `runbook resume` lists them" for run in runbooks)
+        yield from (f"unfinished: {run.summary}; `unfinished` lists them" for run in runs)
+        yield from (f"unfinished: {run.summary}; `runbook resume` lists them" for run in runbooks)
         yield from (f"{work.summary}; `journal team` shows more" for work in session.team.list_unfinished_runs())
         yield "Type `help` for a list of commands, `quit` to exit."
 

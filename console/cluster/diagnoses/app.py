@@ -204,7 +204,7 @@ def detect_drained_server(snapshot: Snapshot) -> Iterator[Finding]:
     scope=DiagnosisScope.SERVER,
 )
 def detect_server_not_in_pool(snapshot: Snapshot) -> Iterator[Finding]:
-    """A node with the role `app` is in no pool of a load balancer."""
+    """A node with the role `app` is in no backend of a load balancer."""
     apps = find_identified_servers(snapshot)
     answering = {balancer.name for balancer in snapshot.balancers if balancer.health is Health.UP}
     for server in snapshot.app_servers:

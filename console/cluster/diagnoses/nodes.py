@@ -119,7 +119,7 @@ def detect_confusable_name(snapshot: Snapshot) -> Iterator[Finding]:
     advice="correct `address` and `port` in the cluster file, or add the names it has there as `also`",
 )
 def detect_unidentified_node(snapshot: Snapshot) -> Iterator[Finding]:
-    """It could be several members or pool servers, or another server has the same address and port.
+    """It could be several members or servers, or another server has the same address and port.
 
     Changes to it are refused.
     """

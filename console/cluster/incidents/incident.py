@@ -8,6 +8,7 @@ from msgspec import field
 
 from console.cluster.base.duration import format_measured_duration
 from console.cluster.base.immutable import Immutable
+from console.cluster.base.outcome import Outcome
 from console.cluster.base.times import format_time
 from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.snapshot.outcomes import Traffic, join_periods
@@ -73,7 +74,8 @@ class OperatorAction(Immutable, kw_only=True):
 
     def describe(self) -> str:
         """`start db2 by ann: done (repair)`."""
-        outcome = f": {self.outcome}" if self.outcome else ""
+        label = {Outcome.INTERRUPTED.value: "unfinished", Outcome.RECORDED.value: ""}.get(self.outcome, self.outcome)
+        outcome = f": {label}" if label else ""
         reason = f" ({self.reason})" if self.reason else ""
         return f"{self.title} by {self.operator}{outcome}{reason}"
 

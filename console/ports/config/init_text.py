@@ -107,7 +107,7 @@ def _render_ports(machine: Machine) -> Iterator[str]:
     server = machine.server
     if machine.is_identified_by_address_only:
         ports = ", ".join(str(port) for port in (server.port, *machine.other_ports) if port)
-        yield f"# No `port`: changes apply to all pool entries with this address ({ports})."
+        yield f"# No `port`: changes apply to all backend entries with this address ({ports})."
     elif machine.other_ports:
         yield from _render_pairs({"also": [join_address(server.address, port) for port in machine.other_ports]})
 

@@ -93,8 +93,13 @@ class SharedRun(Immutable, kw_only=True, tag="work"):
         return "stopped" if self.main_change.outcome == Outcome.PARTIAL else "interrupted"
 
     @property
+    def state_label(self) -> str:
+        """The state as people read it."""
+        return "unfinished" if self.state == Outcome.INTERRUPTED else self.state
+
+    @property
     def summary(self) -> str:
-        state = f"{self.state} at {self.progress_text}" if self.is_unfinished else self.main_change.outcome
+        state = f"{self.state_label} at {self.progress_text}" if self.is_unfinished else self.main_change.outcome
         change = self.main_change
         return f"run {self.id}: {change.action_and_target} by {self.owner} (reason: {change.reason}), {state}"
 
