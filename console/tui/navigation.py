@@ -285,7 +285,6 @@ class Navigator(ReplayNavigator):
         if verb in REPLAY_VERBS:
             await self._run_replay_command(verb, target)
         elif app.tour and verb in self._faults:
-            app.tour.used_faults.add(verb)
             app.run_worker(self._cause_fault(verb, target))
         elif verb == "cluster":
             await self.go_to_cluster(target)

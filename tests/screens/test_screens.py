@@ -170,9 +170,7 @@ def moved(then: Snapshot, steps: Steps) -> Steps:
 
 
 async def a_tour(pilot: Driver, _: StillSession) -> None:
-    """The second stop of the demo's tour."""
     pilot.app.tour = Tour({})
-    pilot.app.tour.step_index = 1
     pilot.app.redraw_key_bar()
 
 

@@ -6,8 +6,10 @@ from console.change.engine.run import Confirmation
 from console.cluster.base.outcome import Outcome
 from console.cluster.snapshot import Snapshot
 from console.tui.app import TOUR_CHECK_INTERVAL_S, Console
-from console.tui.tour import TOUR_STEPS, Tour
-from tests.cluster.pictures import calm
+from console.tui.screens.text import QuestionDialog
+from console.tui.tour import INSTRUCTION_BY_FIELD, Tour
+from console.tui.tour_steps import LAST_INSTRUCTION, REPORT_INSTRUCTIONS, list_tour_steps
+from tests.cluster.pictures import calm, draining
 from tests.tui.driver import Driver, drive
 from tests.tui.fakes import StillSession, console_on
 
@@ -22,70 +24,73 @@ def touring(snapshot: Snapshot, faults: dict[str, list[str]]) -> tuple[Console, 
     return app, session
 
 
-async def reached(pilot: Driver, app: Console, stop: int) -> None:
-    """Wait for an instruction of the tour, and check that none was skipped."""
-    assert app.tour is not None
-    while app.tour.step_index < stop:
-        await pilot.pause(0.02)
-    assert app.tour.step_index == stop
+async def told(pilot: Driver, words: str) -> None:
+    await pilot.until(lambda: words in pilot.read("keys"))
 
 
 def test_every_instruction_fits_on_a_line_of_80_columns() -> None:
-    tour = Tour({})
-    for tour.step_index in range(len(TOUR_STEPS)):
-        [line] = tour.draw_instruction(80, 24)
-        assert len(line.plain) <= 80
+    steps = list_tour_steps("db1")
+    texts = [step.describe(calm(), None) for step in steps]
+    texts += [*INSTRUCTION_BY_FIELD.values(), *REPORT_INSTRUCTIONS.values(), LAST_INSTRUCTION]
+    assert [text for text in texts if len(f" TOUR 10/10  {text}") > 80] == []
 
 
-@pytest.mark.thorough
-async def test_following_an_instruction_advances_the_tour() -> None:
-    done: dict[str, list[str]] = {"kill": [], "heal": []}
-    app, session = touring(calm(), done)
+async def test_a_step_stays_until_the_dashboard_shows_its_result() -> None:
+    app, session = touring(calm(), {})
     async with drive(app, (80, 24)) as pilot:
-        for stop, keys in enumerate((["down", "enter"], ["escape"], ["a"], ["enter"]), 1):
-            await pilot.press(*keys)
-            await reached(pilot, app, stop)
-        run = session.start(session.make_plan("drain", "app2"), Confirmation("tour"))
-        await reached(pilot, app, 5)
-        session.end(Outcome.DONE, "done")
-        await run.wait()
+        await told(pilot, "TOUR 1/10  Drain a server: type :drain app2")
+        await pilot.press(*":drain app2", "enter")
+        await told(pilot, "Type a reason")
         await pilot.press("escape")
-        await reached(pilot, app, 6)
-        await pilot.press("colon", *"kill db1", "enter")
-        await reached(pilot, app, 7)
-        await pilot.press("colon", *"heal db1", "enter")
-        await reached(pilot, app, 8)
-        assert done == {"kill": ["db1"], "heal": ["db1"]}
+        await told(pilot, "TOUR 1/10  Drain a server")
+        await pilot.press(*":drain app2", "enter")
+        await pilot.confirm()
+        await told(pilot, "Each step is verified")
+        session.picture = draining()
+        app.feed.publish(session.picture)
+        session.end(Outcome.DONE, "done")
+        await told(pilot, "TOUR 1/10  To go on with the tour, press Esc")
+        await pilot.press("escape")
+        await told(pilot, "TOUR 2/10  Return app2")
+        await pilot.pause(5 * TOUR_CHECK_INTERVAL_S)
+        assert "TOUR 2/10" in pilot.read("keys")
 
 
-@pytest.mark.thorough
-async def test_the_tour_is_above_the_key_bar_of_every_screen_and_can_be_hidden() -> None:
+@pytest.mark.parametrize("keys", [["/"], ["a"], ["a", "enter"], ["f"], ["enter"]])
+async def test_a_command_is_named_only_where_it_can_be_typed(keys: list[str]) -> None:
     app, _ = touring(calm(), {})
     async with drive(app, (80, 24)) as pilot:
-        assert pilot.read("keys").splitlines()[0].startswith(" TOUR 1/9")
-        await pilot.press("a")
-        await pilot.pause(TOUR_CHECK_INTERVAL_S)
-        box, script = (app.screen.query_one(part).region for part in ("#box", "#script"))
-        assert (script.height, script.bottom) == (6, box.bottom - 1), "the menu's command is seen whole"
-        await pilot.press("escape")
-        await pilot.press("f")
-        await pilot.pause(TOUR_CHECK_INTERVAL_S)
-        assert pilot.read("keys").splitlines()[0].startswith(" TOUR 4/9")
+        await pilot.press(*keys)
+        await pilot.pause(2 * TOUR_CHECK_INTERVAL_S)
+        assert app.tour is not None
+        [line] = app.tour.draw_instruction(app)
+        assert "press Esc" in line.plain
+
+
+async def test_the_tour_can_be_hidden() -> None:
+    app, _ = touring(calm(), {})
+    async with drive(app, (80, 24)) as pilot:
+        await told(pilot, "TOUR")
         await pilot.press("f2")
         assert "TOUR" not in pilot.read("keys")
+
+
+@pytest.mark.parametrize(("ends_lab", "says"), [(True, "the lab is stopped and deleted"), (False, "Drain app2")])
+async def test_quitting_during_a_change_says_whether_the_lab_ends(ends_lab: bool, says: str) -> None:
+    app, session = touring(calm(), {})
+    app.tour = Tour({}, ends_lab=ends_lab)
+    async with drive(app, (80, 24)) as pilot:
+        session.start(session.make_plan("drain", "app2"), Confirmation("tour"))
+        await pilot.press("q")
+        await pilot.until(lambda: isinstance(app.screen, QuestionDialog))
+        await pilot.see(says)
+        assert ("deleted" in pilot.words) is ends_lab
+        session.end(Outcome.DONE, "done")
 
 
 @pytest.mark.thorough
 async def test_fault_commands_exist_only_in_the_demo() -> None:
     app = console_on(StillSession(calm()))
     async with drive(app, (80, 24)) as pilot:
-        await pilot.press("colon", *"kill db1", "enter")
-        await pilot.pause()
-        assert any("'kill db1' is not a command" in notice for notice in pilot.notices)
-
-
-async def test_the_tour_skips_what_the_user_has_done_already() -> None:
-    app, _ = touring(calm(), {})
-    async with drive(app, (80, 24)) as pilot:
-        await pilot.press("a", "enter")
-        await reached(pilot, app, 4)
+        await app.navigator.run_command("kill db1")
+        await pilot.see("Nothing matches 'kill db1'")

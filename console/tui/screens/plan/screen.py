@@ -10,6 +10,7 @@ from textual.widgets import Button, Input
 
 from console.change.engine.run import Run
 from console.change.model.action import ParameterValue
+from console.change.model.plan import Plan
 from console.change.review.shown_plan import ShownPlan
 from console.cluster.assessment.verdict import Condition
 from console.cluster.snapshot import Snapshot
@@ -121,6 +122,10 @@ class PlanScreen(Form[Run | None]):
         self.query_one(ConfirmInput).value = ""
         self.query_one("#page").scroll_home(animate=False)
         self._show()
+
+    @property
+    def plan(self) -> Plan:
+        return self._shown.plan
 
     @property
     def clipboard_text(self) -> str:
