@@ -125,12 +125,14 @@ def rank_match(query: str, name: str, description: str, subject: str = "") -> in
     """
     if split_words(query) == split_words(name):
         return 0
-    names = f"{name} {SYNONYMS.get(subject or name, '')}"
-    wanted = [word for word in split_words(query) if word not in IGNORED_WORDS] or split_words(query)
-    for rank, text in enumerate((names, f"{names} {description}"), 1):
-        if all(any(_is_match(typed, word) for word in split_words(text)) for typed in wanted):
-            return rank
-    return None
+    synonyms = SYNONYMS.get(subject or name, "")
+    rank = 1
+    for typed in [word for word in split_words(query) if word not in IGNORED_WORDS] or split_words(query):
+        if not (_has_word(name, typed) or _has_word(synonyms, typed)):
+            rank = 2
+            if not _has_word(description, typed):
+                return None
+    return rank
 
 
 @lru_cache(maxsize=8192)
@@ -139,7 +141,9 @@ def split_words(text: str) -> tuple[str, ...]:
     return tuple(re.findall(r"\d+(?:[:.]\d+)+|\w+", text.lower()))
 
 
-def _is_match(typed: str, word: str) -> bool:
-    if any(letter.isdigit() for letter in typed):
-        return typed == word  # app1 must not find app10
-    return word.startswith(typed) or (len(word) >= MIN_STEM_LENGTH and typed.startswith(word))
+@lru_cache(maxsize=8192)
+def _has_word(text: str, typed: str) -> bool:
+    words = split_words(text)
+    if not typed.isalpha():
+        return typed in words  # app1 must not find app10
+    return any(word.startswith(typed) or (len(word) >= MIN_STEM_LENGTH and typed.startswith(word)) for word in words)
