@@ -107,8 +107,8 @@ def select_entries(entries: Iterable[HistoryEntry], tab: str) -> list[HistoryEnt
 
 
 def count_entries(entries: Iterable[HistoryEntry], tab: str) -> int:
-    """Without the folded ones."""
-    return sum(entry.parent is None for entry in select_entries(entries, tab))
+    """Incidents are counted without what is folded into them."""
+    return sum(entry.is_incident or tab != "incidents" for entry in select_entries(entries, tab))
 
 
 def find_first_key(entries: Collection[HistoryEntry], now: datetime, *, is_replay: bool) -> str | None:

@@ -38,12 +38,17 @@ def present_incident(incident: Incident) -> list[Row]:
         end = incident.ended_at
         rows.append(Row("end", add_time(end, f"recovered after {describe_duration(incident)}") if end else "not yet"))
     if ending := find_ending(incident):
-        rows.append(Row("ended by", ending.text))
+        rows.append(Row(label_ending(incident), ending.text))
     if incident.is_reconstructed:
         rows.append(Row("source", "not observed at its start; read from the servers afterwards"))
     elif not incident.is_start_known:
         rows.append(Row("start", "unknown: it was found at this time, and began earlier"))
     return rows
+
+
+def label_ending(incident: Incident) -> str:
+    """The service can be back while the incident is still open."""
+    return "restored by" if incident.is_open else "ended by"
 
 
 def describe_duration(incident: Incident) -> str:

@@ -15,7 +15,7 @@ from console.cluster.incidents.naming import join_node_names
 from console.cluster.incidents.timeline import build_timeline
 from console.cluster.snapshot.outcomes import join_periods
 from console.cluster.text import clean
-from console.presentation.incidents import describe_duration
+from console.presentation.incidents import describe_duration, label_ending
 from console.presentation.rows import Row, Section
 from console.recording.database import RecordingError
 from console.replay.archive import Archive, limit_corruption_notes
@@ -119,7 +119,7 @@ def _describe_impact(incident: Incident, last: datetime, samples: Sequence[Sampl
     until = format_time(last, now=incident.started_at)
     yield Row("duration", f"{length}, {'not over at' if incident.is_open else 'until'} {until}")
     if ending := find_ending(incident):
-        yield Row("ended by", ending.text)
+        yield Row(label_ending(incident), ending.text)
     if unobserved_s := sum(period.duration_s for period in incident.unobserved_periods):
         yield Row("not observed", f"{format_measured_duration(unobserved_s)}; what clients got meanwhile is unknown")
 

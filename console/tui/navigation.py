@@ -258,8 +258,8 @@ class Navigator(ReplayNavigator):
             if app.feed.connected:
                 yield from search.list_action_entries(snapshot, app.dashboard.selected_node)
                 yield from search.list_runbook_entries(app.config_dir)
-            yield from search.list_fault_entries(snapshot, self._faults)
             yield from search.list_incident_entries(app.feed.tracker.incidents if app.feed.tracker else (), snapshot.at)
+            yield from search.list_fault_entries(snapshot, self._faults)
         yield from (entry for command, entry in commands.items() if not command.opens_view)
         yield from (Entry(f"theme {t.name}", "Use this theme", "theme", verb="theme") for t in app.theme_library.themes)
 

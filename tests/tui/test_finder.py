@@ -9,7 +9,7 @@ from console.change.members.promote import PROMOTE_ACTION_NAME
 from console.change.planning.registry import ACTIONS
 from console.cluster.incidents.tracker import IncidentTracker
 from console.ports.config.locations import find_runbooks
-from console.presentation.search import SYNONYMS, find_entries, list_action_entries
+from console.presentation.search import SYNONYMS, find_entries, list_action_entries, list_fault_entries
 from console.tui.commands import COMMANDS
 from console.tui.keymap import DEFAULT_KEYMAP
 from console.tui.screens.finder import Finder
@@ -75,6 +75,11 @@ def test_an_action_is_listed_once_with_its_likely_target_until_its_name_is_typed
     assert [entry.name for entry in find_entries("undrain", entries)] == ["ready app2"]
     assert [entry.name for entry in find_entries("reboot", entries)] == ["restart app3"]
     assert [entry.name for entry in find_entries("drain", entries)][:3] == ["drain app3", "drain app1", "drain app2"]
+
+
+def test_a_typed_verb_comes_before_its_use_as_a_synonym() -> None:
+    entries = [*list_action_entries(calm(), None), *list_fault_entries(calm(), {"kill": print})]
+    assert find_entries("kill", entries)[0].name == "kill db1"
 
 
 def test_the_name_of_a_node_does_not_find_a_longer_one() -> None:

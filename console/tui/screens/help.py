@@ -52,5 +52,5 @@ def draw_help(width: int, keymap: Keymap, first_scopes: Sequence[str] = (), quer
             if query in keys.split() or rank_match(query, c.title, f"{c.help} {SCREEN_TITLES[scope]}") is not None
         ]
         lines += [draw_heading(SCREEN_TITLES[scope], width), *rows, Content("")] if rows else []
-    note = f"{'Only the' if lines else 'No'} keys match '{query}'. Esc shows all." if query else LEGEND
-    return [*lines, draw_paragraph("  ", note.replace("the keys", "these keys"), width, styles.MUTED)]
+    note = f"{'Only these' if lines else 'No'} keys match '{query}'. Esc shows all." if query else LEGEND
+    return [*lines, draw_paragraph("  ", note, width, styles.MUTED)]

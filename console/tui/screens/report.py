@@ -41,7 +41,8 @@ class ReportScreen(TextScreen, inherit_bindings=False):
         lines = [draw_paragraph("", report.subtitle, width, styles.MUTED), *draw_sections(report.sections, width)]
         if report.charts:
             charts = draw_text_charts(report, max(20, width - CHART_LABELS_WIDTH))
-            lines += [draw_heading("CHARTS", width), *(draw_line(f"  {text}") for text in charts)]
+            bars = (draw_line(f"  {text}").highlight_regex("[▁-█]+", style="$primary") for text in charts)
+            lines += [draw_heading("CHARTS", width), *bars]
         lines += (draw_warning(note, width) for note in report.notes)
         events = present_events(report.incident, report.incident.entries)
         return [*lines, *draw_sections([Section("Events", events)] if events else [], width)]
