@@ -230,7 +230,7 @@ class Console(FailSafeApp):
         """The lines above the key bar: the bar of a replay, or the tour."""
         if self.replay is not None:
             return self.navigator.draw_replay_bar(width)
-        return self.tour.draw_instruction(self) if self.tour is not None else []
+        return self.tour.draw_instruction(self.screen, self.live_feed) if self.tour is not None else []
 
     def action_leave_dashboard(self) -> None:
         """Esc on a dashboard: clear its filters and marks; without any, end the replay."""
@@ -436,7 +436,7 @@ class Console(FailSafeApp):
             self.run_worker(partial(last_state.write, self.journal_folder, snapshot), thread=True, group="last-state")
 
     def _advance_tour(self) -> None:
-        if self.tour is not None and self.tour.advance(self):
+        if self.tour is not None and self.tour.advance(self.screen, self.live_feed):
             self.redraw_key_bar()
 
     def _tick(self) -> None:

@@ -1,18 +1,17 @@
 """The tour of the demo: one instruction above the key bar, for the next goal and the screen that is open."""
 
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING
+from typing import Any
 
 from textual.content import Content
+from textual.screen import Screen
 from textual.widgets import Button, Input
 
 from console.cluster.snapshot import Snapshot
+from console.tui.feed import SnapshotFeed
 from console.tui.tour_steps import LAST_INSTRUCTION, TourStep, list_tour_steps
 from console.tui.widgets import styles
 from console.tui.widgets.styled_text import Cell, draw_line
-
-if TYPE_CHECKING:
-    from console.tui.app import Console
 
 MIN_TERMINAL_HEIGHT = 24
 """Lines of the terminal; the tour is hidden on a smaller one."""
@@ -38,21 +37,22 @@ class Tour:
         self._has_seen_screen = False
         self._instruction = ""
 
-    def advance(self, app: "Console") -> bool:
+    def advance(self, screen: Screen[Any], feed: SnapshotFeed) -> bool:
         """Go to the next step once the dashboard shows the result of this one; returns whether the text has changed."""
-        scope = getattr(app.screen, "key_scope", "")
-        if (snapshot := app.live_feed.snapshot) and (step := self._find_step(snapshot)):
+        scope = getattr(screen, "key_scope", "")
+        if (snapshot := feed.snapshot) and (step := self._find_step(snapshot)):
             self._has_seen_screen |= scope == step.screen
-            if scope == "dashboard" and self._has_seen_screen and not app.active_run and step.is_done(snapshot):
+            if scope == "dashboard" and self._has_seen_screen and not _is_busy(feed) and step.is_done(snapshot):
                 self.step_index += 1
                 self._has_seen_screen = False
         former = self._instruction
-        self._instruction = self._find_instruction(app)
+        self._instruction = self._find_instruction(screen, feed)
         return self._instruction != former
 
-    def draw_instruction(self, app: "Console") -> list[Content]:
+    def draw_instruction(self, screen: Screen[Any], feed: SnapshotFeed) -> list[Content]:
         """One line; none if the tour is hidden, the terminal is too small, or the cluster has not been read."""
-        if self.hidden or app.size.height < MIN_TERMINAL_HEIGHT or not (text := self._find_instruction(app)):
+        text = self._find_instruction(screen, feed)
+        if self.hidden or screen.app.size.height < MIN_TERMINAL_HEIGHT or not text:
             return []
         position = f" {self.step_index + 1}/{len(self._steps)}" if self.step_index < len(self._steps) else ""
         return [draw_line(Cell(f" TOUR{position}  ", styles.KEY_HINT), text)]
@@ -62,29 +62,33 @@ class Tour:
             self._steps = list_tour_steps(primary.name)
         return self._steps[self.step_index] if self.step_index < len(self._steps) else None
 
-    def _find_instruction(self, app: "Console") -> str:
-        scope = getattr(app.screen, "key_scope", "")
-        if (snapshot := app.live_feed.snapshot) is None or (step := self._find_step(snapshot)) is None:
+    def _find_instruction(self, screen: Screen[Any], feed: SnapshotFeed) -> str:
+        scope = getattr(screen, "key_scope", "")
+        if (snapshot := feed.snapshot) is None or (step := self._find_step(snapshot)) is None:
             return LAST_INSTRUCTION if self._steps and scope == "dashboard" else ""
-        if not app.live_feed.is_recording:
+        if not feed.is_recording:
             return "The tour starts when every node has been read."
-        if app.active_run:
+        if _is_busy(feed):
             return "Each step is verified before the next one starts."
-        if (plan := getattr(app.screen, "plan", None)) and step.is_reached_by(plan):
-            return _guide_through_form(app)
+        if (plan := getattr(screen, "plan", None)) and step.is_reached_by(plan):
+            return _guide_through_form(screen)
         if scope in step.instruction_by_screen and not (self._has_seen_screen and scope != step.screen):
             return step.instruction_by_screen[scope]
         if scope == "finder" and step.command:
             return f"Type {step.command} and press Enter."
-        if scope != "dashboard" or isinstance(app.focused, Input):
+        if scope != "dashboard" or isinstance(screen.focused, Input):
             return BACK_INSTRUCTION
-        return step.describe(snapshot, app.live_feed.last_change_reversal)
+        return step.describe(snapshot, feed.last_change_reversal)
 
 
-def _guide_through_form(app: "Console") -> str:
-    if not any(button.display for button in app.screen.query("#go")):
+def _is_busy(feed: SnapshotFeed) -> bool:
+    return feed.run is not None and feed.run.outcome is None
+
+
+def _guide_through_form(screen: Screen[Any]) -> str:
+    if not any(button.display for button in screen.query("#go")):
         return "This plan cannot run yet. Wait, or press Ctrl+R."
-    if isinstance(app.focused, Input):
-        return INSTRUCTION_BY_FIELD.get(app.focused.name or "", "Keep this value: press Enter.")
-    is_on_start_button = isinstance(app.focused, Button) and app.focused.id == "go"
+    if isinstance(screen.focused, Input):
+        return INSTRUCTION_BY_FIELD.get(screen.focused.name or "", "Keep this value: press Enter.")
+    is_on_start_button = isinstance(screen.focused, Button) and screen.focused.id == "go"
     return "To run the plan, press Enter." if is_on_start_button else BACK_INSTRUCTION

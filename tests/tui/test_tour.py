@@ -63,7 +63,7 @@ async def test_a_command_is_named_only_where_it_can_be_typed(keys: list[str]) ->
         await pilot.press(*keys)
         await pilot.pause(2 * TOUR_CHECK_INTERVAL_S)
         assert app.tour is not None
-        [line] = app.tour.draw_instruction(app)
+        [line] = app.tour.draw_instruction(app.screen, app.feed)
         assert "press Esc" in line.plain
 
 
