@@ -17,11 +17,11 @@ from tests.animated_svg import Frame, read_rows, render_animation
 from tests.bench.terminal import Terminal
 from tests.documents import ANIMATION
 
-SIZE = (120, 32)
-FRAME_S = 0.1
-QUIET_S = 0.03
+SIZE = (120, 24)
+FRAME_S = 0.06
+QUIET_S = 0.02
 """A frame is taken after this time without output, so that it is never half drawn."""
-WARM_UP_S = 45
+WARM_UP_S = 50
 """For the charts to fill."""
 TIMEOUT_S = 300
 """The first start downloads MongoDB."""
@@ -76,23 +76,26 @@ class Recorder:
         self.press(ENTER)
 
 
-def play(recorder: Recorder, state_dir: str) -> None:
+def make_change(recorder: Recorder, command: str, reason: str) -> None:
+    recorder.type_line(f":{command}")
+    recorder.wait_for("checks passed")
+    recorder.watch(2.5)
+    recorder.type_line(reason)
+    recorder.press(ENTER)
+    recorder.wait_for("Done in")
+    recorder.watch(2.5)
+
+
+def play(recorder: Recorder) -> None:
     recorder.wait_for("HEALTHY")
     recorder.press(F2, WARM_UP_S)  # hides the tour
     with recorder.record_scene("Load balancers, servers and the replica set, live"):
         recorder.watch(3)
     with recorder.record_scene("Every change is a plan: impact first, then proved steps"):
-        recorder.type_line(":drain app2")
-        recorder.wait_for("(?s)Drain app2.*reason")
-        recorder.watch(3)
-        recorder.type_line("kernel update")
-        recorder.press(ENTER)
-        recorder.wait_for(r"(?i)\bdone\b")
-        recorder.watch(3)
+        make_change(recorder, "drain app2", "kernel update")
     recorder.press(ESCAPE)
-    ready = ("run", "ready", "app2", "--reason", "updated", "--yes", "--cluster", "lab", "--state-dir", state_dir)
-    subprocess.run([*WATCHKEEPER, *ready], check=True, stdout=subprocess.DEVNULL)
-    recorder.watch(10)
+    make_change(recorder, "ready app2", "updated")
+    recorder.press(ESCAPE, 5)
     with recorder.record_scene("The Primary is killed: the cause, what clients get, what to do"):
         recorder.type_line(":kill db1")
         recorder.wait_for("NO PRIMARY")
@@ -107,7 +110,7 @@ def record() -> list[Frame]:
         try:
             with closing(Terminal(command, SIZE, XDG_CONFIG_HOME=folder, LC_ALL="C.UTF-8")) as terminal:
                 recorder = Recorder(terminal)
-                play(recorder, state_dir)
+                play(recorder)
         finally:
             subprocess.run([*WATCHKEEPER, "lab", "down", "--state-dir", state_dir], check=False, capture_output=True)
     return recorder.frames

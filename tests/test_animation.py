@@ -33,3 +33,4 @@ def test_the_recorded_animation_is_small_and_has_a_plan_and_a_failover() -> None
     assert ANIMATION.stat().st_size < 500_000
     text = " ".join(ElementTree.parse(ANIMATION).getroot().itertext())
     assert [words for words in ("HEALTHY", "Drain app2", "NO PRIMARY") if words not in text] == []
+    assert "too little CPU time" not in text, "run `make animation` again on a quiet machine"

@@ -99,6 +99,11 @@ def test_every_page_that_the_source_names_exists() -> None:
     assert [name for name in named if not (ROOT / name).exists()] == []
 
 
+def test_every_path_of_the_source_in_a_sentence_exists() -> None:
+    paths = re.findall(r"`((?:console|plugins|tests)/[\w/.-]+)`", "".join(map(read_prose, DOCUMENTS)))
+    assert [path for path in paths if "NAME" not in path and not (ROOT / path).exists()] == []
+
+
 def test_the_manual_uses_the_words_of_the_glossary() -> None:
     rows = re.findall(r"^\| .+ \| (.+) \|$", section("reference/glossary", "## One word for one thing"), re.MULTILINE)
     replaced = re.compile(rf"\b({'|'.join(', '.join(rows[1:]).split(', '))})s?\b", re.IGNORECASE)
