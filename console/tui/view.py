@@ -1,7 +1,7 @@
 """The bases of all views: filter, copying and selected nodes; `commands.py` has the keys."""
 
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, ClassVar, Protocol, cast
 
@@ -65,6 +65,12 @@ def show_errors(app: App[Any]) -> Iterator[None]:
         yield
     except OperatorError as error:
         cast(Any, app).show_notice(str(error), "error")
+
+
+def catch_errors(app: App[Any]) -> AbstractContextManager[None]:
+    """Show and log any exception of the block, so that the loop around it goes on."""
+    catching: AbstractContextManager[None] = cast(Any, app).catch_errors()
+    return catching
 
 
 class View(Screen[ScreenResultType]):

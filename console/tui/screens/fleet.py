@@ -12,7 +12,7 @@ from console.fleet import ClusterStatus, Fleet
 from console.presentation.states import present_availability, present_finding
 from console.tui.list_view import ListView
 from console.tui.screens.title import format_environment
-from console.tui.view import get_navigator
+from console.tui.view import catch_errors, get_navigator
 from console.tui.widgets import styles
 from console.tui.widgets.common import make_label
 from console.tui.widgets.rows import draw_rows
@@ -65,7 +65,8 @@ class FleetScreen(ListView[ClusterStatus]):
     async def _follow(self) -> None:
         async with aclosing(self._fleet.follow()) as rounds:
             async for states in rounds:
-                self._show(states)
+                with catch_errors(self.app):
+                    self._show(states)
 
     def _show(self, states: tuple[ClusterStatus, ...]) -> None:
         self.items = {state.name: state for state in states}

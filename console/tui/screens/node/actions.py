@@ -26,6 +26,7 @@ from console.tui.screens.node.offers import (
     get_action_label,
     list_available_actions,
 )
+from console.tui.view import catch_errors
 from console.tui.widgets import styles
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import Cell, cut_lines, draw_line, draw_note, draw_paragraph
@@ -205,8 +206,9 @@ class ActionMenu(ModalScreen[str | None]):
         while True:
             self._cluster_changed.clear()
             for action in self._offers:
-                self._refusals[action.name] = await asyncio.to_thread(self._find_refusal, action)
-                self._show()
+                with catch_errors(self.app):
+                    self._refusals[action.name] = await asyncio.to_thread(self._find_refusal, action)
+                    self._show()
             await self._cluster_changed.wait()
 
     def _find_refusal(self, action: Action) -> str:
