@@ -1,7 +1,7 @@
 """A cluster in memory with every port, in which all reads of one port can fail, hang or raise."""
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -10,6 +10,8 @@ from typing import Any
 import pytest
 
 from console import api
+from console.ports.config.clusterfile import ClusterFile
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from plugins import memory
 from plugins.linux import LinuxInstallation
@@ -18,6 +20,8 @@ from plugins.memory.members import MEMBERS, to_member_address
 from plugins.probe import URLProbe
 from tests.change.action_cases import read_all
 from tests.change.memory_session import memory_session
+from tests.contract.replay.host import said
+from tests.contract.replay.systemd import UNIT, Systemd
 
 REASON = "no answer within 1 s"
 UNKNOWN = {"health": api.Health.UNKNOWN, "reason": REASON}
@@ -28,6 +32,13 @@ data_path = "/var/lib/mongodb"
 key_files = ["/etc/key"]
 [[probes]]
 url = "http://shop.invalid/"
+"""
+HOST_METRICS = """4
+MemTotal: 8000000 kB
+MemAvailable: 6000000 kB
+0.42 0.30 0.10 3/312 24153
+Filesystem 1024-blocks Used Available Capacity Mounted on
+/dev/sda1 1000000 250000 700000 27% /
 """
 
 
@@ -149,4 +160,41 @@ async def open_site(
             arrange(world, site)
             await asyncio.sleep(1)
             await read_all(session)
+            yield session, site
+
+
+class Host(Systemd):
+    """Also answers for its size, and for a key file that is different on app1."""
+
+    def __init__(self, name: str) -> None:
+        super().__init__()
+        self._digest = ("b" if name == "app1" else "a") * 64
+
+    async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> api.Completed:
+        if "sha256sum" in argv:
+            return said(f"{self._digest}  {argv[-1]}\n")
+        if "/proc/loadavg" in argv[-1]:
+            return said(HOST_METRICS)
+        return await super().run(argv)
+
+
+def _fail_shell(*_: object, **__: object) -> None:
+    raise api.ShellError(REASON)
+
+
+@asynccontextmanager
+async def open_site_with_shell(state_dir: Path, cluster: str) -> AsyncIterator[tuple[Session, Site]]:
+    """The port `shell` is read only through other plugins: these are the real ones for hosts, services and files."""
+    site = Site()
+    text = memory.cluster_file(cluster) + '[application]\nkey_files = ["/etc/key"]\n'
+    text = text.replace(f'[facts]\nplugin = "memory"\nworld = "{cluster}"', '[facts]\nplugin = "linux"')
+    text = text.replace(
+        f'service = {{ plugin = "memory", world = "{cluster}" }}',
+        f'service = {{ plugin = "systemd", unit = "{UNIT}", sudo = false }}',
+    )
+    file = ClusterFile.decode(text, Path("shell.toml"), PluginLoader((find_bundled_dir("plugins"),)))
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(memory.MemoryShells, "on", lambda _, name: Host(name))
+        patch.setattr(Host, "run", site.wrap("shell", Host.run, _fail_shell))
+        async with Session.open(file, state_dir) as session:
             yield session, site

@@ -15,9 +15,10 @@ from console.cluster.analysis.whatif import SafetyGrade
 from console.ports.interface import PROTOCOL_BY_PORT
 from console.ports.watch.source import RETRY_PERIOD_S
 from console.session import Session
+from plugins import memory
 from plugins.memory import World
 from tests.change.action_cases import load_case, read_all
-from tests.change.failing_plugins import READS_BY_PORT, WAYS, Site, open_site
+from tests.change.failing_plugins import READS_BY_PORT, WAYS, Site, open_site, open_site_with_shell
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]
 
@@ -141,32 +142,44 @@ def describe_state(session: Session) -> dict[str, object]:
     }
 
 
+async def disturb_and_compare(session: Session, site: Site, port: str, risky_command: str) -> None:
+    await read_for_plans(session)
+    before = assess_plans(session)
+    state = describe_state(session)
+    assert any(before[risky_command])
+    for way in WAYS:
+        with site.disturb(port, way):
+            reading = asyncio.create_task(read_for_plans(session))
+            for pause_s in (2, 8.2):  # the failure is known; what hangs is too old
+                await asyncio.sleep(pause_s)
+                during = assess_plans(session)
+                assert {name: now for name, now in during.items() if now.is_less_than(before[name])} == {}, way
+        assert site.disturbed_reads, way
+        await asyncio.sleep(10)
+        assert describe_state(session) == state, way
+        await reading
+        await read_for_plans(session)
+        assert assess_plans(session) == before, way
+
+
 @pytest.mark.parametrize("port", READS_BY_PORT)
 async def test_no_plan_becomes_safer_and_the_console_recovers(port: str, tmp_path: Path) -> None:
     arrange, risky_command = RISK_BY_PORT[port]
     async with open_site(tmp_path, arrange) as (session, site):
-        await read_for_plans(session)
-        before = assess_plans(session)
-        state = describe_state(session)
-        assert any(before[risky_command])
-        for way in WAYS:
-            with site.disturb(port, way):
-                reading = asyncio.create_task(read_for_plans(session))
-                for pause_s in (2, 8.2):  # the failure is known; what hangs is too old
-                    await asyncio.sleep(pause_s)
-                    during = assess_plans(session)
-                    assert {name: now for name, now in during.items() if now.is_less_than(before[name])} == {}, way
-            assert site.disturbed_reads, way
-            await asyncio.sleep(10)
-            assert describe_state(session) == state, way
-            await reading
-            await read_for_plans(session)
-            assert assess_plans(session) == before, way
+        await disturb_and_compare(session, site, port, risky_command)
+
+
+async def test_no_plan_becomes_safer_while_the_shell_fails_and_the_console_recovers(tmp_path: Path) -> None:
+    drain_app1(memory.world("shop"))
+    async with open_site_with_shell(tmp_path, "shop") as (session, site):
+        await disturb_and_compare(session, site, "shell", "ready app1")
+        node = session.snapshot.find_node("app1")
+        assert (node.service_state, node.health) == (api.ServiceState.RUNNING, api.Health.UP)
 
 
 def test_all_actions_and_all_ports_that_are_read_are_covered() -> None:
     assert {command.split()[0] for command in REQUESTS} == {action.name for action in ACTIONS}
-    assert PROTOCOL_BY_PORT.keys() - READS_BY_PORT.keys() == {"journal", "shell"}  # written; used by other plugins
+    assert PROTOCOL_BY_PORT.keys() - READS_BY_PORT.keys() == {"journal", "shell"}  # written; tested above
 
 
 async def test_a_source_that_keeps_failing_is_read_at_its_usual_interval_again(tmp_path: Path) -> None:

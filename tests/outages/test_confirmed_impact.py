@@ -103,7 +103,12 @@ async def test_a_server_is_put_back_if_another_one_is_lost_between_two_steps(act
 
 @pytest.mark.parametrize(
     ("grade", "action", "target"),
-    [("degraded", "stop", "db2"), ("safe", "freeze", "db2"), ("safe", "step-down", "db1")],
+    [
+        ("degraded", "stop", "db2"),
+        ("degraded", "restart", "db2"),
+        ("safe", "freeze", "db2"),
+        ("safe", "step-down", "db1"),
+    ],
 )
 async def test_writes_continue_if_a_secondary_is_lost_before_the_run(grade: str, action: str, target: str) -> None:
     with start_cluster(Setup(members=SetSetup(), services=True)) as cluster:
