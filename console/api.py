@@ -118,6 +118,7 @@ from console.cluster.base.masking import find_query_secrets as find_query_secret
 from console.ports.system.resolver import open_connection as open_connection
 from console.ports.system.tls import fetch_certificate as fetch_certificate
 from console.ports.system.tls import format_fingerprint as format_fingerprint
+from console.ports.system.waiting import wait_for_shared as wait_for_shared
 from console.ports.toml.textfile import decode_text as decode_text, suggest_replacement as suggest_replacement
 from console.ports.watch.pace import AdaptiveInterval as AdaptiveInterval, strip_measurements as strip_measurements
 

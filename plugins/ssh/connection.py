@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, nullcontext, suppress
 from typing import Any, cast
 
-from console.api import Completed, ReasonCode, ShellError, classify
+from console.api import Completed, ReasonCode, ShellError, classify, wait_for_shared
 from plugins._shared.host.output import read_output
 from plugins.ssh.errors import explain_connect_error, explain_jump_error, explain_socket_error
 
@@ -137,7 +137,7 @@ class HostConnection:
             self._connecting.add_done_callback(_consume_error)
         try:
             # If one caller times out, the others must still get the connection.
-            return await asyncio.shield(self._connecting)
+            return await wait_for_shared(self._connecting)
         except asyncio.CancelledError:
             if self._connecting.cancelled():
                 raise ShellError(f"{self.name}: connection closed") from None

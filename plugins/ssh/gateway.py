@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Any, cast
 
-from console.api import ReasonCode, ShellError, TunnelError, classify
+from console.api import ReasonCode, ShellError, TunnelError, classify, wait_for_shared
 from plugins._shared.tasks import start_task
 
 from .connection import HostConnection
@@ -86,7 +86,7 @@ class Gateway:
         # If asyncssh is cancelled while it opens a channel, that channel is never closed.
         opening = asyncio.create_task(_forward(connection, host, port))
         try:
-            return await asyncio.shield(opening)
+            return await wait_for_shared(opening)
         except asyncio.CancelledError:
             opening.add_done_callback(_close_unused_socket)
             raise

@@ -10,6 +10,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from console.cluster.identity.address import is_ip
+from console.ports.system.waiting import wait_for_shared
 
 if TYPE_CHECKING:
     from console.ports.protocols import Tunnel
@@ -43,7 +44,7 @@ class Resolver:
         if lookup not in self._pending:
             self._pending[lookup] = self._loop.create_future()
             threading.Thread(target=self._look_up, args=(lookup,), name=f"resolve {host}", daemon=True).start()
-        return await asyncio.shield(self._pending[lookup])
+        return await wait_for_shared(self._pending[lookup])
 
     def _look_up(self, lookup: tuple[Any, ...]) -> None:
         result: AddressInfoList | Exception

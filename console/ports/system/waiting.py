@@ -1,4 +1,4 @@
-"""The one way to wait for a condition."""
+"""The one way to wait for a condition, and for a result that several callers share."""
 
 import asyncio
 import inspect
@@ -58,3 +58,13 @@ async def wait_until(
         if left_s <= 0 or (stop and stop(result)):
             return result
         await asyncio.sleep(min(interval_s, left_s))
+
+
+async def wait_for_shared(future: asyncio.Future[ResultT]) -> ResultT:
+    """Its result; cancelling this call does not cancel it. Its owner must retrieve an exception that comes later.
+
+    With `asyncio.shield`, Python 3.14 prints such an exception with its traceback.
+    """
+    if not future.done():
+        await asyncio.wait([future])
+    return future.result()

@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 import pytest
 
-from console.ports.system.waiting import wait_until
+from console.ports.system.waiting import wait_for_shared, wait_until
 
 pytestmark = pytest.mark.virtual_time
 
@@ -42,3 +42,15 @@ async def test_a_stable_period_may_end_after_the_timeout(
 
 async def test_stop_ends_the_wait_also_within_the_stable_period(elapsed_s: Callable[[], float]) -> None:
     assert await wait_until(elapsed_s, 10, stable_for_s=5, stop=lambda seconds: seconds >= 1) == 1
+
+
+async def test_a_shared_result_outlasts_a_caller_and_its_late_error_is_not_printed(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    shared = asyncio.get_running_loop().create_future()
+    with pytest.raises(TimeoutError):
+        await asyncio.wait_for(wait_for_shared(shared), 1)
+    asyncio.get_running_loop().call_later(1, shared.set_exception, OSError("late"))
+    with pytest.raises(OSError, match="late"):
+        await wait_for_shared(shared)
+    assert caplog.text == ""
