@@ -45,7 +45,7 @@ SYNONYMS = {
     "add-capacity": "scale out",
 }
 """By the name of a view, a command, an action or a bundled runbook."""
-IGNORED_WORDS = frozenset({"a", "an", "the", "of", "to"})
+IGNORED_WORDS = frozenset({"a", "an", "the", "of", "to", "how", "do", "i", "my", "more"})
 MIN_STEM_LENGTH = 5
 """A word of this length also matches a query that continues it: `drain` matches `draining`."""
 
@@ -75,20 +75,23 @@ def find_entries(query: str, entries: Sequence[Entry]) -> list[Entry]:
 
 
 def list_node_entries(snapshot: Snapshot) -> Iterator[Entry]:
-    tiers = {
-        "application server": snapshot.app_servers,
-        "load balancer": snapshot.balancers,
-        "member of the replica set": snapshot.replica_set.members,
-    }
-    for role, nodes in tiers.items():
-        yield from (Entry(node.name, f"Show this {role}", "node", f"show {node.name}") for node in nodes)
+    for name, role in _list_nodes(snapshot):
+        yield Entry(name, f"Show this {role}", "node", f"show {name}")
+
+
+def _list_nodes(snapshot: Snapshot) -> list[tuple[str, str]]:
+    """Name and role, the members first."""
+    return [
+        *((member.name, "member of the replica set") for member in snapshot.replica_set.members),
+        *((server.name, "application server") for server in snapshot.app_servers),
+        *((balancer.name, "load balancer") for balancer in snapshot.balancers),
+    ]
 
 
 def list_fault_entries(snapshot: Snapshot, faults: Mapping[str, object]) -> Iterator[Entry]:
-    """The faults of the lab, the members first; each is described by its docstring."""
-    names = [node.name for node in (*snapshot.replica_set.members, *snapshot.app_servers, *snapshot.balancers)]
+    """The faults of the lab; each is described by its docstring."""
     for verb, fault in faults.items():
-        yield from (Entry(f"{verb} {name}", fault.__doc__ or "", "lab", verb=verb) for name in names)
+        yield from (Entry(f"{verb} {name}", fault.__doc__ or "", "lab", verb=verb) for name, _ in _list_nodes(snapshot))
 
 
 def list_action_entries(snapshot: Snapshot, selected: tuple[str, str] | None) -> Iterator[Entry]:

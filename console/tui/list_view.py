@@ -40,7 +40,7 @@ class ListView(View[None], Generic[ItemT]):
 
     def select_row(self, key: str | None) -> None:
         """Select the row with this key, or else the first one."""
-        self.query_one(Table).cursor = list(self.items).index(key) if key in self.items else 0
+        self.query_one(Table).cursor = list(self.items).index(key) if key and key in self.items else 0
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         if action == self.open_action and self.hides_open_key:

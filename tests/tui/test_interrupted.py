@@ -14,7 +14,7 @@ from console.tui.widgets.fields import ConfirmButton
 from tests.cluster.pictures import calm
 from tests.tui.changing import changing
 from tests.tui.fakes import StillSession, opened
-from tests.tui.records import FixedJournal
+from tests.tui.records import FixedJournal, interrupted
 from tests.tui.scripted import earlier_runs
 
 pytestmark = pytest.mark.virtual_time
@@ -70,3 +70,12 @@ async def test_a_run_is_resumed_with_the_impact_that_it_has_now(tmp_path: Path) 
         await pilot.press("x", "enter", *"app2", "enter", "enter")
         await pilot.until(lambda: session.run is not run)
         assert await session.run.wait() is Outcome.DONE
+
+
+async def test_the_list_says_who_what_and_where_it_stands() -> None:
+    async with opened(StillSession(calm(), interrupted(calm().cluster))) as pilot:
+        await pilot.press("u")
+        await pilot.pause()
+        assert " ".join(pilot.read_rows()[0].split()).startswith(
+            "▌02:40 ada resize db3 1 of 4 steps done; last: resize"
+        )

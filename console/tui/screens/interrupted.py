@@ -25,7 +25,6 @@ from console.cluster.base.times import format_time, format_time_of_day
 from console.cluster.text import pluralize
 from console.ports.system.error import OperatorError
 from console.ports.team.summaries import SharedRun
-from console.presentation.records import describe_outcome
 from console.tui import shell_command as shell
 from console.tui.feed import SnapshotFeed
 from console.tui.list_view import ListView
@@ -263,7 +262,7 @@ def _draw_shared_work(work: SharedRun, width: int) -> list[Content]:
 def _make_cells(run: UnfinishedRun, now: datetime) -> tuple[Cell, ...]:
     if isinstance(run, SharedRun):
         at, who, what = run.main_change.at, run.owner, run.main_change.action_and_target
-        position = f"{describe_outcome(run.state)} at {run.progress_text}"
+        position = f"{run.state_label} at {run.progress_text}"
     elif isinstance(run, RunbookProgress):
         at, who, what = run.started_at, run.operator, f"runbook {run.runbook.name}"
         key = run.current_stage or "1"
