@@ -46,9 +46,10 @@ def _present_decision(plan: Plan, width: int) -> Iterator[Line]:
     if can_run:
         labelled = [(note.label, note.short) for note in plan.notes if isinstance(note, Abridged) and note.label]
         yield from _join_figures([*list_changed_figures(plan.impact), *labelled], width)
+    indent = INDENT if can_run else Span("  note: ", StatusLevel.QUIET)  # it must not look like a part of a fix
     for note in (*(_list_reasons_for_grade(plan.impact) if can_run else ()), *plan.notes):
         if not isinstance(note, Abridged) or (can_run and note.short and not note.label):
-            yield from wrap(INDENT, Span(abridge(note)), width)
+            yield from wrap(indent, Span(abridge(note)), width)
     yield from _present_problems([check for check in plan.checks if check.result == "warning"], width)
 
 

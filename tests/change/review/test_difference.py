@@ -37,7 +37,7 @@ async def test_a_first_reading_is_no_change() -> None:
 @pytest.mark.parametrize(("size", "text"), [(Size(cpus=1.0), "has changed"), (None, "can no longer be read")])
 async def test_a_changed_value_is_never_shown_as_it_is_stored(size: Size | None, text: str) -> None:
     reason = explain(calm(), with_node(calm(), "db1", size=size), "restart", "db1")
-    assert reason == f"This plan has changed: db1 size {text}."
+    assert reason == f"The cluster has changed: db1 size {text}."
 
 
 @pytest.mark.parametrize(("stored", "outcome"), [("None", Outcome.DONE), ("Size(cpus=1.0)", Outcome.REFUSED)])

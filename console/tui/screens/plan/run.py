@@ -119,7 +119,7 @@ def draw_choices(screen: Screen[Any], question: str, action: str, width: int) ->
     lines = [draw_alert("INPUT NEEDED", question, width)]
     for keys, command in get_keymap(screen.app).list_commands(getattr(screen, "key_scope", "")):
         if command.action.startswith(action) and is_command_enabled(screen, command):
-            prefix = Cell(f"   {keys}  ", styles.KEY_HINT), Cell(f"{command.title:<14}", styles.BOLD)
+            prefix = Cell(f"   {keys.split()[0]}  ", styles.KEY_HINT), Cell(f"{command.title:<14}", styles.BOLD)
             lines.append(draw_paragraph(prefix, command.help, width))
     return lines
 

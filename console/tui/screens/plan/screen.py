@@ -226,12 +226,13 @@ class PlanScreen(Form[Run | None]):
         self.query_one(KeyBar).redraw()
 
     def _draw_page(self, width: int) -> list[Content]:
-        if self._shown.is_waiting or (self._needs_value and not self._shows_details):
-            return []  # the form says what is missing
+        if self._shown.is_waiting:
+            return [draw_paragraph(Cell("◎ READING  ", styles.CHANGING), "the nodes that this plan depends on", width)]
         plan = self._shown.plan if self._shown.is_outdated else self._shown.latest
         if self._shows_details:
             return [*draw_plan(plan, width), Content(""), shell.draw_wrapped_command(self.clipboard_text, width)]
-        return draw_lines(drop_blank_lines([*present_short_plan(plan, width), ()], self._room))
+        lines = [] if self._needs_value else present_short_plan(plan, width)
+        return draw_lines(drop_blank_lines([*lines, ()], self._room))
 
     def _draw_verdict(self, width: int) -> Content:
         """While all is well, without the figures: the plan has its own."""
