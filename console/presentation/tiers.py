@@ -290,7 +290,8 @@ def _sum_requests_per_s(server: AppServer) -> float | None:
 
 
 def _present_balancer_requests(balancer: Balancer) -> Phrase:
-    return _present_number(sum_known_values(backend.requests_s for backend in balancer.facts.backends))
+    backends = balancer.facts.backends if balancer.health is Health.UP else ()
+    return _present_number(sum_known_values(backend.requests_s for backend in backends))
 
 
 def _present_sessions(server: AppServer) -> Phrase:

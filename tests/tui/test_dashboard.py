@@ -9,10 +9,10 @@ from console.change.engine.run import Confirmation
 from console.change.model.events import Event, EventKind
 from console.change.reports.aftercare import Baseline
 from console.cluster.base.outcome import Outcome
-from console.cluster.snapshot import Admin
+from console.cluster.snapshot import Admin, Health
 from console.tui.screens.dashboard.running import estimate_drain_time_s
 from tests.cluster.faults import FAILED, with_traffic
-from tests.cluster.pictures import AT, calm, draining, primary_lost, unknown, with_member, with_pools
+from tests.cluster.pictures import AT, calm, draining, primary_lost, unknown, with_balancer, with_member, with_pools
 from tests.tui.fakes import StillSession, opened
 from tests.tui.samples import samples
 
@@ -92,6 +92,11 @@ async def test_a_tip_is_counted_beside_its_key_and_f_selects_the_finding_of_the_
         await pilot.pause()
         assert [row[0] for row in pilot.read_rows()] == [" ", "▌"]
         assert "app2 is out of service" in pilot.read("whole")
+
+
+async def test_a_load_balancer_that_is_down_has_no_rate() -> None:
+    async with opened(StillSession(with_balancer(calm(), "lb1", health=Health.DOWN))) as pilot:
+        assert [row.split()[-1] for row in pilot.read_rows("balancer")] == ["-", "120"]
 
 
 async def test_the_card_does_not_pause() -> None:
