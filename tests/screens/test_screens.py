@@ -317,7 +317,8 @@ async def test_a_screen_is_as_approved(
     kept = _kept(name, snapshot)
     session = StillSession(snapshot, kept, READ_ONLY if name.endswith("read-only") else "")
     if name.startswith("dashboard-") and snapshot.has_been_read:
-        session.samples = samples_until_fault(healthy(), snapshot) if "-fault-" in name else samples(snapshot)
+        is_fault = "-fault-" in name or snapshot.availability.is_failing
+        session.samples = samples_until_fault(healthy(), snapshot) if is_fault else samples(snapshot)
     monkeypatch.setattr(
         "console.tui.screens.records.verify_chain", lambda _: VerificationResult(9, "5be2f00d00112233", (CHANGED,))
     )
