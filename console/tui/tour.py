@@ -42,7 +42,8 @@ class Tour:
         scope = getattr(screen, "key_scope", "")
         if (snapshot := feed.snapshot) and (step := self._find_step(snapshot)):
             self._has_seen_screen |= scope == step.screen
-            if scope == "dashboard" and self._has_seen_screen and not _is_busy(feed) and step.is_done(snapshot):
+            is_idle = feed.run is None or feed.run.outcome is not None
+            if scope == "dashboard" and self._has_seen_screen and is_idle and step.is_done(snapshot):
                 self.step_index += 1
                 self._has_seen_screen = False
         former = self._instruction
@@ -68,7 +69,7 @@ class Tour:
             return LAST_INSTRUCTION if self._steps and scope == "dashboard" else ""
         if not feed.is_recording:
             return "The tour starts when every node has been read."
-        if _is_busy(feed):
+        if feed.run and feed.run.outcome is None:
             return "Each step is verified before the next one starts."
         if (plan := getattr(screen, "plan", None)) and step.is_reached_by(plan):
             return _guide_through_form(screen)
@@ -79,10 +80,6 @@ class Tour:
         if scope != "dashboard" or isinstance(screen.focused, Input):
             return BACK_INSTRUCTION
         return step.describe(snapshot, feed.last_change_reversal)
-
-
-def _is_busy(feed: SnapshotFeed) -> bool:
-    return feed.run is not None and feed.run.outcome is None
 
 
 def _guide_through_form(screen: Screen[Any]) -> str:

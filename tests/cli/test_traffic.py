@@ -19,3 +19,8 @@ def test_the_results_are_one_line_and_one_for_each_kind_of_failure() -> None:
         "2621 requests, 1 failed; 1717 writes acknowledged, 0 lost; longest time without a write: 0.7 s"
     )
     assert list(describe_failures(REPORT)) == ["failed requests by load balancer: lb1 1"]
+
+
+def test_a_failed_request_is_described_in_words() -> None:
+    report = {"last_failures": [{"at_s": 1.5, "balancer": "lb2", "says": "POST /write: 503"}]}
+    assert list(describe_failures(report)) == ["last failed requests: POST /write: 503 (through lb2)"]

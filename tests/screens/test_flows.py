@@ -35,7 +35,7 @@ FLOWS = {
         {"d b 2 enter": "● Done in"},
     ),
     "runbook": Flow(
-        {"r slash m o v e minus enter enter": "duration", "d b 2 enter O S enter": "in favour of db2"},
+        {"r slash m o v e minus enter enter": "WITH A DRY RUN", "d b 2 enter O S enter": "in favour of db2"},
         {"enter": "Not started", "tab enter": "● DONE"},
     ),
 }

@@ -140,11 +140,14 @@ async def test_a_dry_run_that_has_found_a_problem_is_repeated_until_the_problem_
     async with opened(tmp_path) as (pilot, console, world):
         world.kill("db3")
         console.feed.publish(await console.feed.session.refresh())
-        await read(pilot)
+        screen = await read(pilot)
         assert "Would stop at stage 3" in pilot.read("state")
+        screen.query_one(ConfirmInput).focus()
         world.revive("db3")
         await console.feed.session.refresh()
         await pilot.until(lambda: "Would stop" not in pilot.read("state"))
+        await pilot.pause()
+        assert console.focused is screen.query_one("#go"), "its field for the confirmation is gone"
 
 
 async def test_an_invalid_value_is_explained_in_full_above_the_fields(tmp_path: Path) -> None:

@@ -23,4 +23,8 @@ def describe_failures(report: Mapping[str, Any]) -> Iterator[str]:
     for key, label in FAILURE_LABELS.items():
         if failures := report.get(key):
             parts = [f"{name} {count}" for name, count in failures.items()] if isinstance(failures, dict) else failures
-            yield f"{label}: {', '.join(map(str, parts))}"
+            yield f"{label}: {', '.join(map(_describe_failure, parts))}"
+
+
+def _describe_failure(failure: object) -> str:
+    return f"{failure['says']} (through {failure['balancer']})" if isinstance(failure, dict) else str(failure)

@@ -234,6 +234,8 @@ class RunbookPreviewScreen(Form[None]):
             button.label = Content(label)
         if not self.dry_run_pending:  # a field must not vanish while its value is used for the next dry run
             self.query_one("#stops-early").display = stop is not None and button.display
+            if button.display and stop is None and isinstance(self.focused, ConfirmInput | None):
+                self.set_focus(button)  # what had the focus is hidden
         if self._resumed is None:
             for parameter in self._runbook.table.parameters:
                 self.query_one(f"#says-{parameter.name}", TextBlock).show(self._make_hint(parameter))
