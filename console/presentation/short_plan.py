@@ -99,7 +99,7 @@ def _present_problems(checks: Iterable[Check], width: int) -> Iterator[Line]:
         level = SEVERITY_BY_CHECK_RESULT[check.result]
         yield from wrap(Span(f"{MARK_BY_LEVEL[level]} ", level), Span(_describe_problem(check)), width)
         if check.fix:
-            yield from wrap(Span("  fix: ", StatusLevel.QUIET), Span(check.fix), width)
+            yield from wrap(Span("  fix: ", StatusLevel.QUIET), Span(abridge(check.fix)), width)
 
 
 def _describe_problem(check: Check) -> str:

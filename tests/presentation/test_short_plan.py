@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from console.change.engine.run import Confirmation
-from console.change.model.abridged import Abridged
+from console.change.model.abridged import Abridged, abridge
 from console.change.planning.plan_storage import decode_plan, encode_plan
 from console.cluster.base.outcome import Outcome
 from console.presentation.lines import Line, Span, drop_blank_lines, measure, wrap
@@ -35,7 +35,7 @@ async def test_nothing_that_the_decision_needs_is_folded(action: str, example: E
     text = read(lines)
     needed = [describe_step(step) for step in plan.steps]
     needed += [note for note in plan.notes if not isinstance(note, Abridged)]
-    needed += [part for check in plan.checks if not check.ok for part in (check.name, check.fix)]
+    needed += [part for check in plan.checks if not check.ok for part in (check.name, abridge(check.fix))]
     assert [part for part in needed if " ".join(part.replace("`", "").split()) not in text] == []
     final_steps = [step for step in plan.steps if step.undo is None and not step.op.is_wait]
     assert text.count("cannot be rolled back") == len(final_steps) + plan.impact.is_irreversible

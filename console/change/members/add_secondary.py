@@ -115,7 +115,7 @@ def _make_vote_steps(spare: SpareMember, without_vote: MemberConfigs) -> tuple[S
     proof = HasReplicaSetConfig(expected, voting, required_voter=spare.address)
     voters = [config for config in without_vote if config.votes]
     if sum(not config.arbiter for config in voters) > len(voters) // 2:
-        title = f"give {spare.name} its vote and priority 1"
+        title: str = Abridged(f"give {spare.name} its vote and priority 1", f"give {spare.name} its vote")
         return (members.make_reconfig_step(title, expected, without_vote, voting, proof=proof),)
     # With arbiters it could be elected without the newest writes: MongoDB requires the vote before the priority.
     vote_only = members.replace_member_config(without_vote, spare.address, votes=1)

@@ -102,7 +102,7 @@ def _check_databases(spare: SpareMember) -> Check:
     """Only a warning: existing databases make the plan unsafe, and they cannot always be listed."""
     if spare.databases is None:
         value = f"not checked: {spare.databases_problem or 'its plugin does not list them'}"
-        fix = "check on its host that its data directory has none"
+        fix: str = Abridged("check on its host that its data directory has none", "check that it has no databases")
     else:
         value = format_sizes(spare.databases) or "none"
         fix = "make a backup if you need them"

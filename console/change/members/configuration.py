@@ -209,7 +209,7 @@ def check_voter_count_is_odd(before: int, after: int) -> Check:
         ok=after % 2 == 1,
         actual=Abridged(
             f"{after}, {describe_quorum(after)}; now {before}, {describe_quorum(before)}",
-            f"{after} is even, and no safer than {after - 1}",
+            f"{after}, no safer than {after - 1}",
         ),
         expected=Abridged("odd, as an even number tolerates no more failures than one less"),
         is_warning_only=True,

@@ -136,7 +136,7 @@ LIMITS = [
         {True: "ok", False: "warning"},
     ),
     ("stop db2", "permission to start", NODE, "start_stop_denial_reason", NO_TEXT),
-    ("stop db2", "member or pool server", NODE, "identity_problem", NO_TEXT),
+    ("stop db2", "member or backend server", NODE, "identity_problem", NO_TEXT),
     ("stop db2", "service of", NODE, "has_service", REQUIRED),
     ("start db2", "service of", NODE, "has_service", REQUIRED),
     ("stop app4", "app4 in the backends", partial(with_balancer, SPARE_SERVER, "lb2"), "age_s", AGES),
