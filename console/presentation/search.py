@@ -122,9 +122,9 @@ def list_runbook_entries(config_dir: Path) -> Iterator[Entry]:
 
 
 def rank_match(query: str, name: str, description: str, subject: str = "") -> int | None:
-    """0 for the exact name or subject, 1 for its words and synonyms, 2 for its description; None unless every word matches.
+    """0 for the exact name or subject, 1 for its words and synonyms, 2 for its description.
 
-    The synonyms are those of the subject, by default those of the name.
+    None unless every word matches. The synonyms are those of the subject, by default those of the name.
     """
     if split_words(query) in (split_words(name), split_words(subject or name)):
         return 0

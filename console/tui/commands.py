@@ -113,9 +113,7 @@ COMMANDS = (
     Command("dashboard.logs", "l", "logs", LOGS_HELP, "screen.open_page('logs')", False),
     Command("dashboard.next", "tab", "next", "Go to the next table", "app.focus_next", False),
     Command("dashboard.previous", "shift+tab", "previous", "Go to the previous table", "app.focus_previous", False),
-    Command(
-        "dashboard.wayback", "b", "roll back", "Plan to roll back the last change", "navigator.reverse_last_change"
-    ),
+    Command("dashboard.wayback", "b", "roll back", "Roll back the last change", "navigator.reverse_last_change"),
     Command("dashboard.run", "R", "run", "Show the running change", "navigator.show_progress"),
     Command("dashboard.pause", "Z", "pause", "Pause or resume live updates", "app.pause", False),
     Command("dashboard.period", "z", "chart period", CHART_PERIOD_HELP, "navigator.next_chart_period", False),
@@ -154,10 +152,8 @@ COMMANDS = (
     Command("themes.keep", "enter", "use", "Use this theme until the console closes", "screen.use_theme(False)"),
     Command("themes.remember", "x", "save", "Save this theme for this cluster", "screen.use_theme(True)"),
     Command("themes.back", "escape", "back", "Restore the previous theme", "screen.back"),
-    Command(
-        "view.earlier", "left_square_bracket,minus", "go back", "Show the previous view", "app.step_view(-1)", False
-    ),
-    Command("view.later", "right_square_bracket", "go forward", "Show the next view", "app.step_view(1)", False),
+    Command("view.earlier", "left_square_bracket,minus", "go back", "Go back one view", "app.step_view(-1)", False),
+    Command("view.later", "right_square_bracket", "go forward", "Go forward one view", "app.step_view(1)", False),
     Command("view.look", "ctrl+r", "refresh", "Read every source again now", "app.read_sources", False),
     Command("view.faults", "exclamation_mark", "faults", "Show only rows with faults", "screen.toggle_problems", False),
     Command("view.copy", "c", "copy", "Copy to your terminal's clipboard (OSC 52)", "app.copy", False),
@@ -270,7 +266,7 @@ COMMANDS = (
     Command("finder.complete", "tab", "complete", "Complete the text, to add options", "screen.complete"),
     Command("finder.up", "up", "up", "Go to the row above", "screen.move(-1)", False),
     Command("finder.down", "down", "down", "Go to the row below", "screen.move(1)", False),
-    Command("finder.back", "escape", "back", CANCEL_HELP, "screen.back"),
+    Command("finder.back", "escape", "back", CANCEL_HELP, "screen.dismiss"),
     Command("question.back", "escape", "back", CANCEL_HELP, "screen.back"),
     Command("table.up", "up,k", "up", "Go to the row above, or to the table above", "move(-1)", False),
     Command("table.down", "down,j", "down", "Go to the row below, or to the table below", "move(1)", False),

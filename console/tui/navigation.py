@@ -264,7 +264,7 @@ class Navigator(ReplayNavigator):
         yield from (Entry(f"theme {t.name}", "Use this theme", "theme", verb="theme") for t in app.theme_library.themes)
 
     @property
-    def _faults(self) -> Mapping[str, Callable[[str], object]]:
+    def _faults(self) -> Mapping[str, Callable[[str], str]]:
         return self._app.tour.fault_commands if self._app.tour and not self._app.replay else {}
 
     async def run_command(self, text: str) -> None:
@@ -302,10 +302,8 @@ class Navigator(ReplayNavigator):
             raise OperatorError(f"There is no node '{target}'")
 
     async def _cause_fault(self, verb: str, node: str) -> None:
-        try:
-            self._app.show_notice(str(await asyncio.to_thread(self._faults[verb], node) or f"{verb} {node}: done"))
-        except (OperatorError, ValueError) as error:
-            self._app.show_notice(str(error), "error")
+        with show_errors(self._app):
+            self._app.show_notice(await asyncio.to_thread(self._faults[verb], node))
 
     async def go_to_cluster(self, name: str) -> None:
         """Close this cluster and open another, unless its cluster file has an error."""

@@ -8,10 +8,13 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.journal import Journal
+from console.change.journal.history import to_timeline_entries
 from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.incidents.incident import Incident, Interruption, UnobservedPeriod, describe_interruptions
 from console.cluster.incidents.observation import make_monitoring_gap_incident
+from console.cluster.incidents.timeline import build_timeline
 from console.cluster.incidents.tracker import IncidentTracker
+from console.presentation.history import build_history
 from tests.cluster.pictures import calm
 from tests.replay.failover import CLUSTER, END_S, REPAIR_S, get_time, make_snapshot, record_failover
 from tests.tui.driver import Driver
@@ -128,3 +131,9 @@ async def test_corrupt_records_and_unfinished_changes_are_named() -> None:
 def test_an_interruption_too_short_to_measure_is_not_called_zero_seconds() -> None:
     part = Interruption(service="writes", started_at=get_time(0), ended_at=get_time(0.01))
     assert describe_interruptions(part) == "writes stopped for a moment (estimated)"
+
+
+def test_a_saved_period_has_its_changes_without_a_journal() -> None:
+    timeline = build_timeline((), to_timeline_entries(list(journal().read_records())[:5], CLUSTER))
+    [entry] = build_history(timeline, None)
+    assert (entry.title, entry.result) == ('ada: drain app2 ("kernel update")', "done")

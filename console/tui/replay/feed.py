@@ -14,7 +14,7 @@ from console.replay.archive import limit_corruption_notes
 from console.replay.player import Player, ReplayPosition
 from console.tui.feed import SnapshotFeed
 
-OFFERED_VIEWS = ("dashboard", "topology", "timeline", "findings", "headroom", "themes")
+OFFERED_VIEWS = ("dashboard", "topology", "timeline", "journal", "findings", "headroom", "themes")
 
 
 class ReplayFeed(SnapshotFeed):
@@ -33,9 +33,7 @@ class ReplayFeed(SnapshotFeed):
         self.moment = moment
 
     def find_view_problem(self, name: str) -> str:
-        has_journal = self.player.archive.state_dir is not None  # that of this machine does not belong to an export
-        is_offered = name in OFFERED_VIEWS or (name == "journal" and has_journal)
-        return super().find_view_problem(name) if is_offered else self.no_session_text
+        return super().find_view_problem(name) if name in OFFERED_VIEWS else self.no_session_text
 
     @property
     def chart_samples(self) -> tuple[Sample, ...]:

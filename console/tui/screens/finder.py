@@ -73,9 +73,6 @@ class Finder(ModalScreen[None]):
             self.dismiss()
             await get_navigator(self.app).run_command(entry.command or entry.name)
 
-    def action_back(self) -> None:
-        self.dismiss()
-
     def on_click(self, event: Click) -> None:
         if event.widget is self._list and self._top + event.y < len(self._matches):
             self._cursor = self._top + event.y

@@ -55,6 +55,7 @@ class HistoryScreen(ListView[HistoryEntry]):
         self._cluster = cluster
         self._tab = tab
         self._has_journal = not feed.is_replay or feed.require_archive().state_dir is not None
+        """False for a saved period: the journal of this machine does not belong to it."""
         self._journal = JournalHistory(folder, cluster)
         self._problem = "reading the journal…" if self._has_journal else ""
         self._is_reading = False
