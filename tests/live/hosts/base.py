@@ -19,6 +19,7 @@ PACKAGES = (
     *("systemd", "systemd-sysv", "dbus", "openssh-server", "sudo", "iproute2", "nftables", "procps"),
     *("haproxy", "nginx-light", "python3", "libcurl4", "ca-certificates"),
     *("keepalived", "cron", "openssl", "xfsprogs", "e2fsprogs", "fdisk", "cloud-guest-utils"),
+    *("apache2", "php8.2-fpm", "php8.2-cli", "php8.2-mongodb", "podman", "crun", "netavark", "iptables", "docker.io"),
 )
 LIBRARIES = ("pymongo", "msgspec", "psutil", "h11", "click", "platformdirs")
 MASKED = (
@@ -26,8 +27,13 @@ MASKED = (
     *("e2scrub_reap.service", "getty@.service", "console-getty.service", "systemd-timesyncd.service"),
     *("systemd-networkd-wait-online.service", "systemd-resolved.service", "systemd-networkd.service"),
     *("logrotate.timer", "man-db.timer", "systemd-udevd.service", "systemd-tmpfiles-clean.timer"),
+    *("docker.service", "docker.socket", "containerd.service", "phpsessionclean.timer"),
 )
-LEFT_OFF = ("haproxy.service", "nginx.service", "ssh.socket")
+LEFT_OFF = (
+    *("haproxy.service", "nginx.service", "ssh.socket", "apache2.service", "php8.2-fpm.service"),
+    *("podman.service", "podman.socket", "podman-restart.service", "podman-auto-update.service"),
+    "podman-auto-update.timer",
+)
 """Disabled in the base; each host enables the services of its role."""
 EDITION = 2
 """Increase it when `_settle` changes: then the base is built again."""

@@ -33,7 +33,7 @@ while systemd-nspawn --quiet --register=no --keep-unit --console=pipe --link-jou
 do :; done
 """
 GROUPS = Path("/sys/fs/cgroup")
-CONTROLLERS = ("unified", "systemd", "memory", "cpu", "cpuacct", "pids")
+CONTROLLERS = ("unified", "systemd", "memory", "cpu", "cpuacct", "pids", "blkio", "cpuset", "devices", "freezer")
 """The hierarchies of cgroup version 1 in which each host has its own group; version 2 has only one hierarchy."""
 KILL_PATIENCE_S = 20.0
 
@@ -181,6 +181,9 @@ def groups(name: str) -> list[Path]:
 def _join_groups(pid: int, name: str) -> None:
     for group in groups(name):
         group.mkdir(exist_ok=True)
+        if group.parent.name == "cpuset":  # in version 1, a new group has no CPU and no memory node
+            for setting in ("cpuset.cpus", "cpuset.mems"):
+                (group / setting).write_text((group.parent / setting).read_text())
         (group / "cgroup.procs").write_text(str(pid))
 
 

@@ -7,7 +7,6 @@ from contextlib import closing, suppress
 from itertools import pairwise
 from typing import Self
 
-from tests.live.hosts.layout import APPS
 from tests.live.hosts.site.site import Site
 
 INTERVAL_S = 0.02
@@ -24,9 +23,6 @@ class Arrivals:
         self.attempts = 0
         self._address, self._stopping = site.virtual_address, threading.Event()
         self._thread = threading.Thread(target=lambda: asyncio.run(self._send_all()))
-        for host in APPS:
-            edit = f"s|location / |location = /name {{ return 200 {host.name}; }} &|"
-            site.lab.run(host.name, "sh", "-ec", f"sed -i '{edit}' /etc/nginx/nginx.conf; systemctl restart nginx")
 
     def __enter__(self) -> Self:
         self._began_s = time.monotonic()

@@ -1,24 +1,29 @@
 """Clients that read and write through the virtual address, and count what fails. They never repeat a request."""
 
 import json
+import ssl
 import threading
 import time
 import uuid
 from contextlib import closing
-from http.client import HTTPConnection, HTTPException
+from http.client import HTTPException, HTTPSConnection
 from typing import Self
 
 from tests.live.hosts.site.database import Database
+from tests.live.hosts.site.web_servers import HOST_NAME
 
 PAUSE_S = 0.1
 TIMEOUT_S = 15.0
+ANY_CERTIFICATE = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+ANY_CERTIFICATE.check_hostname = False
+ANY_CERTIFICATE.verify_mode = ssl.CERT_NONE
 
 
 def send_request(address: str, method: str, path: str, body: str | None = None) -> str:
     """Why a request on a new connection failed; empty if it succeeded."""
     try:
-        with closing(HTTPConnection(address, timeout=TIMEOUT_S)) as connection:
-            connection.request(method, path, body)
+        with closing(HTTPSConnection(address, timeout=TIMEOUT_S, context=ANY_CERTIFICATE)) as connection:
+            connection.request(method, path, body, {"Host": HOST_NAME, "Content-Type": "application/json"})
             response = connection.getresponse()
             answer = response.read()
     except (OSError, HTTPException) as error:

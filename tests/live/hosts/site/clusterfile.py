@@ -3,8 +3,9 @@
 import json
 
 from tests.live.hosts.layout import BASTION, HAPROXY_CONFIG, HAPROXY_SOCKET, HOSTS, Host, Layout
-from tests.live.hosts.site.files import UNITS, URI, get_virtual_address
+from tests.live.hosts.site.files import UNITS, get_virtual_address
 from tests.live.hosts.site.operators import CLUSTER
+from tests.live.hosts.site.web_servers import HOST_NAME, PHP_UNIT, URI, WEB_UNITS
 
 
 def make_cluster_file(layout: Layout, *, tunnel: bool = True, spare: bool = True) -> str:
@@ -23,6 +24,9 @@ operator = {{ username = "watchkeeper-operator", password = {{ file = "~/operato
 [health]
 plugin = "passwork"
 token = {{ file = "~/health.token" }}
+scheme = "https"
+host = "{HOST_NAME}"
+ca_file = "~/ca.pem"
 
 [shell]
 plugin = "ssh"
@@ -32,6 +36,13 @@ plugin = "ssh"
 url = "http://{get_virtual_address(layout)}/"
 {"".join(_format_balancer(host) for host in hosts if host.role == "balancer")}\
 {"".join(_format_node(layout, host) for host in hosts)}"""
+
+
+def add_web_servers(text: str) -> str:
+    """The cluster file with both services of each application server."""
+    for unit in WEB_UNITS.values():
+        text = text.replace(f'unit = "{PHP_UNIT}.service"', f'unit = ["{PHP_UNIT}.service", "{unit}.service"]', 1)
+    return text
 
 
 def _format_balancer(host: Host) -> str:

@@ -13,19 +13,33 @@ from console.ports.system.files import write_atomically
 from tests.live.hosts import machine, systems
 from tests.live.hosts.files import write_secrets
 from tests.live.hosts.layout import APPS, HAPROXY, HAPROXY_CONFIG, HAPROXY_SOCKET, HOSTS, Host, Layout
+from tests.live.hosts.site.web_servers import (
+    CERTIFICATE_PATH,
+    HOST_NAME,
+    PACKAGES_SCRIPT,
+    PHP_UNIT,
+    WEB_UNITS,
+    make_package_files,
+)
+from tests.live.sites.certificates import Authority
 
 CHECKOUT = Path(__file__).parents[4]
 USERS = ("alice", "bob")
 GROUP = "operators"
-URI = "mongodb://db1:27017,db2:27017,db3:27017/?replicaSet=rs0"
 KEY_PATH = "/var/www/init/encryption_key"
 LOG_PATH = "/var/log/mongodb/mongod.log"
-UNITS = {"bastion": (), "app": ("php8.3-fpm", "nginx"), "balancer": ("haproxy", "keepalived"), "member": ("mongod",)}
+CA_PATH = "/etc/haproxy/site-ca.pem"
+VERIFY_OPTIONS = f"verify required ca-file {CA_PATH} verifyhost {HOST_NAME}"
+UNITS = {"bastion": (), "app": (PHP_UNIT,), "balancer": ("haproxy", "keepalived"), "member": ("mongod",)}
 OWNER_SCRIPTS = {
-    "app": "chown -R www-data: /var/www; chmod 400 /var/www/init/*; chmod 600 /etc/app.env",
+    "app": PACKAGES_SCRIPT,
     "member": "mkdir -p /var/log/mongodb; chown mongodb: /var/log/mongodb /etc/mongod.key; chmod 400 /etc/mongod.key",
 }
 """They run in the host, which has its own user IDs."""
+
+
+def list_units(host: Host) -> tuple[str, ...]:
+    return (*UNITS[host.role], WEB_UNITS[host.name]) if host.role == "app" else UNITS[host.role]
 
 
 def get_virtual_address(layout: Layout) -> str:
@@ -36,6 +50,7 @@ def write_all(layout: Layout) -> None:
     """Write the secrets, and the files of all hosts before they boot."""
     write_secrets(layout)
     write_atomically(layout.path("encryption_key"), secrets.token_hex(32))
+    Authority(layout.home).server("web", HOST_NAME)
     for name in (*USERS, *(host.name for host in HOSTS)):
         key = asyncssh.generate_private_key("ssh-ed25519")
         write_atomically(layout.path(f"{name}.key"), key.export_private_key())
@@ -44,8 +59,6 @@ def write_all(layout: Layout) -> None:
         root = layout.folder(host) / "upper"
         write_files(root, _make_system_files(layout, host) | make_role_files(layout, host))
         (root / machine.INIT.lstrip("/")).chmod(0o755)
-    for host in APPS:
-        link_folder(CHECKOUT / "console", layout.folder(host) / "shared/console")
 
 
 def write_files(root: Path, texts: dict[str, str]) -> None:
@@ -64,7 +77,7 @@ def link_folder(source: Path, target: Path) -> None:
 
 
 def make_role_files(layout: Layout, host: Host) -> dict[str, str]:
-    makers = {"app": _make_app_files, "balancer": _make_balancer_files, "member": _make_member_files}
+    makers = {"app": make_package_files, "balancer": _make_balancer_files, "member": _make_member_files}
     return makers[host.role](layout, host) if host.role in makers else {}
 
 
@@ -74,7 +87,7 @@ def make_home_files(layout: Layout, user: str) -> dict[str, str]:
     return {
         ".ssh/id_ed25519": layout.secret(f"{user}.key"),
         ".ssh/known_hosts": "".join(known),
-        **{name: layout.secret(name) for name in ("monitor.password", "operator.password", "health.token")},
+        **{name: layout.secret(name) for name in ("monitor.password", "operator.password", "health.token", "ca.pem")},
     }
 
 
@@ -85,7 +98,7 @@ if groupadd {GROUP} 2>/dev/null; then
     for user in {" ".join(USERS)}; do useradd --create-home --shell /bin/sh --groups {GROUP} $user; done
     chmod 600 /etc/ssh/ssh_host_ed25519_key
     {OWNER_SCRIPTS.get(host.role, "")}
-    SYSTEMCTL_SKIP_SYSV=1 systemctl --root=/ --quiet enable ssh {" ".join(UNITS[host.role])}
+    SYSTEMCTL_SKIP_SYSV=1 systemctl --root=/ --quiet enable ssh {" ".join(list_units(host))}
 fi
 """
     sshd = "HostKey /etc/ssh/ssh_host_ed25519_key\nPasswordAuthentication no\nAuthorizedKeysFile /etc/ssh/keys/%u\n"
@@ -140,46 +153,11 @@ setParameter:
     }
 
 
-def _make_app_files(layout: Layout, host: Host) -> dict[str, str]:
-    """The lab's application takes the place of PHP-FPM; only the first server has the background tasks."""
-    tasks = {"/etc/cron.d/passwork": "* * * * * www-data php /var/www/bin/console tasks:run\n"}
-    return (tasks if host is APPS[0] else {}) | {
-        KEY_PATH: layout.secret("encryption_key"),
-        "/var/www/init/config.env": f"HEALTH_CHECK_TOKEN={layout.secret('health.token')}\nMONGODB_URL={URI}\n",
-        "/var/www/app.py": Path(systems.__file__).with_name("app.py").read_text(),
-        "/etc/systemd/system/php8.3-fpm.service": _format_unit(
-            "The application",
-            "ExecStart=/usr/bin/python3 /var/www/app.py",
-            *("User=www-data", "EnvironmentFile=/etc/app.env", "TimeoutStopSec=20", "MemoryMax=1G"),
-        ),
-        "/etc/app.env": f"""\
-APP_NAME={host.name}
-APP_ADDRESS=127.0.0.1
-APP_PORT=9000
-APP_TOKEN={layout.secret("health.token")}
-APP_MONGODB_URI={URI}
-APP_MONGODB_PASSWORD={layout.secret("app.password")}
-PYTHONPATH={machine.SHARED}:/opt/site-packages
-""",
-        "/etc/nginx/nginx.conf": """\
-user www-data;
-pid /run/nginx.pid;
-events {}
-http {
-    access_log off;
-    server {
-        listen 80;
-        root /var/www/public;
-        location / { proxy_pass http://127.0.0.1:9000; }
-    }
-}
-""",
-    }
-
-
 def _make_balancer_files(layout: Layout, host: Host) -> dict[str, str]:
-    servers = "".join(f"    server {app.name} {layout.service(app)}:80\n" for app in APPS)
+    servers = "".join(f"    server {app.name} {layout.service(app)}:443\n" for app in APPS)
     return {
+        CA_PATH: layout.secret("ca.pem"),
+        CERTIFICATE_PATH: layout.secret("web.pem"),
         HAPROXY_CONFIG: f"""\
 global
     stats socket {HAPROXY_SOCKET} mode 660 level admin group haproxy
@@ -198,12 +176,15 @@ defaults
 
 frontend front
     bind :80
+    bind :443 ssl crt {CERTIFICATE_PATH}
     default_backend passwork
 
 backend passwork
     balance roundrobin
-    option httpchk GET {HEALTH_PATH}?token={layout.secret("health.token")}
-    default-server check inter 1s fall 3 rise 2 weight 100
+    http-request set-header Host {HOST_NAME}
+    option httpchk
+    http-check send meth GET uri {HEALTH_PATH}?token={layout.secret("health.token")} hdr Host {HOST_NAME}
+    default-server check inter 1s fall 3 rise 2 weight 100 ssl {VERIFY_OPTIONS}
 {servers}""",
         "/etc/keepalived/keepalived.conf": f"""\
 vrrp_instance front {{

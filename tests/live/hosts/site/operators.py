@@ -5,6 +5,7 @@ import compileall
 import json
 import os
 import signal
+import subprocess
 import sysconfig
 import uuid
 from asyncio.subprocess import PIPE, Process
@@ -37,13 +38,14 @@ class Output(NamedTuple):
 class Operator:
     lab: Lab
     name: str
-    checkout: Path = CHECKOUT
-    """The version that this user runs."""
+    checkout: Path | None = CHECKOUT
+    """The version that this user runs; None: the one in ~/.local/bin."""
     environment: dict[str, str] = field(default_factory=dict)
 
     def make_command(self, *argv: str) -> list[str]:
         """The command that runs any program as this user, in the home directory; also for a terminal."""
-        folder, home = _install(self.checkout, self.lab.layout.folder(BASTION) / "shared"), f"/home/{self.name}"
+        home, shared = f"/home/{self.name}", self.lab.layout.folder(BASTION) / "shared"
+        folder = _install(self.checkout, shared) if self.checkout else f"{home}/.local/bin"
         variables = {"HOME": home, "USER": self.name, "LOGNAME": self.name, "PATH": f"{folder}:/usr/bin"}
         variables |= {"LANG": "C.UTF-8", "TERM": "xterm-256color", **self.environment}
         return [
@@ -87,6 +89,9 @@ class Operator:
     async def run_action(self, action: str, target: str, *options: str) -> Output:
         """Run a safe or degraded plan, which must succeed."""
         return await self.succeed("run", action, target, *options, "--reason", "a test", "--confirm", target, "--again")
+
+    def run_script(self, script: str) -> None:
+        subprocess.run(self.make_command("sh", "-ec", script), check=True, timeout=COMMAND_TIMEOUT_S)
 
     def read(self, path: str) -> str:
         return self.lab.run(BASTION.name, "cat", f"/home/{self.name}/{path}")

@@ -5,16 +5,17 @@ import re
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
+from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 
 from tests.live.hosts import base, machine
 from tests.live.hosts import lab as labs
 from tests.live.hosts.lab import Lab
-from tests.live.hosts.layout import APPS, BASTION, HAPROXY_CONFIG, HOSTS, SPARE, Host
-from tests.live.hosts.site import files
-from tests.live.hosts.site.clients import Clients, send_request
+from tests.live.hosts.layout import APPS, BASTION, HAPROXY, HAPROXY_CONFIG, HOSTS, NGINX, SPARE, Host
+from tests.live.hosts.site import files, web_servers
+from tests.live.hosts.site.clients import TIMEOUT_S, Clients, send_request
 from tests.live.hosts.site.clusterfile import make_cluster_file
 from tests.live.hosts.site.database import Database, wait_until
 from tests.live.hosts.site.operators import CLUSTER_FILE, Operator
@@ -59,6 +60,22 @@ class Site:
                 operator.write(path, text)
         self.set_firewall(enabled=True)
         wait_until("the spare member answers", lambda: self.database.run("hello", member=SPARE.name))
+        self.wait_until_served()
+
+    def move_to_containers(self) -> None:
+        """The second variant: self-signed certificates, and load balancers that only test the TLS handshake."""
+        for host in APPS:
+            files.write_files(self.get_path(host.name), web_servers.make_container_files(self.layout, host))
+            script = web_servers.CONTAINERS_SCRIPT
+            self.lab.run(host.name, "sh", "-ec", script, "sh", *web_servers.list_containers(host), patience_s=180)
+            for user in files.USERS:
+                self.lab.run(host.name, "usermod", "--append", "--groups", "docker", user)
+        for host in (HAPROXY, NGINX):
+            edit = f"/httpchk/d; /http-check/d; s|{files.VERIFY_OPTIONS}|verify none|"
+            self.lab.run(host.name, "sh", "-ec", f"sed -i '{edit}' {HAPROXY_CONFIG}; systemctl restart haproxy")
+        self.wait_until_served()
+
+    def wait_until_served(self) -> None:
         addresses = (*map(self.layout.service, APPS), self.virtual_address)
         wait_until("clients are served", lambda: not any(send_request(host, "GET", "/read") for host in addresses))
 
@@ -77,6 +94,12 @@ class Site:
 
     def make_clients(self, address: str = "") -> Clients:
         return Clients(address or self.virtual_address, self.database)
+
+    def read_server_name(self) -> str:
+        """The application server that answers a new connection to the virtual address."""
+        with closing(HTTPConnection(self.virtual_address, timeout=TIMEOUT_S)) as connection:
+            connection.request("GET", "/name")
+            return connection.getresponse().read().decode()
 
     def get_path(self, host: str, path: str = "/") -> Path:
         """A file of a running host, as this process reaches it."""
@@ -122,7 +145,9 @@ class Site:
         return self.database.run(command, database)
 
     def _reset_host(self, host: Host) -> None:
+        self.lab.run(host.name, "sh", "-ec", web_servers.REMOVE_CONTAINERS_SCRIPT, patience_s=60)
         files.write_files(self.get_path(host.name), files.make_role_files(self.layout, host))
+        units = " ".join(files.list_units(host))
         script = f"""
             {files.OWNER_SCRIPTS.get(host.role, "")}
             for user in {" ".join(files.USERS)}; do
@@ -131,9 +156,10 @@ class Site:
             done
             rm -rf /etc/watchkeeper /etc/sudoers.d/* /etc/systemd/system.control
             nft flush ruleset
-            {"chmod 644 /etc/keepalived/*.conf; systemctl enable keepalived" if host.role == "balancer" else ""}
+            {"chmod 644 /etc/keepalived/*.conf" if host.role == "balancer" else ""}
+            SYSTEMCTL_SKIP_SYSV=1 systemctl --quiet enable ssh {units}
             systemctl daemon-reload
             systemctl reset-failed
-            systemctl {"restart" if host.role == "balancer" else "start"} ssh {" ".join(files.UNITS[host.role])}
+            systemctl {"restart" if host.role == "balancer" else "start"} ssh {units}
         """
         self.lab.run(host.name, "sh", "-ec", script, patience_s=60)

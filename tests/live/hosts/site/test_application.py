@@ -1,7 +1,6 @@
 """Keys, several services and stops of colleagues, with real sudo, systemd and MongoDB."""
 
 import hashlib
-import re
 import shutil
 from datetime import UTC, datetime
 from pathlib import Path
@@ -9,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from console.recording.reader import Recording
-from tests.live.hosts.site.clusterfile import make_cluster_file
+from tests.live.hosts.site.clusterfile import add_web_servers, make_cluster_file
 from tests.live.hosts.site.files import KEY_PATH
 from tests.live.hosts.site.site import Site
 
@@ -53,11 +52,8 @@ async def test_another_key_is_refused_and_appears_nowhere(site: Site, tmp_path: 
 
 
 async def test_several_services_and_the_stops_of_a_colleague(site: Site) -> None:
-    units = 'unit = ["php8.3-fpm", "nginx"]'
-    await site.prepare(
-        re.sub(r'(service = .*)unit = "(php|nginx)[^"]*"', rf"\1{units}", make_cluster_file(site.layout))
-    )
-    states = ("sh", "-c", "systemctl is-active php8.3-fpm nginx; true")
+    await site.prepare(add_web_servers(make_cluster_file(site.layout)))
+    states = ("sh", "-c", "systemctl is-active php8.2-fpm nginx; true")
     with site.make_clients() as clients:
         await site.bob.run_action("drain", "app1")
         assert "background tasks" in (await site.alice.run_action("stop", "app1")).stderr

@@ -8,6 +8,7 @@ from tests.live.hosts.layout import HAPROXY_CONFIG
 from tests.live.hosts.site.files import GROUP, LOG_PATH
 from tests.live.hosts.site.operators import CLUSTER, CLUSTER_FILE
 from tests.live.hosts.site.site import Site
+from tests.live.hosts.site.web_servers import HOST_NAME
 
 pytestmark = [pytest.mark.hosts, pytest.mark.timeout(600)]
 
@@ -26,13 +27,20 @@ async def test_a_discovered_file_serves_a_group_and_gets_a_new_member(site: Site
     table = tomllib.loads(text)
     member = table["roles"]["member"]
     assert (member["data_path"], member["log_path"]) == ("/var/lib/mongodb", LOG_PATH)
-    assert table["roles"]["app"]["service"]["unit"] == ["php8.3-fpm.service", "nginx.service"]
+    services = [node.pop("service")["unit"] for node in table["nodes"] if node["roles"] == ["app"]]
+    assert services == [["php8.2-fpm.service", "nginx.service"], ["php8.2-fpm.service", "apache2.service"]]
     assert table["roles"]["balancer"]["failover"]["addresses"] == [site.virtual_address]
-    assert table["probes"] == [{"url": f"http://{site.virtual_address}:80/"}]
+    tls = {"host": HOST_NAME, "ca_file": f"~/{CLUSTER_FILE.removesuffix('.toml')}-ca.pem"}
+    assert table["health"].items() >= {"scheme": "https", **tls}.items()
+    assert table["probes"] == [
+        {"url": f"http://{site.virtual_address}:80/"},
+        {"url": f"https://{site.virtual_address}:443/", **tls},
+    ]
     assert (table["application"]["directory"], table["shell"]["tunnel"]) == ("/var/www", True)
     assert [set(node) for node in table["nodes"]] == [{"name", "address", "roles", "domain"}] * 7
 
     site.lab.run("bastion", "install", "-D", "-m", "644", f"/home/alice/{CLUSTER_FILE}", SITE_FILE)
+    site.bob.write(tls["ca_file"].removeprefix("~/"), site.layout.secret("ca.pem"))
     await site.grant(site.bob, "--use", "administrator", "--group", GROUP)
     await site.alice.succeed("config", "test")
 

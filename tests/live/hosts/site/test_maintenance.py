@@ -12,12 +12,12 @@ import pytest
 from tests.live.hosts import machine
 from tests.live.hosts.layout import APPS, find
 from tests.live.hosts.site import files
-from tests.live.hosts.site.clients import send_request
 from tests.live.hosts.site.clusterfile import make_cluster_file
 from tests.live.hosts.site.database import wait_until
 from tests.live.hosts.site.maintenance_runs import DATA_PATH, REASON, assert_unharmed, kill_at_each_step, read_refusals
 from tests.live.hosts.site.operators import CLUSTER
 from tests.live.hosts.site.site import Site
+from tests.live.hosts.site.web_servers import PHP_UNIT, URI
 from tests.live.sites.certificates import Authority
 
 pytestmark = [pytest.mark.hosts, pytest.mark.timeout(900)]
@@ -38,9 +38,8 @@ def recreate_set(site: Site, script: str = "", program: str = NEW_PROGRAM) -> No
         site.lab.run(name, "sh", "-ec", f"find {DATA_PATH} -mindepth 1 -delete\n{script}\nsystemctl start mongod")
     site.database.initiate()
     for app in APPS:  # a driver ignores a Primary with an older term than it has seen
-        site.lab.run(app.name, "systemctl", "restart", "php8.3-fpm")
-    addresses = (*map(site.layout.service, APPS), site.virtual_address)
-    wait_until("clients are served", lambda: not any(send_request(host, "GET", "/read") for host in addresses))
+        site.lab.run(app.name, "systemctl", "restart", PHP_UNIT)
+    site.wait_until_served()
 
 
 @pytest.fixture(autouse=True)
@@ -50,7 +49,7 @@ def restore_set(site: Site) -> Iterator[None]:
 
 
 async def prepare(site: Site, uri_options: str = "") -> None:
-    await site.prepare(make_cluster_file(site.layout, spare=False).replace(files.URI, files.URI + uri_options))
+    await site.prepare(make_cluster_file(site.layout, spare=False).replace(URI, URI + uri_options))
 
 
 def make_stale(site: Site, name: str) -> None:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 import pytest
 
 from tests.live.hosts.layout import HAPROXY_CONFIG
-from tests.live.hosts.site.clusterfile import make_cluster_file
+from tests.live.hosts.site.clusterfile import add_web_servers, make_cluster_file
 from tests.live.hosts.site.database import wait_until
 from tests.live.hosts.site.operators import CLUSTER_FILE
 from tests.live.hosts.site.site import Site
@@ -37,7 +37,7 @@ def make_site_file(site: Site) -> str:
     """With both services of the application servers, as `init` finds them."""
     text = make_cluster_file(site.layout, spare=False)
     text += f'[roles.balancer.failover]\nplugin = "keepalived"\naddresses = ["{site.virtual_address}"]\n'
-    return text.replace('unit = "php8.3-fpm.service"', 'unit = ["php8.3-fpm.service", "nginx.service"]')
+    return add_web_servers(text)
 
 
 def read_main_pids(site: Site, host: str, *units: str) -> list[str]:
@@ -123,13 +123,13 @@ async def test_a_hung_member_can_be_restarted(site: Site) -> None:
 
 async def test_a_broken_configuration_of_haproxy_or_nginx_is_refused(site: Site) -> None:
     await site.prepare(make_site_file(site))
-    before = read_main_pids(site, "lb1", "haproxy", "keepalived"), read_main_pids(site, "app1", "nginx", "php8.3-fpm")
+    before = read_main_pids(site, "lb1", "haproxy", "keepalived"), read_main_pids(site, "app1", "nginx", "php8.2-fpm")
     site.lab.run("lb1", "sh", "-c", f"echo '  bogus keyword' >>{HAPROXY_CONFIG}")
     site.lab.run("app1", "sh", "-c", "echo 'bogus directive;' >>/etc/nginx/nginx.conf")
     for action in ("restart", "stop"):
         await assert_refused(site, action, "lb1", "unknown keyword 'bogus'")
         await assert_refused(site, action, "app1", 'unknown directive "bogus"')
-    after = read_main_pids(site, "lb1", "haproxy", "keepalived"), read_main_pids(site, "app1", "nginx", "php8.3-fpm")
+    after = read_main_pids(site, "lb1", "haproxy", "keepalived"), read_main_pids(site, "app1", "nginx", "php8.2-fpm")
     assert after == before
 
 

@@ -58,7 +58,7 @@ async def test_nothing_is_down_while_the_tunnel_is_lost(site: Site) -> None:
                 await asyncio.sleep(5)
             await follower.wait_for(lambda state: state.verdict == "HEALTHY" and "tunnel-lost" not in state.findings)
         assert [state for state in follower.states if state.down or state.is_service_failing] == []
-        site.lab.run("app2", "systemctl", "stop", "nginx")
+        site.lab.run("app2", "systemctl", "stop", "apache2")
         site.lab.run("db3", "systemctl", "kill", "--signal=KILL", "mongod")
         await follower.wait_for(lambda state: state.down == ["app2", "db3"])
 

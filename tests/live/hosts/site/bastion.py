@@ -1,0 +1,44 @@
+"""A bastion as a password manager has it: no Python, the archive, and SSH through one gateway only."""
+
+import shutil
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from tests.live.hosts import machine
+from tests.live.hosts.layout import BASTION, SPARE
+from tests.live.hosts.site.files import CHECKOUT, USERS
+from tests.live.hosts.site.operators import Operator
+from tests.live.hosts.site.site import Site
+
+SSH_CONFIG = f"""\
+Host gateway
+    HostName {SPARE.name}
+
+Host * !gateway
+    ProxyCommand ssh -W %h:%p gateway
+"""
+HIDDEN_PYTHON = "/root/python.tar"
+PYTHON_PATHS = "usr/bin/python* usr/lib/python*"
+
+
+@contextmanager
+def restrict_bastion(site: Site) -> Iterator[list[Operator]]:
+    """Yields the operators. Each has unpacked the archive, and has no secret in a file."""
+    archives = list((CHECKOUT / "dist").glob("*.tar.gz"))
+    assert len(archives) == 1, "run `make dist` first"
+    shutil.copyfile(archives[0], site.layout.folder(BASTION) / "shared/archive.tar.gz")
+    site.lab.run(BASTION.name, "nft", f"insert rule inet site output ip daddr != {{ {SPARE.name}, 127.0.0.1 }} drop")
+    site.lab.run(BASTION.name, "sh", "-ec", f"cd /; tar -cf {HIDDEN_PYTHON} --remove-files {PYTHON_PATHS}")
+    try:
+        yield [_install(site, name) for name in USERS]
+    finally:
+        site.lab.run(BASTION.name, "tar", "-xf", HIDDEN_PYTHON, "-C", "/")
+
+
+def _install(site: Site, name: str) -> Operator:
+    operator = Operator(site.lab, name, checkout=None)
+    operator.write(".ssh/config", SSH_CONFIG)
+    script = f"""rm ~/*; test -z "$(command -v python3)"; tar -xzf {machine.SHARED}/archive.tar.gz
+        mkdir -p ~/.local/bin; ln -s ~/watchkeeper-*/bin/watchkeeper ~/.local/bin"""
+    operator.run_script(script)
+    return operator

@@ -1,0 +1,122 @@
+"""The Passwork guide as it is printed, by two operators, on both variants of the site."""
+
+import re
+import time
+from collections.abc import Callable, Iterator
+
+import pytest
+
+from tests.documents import list_shell_lines
+from tests.live.hosts.layout import APPS, HAPROXY_CONFIG, MEMBERS
+from tests.live.hosts.site.bastion import restrict_bastion
+from tests.live.hosts.site.clients import Clients
+from tests.live.hosts.site.database import wait_until
+from tests.live.hosts.site.files import CHECKOUT, GROUP
+from tests.live.hosts.site.operators import Operator
+from tests.live.hosts.site.site import Site
+from tests.live.hosts.site.terminal import Terminal, type_line
+from tests.live.hosts.site.web_servers import list_containers
+
+pytestmark = [pytest.mark.hosts, pytest.mark.timeout(1500)]
+
+GUIDE = list(list_shell_lines(CHECKOUT / "docs/tutorial/passwork.md"))
+TEAM_GUIDE = list(list_shell_lines(CHECKOUT / "docs/how-to/set-up-a-team.md"))
+SITE_FILE = "/etc/watchkeeper/clusters/prod.toml"
+DATABASE_BACKEND = "listen database\n    mode tcp\n    bind :27017\n" + "".join(
+    f"    server {host.name} {host.name}:27017 check\n" for host in MEMBERS
+)
+EXPECTED_NOTES = {
+    "packages": ["left out the backend database", "grant the permissions"],
+    "containers": ["left out the backend database", "certificates of servers", "the probe https", "grant the permissions"],
+}
+
+
+def find_line(lines: list[str], start: str) -> str:
+    [line] = [line for line in lines if line.startswith(start)]
+    return line
+
+
+@pytest.fixture(params=["packages", "containers"])
+def variant(request: pytest.FixtureRequest, site: Site) -> str:
+    if request.param == "containers":
+        site.move_to_containers()
+    for name in ("lb1", "lb2"):
+        site.lab.write(name, HAPROXY_CONFIG, site.lab.run(name, "cat", HAPROXY_CONFIG) + DATABASE_BACKEND)
+        site.lab.run(name, "systemctl", "restart", "haproxy")
+    if site.database.find_primary() != "db1":  # as in the guide
+        wait_until("db1 is elected", lambda: site.database.run("replSetStepUp", member="db1"))
+    site.wait_until_served()
+    return request.param
+
+
+@pytest.fixture
+def operators(site: Site) -> Iterator[list[Operator]]:
+    with restrict_bastion(site) as found:
+        yield found
+
+
+async def set_up(site: Site, variant: str, alice: Operator, bob: Operator) -> None:
+    monitor, operator, token = map(site.layout.secret, ("monitor.password", "operator.password", "health.token"))
+    site.lab.run("bastion", "sh", "-ec", find_line(TEAM_GUIDE, "sudo ").removeprefix("sudo "))
+    team_options = find_line(TEAM_GUIDE, "watchkeeper init").removeprefix("watchkeeper init")
+    answers = {
+        "public URL|Test writes|Use these settings|MongoDB user|Pin these|Test all connections": "",
+        "password of watchkeeper ": monitor,
+        "password of watchkeeper-operator ": operator,
+        "token of the health check": token,
+        "failure domain of (lb|app|db)1": "rack-a",
+        "failure domain of (lb|app|db)2": "rack-b",
+        "failure domain of db3": "rack-c",
+    }
+    init = type_line(alice, find_line(GUIDE, "watchkeeper init") + team_options, answers)
+    print(site.lab.run("bastion", "cat", SITE_FILE))
+    notes = re.findall("^to do: (.*)", init.output, re.M)
+    assert len(notes) == len(EXPECTED_NOTES[variant])
+    assert all(map(str.startswith, notes, EXPECTED_NOTES[variant]))
+
+    roles = find_line(TEAM_GUIDE, find_line(GUIDE, "watchkeeper config roles"))
+    type_line(alice, roles)
+    await site.grant(alice, *roles.split()[3:])
+
+    test = find_line(GUIDE, "watchkeeper config test")
+    type_line(alice, test)
+    with Terminal(bob, test) as terminal:
+        for name, secret in (("monitor", monitor), ("operator", operator), ("health", token)):
+            terminal.wait_for(rf"{name}-1\.\w+\.\s+Secret .*: ")
+            terminal.type(f"{secret}\n")
+        terminal.finish({})
+
+
+def run_action(operator: Operator, clients: Clients, start: str) -> str:
+    """Type a line of the guide, and compare its result with what the clients got meanwhile. Returns the figures."""
+    requests, failures, started_s = clients.request_count, len(clients.failures), time.monotonic()
+    output = type_line(operator, find_line(GUIDE, f"watchkeeper run {start}")).output
+    sent, failed = clients.request_count - requests, len(clients.failures) - failures
+    return f"{start}: {time.monotonic() - started_s:.0f} s, clients {failed} of {sent}"
+
+
+async def test_from_the_archive_to_the_main_actions(
+    site: Site, variant: str, operators: list[Operator], record_property: Callable[..., None]
+) -> None:
+    alice, bob = operators
+    await set_up(site, variant, alice, bob)
+    with site.make_clients() as clients:
+        type_line(alice, find_line(GUIDE, "watchkeeper plan drain"))
+        figures = [run_action(alice, clients, "drain")]
+        assert {site.read_server_name() for _ in range(10)} == {"app1"}
+        with Terminal(bob, "watchkeeper") as console:
+            console.wait_for("(?s)app2.*drain.*alice")
+        figures.append(run_action(alice, clients, "ready"))
+        assert {site.read_server_name() for _ in range(20)} == {"app1", "app2"}
+        figures.append(run_action(bob, clients, "step-down"))
+        assert site.database.find_primary() != "db1"
+        figures.append(run_action(bob, clients, "add-secondary"))
+        assert site.database.read_states()["db4"] == "SECONDARY"
+        figures.append(run_action(alice, clients, "resize"))
+        assert int(site.lab.run("db1", "systemctl", "show", "mongod", "--property=MemoryMax", "--value")) == 3 * 2**30
+    record_property("figures", figures)
+    print(*figures, sep="\n")
+    assert clients.acknowledged_writes
+    assert (clients.failures, clients.count_lost_writes()) == ([], 0)
+    assert 'name = "db4"' in site.lab.run("bastion", "cat", SITE_FILE)
+    type_line(bob, "watchkeeper check")
