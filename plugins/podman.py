@@ -22,6 +22,12 @@ LIMIT_OPTIONS = {
 """The other limits of a container's HostConfig, and the options that set them."""
 
 
+def parse_version(text: str) -> tuple[int, int] | None:
+    """From the output of `podman --version`."""
+    match = re.search(r"(\d+)\.(\d+)", text)
+    return (int(match[1]), int(match[2])) if match else None
+
+
 class PodmanService(ContainerService):
     """Starts and stops a Podman container."""
 
@@ -38,10 +44,10 @@ class PodmanResizer(ContainerResizer):
     async def _check_engine(self) -> str:
         if self._version < MIN_VERSION_WITH_RESIZE:  # it may have been upgraded
             text = await self._commands.read(["podman", "--version"])
-            match = re.search(r"(\d+)\.(\d+)", text)
-            if not match:
+            version = parse_version(text)
+            if version is None:
                 raise ReadError(f"podman --version on {self._commands.host_label} printed no version: {text[:60]!r}")
-            self._version = int(match[1]), int(match[2])
+            self._version = version
         if self._version >= MIN_VERSION_WITH_RESIZE:
             return ""
         return (

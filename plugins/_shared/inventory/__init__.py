@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from console import api
+from plugins import podman
 
 from . import mongod, passwork
 from .addresses import find_virtual_addresses, has_address
@@ -36,9 +37,13 @@ class InventoryReader:
         notes = [] if services else [*notes, "no unit or container was identified: set `service` to stop and start it"]
         application = await passwork.find_application(shell, services) if "app" in node.roles else {}
         notes += passwork.list_notes(application)
+        settings = _make_settings(services, is_member="member" in node.roles)
+        if services and services[0].plugin == "podman" and not await _can_podman_resize(shell):
+            del settings["size"]
+            notes.append("`size` is left out: `resize` needs Podman 5.1 or newer")
         return api.Inventory(
             host_owns_node_address=await has_address(shell, node.address),
-            settings={**_make_settings(services, is_member="member" in node.roles), **paths},
+            settings={**settings, **paths},
             services=tuple(service.name for service in services),
             size=await _read_size(shell, services[0].limits if services else api.Size()),
             virtual_addresses=virtual_addresses,
@@ -75,6 +80,11 @@ def _make_settings(services: Sequence[Service], *, is_member: bool) -> dict[str,
     if is_member:
         size["live"] = False  # mongod chooses the size of its cache when it starts
     return {"service": {"plugin": plugin, key: names if names[1:] else names[0]}, "size": size}
+
+
+async def _can_podman_resize(shell: api.Shell) -> bool:
+    version = podman.parse_version(await read_command_stdout(shell, "podman", "--version"))
+    return version is None or version >= podman.MIN_VERSION_WITH_RESIZE
 
 
 async def _read_size(shell: api.Shell, limits: api.Size) -> api.Size:

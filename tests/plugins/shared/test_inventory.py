@@ -71,6 +71,13 @@ async def test_paths_that_no_container_has_from_the_host_are_reported() -> None:
     assert found.notes[0] == "no container has Passwork's www/latest from the host: set `version_file` in [application]"
 
 
+@pytest.mark.parametrize(("version", "has_size"), [("4.3.1", False), ("5.4.2", True)])
+async def test_a_podman_that_cannot_resize_gets_no_size(version: str, has_size: bool) -> None:
+    container = format_container("php", "vendor/php", 443, "/www", "/srv/www")
+    found = await read("app", 443, {"podman ps": "1", "podman inspect": container, "podman --version": version})
+    assert (found.services, "size" in found.settings, not found.notes) == (("php",), has_size, has_size)
+
+
 async def test_another_application_is_found_by_its_socket() -> None:
     units = format_unit("nginx", "/sbin/nginx") + format_unit("shop", "/bin/java")
     socket = "LISTEN 0 5 *:8080 *:* ino:1 sk:1 cgroup:/system.slice/shop.service <->"
