@@ -26,7 +26,6 @@ class Terminal:
 
     def __init__(self, operator: Operator, line: str) -> None:
         self.output = ""
-        self.questions: list[str] = []
         self._screen = pyte.Screen(COLUMNS, ROWS)
         self._stream = pyte.ByteStream(self._screen)
         self._keyboard, terminal = pty.openpty()
@@ -46,7 +45,7 @@ class Terminal:
 
     @property
     def screen(self) -> str:
-        return "\n".join(self._screen.display)
+        return "\n".join(map(str.rstrip, self._screen.display)).rstrip()
 
     def type(self, text: str) -> None:
         os.write(self._keyboard, text.encode())
@@ -58,17 +57,16 @@ class Terminal:
             self._read()
 
     def finish(self, answers: Mapping[str, str]) -> None:
-        """Answer each question by the pattern of its line. Any other question fails, as does an exit code but 0."""
+        """Answer each question by the pattern of its start. Any other question fails, as does an exit code but 0."""
         ends_s = time.monotonic() + COMMAND_TIMEOUT_S
         while (has_read := self._read()) or self._process.poll() is None:
             assert time.monotonic() < ends_s, self.output
             if not has_read and self.output.endswith(": "):
-                self.questions.append(question := self.output.rpartition("\n")[2])
-                matching = [answer for pattern, answer in answers.items() if re.match(pattern, question)]
+                matching = [text for start, text in answers.items() if re.search(rf"(?m)^({start}).*\Z", self.output)]
                 assert matching, f"an unplanned question:\n{self.output}"
                 self.type(f"{matching[0]}\n")
                 self.output += "\n"
-        assert self._process.returncode == 0, self.output
+        assert self._process.returncode == 0, f"{self.output[:3000]}\n…\n{self.screen}"
 
     def _read(self) -> bool:
         with suppress(OSError):  # the command has ended
@@ -84,5 +82,6 @@ def type_line(operator: Operator, line: str, answers: Mapping[str, str] | None =
     """Run a line to its successful end."""
     with Terminal(operator, line) as terminal:
         terminal.finish(answers or {})
-    print(f"{operator.name}$ {line}\n{terminal.output}")
+    assert "Traceback" not in terminal.output, terminal.output
+    print(f"{operator.name}$ {line}\n{terminal.screen}")
     return terminal

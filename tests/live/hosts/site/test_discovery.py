@@ -4,20 +4,13 @@ import tomllib
 
 import pytest
 
-from tests.live.hosts.layout import HAPROXY_CONFIG
 from tests.live.hosts.site.files import GROUP, LOG_PATH
-from tests.live.hosts.site.operators import CLUSTER, CLUSTER_FILE
+from tests.live.hosts.site.operators import CLUSTER, CLUSTER_FILE, INIT_ARGUMENTS
 from tests.live.hosts.site.site import Site
 from tests.live.hosts.site.web_servers import HOST_NAME
 
 pytestmark = [pytest.mark.hosts, pytest.mark.timeout(600)]
 
-INIT_ARGUMENTS = (
-    *("init", "--name", CLUSTER, "--environment", "test", "--mongodb", "mongodb://db1/", "--discover"),
-    *(f"--haproxy={name}=ssh://{name}{HAPROXY_CONFIG}" for name in ("lb1", "lb2")),
-    *("--monitor-user=watchkeeper=monitor.password", "--operator-user=watchkeeper-operator=operator.password"),
-    *("--health-token=health.token", "--domain=lb1,app1,db1=a", "--domain=lb2,app2,db2=b", "--domain=db3=c"),
-)
 SITE_FILE = f"/etc/watchkeeper/clusters/{CLUSTER}.toml"
 
 

@@ -7,15 +7,14 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from tests.documents import list_shell_lines
-from tests.live.hosts.layout import APPS, HAPROXY_CONFIG, MEMBERS
+from tests.live.hosts.layout import HAPROXY_CONFIG, MEMBERS
 from tests.live.hosts.site.bastion import restrict_bastion
 from tests.live.hosts.site.clients import Clients
 from tests.live.hosts.site.database import wait_until
-from tests.live.hosts.site.files import CHECKOUT, GROUP
+from tests.live.hosts.site.files import CHECKOUT
 from tests.live.hosts.site.operators import Operator
 from tests.live.hosts.site.site import Site
 from tests.live.hosts.site.terminal import Terminal, type_line
-from tests.live.hosts.site.web_servers import list_containers
 
 pytestmark = [pytest.mark.hosts, pytest.mark.timeout(1500)]
 
@@ -27,7 +26,12 @@ DATABASE_BACKEND = "listen database\n    mode tcp\n    bind :27017\n" + "".join(
 )
 EXPECTED_NOTES = {
     "packages": ["left out the backend database", "grant the permissions"],
-    "containers": ["left out the backend database", "certificates of servers", "the probe https", "grant the permissions"],
+    "containers": [
+        "left out the backend database",
+        "certificates of servers",
+        "the probe https",
+        "grant the permissions",
+    ],
 }
 
 
@@ -69,7 +73,6 @@ async def set_up(site: Site, variant: str, alice: Operator, bob: Operator) -> No
         "failure domain of db3": "rack-c",
     }
     init = type_line(alice, find_line(GUIDE, "watchkeeper init") + team_options, answers)
-    print(site.lab.run("bastion", "cat", SITE_FILE))
     notes = re.findall("^to do: (.*)", init.output, re.M)
     assert len(notes) == len(EXPECTED_NOTES[variant])
     assert all(map(str.startswith, notes, EXPECTED_NOTES[variant]))
@@ -80,11 +83,8 @@ async def set_up(site: Site, variant: str, alice: Operator, bob: Operator) -> No
 
     test = find_line(GUIDE, "watchkeeper config test")
     type_line(alice, test)
-    with Terminal(bob, test) as terminal:
-        for name, secret in (("monitor", monitor), ("operator", operator), ("health", token)):
-            terminal.wait_for(rf"{name}-1\.\w+\.\s+Secret .*: ")
-            terminal.type(f"{secret}\n")
-        terminal.finish({})
+    secrets = {"replica_set.password": monitor, "replica_set.operator.password": operator, "health.token": token}
+    type_line(bob, test, {f"The secret for {key} .*\nSecret": secret for key, secret in secrets.items()})
 
 
 def run_action(operator: Operator, clients: Clients, start: str) -> str:
@@ -92,7 +92,12 @@ def run_action(operator: Operator, clients: Clients, start: str) -> str:
     requests, failures, started_s = clients.request_count, len(clients.failures), time.monotonic()
     output = type_line(operator, find_line(GUIDE, f"watchkeeper run {start}")).output
     sent, failed = clients.request_count - requests, len(clients.failures) - failures
-    return f"{start}: {time.monotonic() - started_s:.0f} s, clients {failed} of {sent}"
+    elapsed_s = time.monotonic() - started_s
+    reported_failures, reported_requests = re.findall(r"Done in .* (None|\d+) of ([\d,]+) requests failed", output)[-1]
+    assert reported_failures == str(failed or "None")
+    # The result leaves out the time in which the plan was made, and includes the probes: less than one a second.
+    assert 0 < int(reported_requests.replace(",", "")) <= sent + elapsed_s
+    return f"{start}: {elapsed_s:.0f} s, result {reported_failures} of {reported_requests} failed, clients {failed} of {sent}"
 
 
 async def test_from_the_archive_to_the_main_actions(
@@ -105,7 +110,7 @@ async def test_from_the_archive_to_the_main_actions(
         figures = [run_action(alice, clients, "drain")]
         assert {site.read_server_name() for _ in range(10)} == {"app1"}
         with Terminal(bob, "watchkeeper") as console:
-            console.wait_for("(?s)app2.*drain.*alice")
+            console.wait_for("app2 .* drain +drain")
         figures.append(run_action(alice, clients, "ready"))
         assert {site.read_server_name() for _ in range(20)} == {"app1", "app2"}
         figures.append(run_action(bob, clients, "step-down"))

@@ -63,7 +63,7 @@ def make_container_files(layout: Layout, host: Host) -> dict[str, str]:
         "/passwork/containers.sh": (SOURCES / "containers.sh").read_text(),
         "/passwork/conf/nginx/nginx.conf": _format_nginx("/server/www/latest", "/etc/site/site.pem"),
         "/passwork/conf/cron/passwork": _format_cron_line("/server/www/latest"),
-        "/etc/containers/containers.conf": "[containers]\nkeyring = false\n[network]\nnetwork_backend = \"netavark\"\n",
+        "/etc/containers/containers.conf": '[containers]\nkeyring = false\n[network]\nnetwork_backend = "netavark"\n',
         "/etc/systemd/system/podman.socket.d/docker.conf": (
             "[Socket]\nListenStream=\nListenStream=/run/docker.sock\nSocketGroup=docker\n"
         ),

@@ -40,7 +40,7 @@ make_image localhost/php:8.2 /usr/sbin/php-fpm8.2 /usr/bin/php /usr/lib/php/2022
 
 for container; do
     case $container in
-    php) run_php php --memory 1g --stop-signal QUIT localhost/php:8.2 php-fpm8.2 --nodaemonize ;;
+    php) run_php php --memory 1g --stop-signal QUIT localhost/php:8.2 php-fpm8.2 --nodaemonize --force-stderr ;;
     cron) run_php cron --stop-signal KILL --volume /passwork/conf/cron:/etc/cron.d localhost/php:8.2 cron -f ;;
     nginx)
         run nginx --publish 443:443 --stop-signal QUIT --volume /passwork/conf/nginx:/etc/site \
