@@ -96,7 +96,7 @@ class OutsideChangeWatcher:
         """Target and description of each new run."""
         others = (work for work in self._context.session.team.list_runs() if work.id != self._context.progress.id)
         for line in (line for work in others for line in work.all_changes if line.run not in self._known_runs):
-            yield line.target, clean(f"{line.operator} ran '{line.action_and_target}' (reason: {line.reason})", 400)
+            yield line.target, clean(f"{line.operator} ran `{line.action_and_target}` (reason: {line.reason})", 400)
 
     def _list_lost_effects(self, ignored_nodes: Collection[str] = ()) -> Iterator[str]:
         snapshot = self._context.session.snapshot

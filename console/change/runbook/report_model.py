@@ -8,7 +8,7 @@ from datetime import datetime
 
 import msgspec
 
-from console.change.journal.stage_numbers import format_stage_number, get_rolled_back_key
+from console.change.journal.stage_numbers import describe_stage_key, format_stage_number, get_rolled_back_key
 from console.change.model.client_impact import find_primary_change
 from console.change.model.plan import Check
 from console.change.runbook.measurements import ClusterState, describe_requests
@@ -58,8 +58,10 @@ class StageReport(msgspec.Struct, kw_only=True):
 
     @property
     def heading(self) -> str:
+        if not self.key:
+            return "Between stages"
         number = format_stage_number(get_rolled_back_key(self.key))
-        return f"{number} {self.title}".strip() or "Between stages"
+        return f"{number} {self.title}" if self.title else describe_stage_key(self.key)
 
     def describe_outcome(self) -> str:
         if not self.ended_at:

@@ -7,7 +7,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from console.change.journal import Record, RunState, events
-from console.change.journal.stage_numbers import describe_stage_key, get_rolled_back_key
+from console.change.journal.stage_numbers import format_stage_number, get_rolled_back_key
 from console.change.model.plan import Check, PlanError
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.measurements import (
@@ -240,11 +240,8 @@ def _list_figures(runbook: Runbook | None, own: Sequence[Record], id: str) -> It
             continue
         number += 1
         name, label, result = caption
-        title = (
-            " ".join(filter(None, (label, _format_title(runbook, key) or (key and describe_stage_key(key)))))
-            if number > 1
-            else label
-        )
+        stage = format_stage_number(get_rolled_back_key(key))
+        title = " ".join(filter(None, (label, stage, _format_title(runbook, key)))) if number > 1 else label
         file = re.sub(r"[^a-zA-Z0-9]", "-", f"{id}-{number:02}-{name}")
         title = _clean(f"{title}: {result}" if result else title)
         yield ReportFigure(file_name=f"{file[:80]}.svg", title=title, at=record.at, state=state, record_seq=record.seq)

@@ -122,7 +122,7 @@ def test_it_shows_operator_reason_and_each_step_with_check_values_and_record_num
     assert "- parameters: ticket = 7" in text
     assert "- outcome: **done**" in text
     assert "done after 0.1 s: every application server serves: 3 of 3" in section(text, "1 all is well")
-    drained = section(text, "2/app1/1 out: app1")
+    drained = section(text, "2.1 out app1")
     assert "- ok: another server serves: 2 others (expected: at least 1)" in drained
     assert "step.intent: drain app1: lb1: set; lb2: set" in drained
     [verified] = [record for record in told.records if record.kind == "step.verified" and record.run_id == "c1"]
@@ -133,7 +133,7 @@ def test_it_shows_operator_reason_and_each_step_with_check_values_and_record_num
 
 def test_pauses_problems_answers_and_approvals_are_in_order() -> None:
     text = render_markdown(found(one_run()))
-    second = section(text, "2/app2/1 out: app2")
+    second = section(text, "2.1 out app2")
     for words in ("paused", "continued", "problem: db3 was SECONDARY, is DOWN", "answer: continue: db3 is known"):
         assert words in second
     assert "approved by: bob@bastion2" in section(text, "3 hand over")
@@ -142,8 +142,8 @@ def test_pauses_problems_answers_and_approvals_are_in_order() -> None:
 def test_failed_requests_are_counted_for_each_change_and_the_whole_run() -> None:
     text = render_markdown(found(one_run()))
     assert "- requests: 2 of 140 requests failed" in text
-    assert "2 of 50 requests failed" in section(text, "2/app1/1 out: app1")
-    assert "0 of 30 requests failed" in section(text, "2/app2/1 out: app2")
+    assert "2 of 50 requests failed" in section(text, "2.1 out app1")
+    assert "0 of 30 requests failed" in section(text, "2.1 out app2")
 
 
 def test_the_time_without_a_primary_is_shown_with_the_new_primary() -> None:
@@ -216,7 +216,7 @@ def test_a_run_resumed_by_another_operator_shows_both() -> None:
     assert "resumed by bob@bastion1 (by sudo from bob.b)" in second
     assert "plan.finished: Drain app1: done" in third
     assert "plan.confirmed" not in third, "records from before the kill stay in their stage"
-    assert "- outcome: **not finished**" in text
+    assert "- outcome: **unfinished**" in text
 
 
 def test_a_rollback_is_shown_with_what_it_rolls_back() -> None:
@@ -225,15 +225,15 @@ def test_a_rollback_is_shown_with_what_it_rolls_back() -> None:
     told.runbook("r1", "finished", outcome="unwound")
     text = render_markdown(found(told))
     assert "rollback started: requested by ann" in text
-    assert "## back/2/app1/1/app1 rollback of out: app1" in text
+    assert "## 2.1 rollback of out app1" in text
 
 
-def test_a_runbook_that_this_version_cannot_read_is_shown_by_its_keys() -> None:
+def test_a_runbook_that_this_version_cannot_read_is_shown_by_its_numbers() -> None:
     was = TEXT.replace('"step-down"', '"step-down-of-old"')
     told = Told().begin("r1", "turns", was, "the kernel").stage("r1", "2/app1/1", 1)
     text = render_markdown(found(told))
     assert text.startswith("# turns\n")
-    assert "## 2/app1/1\n\ndone after 1.0 s" in text
+    assert "## stage 2.1 for app1\n\ndone after 1.0 s" in text
     assert "- operator: ann@bastion1\n- reason: the kernel" in text
 
 
@@ -247,9 +247,9 @@ def test_screens_are_taken_before_each_change_at_each_problem_and_at_the_end() -
     moments = found(one_run()).figures
     assert [(moment.file_name, moment.title) for moment in moments] == [
         ("r1-01-before.svg", "before the first stage"),
-        ("r1-02-after-2-app1-1.svg", "after 2/app1/1 out: app1: done"),
-        ("r1-03-problem-2-app2-1.svg", "problem at 2/app2/1 out: app2: db3 was SECONDARY, is DOWN"),
-        ("r1-04-after-2-app2-1.svg", "after 2/app2/1 out: app2: done"),
+        ("r1-02-after-2-app1-1.svg", "after 2.1 out app1: done"),
+        ("r1-03-problem-2-app2-1.svg", "problem at 2.1 out app2: db3 was SECONDARY, is DOWN"),
+        ("r1-04-after-2-app2-1.svg", "after 2.1 out app2: done"),
         ("r1-05-end.svg", "end: done"),
     ]
 
