@@ -1,14 +1,11 @@
 """Podman: a container as the service and size of a node."""
 
-import re
-
 from console.api import Size
+from plugins._shared.containers.podman_version import MIN_VERSION_WITH_RESIZE, parse_version
 from plugins._shared.containers.service import ContainerService
 from plugins._shared.containers.sizes import ContainerResizer, get_cpu_period_us
 from plugins._shared.host.node_commands import ReadError
 
-MIN_VERSION_WITH_RESIZE = (5, 1)
-"""The first version that keeps a new size after a restart of the container."""
 MIN_VERSION_KEEPING_OTHER_LIMITS = (5, 4)
 """The first version in which `podman update` keeps limits that are not in its options."""
 LIMIT_OPTIONS = {
@@ -20,12 +17,6 @@ LIMIT_OPTIONS = {
     "BlkioWeight": "--blkio-weight",
 }
 """The other limits of a container's HostConfig, and the options that set them."""
-
-
-def parse_version(text: str) -> tuple[int, int] | None:
-    """From the output of `podman --version`."""
-    match = re.search(r"(\d+)\.(\d+)", text)
-    return (int(match[1]), int(match[2])) if match else None
 
 
 class PodmanService(ContainerService):

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from console import api
-from plugins import podman
+from plugins._shared.containers import podman_version
 
 from . import mongod, passwork
 from .addresses import find_virtual_addresses, has_address
@@ -83,8 +83,8 @@ def _make_settings(services: Sequence[Service], *, is_member: bool) -> dict[str,
 
 
 async def _can_podman_resize(shell: api.Shell) -> bool:
-    version = podman.parse_version(await read_command_stdout(shell, "podman", "--version"))
-    return version is None or version >= podman.MIN_VERSION_WITH_RESIZE
+    version = podman_version.parse_version(await read_command_stdout(shell, "podman", "--version"))
+    return version is None or version >= podman_version.MIN_VERSION_WITH_RESIZE
 
 
 async def _read_size(shell: api.Shell, limits: api.Size) -> api.Size:

@@ -83,5 +83,5 @@ def type_line(operator: Operator, line: str, answers: Mapping[str, str] | None =
     with Terminal(operator, line) as terminal:
         terminal.finish(answers or {})
     assert "Traceback" not in terminal.output, terminal.output
-    print(f"{operator.name}$ {line}\n{terminal.screen}")
+    print(f"{operator.name}$ {line}\n{terminal.screen}")  # noqa: T201
     return terminal

@@ -29,6 +29,7 @@ EXPECTED_NOTES = {
     "containers": [
         "left out the backend database",
         "certificates of servers",
+        "app2: `size` is left out",
         "the probe https",
         "grant the permissions",
     ],
@@ -97,7 +98,7 @@ def run_action(operator: Operator, clients: Clients, start: str) -> str:
     assert reported_failures == str(failed or "None")
     # The result leaves out the time in which the plan was made, and includes the probes: less than one a second.
     assert 0 < int(reported_requests.replace(",", "")) <= sent + elapsed_s
-    return f"{start}: {elapsed_s:.0f} s, result {reported_failures} of {reported_requests} failed, clients {failed} of {sent}"
+    return f"{start}: {elapsed_s:.0f} s, {reported_requests} requests in the result, clients: {failed} of {sent} failed"
 
 
 async def test_from_the_archive_to_the_main_actions(
@@ -120,7 +121,6 @@ async def test_from_the_archive_to_the_main_actions(
         figures.append(run_action(alice, clients, "resize"))
         assert int(site.lab.run("db1", "systemctl", "show", "mongod", "--property=MemoryMax", "--value")) == 3 * 2**30
     record_property("figures", figures)
-    print(*figures, sep="\n")
     assert clients.acknowledged_writes
     assert (clients.failures, clients.count_lost_writes()) == ([], 0)
     assert 'name = "db4"' in site.lab.run("bastion", "cat", SITE_FILE)
