@@ -105,7 +105,8 @@ class MongoJournalCopy:
             credentials["password"] = login.password.reveal()
         timeout_ms = int(self._settings.deadline_s * 1000)
         timeouts = dict.fromkeys(("serverSelectionTimeoutMS", "connectTimeoutMS", "timeoutMS"), timeout_ms)
-        return Client(self._settings.uri, appname="watchkeeper", **self._tunnel_options, **(credentials | timeouts))
+        options: dict[str, Any] = {**self._tunnel_options, **credentials, **timeouts}
+        return Client(self._settings.uri, appname="watchkeeper", **options)
 
 
 def _to_document(record: CopiedRecord) -> Document:

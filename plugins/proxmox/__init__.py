@@ -134,9 +134,10 @@ class ProxmoxResizer(_GuestPort):
     async def _read(self) -> Mapping[str, Any]:
         """Read the configuration and the status, and return the status. Raises ReadError."""
         config = await self._guest.read("config", current="1")  # without pending changes
-        self._status = await self._guest.read("status", "current")
+        status: Mapping[str, Any] = await self._guest.read("status", "current")
+        self._status = status
         self._config = config
-        return self._status
+        return status
 
     @property
     def _running(self) -> bool:

@@ -212,6 +212,7 @@ async def connect_verified(target: Target, options: dict[str, Any]) -> asyncssh.
 async def _run_command(connection: asyncssh.SSHClientConnection, command: str, stdin: bytes) -> Completed:
     """The result of the command. Raises the errors of asyncssh, and OSError if there was no exit status."""
     source = asyncssh.PIPE if stdin else asyncssh.DEVNULL
+    process: asyncssh.SSHClientProcess[bytes]
     process = await connection.create_process(command, stdin=source, encoding=None, request_pty=False)
     try:
         if stdin:

@@ -221,8 +221,8 @@ def identify_writer() -> Mapping[str, Any]:
         fields["web.login"] = login
     elif name := os.environ.get("WATCHKEEPER_OPERATOR", "").strip():
         fields["user.stated"] = clean(name, MAX_USER_NAME_LENGTH)
-    fields = to_json_value(fields)
-    return fields
+    stored: dict[str, Any] = to_json_value(fields)
+    return stored
 
 
 def _read_user_name() -> str:

@@ -129,7 +129,8 @@ class Traffic(Immutable, kw_only=True):
     def __sub__(self, earlier: "Traffic") -> "Traffic":
         """What was counted since an earlier total; the times of waiting are not known from totals."""
         differences = map(sub, _get_sums(self), _get_sums(earlier))
-        return Traffic(**{name: max(0, value) for name, value in zip(SUMMED_FIELDS, differences, strict=True)})
+        counts: dict[str, Any] = {name: max(0, value) for name, value in zip(SUMMED_FIELDS, differences, strict=True)}
+        return Traffic(**counts)
 
     def describe(self) -> str:
         """What clients got: `3 of 206 requests failed, 114 waited up to 11.7 s`."""
