@@ -44,7 +44,7 @@ def present_card(snapshot: Snapshot) -> Card | None:
     cause, *others = causes
     consequences = [finding for finding in snapshot.findings if finding.cause == cause.key]
     severity = min((finding.severity for finding in (cause, *consequences)), key=list(Severity).index)
-    more = f", and {len(others) - 1} more" if others[1:] else ""
+    more = f"; {pluralize(len(others) - 1, 'more finding')}" if others[1:] else ""
     texts = {
         "Details": make_explanation(cause),
         "Clients": describe_clients(snapshot.availability),

@@ -373,6 +373,17 @@ async def test_checks_are_live_while_the_plan_is_read() -> None:
 
 
 @pytest.mark.thorough
+async def test_the_button_gets_the_focus_back_after_a_check_has_failed_for_a_moment() -> None:
+    session = StillSession(calm())
+    async with planned(session) as pilot:
+        await pilot.press("x", "enter")
+        await show(pilot, session, with_balancer(calm(), "lb2", writable=False))
+        pilot.app.screen.query_one("#page").focus()  # where textual may put the focus of a hidden widget
+        await show(pilot, session, calm())
+        assert isinstance(pilot.app.focused, ConfirmButton)
+
+
+@pytest.mark.thorough
 async def test_a_plan_that_was_read_long_ago_must_be_read_again() -> None:
     session = StillSession(calm())
     async with planned(session) as pilot:

@@ -129,7 +129,7 @@ class DashboardParts:
         related = f", {pluralize(card.consequence_count, 'consequence')}" if card.consequence_count else ""
         keys = [*make_key_hint(self._get_key("view.findings"), f"details and next step{related}")]
         if not any(node.health is Health.UP for node in snapshot.balancers) and not snapshot.replica_set.voters_up:
-            keys += make_key_hint(self._get_key("view.connections"), "test the connections")
+            keys += make_key_hint(self._get_key("view.connections"), "opens the connection test")
         return keys
 
     def _get_key(self, command_id: str) -> str:
