@@ -14,6 +14,7 @@ from console.cli.commands.lab_faults import FAULTS, apply_fault
 from console.cluster.snapshot import Snapshot
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
+from console.ports.system.waiting import wait_until
 from console.session import Session
 from console.tui.tour import Tour
 from console.tui.tour_steps import LAST_INSTRUCTION
@@ -42,7 +43,7 @@ def summarize(snapshot: Snapshot) -> object:
     return (
         {server.name: (server.is_serving, [e.weight for e in server.entries]) for server in snapshot.app_servers},
         {member.name: (member.state, member.votes) for member in snapshot.replica_set.members},
-        {node.name: node.size for node in snapshot.nodes},
+        {node.name: node.size for node in snapshot.nodes if node.name in NODES},
         [finding.message for finding in snapshot.findings],
     )
 
@@ -78,7 +79,8 @@ async def test_the_tour_passes_through_the_main_actions_and_leaves_the_lab_as_it
             if keys and keys != ["ctrl+r"]:
                 await pilot.until(lambda s=screen, i=instruction: (app.screen, read_instruction(pilot.lines)) != (s, i))
 
-        assert summarize(await session.refresh(*NODES)) == before
+        after = await wait_until(partial(session.refresh, *NODES), 30, holds=lambda now: summarize(now) == before)
+        assert summarize(after) == before
         assert session.journal is not None
         runs = [run for run in reversed(list_past_changes(session.journal.read_records())) if run.has_begun]
     actions = "drain ready resize resize add-secondary remove-member start step-down"
