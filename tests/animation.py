@@ -3,7 +3,6 @@
 `make animation` runs it. Time passes at its real speed, and the waits between the scenes are left out.
 """
 
-import re
 import subprocess
 import sys
 import tempfile
@@ -25,6 +24,8 @@ WARM_UP_S = 50
 """For the charts to fill."""
 TIMEOUT_S = 300
 """The first start downloads MongoDB."""
+CONFIRM_ATTEMPTS = 10
+"""A plan ignores an Enter that follows the one before too closely, as happens on a busy machine."""
 WATCHKEEPER = (sys.executable, "-m", "console")
 ENTER = "\r"
 ESCAPE = "\x1b"
@@ -57,12 +58,16 @@ class Recorder:
             if self._caption:
                 self.frames.append(Frame(read_rows(self._screen), self._caption, time.monotonic() - start_s))
 
-    def wait_for(self, pattern: str) -> None:
+    @property
+    def text(self) -> str:
+        return "\n".join(self._screen.display)
+
+    def wait_for(self, words: str) -> None:
         """Raises TimeoutError with the text of the screen."""
         end_s = time.monotonic() + TIMEOUT_S
-        while not re.search(pattern, text := "\n".join(self._screen.display)):
+        while words not in self.text:
             if time.monotonic() > end_s or self._terminal.process.poll() is not None:
-                raise TimeoutError(f"The demo did not show {pattern!r}, but:\n{text}")
+                raise TimeoutError(f"The demo did not show {words!r}, but:\n{self.text}")
             self.watch(FRAME_S)
 
     def press(self, key: str, pause_s: float = 0.7) -> None:
@@ -72,6 +77,7 @@ class Recorder:
     def type_line(self, text: str) -> None:
         for character in text:
             self.press(character, FRAME_S)
+        self.wait_for(text.removeprefix(":"))
         self.watch(0.6)
         self.press(ENTER)
 
@@ -81,7 +87,9 @@ def make_change(recorder: Recorder, command: str, reason: str) -> None:
     recorder.wait_for("checks passed")
     recorder.watch(2.5)
     recorder.type_line(reason)
-    recorder.press(ENTER)
+    for _ in range(CONFIRM_ATTEMPTS):
+        if "checks passed" in recorder.text:
+            recorder.press(ENTER, 1.5)
     recorder.wait_for("Done in")
     recorder.watch(2.5)
 
