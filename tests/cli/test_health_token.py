@@ -44,7 +44,9 @@ async def test_init_writes_a_reference_and_the_same_request_is_sent(tmp_path: Pa
     seen: list[bytes] = []
     async with serving(answer(b'{"states": {"mongodb": "ok"}}', seen=seen)) as port:
         assert (await check.look("app1", "127.0.0.1", port)).health is Health.UP
-    assert seen[0].startswith(f"GET {path} ".encode())
+    test_for_tls, _, request, _ = seen
+    assert b"SECRET" not in test_for_tls
+    assert request.startswith(f"GET {path} ".encode())
 
 
 def test_a_stored_token_is_not_replaced_by_another(tmp_path: Path) -> None:
