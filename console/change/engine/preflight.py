@@ -35,7 +35,7 @@ async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> Sn
         fresh = replace(fresh, impact=reassess_remaining_steps(plan, 1, cluster.planner, snapshot).impact)
     check_confirmation(run, lock, fresh)
     # In the same state, details such as the likely successor may differ, unless one certain plan was confirmed.
-    is_same_state = run.confirmation.plan_hash is None and fresh.fingerprint_hash == plan.fingerprint_hash
+    is_same_state = run.confirmation.plan_hash is None and plan.has_state_of(fresh)
     if not plan.is_repeated_by(fresh) and not is_same_state:
         last = f"; last changed: {describe_holder(lock.previous_lease_holder)}" if lock.previous_lease_holder else ""
         raise RunRefused(f"the cluster has changed since this plan was made: {plan.describe_difference(fresh)}{last}")

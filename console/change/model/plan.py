@@ -252,13 +252,15 @@ class Plan(Immutable, kw_only=True):
         """The option of the command line that confirms it."""
         return "--yes" if self.text_to_type is None else f"--confirm {shlex.quote(self.text_to_type)}"
 
-    def is_repeated_by(self, fresh: "Plan") -> bool:
-        """Whether `fresh` is the same plan, apart from values that were unread before: a first reading is no change."""
+    def has_state_of(self, fresh: "Plan") -> bool:
+        """Whether `fresh` was made from the same state: the first reading of a value is no change."""
         before = dict(self.state_fingerprint)
-        state = tuple(
-            (key, before[key] if before.get(key) in UNREAD_VALUES else value) for key, value in fresh.state_fingerprint
-        )
-        return self.hash in (fresh.hash, replace(fresh, state_fingerprint=state).hash)
+        after = dict(fresh.state_fingerprint)
+        return before.keys() == after.keys() and all(before[key] in (after[key], *UNREAD_VALUES) for key in before)
+
+    def is_repeated_by(self, fresh: "Plan") -> bool:
+        """Whether `fresh` has the same state and the same steps."""
+        return self.has_state_of(fresh) and self.hash == replace(fresh, state_fingerprint=self.state_fingerprint).hash
 
     def describe_difference(self, other: "Plan") -> str:
         """How the state of `other` differs from that of this plan, as text; if it is the same, how the steps differ."""

@@ -50,3 +50,13 @@ async def test_the_engine_accepts_a_first_reading_but_no_other_value(
         plan = replace(plan, state_fingerprint=tuple({**dict(plan.state_fingerprint), "db2 size": stored}.items()))
         run = session.start(plan, Confirmation("a test", "db2", plan.hash, interactive=True))
         assert await run.wait() is outcome, run.events[-1].message
+
+
+async def test_a_script_may_get_other_steps_after_a_first_reading(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        plan = session.make_plan("step-down", "db1")
+        unread = tuple({**dict(plan.state_fingerprint), "config version": "None"}.items())
+        run = session.start(
+            replace(plan, state_fingerprint=unread, steps=plan.steps * 2), Confirmation("a test", "db1")
+        )
+        assert await run.wait() is Outcome.DONE, run.events[-1].message
