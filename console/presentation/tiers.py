@@ -102,7 +102,7 @@ def present_servers(snapshot: Snapshot) -> TierTable:
         return Phrase(format_weight(server), StatusLevel.WARNING if server.name in reweighted else StatusLevel.PLAIN)
 
     def present_state(server: AppServer, balancer: str) -> TableValue:
-        return "" if server in snapshot.spare_servers else present_pool_state(server, balancer)
+        return "" if server in snapshot.spare_servers else present_pool_state(snapshot, server, balancer)
 
     def present_health(server: AppServer) -> Status:
         return _present_spare(server) if server in snapshot.spare_servers else _present_health(server)
@@ -196,12 +196,13 @@ def list_balancer_names(snapshot: Snapshot) -> list[str]:
     return [balancer.name for balancer in snapshot.balancers[:MAX_BALANCER_COLUMNS]]
 
 
-def present_pool_state(server: AppServer, balancer: str) -> TableValue:
+def present_pool_state(snapshot: Snapshot, server: AppServer, balancer: str) -> TableValue:
     """The state of one server on one balancer, over all backends."""
     pools = [pool for pool in server.entries if pool.balancer == balancer]
-    if not pools:
+    is_read = any(other.name == balancer and other.health is Health.UP for other in snapshot.balancers)
+    if not pools and (is_read or not server.entries):
         return Phrase("absent", StatusLevel.QUIET) if server.entries else NO_VALUE
-    if not all(pool.known for pool in pools):
+    if not pools or not all(pool.known for pool in pools):
         return Phrase("unknown", StatusLevel.UNKNOWN)
     if impaired := [pool for pool in pools if pool.serving and pool.is_impaired]:
         if all(pool.fault is Fault.STALLED for pool in impaired):

@@ -32,6 +32,7 @@ async def test_the_form_of_a_plan_moves_up_for_a_notice_and_down_again_at_its_en
     async with opened(StillSession(calm())) as pilot:
         pilot.app.navigator.open_plan("drain", "app2")
         await pilot.pause()
+        await pilot.press("ctrl+e")  # the details fill the screen
         form, bar = pilot.app.screen.query_one("#form"), pilot.app.screen.query_one(KeyBar)
         pilot.app.notify("read again", timeout=0.3)
         await pilot.until(lambda: (form.region.bottom, bar.region.y) == (38, 38))

@@ -261,14 +261,20 @@ def _draw_shared_work(work: SharedRun, width: int) -> list[Content]:
 
 def _make_cells(run: UnfinishedRun, now: datetime) -> tuple[Cell, ...]:
     if isinstance(run, SharedRun):
-        at, who, what = run.main_change.at, run.owner, run.main_change.action_and_target
+        at = run.main_change.at
+        who = run.owner
+        what = run.main_change.action_and_target
         position = f"{run.state_label} at {run.progress_text}"
     elif isinstance(run, RunbookProgress):
-        at, who, what = run.started_at, run.operator, f"runbook {run.runbook.name}"
+        at = run.started_at
+        who = run.operator
+        what = f"runbook {run.runbook.name}"
         key = run.current_stage or "1"
         position = f"{describe_stage_key(key)}: {get_stage_title(run.runbook, key)}"
     else:
-        at, who, what = run.at, run.user, run.action_and_target
+        at = run.at
+        who = run.user
+        what = run.action_and_target
         position = (
             f"{run.verified_step_count} of {run.step_count} steps done; last: {run.last_step_description or 'none'}"
         )

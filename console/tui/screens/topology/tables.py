@@ -146,7 +146,7 @@ def _make_balancer_row(snapshot: Snapshot, balancer: Balancer) -> Row:
 
 
 def _make_server_row(snapshot: Snapshot, server: AppServer, balancers: list[str]) -> Row:
-    states = (present_pool_state(server, name) for name in balancers)
+    states = (present_pool_state(snapshot, server, name) for name in balancers)
     database = NO_VALUE if server.database_health is None else STATUS_BY_HEALTH[server.database_health]
     reported = server.health is not Health.UNKNOWN or any(pool.known for pool in server.entries)
     agreement = _format_agreement(describe_server_state_mismatch(snapshot, server), reported)
