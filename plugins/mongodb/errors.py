@@ -67,7 +67,7 @@ def classify_connection_error(error: BaseException, timeout_s: float) -> tuple[H
         return Health.DOWN, Reason("connection closed", ReasonCode.CONNECTION_CLOSED)
     if _is_timeout(error) or "timed out" in text or "timeout" in text:
         return Health.UNKNOWN, describe_timeout(timeout_s)
-    problem = f"cannot query the member: {get_error_message(error).split(', Timeout')[0]}"
+    problem = f"cannot query the member: {get_error_message(error)}"
     return Health.UNKNOWN, Reason(problem, ReasonCode.NO_ANSWER) if "[errno " in text else problem
 
 
@@ -136,7 +136,7 @@ def convert_step_down_error(error: BaseException, member: str) -> Refused | Uncl
         return Unclear(message)
     if isinstance(error, AutoReconnect):
         return Unclear(f"the connection to {member} was lost after the command was sent")
-    return Unclear(f"{type(error).__name__}: {error}")
+    return Unclear(f"{type(error).__name__}: {get_error_message(error)}")
 
 
 def convert_reconfigure_error(error: BaseException, member: str) -> Refused | Unclear:
@@ -173,8 +173,8 @@ def get_error_code(error: BaseException) -> int | None:
 
 
 def get_error_message(error: BaseException) -> str:
-    """The message, without the complete answer that PyMongo appends."""
-    return str(error).split(", full error")[0]
+    """The message, without the complete answer, the timeouts and the topology that PyMongo appends."""
+    return re.split(r", full error|, Timeout: | \(configured timeouts", str(error))[0]
 
 
 def _list_causes(error: BaseException | None) -> list[BaseException]:

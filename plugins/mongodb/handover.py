@@ -23,7 +23,7 @@ from plugins._shared.tasks import wait_until
 from .client import Client
 from .configuration import Document
 from .documents import get_term, is_writable
-from .errors import DRIVER_ERRORS, convert_step_down_error
+from .errors import DRIVER_ERRORS, convert_step_down_error, get_error_message
 
 SYNC_SWITCH_TIMEOUT_S = 6.0
 """Seconds for preparing all members; after that the step-down is sent in any case."""
@@ -126,7 +126,7 @@ async def require_primary(client: Client, address: str, expected_term: int) -> N
     try:
         hello = await client.admin.command("hello")
     except PyMongoError as error:
-        raise Refused(f"cannot query {address} before the step-down: {error}") from None
+        raise Refused(f"cannot query {address} before the step-down: {get_error_message(error)}") from None
     require_primary_in_hello(hello, address, expected_term)
 
 

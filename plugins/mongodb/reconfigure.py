@@ -10,7 +10,7 @@ from console.api import MemberConfig, Refused, to_do
 
 from .client import Client
 from .configuration import RECONFIG_TIMEOUT_MS, format_edits, make_next_config, parse_members
-from .errors import convert_freeze_error, convert_reconfigure_error
+from .errors import convert_freeze_error, convert_reconfigure_error, get_error_message
 from .handover import require_primary_in_hello
 from .users import DatabaseUsers
 
@@ -75,7 +75,7 @@ async def _read_config(client: Client, address: str) -> tuple[dict[str, Any], di
         hello = await client.admin.command("hello")
         return hello, (await client.admin.command("replSetGetConfig"))["config"]
     except PyMongoError as error:
-        raise Refused(f"cannot read the configuration from {address}: {error}") from None
+        raise Refused(f"cannot read the configuration from {address}: {get_error_message(error)}") from None
 
 
 async def _send(client: Client, address: str, command: dict[str, Any]) -> None:

@@ -127,7 +127,7 @@ class WriteProber:
     async def _explain(self, error: Exception) -> WriteProbe:
         code = get_error_code(error)
         if code not in (UNAUTHORIZED_CODE, AUTHENTICATION_FAILED_CODE):
-            message = get_error_message(error).partition(" (configured timeouts")[0]
+            message = get_error_message(error)
             return WriteProbe(error=TIMEOUT_MESSAGE if code == MAX_TIME_EXPIRED_CODE else message)
         await self._disconnect()  # a restart may have changed whether the member needs a login
         if code == AUTHENTICATION_FAILED_CODE:

@@ -152,7 +152,7 @@ async def test_a_slow_query_is_ended_with_eight_keys_and_its_values_are_nowhere(
         assert len(app.screen.items) == 2
         outputs = [screens.words]
         await screens.press("enter")
-        await screens.see("it only reads")
+        await screens.see("only reads")
         outputs.append(screens.words)
         await confirm(screens, *"slow", "enter")
         assert slowest.exception(30).code == INTERRUPTED
