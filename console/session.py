@@ -253,7 +253,7 @@ class Session(Monitor):
             cooldown_s=self.file.table.safety.block_s,
             own_run=interrupted_run,
         )
-        refusal = self.read_only_refusal if self.read_only else required.refusal
+        refusal = self.read_only_refusal if self.read_only else self._describe_active_run() or required.refusal
         return replace(required, refusal=refusal, layout=self.file.layout)
 
     def start(self, plan: Plan, confirmation: Confirmation) -> Run:
@@ -360,10 +360,13 @@ class Session(Monitor):
         if self._copier:
             await self._copier.close()
 
+    def _describe_active_run(self) -> str:
+        return f"another change is running: {self.active_run.plan.title}" if self.active_run else ""
+
     def _execute(self, mode: RunMode, plan: Plan, confirmation: Confirmation, run: str | None = None) -> Run:
         """Start to execute a plan; a refusal is an event of the run, not an exception."""
-        if other := self.active_run:
-            return _refuse(plan, f"another change is running: {other.plan.title}")
+        if refusal := self._describe_active_run():
+            return _refuse(plan, refusal)
         if not confirmation.reason.strip():
             return _refuse(plan, "a reason is required; it is recorded in the journal")
         try:

@@ -3,6 +3,7 @@
 from console.change.engine.run import Run
 from console.change.model.action import ReverseAction
 from console.change.reports.aftercare import PostChangeReport
+from console.cluster.base.outcome import Outcome
 
 
 class ReversalStack:
@@ -18,11 +19,12 @@ class ReversalStack:
         """Note the last run; return the rollback of the newest change that is in effect, unless one is running."""
         if run is None or run.outcome is None:
             return None
-        if aftercare is not None and run is not self._last_run:
+        has_changed = bool(run.plan.steps) and run.outcome is Outcome.DONE
+        if has_changed and run is not self._last_run:
             self._last_run = run
             if self._stack and _is_reversal(run, self._stack[-1]):
                 self._stack.pop()
-            elif aftercare.reversal is None:
+            elif aftercare is None or aftercare.reversal is None:  # of a resumed run, the state before is unknown
                 self._stack.clear()  # it cannot be rolled back, and what was before it may depend on it
             else:
                 self._stack.append(aftercare.reversal)
