@@ -32,7 +32,7 @@ def test_plain_mode_lists_and_ends(world: World, tmp_path: Path, monkeypatch: py
     for text in (SLOW_QUERY.id, SLOW_QUERY.client, "vault.items for 94 s", "COLLSCAN", "for a lock", "db3: unknown"):
         assert text in listed
     assert "did you mean 'db2'" in mistyped
-    assert "it only reads" in dry_run
+    assert "only reads" in dry_run
     assert after == "db2: no running operations"
 
 
@@ -45,7 +45,7 @@ def test_the_menu_leads_to_the_list_of_its_member(world: World, tmp_path: Path) 
         await screens.see("COLLSCAN")
         assert "update" not in screens.words
         await screens.press("enter")
-        await screens.see("it only reads")
+        await screens.see("only reads")
         await screens.confirm()
         await screens.run()
 

@@ -11,6 +11,7 @@ from console.change.planning.registry import ACTIONS
 from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.tui.screens.dashboard.tables import make_server_table
+from console.tui.screens.node.offers import filter_actions
 from tests.change.nodes.stopped_nodes import stopped
 from tests.cluster.pictures import calm, with_balancer, with_pools, with_server, with_spare
 from tests.tui.fakes import StillSession, opened
@@ -161,3 +162,8 @@ async def test_the_question_mark_opens_the_help_and_is_no_part_of_a_name() -> No
         assert "Help" in pilot.read("title")
         await pilot.press("escape")
         assert "Type a name" in pilot.read("asks")
+
+
+def test_an_action_is_found_by_a_word_of_its_description() -> None:
+    assert [action.name for action in filter_actions(ACTIONS, "workers")] == ["resize"]
+    assert [action.name for action in filter_actions(ACTIONS, "dra")] == ["drain"]

@@ -69,7 +69,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     if operation.may_write:
         impact = checks.assess_no_downtime_change(snapshot, PARTIAL_WRITE_WARNING)
     else:
-        impact = replace(impact, summary="it only reads: no data changes")
+        impact = replace(impact, summary="the operation only reads, so no data is lost")
     duration = format_rounded_duration(operation.duration_s)
     subject = f"the {operation.command} on {operation.collection}, running for {duration}"
     client = " ".join(filter(None, (operation.application, operation.client)))

@@ -16,6 +16,8 @@ def explain_difference(shown: Plan, latest: Plan, before: Snapshot, now: Snapsho
             primary = now.replica_set.primary
             cause = f"{primary.name} became Primary" if primary else "The Primary was lost"
             return f"{cause}, so this plan has changed."
+        if shown.has_state_of(latest):
+            return "The cluster has changed, so the steps of this plan are different now."
         return f"The cluster has changed: {_join(shown.describe_difference(latest).split('; '))}."
     if latest.blocking_checks:
         return f"This plan would now be refused: {latest.blocking_checks[0].describe()}."

@@ -20,7 +20,14 @@ from console.tui.screens.title import compose_header
 from console.tui.screens.verdict import AutoRefreshLine
 from console.tui.widgets import styles
 from console.tui.widgets.common import redraw_text_blocks
-from console.tui.widgets.styled_text import Cell, draw_heading, draw_line, draw_note, draw_paragraph
+from console.tui.widgets.styled_text import (
+    QUOTED_COMMAND_PATTERN,
+    Cell,
+    draw_heading,
+    draw_line,
+    draw_note,
+    draw_paragraph,
+)
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
 
@@ -174,7 +181,8 @@ def _draw_result(test: ConnectionTestResult, width: int) -> list[Content]:
 
 
 def _make_cells(test: ConnectionTestResult) -> tuple[Cell, ...]:
-    message = Cell(test.message, styles.DOWN if test.status is ConnectionTestStatus.FAILED else "")
+    text = QUOTED_COMMAND_PATTERN.sub(r"\1", test.message)
+    message = Cell(text, styles.DOWN if test.status is ConnectionTestStatus.FAILED else "")
     has_run = test.status not in (ConnectionTestStatus.TRYING, ConnectionTestStatus.SKIPPED)
     duration = Cell(format_short_duration(test.duration_s) if has_run else "-", styles.MUTED)
     return _get_result_cell(test), Cell(test.subject, styles.BOLD), Cell(test.test), message, duration

@@ -44,7 +44,7 @@ COLUMNS = (
     Column("started UTC", 5, 16, priority=5),
     Column("who", 3, 14, priority=6),
     Column("what", 8, 30),
-    Column("where it stands", 20, expands=True),
+    Column("progress", 20, expands=True),
 )
 STEP_STATE_CELLS = {
     StepState.APPLIED: Cell("● applied", styles.UP),

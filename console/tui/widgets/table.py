@@ -381,9 +381,8 @@ class Table(ScrollView, can_focus=True):
         headings = [self._format_heading(index) for index in range(len(self._data.columns))]
         visible = self._rows[self._visible_rows.start : self._visible_rows.stop]
         scrolls = self._header_height + len(self._data.rows) > self.size.height > 0
-        return self._columns.fit_to_width(
-            self._data, headings, visible, self.size.width - 1 - scrolls, self._title_width
-        )
+        width = self.size.width or self.app.size.width  # the first frame can be drawn before its size is known
+        return self._columns.fit_to_width(self._data, headings, visible, width - 1 - scrolls, self._title_width)
 
     def _repaint(self, index: int) -> None:
         self._strips.pop(index, None)

@@ -14,6 +14,9 @@ from console.change.runbook.dry_run import dry_run
 from console.ports.system.error import OperatorError
 from console.session import Session
 
+MIN_DESCRIPTION_QUERY_LENGTH = 4
+"""A shorter text begins a word in nearly every description."""
+
 
 def list_available_actions(session: Session, targets: tuple[str, ...]) -> list[Action]:
     """The actions that all targets support, always in the same order; those that remove or force something last."""
@@ -33,7 +36,7 @@ def get_action_label(action: Action) -> str:
 
 
 def filter_actions(offers: Sequence[Action], typed: str) -> list[Action]:
-    """The actions with this text in their name: an exact match first, then those that begin with it."""
+    """The actions with this text in their name or description: an exact name first, then those that begin with it."""
 
     def normalize(text: str) -> str:
         return text.lower().replace(" ", "-")
@@ -41,7 +44,12 @@ def filter_actions(offers: Sequence[Action], typed: str) -> list[Action]:
     def rank(action: Action) -> tuple[bool, ...]:
         names = (action.name, normalize(get_action_label(action)))
         text = normalize(typed)
-        return text in names, any(name.startswith(text) for name in names), any(text in name for name in names)
+        return (
+            text in names,
+            any(name.startswith(text) for name in names),
+            any(text in name for name in names),
+            len(text) >= MIN_DESCRIPTION_QUERY_LENGTH and f"-{text}" in f"-{normalize(action.description)}",
+        )
 
     return sorted((action for action in offers if any(rank(action))), key=rank, reverse=True)
 

@@ -215,7 +215,7 @@ class PlanScreen(Form[Run | None]):
         self.query_one("#text").set_class(self._shown.is_outdated, "outdated")
         self.query_one("#says-confirm", TextBlock).show(lambda _: draw_confirm_prompt(confirm_text))
         redraw_text_blocks(self, "title", "text", "state", "same")
-        if can_start and not self._can_start and not isinstance(self.focused, Input):
+        if can_start and (self.focused is None or not (self._can_start or isinstance(self.focused, Input))):
             self.set_focus(next(iter(self.incomplete_fields), self.query_one("#go")))
         self._can_start = can_start
 
