@@ -195,6 +195,11 @@ async def connect_verified(target: Target, options: dict[str, Any]) -> asyncssh.
     """Connect; a rejected host certificate may still be valid for the node's name, or contain a known key."""
     try:
         return await asyncssh.connect(**options)
+    except asyncssh.KeyExchangeFailed as error:
+        if "host key" not in error.reason:
+            raise
+        # asyncssh asks only for the kinds of the known keys. With none, it rejects and reports the host's key.
+        return await asyncssh.connect(**(options | {"known_hosts": ([], [], [])}))
     except asyncssh.HostKeyNotVerifiable as error:
         known = target.known_keys
         if not known.authorities or "revoked" in error.reason:
