@@ -127,7 +127,7 @@ def test_a_plan_has_the_documented_keys(tmp_path: Path, memory: str) -> None:
     assert {"title", "hash", "fingerprint", "impact", "preflight", "steps"} <= set(document)
     assert {"grade", "says", "before", "after"} <= set(document["impact"])
     assert set(document["preflight"][0]) == {"says", "ok", "warning", "value", "limit", "result", "unread"}
-    assert set(document["steps"][0]) == {"does", "command", "only_if", "proof", "undo", "patience_s"}
+    assert set(document["steps"][0]) == {"does", "command", "only_if", "proof", "undo", "rollback", "patience_s"}
 
 
 def test_a_run_prints_events_and_writes_journal_records(tmp_path: Path, memory: str) -> None:

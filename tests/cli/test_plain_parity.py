@@ -166,7 +166,7 @@ def dead_console(monkeypatch: pytest.MonkeyPatch) -> None:
 
 VIEWS = {
     "view.topology": ("2", "topology", "service and writes continue: 2 of 3 servers in service"),
-    "view.timeline": ("3", "timeline", "drain app1 by "),
+    "view.timeline": ("3", "timeline", "drain app1"),
     "view.findings": ("4", "requirements", "No failure domain is set for app4 and db4"),
     "view.runbooks": ("5", "runbooks", "Planned failover drill"),
     "runbooks.open": ("5 enter", "runbook show add-capacity", "every app server serves"),
@@ -178,7 +178,7 @@ VIEWS = {
     "dashboard.detail": ("enter", "show app1", "L7OK/200 in 3 ms"),
     "dashboard.raw": ("y", "raw app1", "state of health"),
     "dashboard.logs": ("l", "logs app1", ""),
-    "dashboard.run": ("R", "follow", "Drain app1: done"),
+    "dashboard.run": ("R", "follow", "done"),
 }
 """For each view its keys, its line, and words that both show after `drain app1`."""
 

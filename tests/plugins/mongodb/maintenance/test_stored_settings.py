@@ -50,6 +50,6 @@ async def test_a_flag_or_another_setting_blocks_only_its_own_value(host: MemberH
     ):
         assert reason in (await port.inspect(INSPECT_CACHE)).cache.resize_problem
         await port.save_oplog_retention("db1", str(config), 48)
-    assert config.read_text() == "storage:\n  oplogMinRetentionHours: 48\n  dbPath: /data\n"  # noqa: ASYNC240
+    assert config.read_text() == "storage:\n  dbPath: /data\n  oplogMinRetentionHours: 48\n"  # noqa: ASYNC240
     with pytest.raises(api.Refused, match="overrides the file"):
         await make_port(host, config, "--oplogMinRetentionHours=1").save_oplog_retention("db1", str(config), 1)
