@@ -81,7 +81,7 @@ class FindingsScreen(ListView[Finding]):
         self.items = {f"{key} {index}": item for key, group in groups for index, item in enumerate(group)}
         causes = {finding.key: finding for finding in snapshot.findings}
         self._steps = {f: suggest_next_step(causes.get(f.cause or ("", ""), f), snapshot) for f in self.items.values()}
-        rows = tuple(Row(key, _make_cells(finding, self._steps[finding])) for key, finding in self.items.items())
+        rows = tuple(Row(key, _make_cells(item, self._steps[item]), item.message) for key, item in self.items.items())
         counts = f"{pluralize(len(snapshot.findings), 'finding')}, {pluralize(len(unmet), 'unmet requirement')}"
         style = styles.WARNING if snapshot.findings else styles.MUTED
         summary = Cell(counts, style if rows else styles.UP)

@@ -43,6 +43,8 @@ class Row(Immutable):
 
     key: str
     cells: tuple[Cell, ...]
+    full_text: str = ""
+    """What the cells only summarize; filters match it too."""
 
     @property
     def has_problem(self) -> bool:
@@ -56,8 +58,9 @@ class Row(Immutable):
 
     @property
     def text(self) -> str:
-        """The text of all cells, for filters."""
-        return " ".join(cell.text for cell in self.cells)
+        """The text of all cells and the full text, for filters."""
+        text = " ".join(cell.text for cell in self.cells)
+        return f"{text} {self.full_text}" if self.full_text else text
 
 
 class LazyRows(Sequence[Row]):
