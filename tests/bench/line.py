@@ -36,7 +36,7 @@ def echoes(argv: Sequence[str]) -> Iterator[tuple[str, str]]:
         try:
             terminal.until(b"serving")
             terminal.read(6)
-            there_s = _slowly(terminal, b"?", b"Help: every key", rate)
+            there_s = _slowly(terminal, b"?", b"Help", rate)
             whole_s = _slowly(terminal, b"", b"", rate)
         finally:
             terminal.close()

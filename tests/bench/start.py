@@ -11,8 +11,8 @@ import psutil
 from tests.bench.terminal import Terminal
 
 RUNS = 7
-PRIMARY = b"needed"
-"""The console shows how many votes are needed as soon as it has read which member is Primary."""
+PRIMARY = b"PRIMARY"
+"""The console shows this state as soon as it has read which member is Primary."""
 
 
 def starts(bare: Sequence[str], console: Sequence[str]) -> Iterator[tuple[str, str]]:

@@ -65,7 +65,7 @@ async def test_what_is_in_service_is_unknown_without_the_load_balancers() -> Non
     async with opened(StillSession(unknown())) as pilot:
         assert "SERVERS  unknown" in "".join(pilot.lines)
         assert all(row.split()[1:5] == ["?", "unknown", "unknown", "unknown"] for row in pilot.read_rows("app"))
-        assert "0 test the connections" in pilot.read("findings")
+        assert "0 opens the connection test" in pilot.read("findings")
 
 
 @pytest.mark.thorough

@@ -30,14 +30,15 @@ async def test_the_parts_of_a_screen_end_above_the_notice(keys: str) -> None:
 @pytest.mark.thorough
 async def test_the_form_of_a_plan_moves_up_for_a_notice_and_down_again_at_its_end() -> None:
     async with opened(StillSession(calm())) as pilot:
+        await pilot.resize_terminal(80, 24)
         pilot.app.navigator.open_plan("drain", "app2")
         await pilot.pause()
         await pilot.press("ctrl+e")  # the details fill the screen
         form, bar = pilot.app.screen.query_one("#form"), pilot.app.screen.query_one(KeyBar)
         pilot.app.notify("read again", timeout=0.3)
-        await pilot.until(lambda: (form.region.bottom, bar.region.y) == (38, 38))
+        await pilot.until(lambda: (form.region.bottom, bar.region.y) == (22, 22))
         assert isinstance(pilot.app.focused, Input)
-        await pilot.until(lambda: (form.region.bottom, bar.region.y) == (39, 39))
+        await pilot.until(lambda: (form.region.bottom, bar.region.y) == (23, 23))
 
 
 @pytest.mark.thorough

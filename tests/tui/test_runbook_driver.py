@@ -458,7 +458,7 @@ async def test_a_plan_must_be_updated_before_confirmation_if_the_cluster_has_cha
         for balancer in world.balancers.values():
             balancer.weights |= {place: 7 for place in balancer.weights if place[1] == "app2"}
         console.feed.publish(await console.feed.session.refresh())
-        await pilot.until(lambda: "This plan has changed" in pilot.read("state"))
+        await pilot.until(lambda: "The cluster has changed" in pilot.read("state"))
         assert not screen.query_one("#buttons").display
         asked = console.navigator.runbook_driver.question
         await pilot.press("r")

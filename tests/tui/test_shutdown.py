@@ -185,7 +185,7 @@ def test_an_unexpected_error_is_shown_without_values(opened: Opened, cluster: li
 def draining(opened: Opened, memory: list[str]) -> Terminal:
     """A console that waits for the sessions of app2."""
     terminal = opened("-c", WITH_SESSIONS, *memory, until=b"3 of 3 serving")
-    press(terminal, b":", b"theme NAME")
+    press(terminal, b":", b"who changed")
     press(terminal, b"drain app2\r", b"Cancel")
     press_until(terminal, b"#", b"#")
     press_until(terminal, b"\r", b"sessions left")

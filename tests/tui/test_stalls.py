@@ -92,7 +92,7 @@ def test_sigterm_ends_the_console_and_restores_the_terminal(stalled: Terminal) -
 
 
 def test_a_running_change_is_verified_and_finishes_while_the_terminal_stalls(stalled: Terminal, ticks: Path) -> None:
-    for keys, then in ((b":", b"theme NAME"), (b"drain app2\r", b"Cancel")):
+    for keys, then in ((b":", b"who changed"), (b"drain app2\r", b"Cancel")):
         stalled.press(keys)
         shows(stalled, then)
     while b"#" not in stalled.read(1, b"#"):

@@ -119,12 +119,13 @@ def test_a_window_that_is_too_small_shows_a_notice_until_it_has_grown(opens: Ope
 def test_input_that_is_not_utf_8_is_ignored(opens: Opens) -> None:
     terminal = opens(**MODERN)
     screen_of(terminal, "● SECONDARY")
+    assert b"Help" not in terminal.seen
     terminal.press(b"\xe9\xff")
     for _ in range(10):  # keys that are read together with invalid input are lost
         terminal.press(b"?")
-        if b"Help: every key" in terminal.read(1, b"Help: every key"):
+        if b"Help" in terminal.read(1, b"Help: every key"):
             break
-    assert b"Help: every key" in terminal.seen
+    assert b"Help" in terminal.seen
 
 
 def test_in_gnu_screen_the_mouse_stays_off_because_it_would_delay_esc(opens: Opens) -> None:
