@@ -199,7 +199,8 @@ async def connect_verified(target: Target, options: dict[str, Any]) -> asyncssh.
         if "host key" not in error.reason:
             raise
         # asyncssh asks only for the kinds of the known keys. With none, it rejects and reports the host's key.
-        return await asyncssh.connect(**(options | {"known_hosts": ([], [], [])}))
+        trusting_nothing: dict[str, Any] = {**options, "known_hosts": ([], [], [])}
+        return await asyncssh.connect(**trusting_nothing)
     except asyncssh.HostKeyNotVerifiable as error:
         known = target.known_keys
         if not known.authorities or "revoked" in error.reason:
