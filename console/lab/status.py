@@ -52,7 +52,7 @@ def status(name: str, state_dir: Path) -> LabStatus:
     record = load_record(name, state_dir)
     if not record.ready:
         raise LabError(
-            f"Lab {name!r} is starting, or its start is unfinished. "
+            f"Lab {name!r} is starting, or its start was interrupted. "
             "Finish it with `watchkeeper lab up`, or remove it with `watchkeeper lab down`"
         )
     return read_status(record)
