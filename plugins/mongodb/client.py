@@ -71,10 +71,19 @@ class Client(AsyncMongoClient[dict[str, Any]]):
 
     async def close(self) -> None:
         """End the sessions on the server if it answers in time, and close the connections."""
-        for _ in range(2):  # the second time without the sessions; an unclosed client would connect again and again
-            with suppress(TimeoutError):
-                async with asyncio.timeout(CLOSE_TIMEOUT_S):
-                    return await super().close()
+        is_closed = False
+        try:
+            is_closed = await self._close_in_time()
+        finally:  # also after a cancellation: an unclosed client would connect again and again
+            if not is_closed:
+                await self._close_in_time()  # now without the sessions
+
+    async def _close_in_time(self) -> bool:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(CLOSE_TIMEOUT_S):
+                await super().close()
+                return True
+        return False
 
 
 ClientOptions = Mapping[str, Any]
