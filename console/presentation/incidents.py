@@ -142,7 +142,7 @@ def incident_to_json(incident: Incident) -> dict[str, object]:
                 "at": action.at.isoformat(),
                 "who": action.operator,
                 "title": action.title,
-                "run": action.run_id or None,
+                "run": action.run_id,
                 "reason": action.reason,
                 "outcome": action.outcome or None,
             }
