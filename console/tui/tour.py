@@ -17,7 +17,7 @@ MIN_TERMINAL_HEIGHT = 24
 """Lines of the terminal; the tour is hidden on a smaller one."""
 FaultCommand = Callable[[str], str]
 """Breaks or heals a node of the lab, and returns the result as a sentence. Raises OperatorError."""
-BACK_INSTRUCTION = "To go on with the tour, press Esc."
+BACK_INSTRUCTION = "To continue the tour, press Esc."
 INSTRUCTION_BY_FIELD = {
     "reason": "Nothing has changed yet. Type a reason and press Enter.",
     "confirm": "To confirm, type the name that is shown and press Enter.",

@@ -20,7 +20,7 @@ SECOND_SOCKET_NOTE = "If others need level admin, add this as a second line with
 FIREWALL_NOTE = "This address has no login: allow only this machine to connect, with a firewall."
 FILE_ACCESS_NOTE = "The user who connects must be able to open the socket: as a member of its group, usually haproxy."
 RESTART_NOTE = (
-    "A new mode or group needs a RESTART of HAProxy, one load balancer at a time: a reload keeps the socket as it is. "
+    "A new mode or group needs a RESTART of HAProxy, one load balancer at a time: a reload does not change the socket. "
     "For a new level, a reload is enough."
 )
 RELOAD_NOTE = "Reload HAProxy afterwards."

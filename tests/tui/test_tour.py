@@ -49,7 +49,7 @@ async def test_a_step_stays_until_the_dashboard_shows_its_result() -> None:
         session.picture = draining()
         app.feed.publish(session.picture)
         session.end(Outcome.DONE, "done")
-        await told(pilot, "TOUR 1/10  To go on with the tour, press Esc")
+        await told(pilot, "TOUR 1/10  To continue the tour, press Esc")
         await pilot.press("escape")
         await told(pilot, "TOUR 2/10  Return app2")
         await pilot.pause(5 * TOUR_CHECK_INTERVAL_S)
