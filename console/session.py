@@ -21,6 +21,7 @@ from console.change.journal import Journal, JournalCopier, JournalCopyStatus, Jo
 from console.change.journal.opening import open_journal
 from console.change.journal.run_state import list_unfinished_runs
 from console.change.journal.self_test import check_journal
+from console.change.journal.store import read_first_version
 from console.change.members.step_down_to import SUCCESSOR_PARAMETER
 from console.change.model.action import Action, ParameterValue, ReverseAction
 from console.change.model.plan import Plan, PlanError
@@ -272,6 +273,11 @@ class Session(Monitor):
             return None
         changed = run.outcome is Outcome.DONE and bool(run.plan.steps)
         return compare_with_baseline(run.plan, before, self.samples, run.ended_s) if changed else None
+
+    @property
+    def first_version(self) -> str:
+        """The version of Watchkeeper that began the journal; empty if unknown."""
+        return read_first_version(self._state_dir)
 
     @property
     def next_reversal(self) -> ReverseAction | None:

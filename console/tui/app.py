@@ -5,7 +5,7 @@ It imports only what the first frame needs; its `navigator` has the other screen
 
 import asyncio
 import gc
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, suppress
 from functools import cached_property, partial
 from pathlib import Path
@@ -19,6 +19,7 @@ from textual.content import Content
 from textual.events import Event, InputEvent, Key, Resize
 from textual.screen import ModalScreen, Screen
 from textual.timer import Timer
+from textual.widget import Widget
 from textual.widgets import Button, Input
 
 from console.cluster.text import clean
@@ -348,17 +349,21 @@ class Console(FailSafeApp):
 
     def action_move_focus(self, step: int) -> None:
         """Go to the next or previous field. Raises SkipAction outside a form, so that the key keeps its meaning."""
-        focused = self.screen.focused
         fields = [widget for widget in self.screen.focus_chain if isinstance(widget, Input | Button)]
-        if focused not in fields or len(fields) == 1:
+        if self.focused not in fields or len(fields) == 1:
             raise SkipAction
-        if 0 <= (index := fields.index(focused) + step) < len(fields):
-            self.screen.set_focus(fields[index])
+        self._move_focus_within(fields, step)
+
+    def _move_focus_within(self, widgets: Sequence[Widget], step: int) -> None:
+        """The focus stops at the first and the last one."""
+        if self.focused in widgets and 0 <= (index := widgets.index(self.focused) + step) < len(widgets):
+            self.screen.set_focus(widgets[index])
 
     def on_key(self, event: Key) -> None:
         """Go from button to button with the arrow keys."""
         if isinstance(self.focused, Button) and event.key in ("left", "right"):
-            self.screen.focus_next(Button) if event.key == "right" else self.screen.focus_previous(Button)
+            buttons = [widget for widget in self.screen.focus_chain if isinstance(widget, Button)]
+            self._move_focus_within(buttons, 1 if event.key == "right" else -1)
 
     def action_request_quit(self) -> None:
         self.request_quit(None)
@@ -386,6 +391,8 @@ class Console(FailSafeApp):
         try:
             async with self._open_session(self._show_first_read) as session, self._tasks:
                 self.live_feed.attach_session(session)
+                self.keymap = Keymap.read(self.config_dir, session.first_version)
+                self.set_keymap(self.keymap.keys)
                 self._session_opened.set()
                 self.run_worker(self._finish_first_read(session))
                 # The session must stay open after an error: closing it would end a running change.

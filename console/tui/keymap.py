@@ -59,6 +59,9 @@ FORMER_KEYS = {
     "unfinished.undo": ("u",),
 }
 """The earlier defaults of the commands that got a new key. A user's file may use the new key for something else."""
+KEPT_KEYS = {"dashboard.pause": "p,Z", "themes.remember": "k,x", "view.journal": "j,6"}
+"""The commands that lost a key in 0.3. They keep it for those who have used an earlier version."""
+EARLIER_VERSIONS = ("0.1.", "0.2.")
 NO_KEY = "none"
 """Textual would take an empty list of keys for the default."""
 
@@ -72,21 +75,14 @@ class Keymap:
         self.errors = errors
 
     @classmethod
-    def read(cls, config_dir: Path) -> "Keymap":
-        """Read the user's `keys.toml`; the file is optional."""
-        path = config_dir / KEYMAP_FILE
-        try:
-            if insecure := describe_world_writable_risk(path):
-                return cls({}, (f"{path}: the default keys are used, because {insecure}",))
-            table = parse_toml(decode_text(read_limited(path, MAX_FILE_BYTES)))
-        except FileNotFoundError:
-            return cls({})
-        except (OSError, ValueError) as error:
-            return cls({}, (f"{path}: {getattr(error, 'strerror', None) or error}; the default keys are used",))
-        return cls.from_table(table)
+    def read(cls, config_dir: Path, first_version: str = "") -> "Keymap":
+        """Read the user's `keys.toml`, which is optional. `first_version` is the one that began their journal."""
+        table, errors = _read_table(config_dir / KEYMAP_FILE)
+        keymap = cls.from_table(table, is_upgrade=first_version.startswith(EARLIER_VERSIONS))
+        return cls(keymap.keys, errors + keymap.errors)
 
     @classmethod
-    def from_table(cls, table: Mapping[str, object]) -> "Keymap":
+    def from_table(cls, table: Mapping[str, object], *, is_upgrade: bool = False) -> "Keymap":
         """Take the valid entries of a table; each mistake names the entry and the fix."""
         keys: dict[str, str] = {}
         errors: list[str] = []
@@ -98,6 +94,8 @@ class Keymap:
         for command_id, reason in _find_conflicts(keys):
             keys.pop(command_id, None)
             errors.append(f"{KEYMAP_FILE}: {reason}")
+        if is_upgrade:
+            keys = _select_kept_keys(keys) | keys
         return cls(_give_up_new_keys(keys) | keys, tuple(errors))
 
     def format_keys(self, command: Command) -> str:
@@ -118,6 +116,18 @@ DEFAULT_KEYMAP = Keymap({})
 def get_keymap(app: object) -> Keymap:
     """The keymap of an app, or the default keys if it has none."""
     return getattr(app, "keymap", DEFAULT_KEYMAP)
+
+
+def _read_table(path: Path) -> tuple[Mapping[str, object], tuple[str, ...]]:
+    """The entries of the file; none, and the error, if it cannot be used."""
+    try:
+        if insecure := describe_world_writable_risk(path):
+            return {}, (f"{path}: the default keys are used, because {insecure}",)
+        return parse_toml(decode_text(read_limited(path, MAX_FILE_BYTES))), ()
+    except FileNotFoundError:
+        return {}, ()
+    except (OSError, ValueError) as error:
+        return {}, (f"{path}: {getattr(error, 'strerror', None) or error}; the default keys are used",)
 
 
 def _join_keys(keys: list[str]) -> str:
@@ -151,12 +161,21 @@ def _is_new_key(command: Command, key: str) -> bool:
     return command.id in FORMER_KEYS and key not in FORMER_KEYS[command.id]
 
 
+def _list_taken_keys(id: str, keys: Mapping[str, str]) -> set[str]:
+    """The keys that the user has given to the commands that can be on a screen with this one."""
+    rivals = (other for other in keys if _can_share_screen(COMMANDS_BY_ID[id].scope, COMMANDS_BY_ID[other].scope))
+    return {key for other in rivals for key in keys[other].split(",")}
+
+
+def _select_kept_keys(keys: Mapping[str, str]) -> dict[str, str]:
+    return {id: kept for id, kept in KEPT_KEYS.items() if _list_taken_keys(id, keys).isdisjoint(kept.split(","))}
+
+
 def _give_up_new_keys(keys: Mapping[str, str]) -> dict[str, str]:
     """The remaining keys of the commands whose new default key the user has given to a command of the same screen."""
     remaining = {}
     for command in COMMANDS:
-        rivals = (id for id in keys if _can_share_screen(command.scope, id.partition(".")[0]))
-        taken = {key for id in rivals for key in keys[id].split(",") if _is_new_key(command, key)}
+        taken = {key for key in _list_taken_keys(command.id, keys) if _is_new_key(command, key)}
         free = ",".join(key for key in command.keys.split(",") if key not in taken)
         if free != command.keys:
             remaining[command.id] = free or NO_KEY

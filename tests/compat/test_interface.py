@@ -1,6 +1,7 @@
 """Commands, actions, the plugin API and the settings of plugins are still those of the released version, or more."""
 
 import json
+from pathlib import Path
 
 import pytest
 
@@ -10,15 +11,13 @@ from tests.compat.interface import interface
 
 pytestmark = pytest.mark.virtual_time
 
-MOVED_KEYS = {"dashboard.pause": "p", "themes.remember": "k", "view.journal": "j"}
-"""Default keys that had two meanings. The changelog lists them, and `keys.toml` can restore each."""
 
-
-def test_nothing_released_is_missing_or_stricter(release: str) -> None:
+def test_nothing_released_is_missing_or_stricter(release: str, user: Path) -> None:
+    """With the journal of that release: some keys depend on the version that began it."""
+    (user / "config/watchkeeper/keys.toml").unlink()
     released = read_released(release, "interface")
     now = json.loads(json.dumps(interface(released["plugin API"])))
-    moved = {f"interface: keys: {id}: {key} is gone" for id, key in MOVED_KEYS.items()}
-    assert set(breaks(released, now, "interface")) - moved == set()
+    assert list(breaks(released, now, "interface")) == []
 
 
 @pytest.mark.parametrize(

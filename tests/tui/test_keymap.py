@@ -7,7 +7,7 @@ from click.testing import CliRunner
 from textual.widgets import OptionList
 
 from console.cli.root import root
-from console.tui.commands import COMMANDS, SCREEN_TITLES, list_commands
+from console.tui.commands import COMMANDS, COMMANDS_BY_ID, SCREEN_TITLES, list_commands
 from console.tui.keymap import FORMER_KEYS, RESERVED_KEYS, Keymap
 from console.tui.screens.node.actions import ActionMenu
 from tests.cluster.pictures import calm
@@ -109,6 +109,36 @@ def test_a_file_with_former_or_new_default_keys_has_no_error(id: str) -> None:
     keymap = Keymap.from_table({rival: new})
     assert (keymap.errors, keymap.keys[rival]) == ((), new)
     assert new not in keymap.keys[id].split(",")
+
+
+async def test_j_k_and_p_keep_their_meaning_after_an_upgrade(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(StillSession, "first_version", "0.2.0")
+    async with opened(StillSession(calm()), tmp_path) as pilot:
+        await pilot.press("p")
+        assert pilot.app.feed.paused
+        await pilot.press("p", "T", "k")
+        assert (tmp_path / "themes.toml").exists()
+        await pilot.press("j")
+        assert pilot.app.screen.key_scope == "timeline"
+
+
+@pytest.mark.parametrize(
+    ("version", "text", "expected"),
+    [
+        ("0.1.0", "", ("j 6", "down")),
+        ("0.2.0", '"view.journal" = "6"', ("6", "down j")),
+        ("0.2.0", '"table.down" = "j"', ("6", "j")),
+        ("0.2.0", "not TOML", ("j 6", "down")),
+        ("0.3.0", "", ("6", "down j")),
+        ("", "", ("6", "down j")),
+    ],
+)
+def test_the_kept_keys_depend_on_the_first_version_and_yield_to_the_file(
+    tmp_path: Path, version: str, text: str, expected: tuple[str, str]
+) -> None:
+    (tmp_path / "keys.toml").write_text(text)
+    keymap = Keymap.read(tmp_path, version)
+    assert tuple(keymap.format_keys(COMMANDS_BY_ID[id]) for id in ("view.journal", "table.down")) == expected
 
 
 async def test_the_keys_of_a_user_win_over_new_defaults(tmp_path: Path) -> None:

@@ -159,6 +159,15 @@ async def test_a_safe_plan_takes_one_deliberate_move_to_the_button() -> None:
         assert isinstance(pilot.app.screen, RunScreen)
 
 
+async def test_the_arrow_keys_stop_at_the_last_button() -> None:
+    session = StillSession(calm())
+    async with planned(session) as pilot:
+        await pilot.press("x", "enter", "right", "right", "right")
+        assert pilot.app.focused is pilot.app.screen.query_one("#go")
+        await pilot.press("left", "left")
+        assert pilot.app.focused is pilot.app.screen.query_one("#cancel")
+
+
 @pytest.mark.thorough
 async def test_a_double_enter_starts_one_run() -> None:
     session = StillSession(calm())

@@ -15,13 +15,15 @@ def keys(as_json: bool, as_markdown: bool) -> None:
 
     To change keys, use these ids in `keys.toml` in the configuration directory.
     """
+    from console.change.journal.store import read_first_version
     from console.tui.key_table import format_default_keys, list_keys_by_screen
     from console.tui.keymap import Keymap
 
     if as_markdown:
         echo(format_default_keys(), nl=False)
         return
-    keymap = Keymap.read(get_settings().config_dir)
+    settings = get_settings()
+    keymap = Keymap.read(settings.config_dir, read_first_version(settings.state_dir))
     for title, commands in list_keys_by_screen(keymap):
         if not as_json:
             echo(title)
