@@ -54,7 +54,7 @@ def assess_requests(snapshot: Snapshot) -> Availability:
         answer = max(failures, key=lambda failure: (failure.result is SuccessState.NO, not failure.is_waiting))
         answer = replace(answer, is_waiting=all(failure.is_waiting for failure in failures))
     else:
-        answer = next(_find_doubts(snapshot, faulty), None) or _find_success(snapshot)
+        answer = next(_find_doubts(snapshot, faulty, traffic), None) or _find_success(snapshot)
     return replace(answer, traffic=traffic, needs_more_readings=_is_pending(snapshot))
 
 
@@ -100,8 +100,17 @@ def _add_up_traffic(snapshot: Snapshot, faulty: Sequence[PoolMember | Route]) ->
     )
 
 
-def _find_doubts(snapshot: Snapshot, faulty: Sequence[PoolMember | Route]) -> Iterator[Availability]:
+def _count_served_per_s(traffic: Traffic, snapshot: Snapshot) -> float:
+    """The current successes without those of the console's probes."""
+    return traffic.succeeded_per_s - sum(probe.traffic.succeeded_per_s for probe in snapshot.probes)
+
+
+def _find_doubts(snapshot: Snapshot, faulty: Sequence[PoolMember | Route], total: Traffic) -> Iterator[Availability]:
     """Faults that are not known to reach clients, but that rule out a yes."""
+    # A few clients that wait for their answers cause no pile-up, and earlier successes say nothing about them.
+    is_held_up = snapshot.replica_set.no_primary_s and _count_served_per_s(total, snapshot) < MIN_CLIENT_REQUESTS_PER_S
+    if is_held_up and (count := sum(e.sessions or 0 for server in snapshot.app_servers for e in server.entries)):
+        yield Availability(evidence=f"{pluralize(count, 'open request')} may be waiting for a Primary")
     for part in faulty:
         traffic = part.traffic or Traffic()
         is_route = isinstance(part, Route)
@@ -177,10 +186,9 @@ def _judge_counters(
         return
     balancers = snapshot.balancers
     routes = add_up([part.traffic for part in harmful if isinstance(part, Route) and part.traffic])
-    served_per_s = traffic.succeeded_per_s - sum(probe.traffic.succeeded_per_s for probe in snapshot.probes)
     # With few requests, a second without a success is chance.
     is_certain = routes.answered - routes.served + routes.waiting >= MIN_COMPLETE_FAILURE_COUNT or not traffic.served
-    is_complete = routes.attempts and served_per_s <= 0 and is_certain
+    is_complete = routes.attempts and _count_served_per_s(traffic, snapshot) <= 0 and is_certain
     result = SuccessState.NO if is_complete else SuccessState.PARTLY
     if all(part.fault is Fault.STALLED for part in harmful):
         gave_up = has_too_many_failures(Traffic(failed=traffic.abandoned, succeeded=traffic.succeeded))
@@ -296,5 +304,5 @@ def is_probe_blocked(probe: Probe, snapshot: Snapshot) -> bool:
     if any(route.is_blocking_clients or route.fault for fact in facts for route in (*fact.frontends, *fact.backends)):
         return False
     counted = add_up([route.traffic for fact in facts for route in fact.backends if route.traffic])
-    served = counted.succeeded_per_s - sum(other.traffic.succeeded_per_s for other in snapshot.probes)
+    served = _count_served_per_s(counted, snapshot)
     return served >= MIN_CLIENT_REQUESTS_PER_S and (counted.response_ms or 0.0) < MIN_DELAY_MS

@@ -28,7 +28,17 @@ from console.cluster.snapshot import (
     SuccessState,
     Traffic,
 )
-from tests.cluster.pictures import AT, calm, failing, unknown, with_balancer, with_frontend, with_pools, with_server
+from tests.cluster.pictures import (
+    AT,
+    calm,
+    failing,
+    primary_lost,
+    unknown,
+    with_balancer,
+    with_frontend,
+    with_pools,
+    with_server,
+)
 
 SERVERS = ("app1", "app2", "app3")
 ERRORS: dict[str, Any] = {"fault": Fault.ERRORS, "traffic": Traffic(failed=50), "errors_s": 10.0, "requests_s": 10.0}
@@ -227,6 +237,23 @@ def test_a_backend_of_something_else_that_is_off_is_no_outage() -> None:
     snapshot = with_unlisted_server(calm(), backend="certbot", check=Health.DOWN)
     assert (snapshot.availability.requests.result, snapshot.fault_tolerance) == ("yes", calm().fault_tolerance)
     assert drain.ACTION.make_plan(snapshot, "app1", drain.ACTION.parse_parameters({})).impact.grade is SafetyGrade.SAFE
+
+
+@pytest.mark.parametrize(
+    ("no_primary_s", "served_per_s", "sessions", "expected"),
+    [(3.0, 0.0, 1, "not measured"), (3.0, 20.0, 1, "yes"), (3.0, 0.0, 0, "yes"), (None, 0.0, 1, "yes")],
+)
+def test_earlier_successes_are_no_yes_while_requests_are_open_and_there_is_no_primary(
+    no_primary_s: float | None, served_per_s: float, sessions: int, expected: str
+) -> None:
+    snapshot = primary_lost()
+    route = Route(name="app", requests_s=8.0, traffic=Traffic(succeeded=40, window_s=5.0, succeeded_per_s=served_per_s))
+    for name in ("lb1", "lb2"):
+        snapshot = with_balancer(snapshot, name, facts=BalancerFacts(backends=(route,)))
+    for name in SERVERS:
+        snapshot = with_pools(snapshot, name, sessions=sessions)
+    snapshot = assess_snapshot(replace(snapshot, replica_set=replace(snapshot.replica_set, no_primary_s=no_primary_s)))
+    assert snapshot.availability.requests.state == expected
 
 
 def test_a_backup_that_answers_alone_is_critical_and_no_yes() -> None:
