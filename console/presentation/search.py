@@ -71,7 +71,16 @@ def find_entries(query: str, entries: Sequence[Entry]) -> list[Entry]:
     for _, entry in matches:
         is_verb_typed = set(split_words(entry.verb)) <= set(split_words(query))
         best.setdefault(entry if is_verb_typed else entry.verb, entry)
-    return list(best.values())
+    return list(best.values()) or _find_views_about_node(query, entries)
+
+
+def _find_views_about_node(query: str, entries: Sequence[Entry]) -> list[Entry]:
+    """A view answers a question for all nodes: `who changed app3` finds what `who changed` finds."""
+    nodes = {entry.name.lower() for entry in entries if entry.tag == "node"}
+    words = [word for word in query.lower().split() if word.rstrip("?") not in nodes]
+    if len(words) == len(query.split()):
+        return []
+    return find_entries(" ".join(words), [entry for entry in entries if entry.command.startswith("view.")])
 
 
 def list_node_entries(snapshot: Snapshot) -> Iterator[Entry]:

@@ -319,6 +319,11 @@ def make_bindings(*scopes: str) -> list[BindingType]:
     ]
 
 
+def make_finder_bindings() -> list[BindingType]:
+    """The key of the finder, for a screen that has no other keys of the views."""
+    return [binding for binding in make_bindings("view") if getattr(binding, "id", "") == "view.command"]
+
+
 def _has_priority(command: Command) -> bool:
     changes_field = command.scope in FORM_SCREENS and command.action in (NEXT_FIELD_ACTION, PREVIOUS_FIELD_ACTION)
     return changes_field or command.action in PRIORITY_BINDING_ACTIONS

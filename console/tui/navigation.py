@@ -249,7 +249,8 @@ class Navigator(ReplayNavigator):
         app = self._app
         commands = {
             command: Entry(command.title, command.help, keys.split()[0], command.id)
-            for keys, command in app.keymap.list_commands(*app.key_scopes)
+            for keys, command in app.keymap.list_commands(*app.key_scopes, "view")
+            if command.opens_view or command.scope in app.key_scopes
             if is_command_enabled(app.screen, command) and command.title != "find"
         }
         yield from (entry for command, entry in commands.items() if command.opens_view)

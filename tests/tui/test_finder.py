@@ -26,6 +26,7 @@ FIRST_MATCHES = {
     "query": "operations",
     "find a slow query": "operations",
     "who changed": "journal",
+    "who changed app3?": "journal",
     "what happened": "history",
     "failover": "step-down db1",
     "step down": "step-down db1",

@@ -26,6 +26,9 @@ async def test_the_question_is_answered_by_a_key_and_only_while_it_is_asked(tmp_
         assert run.choice is None
         await pilot.until(lambda: "12 sessions left (6 on lb1, 6 on lb2) after 4 s" in pilot.read("question"))
         await pilot.press("colon", "s", "u", "d", "o", "escape")  # typed text changes nothing
+        await pilot.press("colon", *"slow")
+        assert "Find and end a slow query" in pilot.words
+        await pilot.press("escape")
         assert run.choice is None
         await pilot.press("u", "tab", "enter")
         assert await run.wait() is Outcome.FAILED

@@ -16,7 +16,7 @@ from console.cluster.base.outcome import Outcome
 from console.cluster.base.times import format_time_of_day
 from console.presentation.progress import present_status, present_steps
 from console.presentation.step_choices import CONFIRM_QUESTIONS
-from console.tui.commands import make_bindings
+from console.tui.commands import make_bindings, make_finder_bindings
 from console.tui.feed import SnapshotFeed
 from console.tui.form import fit_page
 from console.tui.keymap import get_keymap
@@ -36,7 +36,7 @@ RUNNING_HINT = "Esc closes this screen; the change continues"
 class RunScreen(Screen[None]):
     """Follows a run; closing this screen does not stop it."""
 
-    BINDINGS = make_bindings("progress")
+    BINDINGS = make_bindings("progress") + make_finder_bindings()
     key_scope: ClassVar[str] = "progress"
 
     def __init__(self, feed: SnapshotFeed, run: Run) -> None:

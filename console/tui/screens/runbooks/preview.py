@@ -264,7 +264,7 @@ class RunbookPreviewScreen(Form[None]):
         if self._early_stop:
             return self._early_stop.draw_warning(width)
         start = "To resume, press Enter on [Resume]." if self._resumed else "To start: enter a reason, select [Start]."
-        message = f"Each {'rollback' if self._is_rollback else 'stage'} asks for confirmation. {start}"
+        message = f"Each {'rollback' if self._is_rollback else 'change'} asks for confirmation. {start}"
         return [draw_paragraph(" ", message, width, styles.MUTED)]
 
     def _make_hint(self, parameter: ParameterTable) -> DrawFunction:

@@ -12,7 +12,7 @@ from console.change.engine.run import Confirmation
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, OperatorChoice, StageQuestion
 from console.cluster.text import clean
 from console.presentation.card import present_card
-from console.tui.commands import make_bindings
+from console.tui.commands import make_bindings, make_finder_bindings
 from console.tui.feed import SnapshotFeed
 from console.tui.form import compose_field, draw_confirm_prompt
 from console.tui.runbook_driver import RunbookDriver
@@ -50,7 +50,7 @@ CONFIRM_QUESTIONS: dict[OperatorChoice, tuple[str, str]] = {
 class RunbookRunScreen(Screen[None]):
     """Follows a runbook and sends the answers; closing this screen does not stop it."""
 
-    BINDINGS = make_bindings("guided")
+    BINDINGS = make_bindings("guided") + make_finder_bindings()
     AUTO_FOCUS = ""  # focus would scroll the page; it gets the focus with each question
     key_scope: ClassVar[str] = "guided"
 
