@@ -63,8 +63,8 @@ LONG_SUITE.kill-runbooks := tests.faults.runbooks
 test-long: programs  ## SUITE=slow, model, mutations, faults, race, kill or kill-runbooks, with options in ARGS
 	$(BIN)/python -m $(or $(LONG_SUITE.$(SUITE)),$(error Choose a suite with SUITE=; `make help` lists them)) $(ARGS)
 
-bench: programs  ## measure start, idle cost and detection; ARGS=--help lists the options
-	$(BIN)/python -m tests.bench $(ARGS)
+bench: programs  ## measure start, idle cost, detection and growth; needs a quiet machine
+	$(BIN)/python -m tests.bench
 
 snapshots: $(READY)  ## approve the screens as they are now; look at each of them first
 	$(BIN)/pytest tests/screens --snapshot-update
