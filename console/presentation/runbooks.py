@@ -82,7 +82,7 @@ def present_stages(
     rows = []
     for position, stage in enumerate(stages, 1):
         number = f"{prefix}{position}"
-        is_repeated = stage.name in (stage.check, stage.wait, stage.action, describe_stage(stage))
+        is_repeated = stage.name.lower() in (stage.check, stage.wait, stage.action, describe_stage(stage))
         name = "" if is_repeated else f"{stage.name}: "
         chosen = fill_placeholders(stage.only, values)
         if chosen == NO_NODES_KEYWORD:

@@ -118,7 +118,7 @@ class ClusterLock:
         journal = self._cluster.journal
         if previous is None or previous.run == self._run.id:
             return
-        message = f"taken over (fence {lease.state.fence}); not released before: {describe_holder(previous)}"
+        message = f"taken over from {previous.owner}, who did not finish: {previous.says} (run {previous.run})"
         interrupted = (run.summary for run in journal.list_unfinished_runs() if run.run_id == previous.run)
         message = "; ".join([message, *interrupted])
         await journal.write(events.LeaseTakenOver(message=message, fence=self.fence), run=self._run.id)

@@ -111,9 +111,7 @@ def _warn_of_neighbours(snapshot: Snapshot, plan: Plan) -> Plan:
 def check_lease_takeover(holder: Lease | Holder) -> Check:
     """The warning that a plan takes over the expired lease of an unfinished change."""
     value = f"{clean(holder.says)} by {holder.owner} (run {holder.run}); its expired lease will be taken over"
-    return Check(
-        name="unfinished changes of other consoles", ok=False, actual=value, expected="none", is_warning_only=True
-    )
+    return Check(name="unfinished changes", ok=False, actual=value, expected="none", is_warning_only=True)
 
 
 def _check_common(snapshot: Snapshot, plan: Plan) -> Iterator[Check]:

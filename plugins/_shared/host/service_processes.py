@@ -99,7 +99,7 @@ async def _compare_ports(
     if own := (ports & process.ports) - {listener.port for listener in outside}:
         return Verification(True, f"{scope.label} listens on port {min(own)}")
     if shared := ports & process.ports:
-        return Verification(None, f"{scope.label} listens on port {min(shared)}, but so does another process")
+        return Verification(None, f"other processes also use port {min(shared)}")
     if foreign := ports & process.neighbour_by_port.keys():
         port = min(foreign)
         detail = f"{scope.label} listens on port {port}, which is that of {process.neighbour_by_port[port]}"

@@ -110,7 +110,7 @@ async def test_a_holder_that_died_elsewhere_is_refused_in_its_time_and_told_of_a
         world.lease_store.advance_time(61)
         run = session.start(session.make_plan("drain", "app2"), YES)
         assert await finished(run) is Outcome.DONE
-        assert "lease taken over (fence 2); not released before: lease held by bob@two" in run.events[0].message
+        assert "lease taken over from bob@two, who did not finish" in run.events[0].message
         assert "lease.taken_over" in read_kinds(session)
 
 
@@ -460,7 +460,7 @@ async def test_the_lease_of_a_run_that_died_here_is_taken_over_without_a_questio
     exchange_dead_run(tmp_path, session.cluster, world.lease_store.state.holder.run)
     run = session.start(plan, replace(YES, interactive=True))
     await finish(run)
-    assert re.fullmatch(r"lease taken over .* run ffff0000\)", run.events[0].message)
+    assert re.fullmatch(r"lease taken over .* \(run ffff0000\)", run.events[0].message)
 
 
 async def test_a_resumed_run_takes_its_own_lease_back_without_a_report(session: Session, world: World) -> None:

@@ -76,7 +76,7 @@ async def test_a_port_that_is_also_used_at_another_address_decides_nothing(progr
     with socket.create_server(("127.0.0.2", port)):
         result = await make_service(own).verify_process(NodeProcess(node="app1", ports=frozenset({port})))
     assert result.is_passed is None
-    assert result.detail.endswith("but so does another process")
+    assert result.detail.startswith("other processes also use port")
 
 
 async def test_a_command_that_prints_no_process_id_decides_nothing() -> None:
