@@ -94,7 +94,7 @@ def _check_data(spare: SpareMember) -> Check:
         ok=spare.empty is True or spare.former is True,
         actual=value,
         expected="none or this one",
-        fix="otherwise empty its data directory and restart it",
+        fix="otherwise empty its data directory and restart it" if spare.empty is False else "",
     )
 
 

@@ -22,6 +22,14 @@ def plan(snapshot: Snapshot, target: str = "db4", **parameters: Any) -> Plan:
     return action.make_plan(snapshot, target, action.parse_parameters(parameters))
 
 
+def test_emptying_the_data_directory_is_advised_only_for_data_that_was_seen() -> None:
+    def list_fixes(empty: bool | None) -> str:
+        return " ".join(check.fix for check in plan(with_spare(calm(), empty=empty)).blocking_checks)
+
+    assert "empty its data directory" in list_fixes(empty=False)
+    assert "empty its data directory" not in list_fixes(empty=None)
+
+
 def voters(count: int) -> Snapshot:
     db1, db2, db3 = calm().replica_set.members
     more = [
