@@ -291,6 +291,20 @@ async def test_a_degraded_plan_is_confirmed_by_typing_its_target(tmp_path: Path)
         await pilot.until(lambda: bool(world.command_log))
 
 
+async def test_the_key_to_stop_works_in_the_empty_confirmation_field(tmp_path: Path) -> None:
+    async with opened(tmp_path) as (pilot, console, world):
+        world.kill("app3")
+        await console.feed.session.refresh()
+        field = (await begin(pilot, console)).query_one(ConfirmInput)
+        await pilot.press("a", "x")
+        assert (field.value, "x stop" in pilot.read("keys")) == ("ax", False)
+        await pilot.press("backspace", "backspace")
+        assert "x stop" in pilot.read("keys")
+        await pilot.press("x")
+        await pilot.until(lambda: "Stop the runbook?" in pilot.words)
+        assert field.value == ""
+
+
 async def test_a_problem_is_shown_with_its_choices_and_the_stage_can_be_retried_when_it_is_fixed(
     tmp_path: Path,
 ) -> None:

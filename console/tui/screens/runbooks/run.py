@@ -5,6 +5,7 @@ from typing import ClassVar
 from textual.app import ComposeResult
 from textual.containers import Horizontal, Vertical, VerticalScroll
 from textual.content import Content
+from textual.events import Key
 from textual.screen import Screen
 from textual.widgets import Button, Input
 
@@ -12,9 +13,10 @@ from console.change.engine.run import Confirmation
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, OperatorChoice, StageQuestion
 from console.cluster.text import clean
 from console.presentation.card import present_card
-from console.tui.commands import make_bindings, make_finder_bindings
+from console.tui.commands import COMMANDS_BY_ID, make_bindings, make_finder_bindings
 from console.tui.feed import SnapshotFeed
 from console.tui.form import compose_field, draw_confirm_prompt
+from console.tui.keymap import get_keymap
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.confirm import ConfirmDialog
 from console.tui.screens.dashboard.card import draw_card
@@ -45,6 +47,20 @@ CONFIRM_QUESTIONS: dict[OperatorChoice, tuple[str, str]] = {
     ),
 }
 """The question before each action, and the label of its button."""
+
+
+class StageConfirmInput(ConfirmInput):
+    """While it is empty, the key that stops the runbook works, unless the expected name begins with it."""
+
+    expected_text = ""
+
+    async def _on_key(self, event: Key) -> None:
+        stop = COMMANDS_BY_ID["guided.stop"]
+        is_stop_key = event.character in get_keymap(self.app).format_keys(stop).split()
+        if is_stop_key and not self.value and event.character != self.expected_text[:1]:
+            event.stop()
+            event.prevent_default()
+            await self.screen.run_action(stop.action)
 
 
 class RunbookRunScreen(Screen[None]):
@@ -78,7 +94,7 @@ class RunbookRunScreen(Screen[None]):
                 yield TextBlock(self._draw_findings, id="found")
         with Vertical(id="form"):
             yield TextBlock(lambda width: draw_status(self, self._driver, self._stale_reason, width), id="state")
-            yield from compose_field("confirm", ConfirmInput(name="confirm", compact=True), ())
+            yield from compose_field("confirm", StageConfirmInput(name="confirm", compact=True), ())
             with Horizontal(id="buttons"):
                 yield Button("No, stop the runbook", id="no", compact=True)
                 yield ConfirmButton("Yes, continue", id="go", compact=True)
@@ -97,7 +113,8 @@ class RunbookRunScreen(Screen[None]):
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Enable the actions that are possible now; letters that are typed into a field are no commands."""
-        if action in ("answer", "pause", "unpause") and isinstance(self.focused, Input):
+        is_typing = isinstance(self.focused, Input) and (self.focused.value or parameters != ("stop",))
+        if action in ("answer", "pause", "unpause") and is_typing:
             return False
         run = self._driver.run
         question = self._driver.question
@@ -111,6 +128,11 @@ class RunbookRunScreen(Screen[None]):
         if action in ("pause", "unpause"):
             return active and run is not None and run.paused is (action == "unpause")
         return action != "show_progress" or self._feed.session.active_run is not None
+
+    @property
+    def key_titles(self) -> dict[str, str]:
+        """A plan that has not run is not retried."""
+        return {"guided.again": "refresh"} if self._question and self._question.plan else {}
 
     def action_answer(self, choice: OperatorChoice) -> None:
         """Answer a problem; stopping and rolling back need a confirmation."""
@@ -148,6 +170,9 @@ class RunbookRunScreen(Screen[None]):
     def action_back(self) -> None:
         """Close the screen; the runbook continues."""
         self.dismiss()
+
+    def on_input_changed(self) -> None:
+        self.query_one(KeyBar).redraw()
 
     def on_input_submitted(self) -> None:
         """Confirm in the confirmation field."""
@@ -200,7 +225,9 @@ class RunbookRunScreen(Screen[None]):
         """Reset the form for a new question."""
         question = self._question
         expected = question.text_to_type if question else None
-        self.query_one(ConfirmInput).value = ""
+        field = self.query_one(StageConfirmInput)
+        field.value = ""
+        field.expected_text = expected or ""
         self.query_one("#field-confirm").display = expected is not None
         self.query_one("#says-confirm", TextBlock).show(lambda _: draw_confirm_prompt(expected))
         button = self.query_one("#go", ConfirmButton)
@@ -210,7 +237,7 @@ class RunbookRunScreen(Screen[None]):
         if question is not None:
             label = clean(question.plan.title) if question.plan else CONTINUE_LABELS.get(question.kind, "")
             button.label = Content(label)
-        (self.query_one("#page") if expected is None else self.query_one(ConfirmInput)).focus(scroll_visible=False)
+        (self.query_one("#page") if expected is None else field).focus(scroll_visible=False)
         for id in ("#page", "#guided"):  # on a narrow terminal, the outer one scrolls
             self.query_one(id, VerticalScroll).scroll_home(animate=False)
 
