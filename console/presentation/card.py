@@ -65,6 +65,8 @@ def describe_step(step: NextStep) -> str:
 def describe_clients(service: ServiceAvailability) -> str:
     """`69 requests are waiting, 0 failed; writes wait`."""
     if service.requests.result is service.writes.result is SuccessState.YES:
+        if failed := service.requests.traffic.failed:
+            return f"requests and writes succeed; {pluralize(failed, 'request')} failed in the last seconds"
         return "not affected: requests and writes succeed"
     if service.requests.state == service.writes.state == SuccessState.NOT_MEASURED:
         return "unknown: requests and writes cannot be measured from here"

@@ -1,9 +1,11 @@
 """The card tells what is wrong, whether clients are affected, and what to do."""
 
+from dataclasses import replace
+
 import pytest
 
-from console.cluster.snapshot import Health
-from console.presentation.card import count_tips, present_card
+from console.cluster.snapshot import Health, Traffic
+from console.presentation.card import count_tips, describe_clients, present_card
 from console.presentation.replication_tree import draw_replication_tree
 from console.presentation.rows import StatusLevel
 from tests.cluster.faults import FAULTS, electing, healthy, taken_over
@@ -37,6 +39,12 @@ def test_the_repair_follows_the_election_and_the_card_is_as_severe_as_its_conseq
     assert after
     assert (during.texts["Then"], during.title.severity) == ("start db1", StatusLevel.FAILED)
     assert (after.texts["Now"], after.title.severity) == ("start db1", StatusLevel.WARNING)
+
+
+def test_clients_are_not_called_unaffected_while_failed_requests_are_counted() -> None:
+    service = calm().availability
+    service = replace(service, requests=replace(service.requests, traffic=Traffic(succeeded=100, failed=2)))
+    assert describe_clients(service) == "requests and writes succeed; 2 requests failed in the last seconds"
 
 
 def test_tips_are_counted_and_have_no_card() -> None:

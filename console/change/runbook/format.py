@@ -180,6 +180,10 @@ class Runbook:
         return cls(name, table, path, text)
 
     @property
+    def default_values(self) -> dict[str, ParameterValue]:
+        return {p.name: p.default for p in self.table.parameters if p.default is not None}
+
+    @property
     def actions(self) -> list[Action]:
         """The actions of its stages, each once."""
         names = dict.fromkeys(stage.action for _, stage in _walk_stages("$", self.table.stages) if stage.action)

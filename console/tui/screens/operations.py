@@ -114,7 +114,8 @@ class OperationsScreen(ListView[OperationRow]):
         rows = tuple(Row(key, _make_cells(*entry)) for key, entry in self.items.items())
         answered = [running.member for running in members if not running.problem]
         summary = Cell(
-            f"{len(operations)} on {join_names(answered)}; values are shown as ?" if answered else "", styles.MUTED
+            f"{len(operations)} on {join_names(answered)}; values in queries are hidden" if answered else "",
+            styles.MUTED,
         )
         empty_text = "no running operations of clients" if answered else "no member can be read"
         missing = [

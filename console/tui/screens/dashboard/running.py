@@ -40,7 +40,7 @@ def _draw_current_run(feed: SnapshotFeed, driver: "RunbookDriver | None", width:
         result = CELL_BY_OUTCOME[run.outcome or Outcome.UNKNOWN]
         cells = [Cell(f" {result.text}  ", result.style), Cell(run.plan.title)]
         if run.outcome is Outcome.DONE and (reversal := feed.last_change_reversal):
-            cells += [Cell("   b ", styles.KEY_HINT), Cell(f"{reversal.action} {reversal.target}")]
+            cells += [Cell("   b ", styles.KEY_HINT), Cell(f"rolls back: {reversal.action} {reversal.target}")]
         lines.append(draw_line(*cells))
     return lines
 

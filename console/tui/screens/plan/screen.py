@@ -32,6 +32,7 @@ from console.tui.widgets.fields import ConfirmInput
 from console.tui.widgets.styled_text import Cell, draw_alert, draw_paragraph, draw_problem, draw_warning
 
 WAITING_TEXT = "Waiting for fresh data; the plan is shown when it has arrived"
+FAILED_CHECKS_TEXT = "This plan cannot run while checks fail; they are repeated while it is open"
 MAX_BUTTON_LENGTH = 16
 BRIEF_VERDICT_WIDTH = 40
 
@@ -167,9 +168,7 @@ class PlanScreen(Form[Run | None]):
             return self._required.refusal
         if self._shown.is_waiting:
             return WAITING_TEXT
-        return (
-            "This plan cannot run while checks fail" if self._shown.latest.blocking_checks else self._required.refusal
-        )
+        return FAILED_CHECKS_TEXT if self._shown.latest.blocking_checks else self._required.refusal
 
     async def _read_and_recheck(self) -> None:
         self._recheck_plan(await self._feed.session.refresh_nodes(self._shown.plan.target))

@@ -4,6 +4,7 @@ from pathlib import Path
 
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.estimate import Estimate
+from console.change.runbook.stage_keys import list_stages
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import Approval
@@ -53,7 +54,8 @@ def format_estimate(estimate: Estimate) -> str:
 def make_runbook_cells(name: str, runbook: Runbook | InvalidRunbook, duration: str) -> tuple[Cell, ...]:
     if isinstance(runbook, InvalidRunbook):
         return Cell(name), Cell("-", styles.MUTED), Cell("-", styles.MUTED), Cell("■ invalid", styles.DOWN)
-    return Cell(name, "bold"), Cell(str(len(runbook.table.stages))), Cell(duration), Cell(runbook.table.title)
+    stage_count = len(list_stages(runbook, runbook.default_values))
+    return Cell(name, "bold"), Cell(str(stage_count)), Cell(duration), Cell(runbook.table.title)
 
 
 def make_approval_cells(request: Approval) -> tuple[Cell, ...]:

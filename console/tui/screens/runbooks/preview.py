@@ -54,7 +54,7 @@ class RunbookPreviewScreen(Form[None]):
         self._resumed = resumed_run
         """The run to resume; None for a new run."""
         self._values: dict[str, ParameterValue] = (
-            dict(resumed_run.parameter_values) if resumed_run else _get_defaults(runbook)
+            dict(resumed_run.parameter_values) if resumed_run else runbook.default_values
         )
         self._errors: dict[str, str] = {}
         self._dry_stages: tuple[DryRunStage, ...] | None = None
@@ -270,7 +270,3 @@ class RunbookPreviewScreen(Form[None]):
     def _make_hint(self, parameter: ParameterTable) -> DrawFunction:
         names = parameter.list_nodes(self._feed.session.snapshot)
         return lambda _: [draw_parameter_hint(parameter, names, self._errors.get(parameter.name, ""), self._values)]
-
-
-def _get_defaults(runbook: Runbook) -> dict[str, ParameterValue]:
-    return {p.name: p.default for p in runbook.table.parameters if p.default is not None}
