@@ -51,7 +51,8 @@ class HistoryEntry(Immutable, kw_only=True):
     def subject(self) -> str:
         """`db1 failed, db2 took over`, `Drain app2`."""
         if self.change:
-            return self.change.title or self.change.action_and_target
+            is_corrupt = self.change.outcome is Outcome.CORRUPT
+            return "a record" if is_corrupt else self.change.title or self.change.action_and_target
         return self.incident.title if self.incident else ""
 
     @property

@@ -56,7 +56,7 @@ async def test_a_running_change_has_its_step_and_the_sessions_that_are_left() ->
         await run.wait()
         pilot.app.feed.refresh()
         await pilot.pause()
-        assert "b ready app2" in pilot.read("now")
+        assert "b rolls back: ready app2" in pilot.read("now")
         assert " b roll back" in pilot.read("keys")
 
 
