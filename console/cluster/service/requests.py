@@ -49,7 +49,7 @@ def assess_requests(snapshot: Snapshot) -> Availability:
         *_judge_addresses(snapshot),
         *_judge_counters(snapshot, [part for part in faulty if affects_clients(part, snapshot)], traffic),
         *_judge_probes(snapshot, traffic),
-    ]
+    ] or list(_judge_errors_without_primary(snapshot, traffic))
     if failures:
         answer = max(failures, key=lambda failure: (failure.result is SuccessState.NO, not failure.is_waiting))
         answer = replace(answer, is_waiting=all(failure.is_waiting for failure in failures))
@@ -110,7 +110,7 @@ def _find_doubts(snapshot: Snapshot, faulty: Sequence[PoolMember | Route], total
     # A few clients that wait for their answers cause no pile-up, and earlier successes say nothing about them.
     is_held_up = snapshot.replica_set.no_primary_s and _count_served_per_s(total, snapshot) < MIN_CLIENT_REQUESTS_PER_S
     if is_held_up and (count := sum(e.sessions or 0 for server in snapshot.app_servers for e in server.entries)):
-        yield Availability(evidence=f"{pluralize(count, 'open request')} may be waiting for a Primary")
+        yield Availability(evidence=f"{count} may be waiting")
     for part in faulty:
         traffic = part.traffic or Traffic()
         is_route = isinstance(part, Route)
@@ -204,6 +204,13 @@ def _judge_counters(
     share = figure or ("all" if is_complete else "some")
     outcome = "errors" if routes.failed >= routes.succeeded - routes.served else "refusals or redirects"
     yield _make_answer(result, f"the load balancers count {outcome} for {share} of the requests", balancers, figure)
+
+
+def _judge_errors_without_primary(snapshot: Snapshot, traffic: Traffic) -> Iterator[Availability]:
+    """Errors that are too few for a fault of any one backend count together while they have a known cause."""
+    if snapshot.replica_set.no_primary_s and has_too_many_failures(traffic):
+        evidence = f"the load balancers count {pluralize(traffic.failed, 'failed request')}"
+        yield _make_answer(SuccessState.PARTLY, evidence, snapshot.balancers)
 
 
 def _judge_probes(snapshot: Snapshot, traffic: Traffic) -> Iterator[Availability]:

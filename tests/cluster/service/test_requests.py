@@ -240,14 +240,21 @@ def test_a_backend_of_something_else_that_is_off_is_no_outage() -> None:
 
 
 @pytest.mark.parametrize(
-    ("no_primary_s", "served_per_s", "sessions", "expected"),
-    [(3.0, 0.0, 1, "not measured"), (3.0, 20.0, 1, "yes"), (3.0, 0.0, 0, "yes"), (None, 0.0, 1, "yes")],
+    ("no_primary_s", "served_per_s", "sessions", "failed", "expected"),
+    [
+        (3.0, 0.0, 1, 0, "not measured"),
+        (3.0, 20.0, 1, 0, "yes"),
+        (3.0, 0.0, 0, 0, "yes"),
+        (3.0, 0.0, 1, 4, "partly"),
+        (None, 0.0, 1, 4, "yes"),
+    ],
 )
-def test_earlier_successes_are_no_yes_while_requests_are_open_and_there_is_no_primary(
-    no_primary_s: float | None, served_per_s: float, sessions: int, expected: str
+def test_a_few_open_or_failed_requests_rule_out_a_yes_while_there_is_no_primary(
+    no_primary_s: float | None, served_per_s: float, sessions: int, failed: int, expected: str
 ) -> None:
     snapshot = primary_lost()
-    route = Route(name="app", requests_s=8.0, traffic=Traffic(succeeded=40, window_s=5.0, succeeded_per_s=served_per_s))
+    traffic = Traffic(succeeded=40, failed=failed, window_s=5.0, succeeded_per_s=served_per_s)
+    route = Route(name="app", requests_s=8.0, traffic=traffic)
     for name in ("lb1", "lb2"):
         snapshot = with_balancer(snapshot, name, facts=BalancerFacts(backends=(route,)))
     for name in SERVERS:
