@@ -13,6 +13,8 @@ from console.recording.database import RecordingError
 from console.recording.reader import Frame
 from console.replay.archive import Archive, limit_corruption_notes
 
+DETECTION_PERIOD = timedelta(seconds=3)
+"""In its first snapshot, a killed Primary is only unknown; a second later the other members confirm it."""
 RECENT_EVENTS_WINDOW = timedelta(hours=1)
 FRAME_TIME_TOLERANCE = timedelta(seconds=15)
 """A snapshot that is further than this from a time does not show that time."""
@@ -94,9 +96,9 @@ class Player:
 
 
 def find_detection_time(incident: Incident) -> datetime:
-    """When a row of the timeline became visible: an incident starts earlier, at the last success."""
-    seen = () if incident.is_reconstructed else (problem.started_at for problem in incident.problems)
-    return min(seen, default=incident.started_at)
+    """When its first problems were all visible: an incident starts earlier, at the last success."""
+    seen = [] if incident.is_reconstructed else sorted(problem.started_at for problem in incident.problems)
+    return max((at for at in seen if at - seen[0] <= DETECTION_PERIOD), default=incident.started_at)
 
 
 class ReplayStart(Immutable):

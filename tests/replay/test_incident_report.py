@@ -12,6 +12,7 @@ from console.presentation.incidents import incident_to_json
 from console.recording.reader import Recording
 from console.recording.writer import RecordingWriter
 from console.replay.archive import Archive
+from console.replay.player import find_detection_time
 from console.replay.report import build_incident_report
 from console.replay.report_formats import render_html, render_markdown
 from tests.cluster.pictures import with_pools
@@ -107,3 +108,9 @@ def test_a_remembered_incident_without_a_recording_claims_nothing_that_is_unknow
     markdown = render_markdown(build_incident_report(archive, incident, NOW))
     for text in ("**requests** unknown", "not over at 03:07:00 UTC", "There are no charts"):
         assert text in markdown
+
+
+def test_its_replay_begins_when_the_first_problems_are_all_visible(tmp_path: Path) -> None:
+    incident = read_failure(record_failover(tmp_path))
+    problems = tuple(replace(incident.problems[0], started_at=get_time(at_s)) for at_s in (300, 301, 310))
+    assert find_detection_time(replace(incident, problems=problems)) == get_time(301)

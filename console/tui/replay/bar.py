@@ -49,4 +49,5 @@ def _describe_moment(feed: ReplayFeed) -> Cell:
         return Cell("no event in the hour before", styles.MUTED)
     newest = feed.events.changes[0].at
     events = reversed(list(EventLog(change for change in reversed(feed.events.changes) if change.at == newest)))
-    return Cell(f"last event {format_time_of_day(newest, zone=False)}: {'; '.join(event.message for event in events)}")
+    messages = "; ".join(event.message.removesuffix(".") for event in events)
+    return Cell(f"last event {format_time_of_day(newest, zone=False)}: {messages}")
