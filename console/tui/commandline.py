@@ -20,6 +20,7 @@ ALIASES = {
     "interrupted": "unfinished",
     "way back": "roll back",
     "reverse": "roll back",
+    "run": "progress",
     "last event": "replay",
     "clear": "back",
     "command": "help",

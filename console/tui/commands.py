@@ -114,7 +114,7 @@ COMMANDS = (
     Command("dashboard.next", "tab", "next", "Go to the next table", "app.focus_next", False),
     Command("dashboard.previous", "shift+tab", "previous", "Go to the previous table", "app.focus_previous", False),
     Command("dashboard.wayback", "b", "roll back", "Roll back the last change", "navigator.reverse_last_change"),
-    Command("dashboard.run", "R", "run", "Show the running change", "navigator.show_progress"),
+    Command("dashboard.run", "R", "progress", "Show the running or last change", "navigator.show_progress", False),
     Command("dashboard.pause", "Z", "pause", "Pause or resume live updates", "app.pause", False),
     Command("dashboard.period", "z", "chart period", CHART_PERIOD_HELP, "navigator.next_chart_period", False),
     Command("dashboard.replay", "p,v", "replay", LAST_EVENT_HELP, "screen.replay", False),
@@ -306,6 +306,7 @@ def list_commands(*scopes: str) -> tuple[Command, ...]:
         is_shown = command.in_key_bar
         if command.scope == "view" and "dashboard" in scopes:
             is_shown = command.id in DASHBOARD_VIEW_COMMANDS
+        is_shown |= command.id == "view.operations" and "detail" in scopes
         if free:
             commands.append(replace(command, keys=",".join(free), in_key_bar=is_shown))
     return tuple(commands)
