@@ -26,17 +26,12 @@ from console.tui.widgets.symbols import CELL_BY_SEVERITY
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
 
-SEVERITY_WIDTH = 10
-MARGINS_WIDTH = 4
-
-
-def _list_columns(width: int) -> tuple[Column, ...]:
-    """Where there is little room, only the selected finding has its next step, below the list."""
-    return (
-        Column("severity", SEVERITY_WIDTH),
-        Column("finding", 7, min(MAX_TITLE_LENGTH + 2, width - SEVERITY_WIDTH - MARGINS_WIDTH)),
-        Column("next step", 20, priority=5, expands=True),
-    )
+COLUMNS = (
+    Column("severity", 10),
+    Column("finding", 7, MAX_TITLE_LENGTH + 2, max_share=0.8),
+    Column("next step", 20, priority=5, expands=True),
+)
+"""Where there is little room, only the selected finding has its next step, below the list."""
 
 
 class FindingsScreen(ListView[Finding]):
@@ -62,10 +57,6 @@ class FindingsScreen(ListView[Finding]):
             self._show(self._feed.snapshot)
             for cause in list_causes(self._feed.snapshot)[:1]:  # the one on the card of the dashboard
                 self.query_one(Table).select(self._feed.snapshot.findings.index(cause))
-
-    def on_resize(self) -> None:
-        if self._feed.snapshot is not None:
-            self._show(self._feed.snapshot)
 
     def action_open_next_step(self) -> None:
         """Open the next step; this changes nothing."""
@@ -94,11 +85,7 @@ class FindingsScreen(ListView[Finding]):
         counts = f"{pluralize(len(snapshot.findings), 'finding')}, {pluralize(len(unmet), 'unmet requirement')}"
         style = styles.WARNING if snapshot.findings else styles.MUTED
         summary = Cell(counts, style if rows else styles.UP)
-        self.show_table(
-            TableData(
-                "FINDINGS", summary, _list_columns(self.app.size.width), rows, "● no findings, all requirements met"
-            )
-        )
+        self.show_table(TableData("FINDINGS", summary, COLUMNS, rows, "● no findings, all requirements met"))
 
     def draw_item(self, item: Finding, width: int) -> list[Content]:
         """Its complete message, its next step, and the evidence on what clients get."""

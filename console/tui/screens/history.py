@@ -184,7 +184,7 @@ class HistoryScreen(ListView[HistoryEntry]):
         self.items = {entry.key: entry for entry in history.select_entries(self._entries, self._tab)}
         now = self._feed.snapshot.at if self._feed.snapshot else None
         rows = tuple(Row(key, _make_cells(entry, now)) for key, entry in self.items.items())
-        what = Column("what", 24, max(24, self.app.size.width // 2 - 8))  # the result needs as much room
+        what = Column("what", 24, 80, max_share=0.45)
         columns = Column("UTC", 5, 16), Column(""), what, Column("result", 12, expands=True)
         empty_text = "the journal has not been read" if self._problem else "nothing is known yet"
         tabs = tuple(

@@ -30,6 +30,7 @@ class ColumnLayout:
         before = (self.widths, self.gap)
         columns = data.columns
         widths = {n: self._measure(n, column, headings[n], data.rows, visible) for n, column in enumerate(columns)}
+        widths |= {n: min(widths[n], int(room * c.max_share)) for n, c in enumerate(columns) if c.max_share < 1}
         if title_width:
             widths[data.title_columns - 1] += max(
                 0, title_width - sum(widths[n] + 1 for n in range(data.title_columns))

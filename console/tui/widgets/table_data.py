@@ -31,6 +31,8 @@ class Column(Immutable):
     """When there is not enough room, the columns with the lowest priority are hidden first."""
     expands: bool = False
     """Whether the column takes the remaining width."""
+    max_share: float = 1.0
+    """Of the table's width: a long text is cut, so that the other columns keep their room."""
 
     @property
     def highlights_changes(self) -> bool:
