@@ -35,6 +35,19 @@ async def test_the_current_value_is_where_the_form_starts_and_cannot_be_confirme
         assert session.started == []
 
 
+async def test_the_form_gets_the_current_values_if_they_are_read_after_it_was_opened() -> None:
+    session = StillSession(with_node(calm(), "db2", size=None))
+    async with opened(session) as pilot:
+        pilot.app.navigator.open_plan("resize", "db2", {"memory": "8GiB"})
+        await pilot.pause()
+        session.picture = calm()
+        pilot.app.feed.publish(calm())
+        await pilot.until(lambda: bool(pilot.app.screen.query("#now-memory")))
+        await pilot.pause()
+        assert pilot.read("now-memory") == "16 GiB"
+        assert pilot.app.screen.query_one("#field-memory Input", Input).value == "8GiB"
+
+
 async def test_a_member_is_resized_from_its_row_by_typing_one_value() -> None:
     session = StillSession(with_node(calm(), "db2", max_size=Size(cpus=8.0, memory_bytes=24 * GIB)))
     async with opened(session) as pilot:

@@ -93,6 +93,8 @@ class ParameterFields(Vertical):
         """Show the current values, and those that follow others in this plan."""
         with suppress(PlanError):  # the target is gone, which the plan screen reports
             self._settings = self._action.read_current_values(self._session.snapshot, self._target, plan.parameters)
+        if self._settings and not (self.query(SettingField) or self.has_focus_within):
+            self.refresh(recompose=True)  # the current values have only now been read
         for widget in self.query(SettingField):
             if (setting := self._settings.get(widget.parameter.name)) is not None:
                 widget.show(setting)
