@@ -99,7 +99,7 @@ async def test_without_a_reason_the_runbook_does_not_start_and_the_reason_is_req
         assert console.screen is screen
         assert not console.navigator.runbook_driver.is_active
         await pilot.press(*"disk")
-        await pilot.until(lambda: "saved in the journal" in pilot.read("says-reason"))
+        await pilot.until(lambda: "for the journal" in pilot.read("says-reason"))
 
 
 async def test_the_form_of_a_runbook_starts_in_its_first_empty_field_and_enter_leads_to_the_button(
@@ -257,7 +257,7 @@ async def test_an_empty_field_shows_its_valid_values(tmp_path: Path) -> None:
         await pilot.press("enter")
         await pilot.pause()
         assert "app server (app1, app2, app3)" in pilot.read("says-server")
-        assert "saved in the journal" in pilot.read("says-reason")
+        assert "for the journal" in pilot.read("says-reason")
 
 
 async def test_it_does_not_start_without_a_reason_or_with_an_invalid_value(tmp_path: Path) -> None:

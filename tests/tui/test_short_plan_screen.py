@@ -21,6 +21,7 @@ MAIN_PLANS = [
     ("add-secondary", "db4", {}),
     ("restart", "app2", {}),
     ("restart", "db1", {}),
+    ("step-down", "db1", {"to": "db2"}),
     ("resize", "app2", {"memory": "8GiB"}),
     ("resize", "db2", {"memory": "8GiB"}),
     ("resize", "db1", {"memory": "8GiB"}),

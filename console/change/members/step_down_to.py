@@ -7,6 +7,7 @@ does not know about the freeze, hands over to a frozen member, and the set waits
 from msgspec.structs import replace
 
 from console.change.members import configuration as members
+from console.change.model.abridged import Abridged
 from console.change.model.action import Parameter
 from console.change.model.plan import Check, Plan, PlanError, Step
 from console.cluster.analysis.candidates import Candidate
@@ -123,7 +124,8 @@ def _check_election_timeout(timeout_s: float) -> Check:
 
 
 def _list_notes(successor: Member, highest: float) -> tuple[str, ...]:
-    return (
+    note = (
         f"The configuration changes twice: {successor.name} has priority {highest + 1:g} during the handover and "
-        f"{successor.priority:g} again afterwards. Each change takes about 2 s and does not interrupt writes.",
+        f"{successor.priority:g} again afterwards. Each change takes about 2 s and does not interrupt writes."
     )
+    return (Abridged(note),)  # the steps show it

@@ -46,7 +46,10 @@ class Candidate(Immutable, kw_only=True):
     def rejection_reason(self) -> str:
         """The first requirement that it does not meet; empty when eligible."""
         failed = next((p for p in self.criteria if not p.ok), None)
-        return f"{failed.name} {failed.value}, needs {failed.limit}" if failed else ""
+        if failed is None:
+            return ""
+        is_negation = failed.value.startswith(f"not {failed.limit}")
+        return f"{failed.name} {failed.value}" + ("" if is_negation else f", needs {failed.limit}")
 
 
 def list_candidates(snapshot: Snapshot) -> list[Candidate]:
