@@ -45,7 +45,8 @@ async def test_the_form_gets_the_current_values_if_they_are_read_after_it_was_op
         await pilot.until(lambda: bool(pilot.app.screen.query("#now-memory")))
         await pilot.pause()
         assert pilot.read("now-memory") == "16 GiB"
-        assert pilot.app.screen.query_one("#field-memory Input", Input).value == "8GiB"
+        fields = pilot.app.screen.query("#parameters Input").results(Input)
+        assert [field.value for field in fields if field.parent and field.parent.display] == ["8GiB", "8", "3.5GiB"]
 
 
 async def test_a_member_is_resized_from_its_row_by_typing_one_value() -> None:

@@ -94,10 +94,16 @@ class ParameterFields(Vertical):
         with suppress(PlanError):  # the target is gone, which the plan screen reports
             self._settings = self._action.read_current_values(self._session.snapshot, self._target, plan.parameters)
         if self._settings and not (self.query(SettingField) or self.has_focus_within):
-            self.refresh(recompose=True)  # the current values have only now been read
+            self._compose_with_current_values()
         for widget in self.query(SettingField):
             if (setting := self._settings.get(widget.parameter.name)) is not None:
                 widget.show(setting)
+
+    def _compose_with_current_values(self) -> None:
+        """They have only now been read. The defaults that the fields showed until now were not chosen."""
+        defaults = {parameter.name: parameter.format_value(parameter.default) for parameter in self._action.parameters}
+        self._values = {name: value for name, value in self._values.items() if value != defaults.get(name)}
+        self.refresh(recompose=True)
 
 
 class SettingField(Horizontal):
