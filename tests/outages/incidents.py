@@ -104,14 +104,14 @@ def sum_interruptions(row: Row, service: str) -> float:
 
 
 def _is_repaired(reading: Reading) -> bool:
-    """The same fault, caused again and again, rightly stays a warning."""
-    codes = {finding.code for finding in reading.findings} - {"not-measured"}
+    """The same fault, caused again and again, rightly stays a warning; so do writes that a hung Primary rolls back."""
+    codes = {finding.code for finding in reading.findings} - {"not-measured", "writes-rolled-back"}
     is_repeated = reading.verdict == "DEGRADED" and codes <= {"member-restarting", "elections-repeated"}
     return reading.verdict == "HEALTHY" or is_repeated
 
 
 def await_health(readings: Sequence[Reading]) -> None:
-    assert wait_for(lambda: _is_repaired(readings[-1])), f"no recovery: {readings[-1]}"
+    assert wait_for(lambda: _is_repaired(readings[-1])), f"no recovery: {readings[-1].findings}"
     time.sleep(PAUSE_S + random.uniform(0, 2))  # faults must not begin in step with the console's reads
 
 
