@@ -47,6 +47,12 @@ def describe_documents(release: str, previous: str) -> dict[str, Any]:
     return documents
 
 
+def describe_interface(release: str, names: set[str]) -> dict[str, Any]:
+    """With the journal of this release: some keys depend on the version that began it."""
+    with TemporaryDirectory() as folder, install_user(release, Path(folder, "user")):
+        return interface(names)
+
+
 def record(release: str, previous: str) -> None:
     """Writes the directory of a release."""
     names = {*read_released(previous, "interface")["plugin API"]}
@@ -55,7 +61,7 @@ def record(release: str, previous: str) -> None:
     examples = make_example_plans()
     files = {
         "runs": record_state(RELEASED / release),
-        "interface": interface(names),
+        "interface": describe_interface(release, names),
         "steps": {field: [encode_plan(plan)["steps"][0][field] for plan in plans] for field, plans in examples.items()},
         "hashes": {field: [plan.hash for plan in plans] for field, plans in examples.items()},
         "plan": encode_plan(plan_with()),

@@ -10,12 +10,13 @@ import sys
 from pathlib import Path
 
 from console import cli
-from console.change.journal import process, record
+from console.change.journal import record
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import load_runbook
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.ports.protocols import SharedDocument
+from console.ports.system.process import identify_process
 from console.session import Session
 from console.tui import last_state
 from plugins.memory import world
@@ -32,7 +33,7 @@ def replace_identity() -> None:
     os.environ.pop("SUDO_USER", None)
     os.environ.pop("SSH_CONNECTION", None)
     identity = {"host.name": "bastion", "boot_id": "00000000-0000-4000-8000-000000000001"}
-    process.identify_process().update(identity)  # type: ignore[attr-defined]
+    identify_process().update(identity)  # type: ignore[attr-defined]
     record.identify_writer().update({"user.name": "ann", "user.id": 1000, "user.loginuid": 1000})  # type: ignore[attr-defined]
 
 

@@ -14,7 +14,6 @@ pytestmark = pytest.mark.virtual_time
 
 def test_nothing_released_is_missing_or_stricter(release: str, user: Path) -> None:
     """With the journal of that release: some keys depend on the version that began it."""
-    (user / "config/watchkeeper/keys.toml").unlink()
     released = read_released(release, "interface")
     now = json.loads(json.dumps(interface(released["plugin API"])))
     assert list(breaks(released, now, "interface")) == []
