@@ -49,7 +49,7 @@ def format_runbook_run_command(runbook: Runbook, values: Mapping[str, ParameterV
     actions = {stage.action for stage in runbook.table.stages}
     is_file = runbook.path.is_absolute()
     args = [runbook.name] if is_file else [*actions, *(stage.on for stage in runbook.table.stages)]
-    defaults = {parameter.name: parameter.default for parameter in runbook.table.parameters}
+    defaults = runbook.default_values
     options = [f"--param={name}={value}" for name, value in values.items() if value != defaults.get(name)]
     return format_command("runbook", "run", *args, *options, "--reason", reason or REASON_PLACEHOLDER)
 
