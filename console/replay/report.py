@@ -72,7 +72,7 @@ def build_incident_report(archive: Archive, incident: Incident, now: datetime) -
         "Cause": [
             Row("cause", incident.cause.text),
             Row("evidence", incident.describe_evidence()),
-            Row("consequences", "; ".join(dict.fromkeys(part.text.rstrip(".") for part in incident.consequences))),
+            Row("consequences", "; ".join(dict.fromkeys(part.text for part in incident.consequences))),
         ],
         "Sequence": _make_rows(_list_sequence(incident), incident, MAX_EVENT_ROWS),
         "Actions of operators": _make_rows(actions, incident, MAX_ACTION_ROWS) or [Row("", "none is known")],
