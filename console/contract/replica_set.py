@@ -137,24 +137,21 @@ async def a_secondary_cannot_be_stepped_down(subject: ReplicaSetFixture) -> None
 
 
 @REPLICA_SET_SUITE.register_behaviour(needs=(protocols.StepsDown,), changes=True)
-async def a_step_down_elects_the_first_secondary_and_others_sync_from_it(subject: ReplicaSetFixture) -> None:
+async def a_step_down_elects_another_member_and_all_follow_it(subject: ReplicaSetFixture) -> None:
+    """The replica set chooses the winner: the sync sources only prepare for the likely one."""
     before = await subject.find_primary()
-    successor, *others = [member.address for member in before.config if member.address != before.address]
-    follow = [(successor, before.address), *((other, successor) for other in others)]
+    likely, *others = [member.address for member in before.config if member.address != before.address]
+    follow = [(likely, before.address), *((other, likely) for other in others)]
     term = before.itself.term or 0
     await subject.plugin.step_down(before.address, period_s=30, catch_up_s=10, term=term, follow=follow)
 
     def is_handed_over(views: tuple[MemberView, ...]) -> bool:
-        by_address = {view.address: view.itself for view in views}
-        primaries = [address for address, member in by_address.items() if member.writable]
-        # A member that chooses its source before the election has ended may copy through the former Primary.
-        relays = [address for address, member in by_address.items() if member.sync_source == successor]
-        sources = {by_address[other].sync_source for other in others}
-        return primaries == [successor] and sources <= {successor, *relays}
+        primaries = {view.address for view in views if view.itself.writable} - {before.address}
+        followed = {view.itself.believes_primary for view in views}
+        return len(primaries) == 1 and followed == primaries
 
-    message = f"expected {successor} as Primary, and the others to copy from it directly or through one member"
-    views = await poll_until(subject.plugin.look, is_handed_over, message)
-    new_term = next(view.itself.term for view in views if view.address == successor)
+    await poll_until(subject.plugin.look, is_handed_over, "expected another Primary, and all members to follow it")
+    new_term = (await subject.find_primary()).itself.term
     expect((new_term or 0) > term, f"expected a term above {term}, got {new_term}")
 
 

@@ -113,6 +113,7 @@ def _is_primary(first: Client, connected: Callable[[int], Client]) -> bool:
     if (elected := hello.get("primary")) and elected != hello["me"]:
         with connected(int(elected.rpartition(":")[2])) as other:
             other.admin.command("replSetStepDown", 10, secondaryCatchUpPeriodSecs=5)
+            other.admin.command("replSetFreeze", 0)  # a test may need it as the next Primary
     return bool(hello["isWritablePrimary"])
 
 
