@@ -24,7 +24,7 @@ from .runtime import CommandNotSentError, NoAnswerError, RuntimeApi
 from .servers import parse_pool_members
 from .sockets import make_socket_permission
 from .traffic import read_balancer_traffic
-from .workers import NO_SHELL_REASON, PROCESS_PATTERN, read_old_workers
+from .workers import NO_SHELL_REASON, PROCESS_PATTERN, read_current_worker, read_old_workers
 
 CONFIG_POLL_INTERVAL_S = 30.0
 CONFIG_RETRY_INTERVAL_S = 5.0
@@ -77,6 +77,9 @@ class HAProxy(ServerCommands):
         return await self.look()
 
     async def look(self) -> api.BalancerView:
+        return await read_current_worker(self._read_view)
+
+    async def _read_view(self) -> api.BalancerView:
         try:
             process, rows, states = await self._read()
             self._stop_detector.record_response()

@@ -1,8 +1,8 @@
 """HAProxy's workers from before a reload, whose sessions the stats socket does not report."""
 
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 
-from console.api import OldWorkers, Shell
+from console.api import BalancerView, OldWorkers, Shell
 from plugins._shared.host.node_commands import CommandRunner, ReadError
 from plugins._shared.host.processes import HostProcess, ProcessListError, count_connections, list_processes
 
@@ -10,6 +10,17 @@ from .answers import ProcessInfo
 
 PROCESS_PATTERN = "haproxy|hapee"
 NO_SHELL_REASON = "its host has no shell in the cluster file"
+
+
+async def read_current_worker(read_view: Callable[[], Awaitable[BalancerView]]) -> BalancerView:
+    """The state of the worker that accepts clients; a closed frontend is confirmed by a second read.
+
+    A connection from just before a reload is answered by the old worker, which reports its frontends as stopped.
+    """
+    view = await read_view()
+    if any(frontend.closed for frontend in view.facts.frontends):
+        return await read_view()
+    return view
 
 
 async def read_old_workers(

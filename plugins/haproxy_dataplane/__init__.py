@@ -11,6 +11,7 @@ from plugins._shared.http.api import ApiClient, ApiSettings, describe_error
 from plugins._shared.http.settings import RequestError
 from plugins._shared.tasks import wait_until
 from plugins.haproxy.runtime import require_valid_address, require_valid_name
+from plugins.haproxy.workers import read_current_worker
 
 from . import model
 from .model import ApiObject, BackendSection
@@ -40,6 +41,9 @@ class DataPlane:
         self._change_lock = asyncio.Lock()
 
     async def look(self) -> api.BalancerView:
+        return await read_current_worker(self._read_view)
+
+    async def _read_view(self) -> api.BalancerView:
         try:
             info = _unwrap(await self._get("runtime", "info"))["info"]
             proxies = _unwrap(await self._get("stats", "native"))["stats"]

@@ -68,3 +68,28 @@ async def test_a_new_process_gets_states_weights_and_servers(tmp_path: Path) -> 
         )
         entries = {entry.server: (entry.admin, entry.weight) for entry in (await target.look()).servers}
         assert entries == {"app1": (Admin.READY, 7), "app2": (Admin.DRAIN, 100), "app4": (Admin.READY, 5)}
+
+
+async def test_the_answer_of_a_replaced_process_shows_no_closed_frontend(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with AsyncExitStack() as stack:
+        balancer = await opened(stack, tmp_path)
+        haproxy = HAProxy(HAProxy.Settings(socket=f"unix://{balancer.folder}/admin", deadline_s=10), Context("lb1"))
+        old_process_id = (await haproxy.look()).process_id
+        connect = asyncio.open_unix_connection
+
+        async def read_log() -> str:
+            return (balancer.folder / "log").read_text()
+
+        async def connect_and_reload(path: str) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+            monkeypatch.undo()
+            connection = await connect(path)
+            await balancer.reload()
+            await poll_until(read_log, lambda log: "front stopped" in log, "the old process has closed its frontend")
+            return connection
+
+        monkeypatch.setattr(asyncio, "open_unix_connection", connect_and_reload)
+        view = await haproxy.look()
+        assert [frontend.closed for frontend in view.facts.frontends] == [False]
+        assert view.process_id != old_process_id
