@@ -31,6 +31,16 @@ ViewT = TypeVar("ViewT", bound=View)
 
 STALE_AFTER_INTERVALS = 2.5
 """An observation counts for this many intervals of its source: one read may be late."""
+ACCESS_DENIAL_CODES = (
+    ReasonCode.HOST_KEY,
+    ReasonCode.CERTIFICATE_EXPIRED,
+    ReasonCode.LOGIN_REQUIRED,
+    ReasonCode.LOGIN_REFUSED,
+    ReasonCode.TOKEN_REFUSED,
+    ReasonCode.MISSING_ROLE,
+    ReasonCode.PERMISSION_DENIED,
+    ReasonCode.HTTP_DENIED,
+)
 
 
 _SOURCE_NAME_FIELDS: dict[type[View], str] = {
@@ -118,6 +128,12 @@ def is_unanswered(view: View) -> bool:
             return view.health is Health.UNKNOWN
         case _:
             return False
+
+
+def is_access_denied(view: View) -> bool:
+    """The read failed because one side rejected the other; a busy machine cannot be the cause."""
+    part = view.itself if isinstance(view, MemberView | SpareView) else view
+    return classify(getattr(part, "reason", "")).code in ACCESS_DENIAL_CODES
 
 
 def assess_health(

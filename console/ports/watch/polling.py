@@ -13,7 +13,7 @@ from console.cluster.base.reason import ReasonCode, classify
 from console.cluster.history.samples import Sample
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.merging.pools import get_pool_member_key
-from console.cluster.observed import get_source_key, is_unanswered
+from console.cluster.observed import get_source_key, is_access_denied, is_unanswered
 from console.cluster.snapshot import Health, Severity, Snapshot
 from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
 from console.cluster.views import BalancerView, HealthView, LeaseView, View
@@ -447,7 +447,8 @@ class Poller:
         is_recent = now_s - self._answered_s.setdefault(key, now_s) < self._store.layout.stale_after_s
         is_timeout = isinstance(view, HealthView) and classify(view.reason).code is ReasonCode.NO_ANSWER
         is_explained = is_timeout and self._stalls.explains_timeout(start_s)
-        if is_recent and is_unanswered(view) and (is_explained or self._stalls.is_overloaded()):
+        may_be_timeout = is_unanswered(view) and not is_access_denied(view)
+        if is_recent and may_be_timeout and (is_explained or self._stalls.is_overloaded()):
             return True
         self._answered_s[key] = now_s
         return False

@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator
 
 import pytest
 
+from console.cluster.base.reason import Reason, ReasonCode
 from console.cluster.layout import Layout
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot import Health, Member, MemberState
@@ -50,10 +51,10 @@ async def test_a_complete_read_counts_even_if_a_short_observation_came_meanwhile
 
 
 class Silent:
-    """A replica set whose member answers once and then misses its deadline."""
+    """A replica set whose member answers once and then fails with this reason."""
 
-    def __init__(self) -> None:
-        self._answers = [view(), unseen()]
+    def __init__(self, reason: str = "no answer within 1.5 s") -> None:
+        self._answers = [view(), unseen(reason)]
 
     async def follow(self) -> AsyncIterator[MemberView]:
         await asyncio.Event().wait()
@@ -66,8 +67,8 @@ class Silent:
         """Nothing to close."""
 
 
-def unseen() -> MemberView:
-    itself = Member(name="", address="a:1", health=Health.UNKNOWN, reason="no answer within 1.5 s")
+def unseen(reason: str) -> MemberView:
+    itself = Member(name="", address="a:1", health=Health.UNKNOWN, reason=reason)
     return MemberView(address="a:1", itself=itself)
 
 
@@ -80,3 +81,15 @@ async def test_a_missed_deadline_is_ignored_if_this_machine_was_too_busy(
     async with Poller(plugins, ObservationStore(Layout(cluster="small")), WatchTable()) as watch:
         assert (await watch.refresh()).replica_set.members[0].health is Health.UP
         assert (await watch.refresh()).replica_set.members[0].health is health
+
+
+@pytest.mark.parametrize("code", [ReasonCode.HOST_KEY, ReasonCode.LOGIN_REFUSED, ReasonCode.PERMISSION_DENIED])
+async def test_denied_access_is_shown_even_if_this_machine_is_busy(
+    code: ReasonCode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("console.ports.watch.starvation.StallDetector.is_overloaded", lambda _: True)
+    plugins = PluginInstances(balancers={}, shell_name_by_node={}, replica_set=Silent(Reason("rejected", code)))
+    async with Poller(plugins, ObservationStore(Layout(cluster="small")), WatchTable()) as watch:
+        await watch.refresh()
+        [member] = (await watch.refresh()).replica_set.members
+        assert (member.health, member.reason) == (Health.UNKNOWN, "rejected")
