@@ -55,13 +55,13 @@ async def test_a_changed_host_key_is_reported_and_no_command_is_sent(console: Co
         lab.write("app1", path, other.export_private_key().decode())
         lab.run("app1", "systemctl", "restart", "ssh.service")
         node = await console.node("app1")
-        assert (node["health"], other.get_fingerprint() in node["reason"]) == ("unknown", True)
+        assert (node["health"], other.get_fingerprint() in node["reason"]) == ("unknown", True), node["reason"]
         assert "CHANGED" in node["reason"]
         ran = await changed(console, "restart", "app1")
         assert ran.code == REFUSED, ran.says
         assert "CHANGED" in ran.says
         code, _, err = await console("hosts", "trust", "app1", "--fingerprint", other.get_fingerprint())
-        assert (code, "a changed key is never replaced" in err) == (REFUSED, True)
+        assert (code, "never replaces a key" in err) == (REFUSED, True), err
     finally:
         lab.write("app1", path, before)
         lab.run("app1", "systemctl", "restart", "ssh.service")
@@ -75,7 +75,7 @@ async def test_a_sudo_that_asks_for_a_password_refuses_the_plan_before_its_first
         assert "NOPASSWD: /usr/bin/systemctl stop app.service" in ran.says
         code, out, _ = await console("hosts")
         assert code == 0
-        assert "may not: sudo does not allow this command without a password" in out
+        assert "not permitted: sudo does not allow this command without a password" in out
     assert [event for event in ran.events if event["kind"] == "doing"] == []
     assert await service_of(console, "app1") == "active"
 
@@ -88,7 +88,7 @@ async def test_a_resize_on_a_full_disk_is_rolled_back(console: Console) -> None:
         lab.run(target, "sh", "-c", f"! dd if=/dev/zero of={folder}/full bs=4k count=2 2>/dev/null")
         ran = await changed(console, "resize", target, "--memory", "1792MiB")
         assert ran.code == UNDONE, ran.says
-        assert "is not kept in /etc/systemd/system.control/mongod.service.d/50-MemoryMax.conf" in ran.says
+        assert "was not saved in /etc/systemd/system.control/mongod.service.d/50-MemoryMax.conf" in ran.says
     finally:
         lab.run(target, "umount", folder)
         lab.run(target, "systemctl", "daemon-reload")
