@@ -157,8 +157,10 @@ def _list_skipped(texts: Mapping[str, str], upstreams: Container[str]) -> Iterat
     for file, text in texts.items():
         blocks: list[str] = []
         for statement in parse_statements(file, text):
-            if statement.terminator != ";":
-                blocks = [*blocks, statement.name] if statement.terminator == "{" else blocks[:-1]
+            if statement.terminator == "{":
+                blocks.append(statement.name)
+            elif statement.terminator == "}" and blocks:
+                blocks.pop()
             if statement.name == "state" and len(statement.words) == 2 and blocks[-1:] == ["upstream"]:
                 yield (
                     f"NGINX Plus keeps servers in the `state` file {statement.words[1][0]}, which is not read: "

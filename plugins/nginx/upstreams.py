@@ -224,8 +224,10 @@ def check_syntax(file: str, text: str) -> None:
         later_servers = [start for word, start, _ in statement.words[1:] if word == "server"]
         if later_servers and blocks and blocks[-1].name == "upstream":
             raise make_error(later_servers[0], "`;` is missing before `server`")
-        if statement.terminator != ";":
-            blocks = blocks[:-1] if is_end else [*blocks, statement]
+        if is_end:
+            blocks.pop()
+        elif statement.terminator == "{":
+            blocks.append(statement)
     if blocks:
         raise make_error(blocks[-1].end_offset, "the block is not closed")
     if SPACE_OR_COMMENT_PATTERN.sub("", text[end_offset:]):

@@ -5,9 +5,11 @@ python -m tests.faults --seed 7 parsers
 
 import asyncio
 import inspect
+import signal
 import traceback
 import warnings
 from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -20,7 +22,27 @@ from tests.faults.parsed import PARSERS, Parser
 INPUTS, INPUTS_IN_FILES = 500, 200
 """Inputs for each parser, and for one that reads files."""
 SHOWN_CHARACTERS = 300
+CPU_TIMEOUT_S = 30
 ROOT = Path(__file__).parent.parent.parent
+
+
+class HangError(Exception):
+    """A parser did not finish one input."""
+
+
+@contextmanager
+def limit_cpu_time() -> Iterator[None]:
+    """Raises HangError in the code that runs, so that a hang is reported with its line, like a crash."""
+
+    def interrupt(*_: object) -> None:
+        raise HangError
+
+    signal.signal(signal.SIGVTALRM, interrupt)
+    signal.setitimer(signal.ITIMER_VIRTUAL, CPU_TIMEOUT_S)
+    try:
+        yield
+    finally:
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
 
 
 @dataclass
@@ -36,9 +58,10 @@ class Tried:
         """Run the parser on one input."""
         self.count += 1
         try:
-            found = self.parser.parse(given)
-            if inspect.iscoroutine(found):
-                runner.run(found)
+            with limit_cpu_time():
+                found = self.parser.parse(given)
+                if inspect.iscoroutine(found):
+                    runner.run(found)
         except self.parser.refuses:
             return
         except Exception as crash:  # noqa: BLE001 - this is what is looked for
