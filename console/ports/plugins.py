@@ -142,6 +142,9 @@ class PluginLoader(Immutable):
             if entry := next(iter(_list_entry_points().select(name=name)), None):
                 return _import_installed(entry)
             raise
+        except OSError as error:
+            fix = "check its name, and the permissions of the plugin folder"
+            raise PluginError(f"cannot look for plugin '{name}': {error.strerror}; {fix}") from error
         if not path.is_relative_to(find_bundled_dir("plugins")) and (insecure := describe_world_writable_risk(path)):
             raise PluginError(f"plugin '{name}' at {path} runs with your rights, but {insecure}")
         self._join_namespace()

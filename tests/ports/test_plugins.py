@@ -216,5 +216,10 @@ def test_plugin_names_have_dashes_and_file_names_underscores(tmp_path: Path) -> 
         plugins.load("bik-kiosk", "health")
 
 
+def test_a_name_that_the_file_system_refuses_is_reported(tmp_path: Path) -> None:
+    with pytest.raises(PluginError, match=r"cannot look for plugin 'x+': File name too long; check its name"):
+        PluginLoader((tmp_path,)).load("x" * 300, "health")
+
+
 def test_modules_shared_by_plugins_are_not_listed(tmp_path: Path) -> None:
     assert PluginLoader((folder(tmp_path, _shared=KIOSK),)).list_names() == ()
