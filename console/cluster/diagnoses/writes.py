@@ -128,8 +128,10 @@ def detect_stalled_writes(snapshot: Snapshot) -> Iterator[Finding]:
     replica_set = snapshot.replica_set
     if not (wait_s := measure_stall_duration_s(replica_set)) or describe_hung_storage(replica_set):
         return
+    if replica_set.primary and replica_set.primary.backup_lock:  # it has a finding of its own
+        return
     wait = format_rounded_duration(wait_s)
-    behind = join_names(m.name for m in replica_set.members if m.lag_s and not m.delay_s) or "the secondaries"
+    behind = join_names([m.name for m in replica_set.members if m.lag_s and not m.delay_s] or ["the secondaries"])
     if default_writes_need_majority(replica_set):
         yield make_critical(replica_set.title, f"Writes are not acknowledged: they have waited {wait} for {behind}.")
     else:

@@ -131,6 +131,18 @@ def test_stalled_writes_name_the_lost_member_first() -> None:
     assert messages["member-down"].endswith("Writes wait: it is still the sync source of db2.")
 
 
+def test_stalled_writes_name_no_member_if_none_lags() -> None:
+    snapshot = changed("db1", "db2", "db3", lag_s=0.0)
+    [first, *_] = measured(snapshot, commit_wait_s=6.0).findings
+    assert first.message == "Writes are not acknowledged: they have waited 6 s for the secondaries."
+
+
+def test_the_secondaries_are_not_blamed_for_a_locked_primary() -> None:
+    snapshot = measured(changed("db1", backup_lock=True), commit_wait_s=6.0)
+    assert outcome(snapshot) == (SuccessState.NO, "critical backup-lock")
+    assert "writes-stalled" not in {finding.code for finding in snapshot.findings}
+
+
 def test_a_member_that_has_just_crashed_has_not_used_up_its_connections() -> None:
     snapshot = changed("db1", **UNREAD, rejecting_clients_for_s=0.5)
     assert "connections-used-up" not in [finding.code for finding in snapshot.findings]
