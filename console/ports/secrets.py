@@ -6,7 +6,7 @@ from pathlib import Path
 
 from console.cluster.base.masking import SECRET_MASK, mask_passwords, mask_query, mask_values
 from console.cluster.base.reason import Reason, describe_timeout
-from console.ports.system.files import read_limited
+from console.ports.system.files import expand_home, read_limited
 from console.ports.system.imports import load_keyring
 from console.ports.toml.textfile import decode_text
 
@@ -71,7 +71,7 @@ def resolve_secret(reference: object) -> Secret:
     if kind == "env":
         return _from_environment(name)
     if kind == "file":
-        return _from_file(Path(name).expanduser())
+        return _from_file(expand_home(name))
     if kind == "keyring":
         return _from_keyring(name)
     raise ValueError(f"unknown kind of secret '{kind}'; there are: {', '.join(SECRET_SOURCES)}")

@@ -4,12 +4,12 @@ import asyncio
 import shlex
 from collections.abc import Callable
 from datetime import datetime
-from pathlib import Path
 
 from textual.content import Content
 
 from console.cluster.base.times import format_time, format_time_of_day
 from console.ports.system.error import OperatorError
+from console.ports.system.files import expand_home
 from console.replay.archive import EXPORT_TIME_MARGIN, make_file_stem
 from console.replay.player import Player, ReplayPosition
 from console.replay.typed_time import parse_time
@@ -132,5 +132,5 @@ class ReplayNavigator:
         if end < start:  # a time of day that has not come yet
             end = parse_time(arguments[1], self._app.feed.newest_snapshot_time)
         default = self._app.journal_folder / f"{make_file_stem('replay', self._app.cluster, start, end)}.sqlite3"
-        target = Path(arguments[2]).expanduser().absolute() if arguments[2:] else default
+        target = expand_home(arguments[2]).absolute() if arguments[2:] else default
         return self._app.feed.require_archive().export(target, start, end)

@@ -3,12 +3,11 @@
 import asyncio
 from asyncio import StreamReader, StreamWriter
 from collections.abc import Awaitable, Callable, Sequence
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import msgspec
 
-from console.api import Completed, Context, HostKey, Route, Shell, Tunnel
+from console.api import Completed, Context, HostKey, Route, Shell, Tunnel, expand_home
 
 from .tunnel import SSHTunnel
 
@@ -45,9 +44,9 @@ class SSH:
                 raise ValueError("tunnel: expected true or false without quotes, or the name of a host")
             if any(seconds is not None and seconds <= 0 for seconds in (self.connect_timeout_s, self.keepalive_s)):
                 raise ValueError("connect_timeout_s and keepalive_s must be more than 0")
-            if self.config != DEFAULT_CONFIG_PATH and not Path(self.config).expanduser().is_file():
+            if self.config != DEFAULT_CONFIG_PATH and not expand_home(self.config).is_file():
                 raise ValueError(f"config {self.config} does not exist; leave it out to use {DEFAULT_CONFIG_PATH}")
-            if self.known_hosts and not Path(self.known_hosts).expanduser().is_file():
+            if self.known_hosts and not expand_home(self.known_hosts).is_file():
                 raise ValueError(f"known_hosts {self.known_hosts} does not exist; create an empty file with that name")
 
     def __init__(self, settings: Settings, context: Context) -> None:
@@ -91,8 +90,8 @@ class SSH:
         settings = self._settings
         return HostConnections(
             ConnectionSettings(
-                config_path=Path(settings.config).expanduser(),
-                known_hosts=Path(settings.known_hosts).expanduser() if settings.known_hosts else None,
+                config_path=expand_home(settings.config),
+                known_hosts=expand_home(settings.known_hosts) if settings.known_hosts else None,
                 username=settings.username,
                 use_agent=settings.agent,
                 connect_timeout_s=settings.connect_timeout_s,

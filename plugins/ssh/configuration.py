@@ -9,7 +9,7 @@ import socket
 from collections.abc import Collection, Mapping
 from pathlib import Path
 
-from console.api import Immutable
+from console.api import Immutable, expand_home
 
 TOKEN_PATTERN = re.compile(r"%(.)")
 VARIABLE_PATTERN = re.compile(r"\$\{(\w+)\}")
@@ -63,7 +63,7 @@ class Configuration(Immutable):
 
     def get_paths(self, keyword: str) -> tuple[Path, ...]:
         """One file for each value, `~`, variables and tokens expanded."""
-        return tuple(Path(self.expand(value)).expanduser() for value in self.get_all(keyword))
+        return tuple(expand_home(self.expand(value)) for value in self.get_all(keyword))
 
     def get_known_hosts_paths(self, keyword: str) -> tuple[Path, ...]:
         """The files of a list of known_hosts files."""
@@ -103,5 +103,5 @@ def get_home() -> Path:
 
 def _rebase_on_home(name: str) -> Path:
     """A path in HOME, as elsewhere in the console, because OpenSSH expands `~` from the user database."""
-    path = Path(name).expanduser()
+    path = expand_home(name)
     return Path.home() / path.relative_to(get_home()) if path.is_relative_to(get_home()) else path

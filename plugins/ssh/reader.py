@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import cast
 
-from console.api import read_limited
+from console.api import expand_home, read_limited
 
 from .configuration import Configuration
 from .library import asyncssh
@@ -99,7 +99,7 @@ def _read_text(path: Path) -> str:
 
 def _glob_include(pattern: str) -> list[Path]:
     """The files of one Include; relative names are in `~/.ssh`."""
-    path = Path("~/.ssh", Path(pattern.strip('"')).expanduser()).expanduser()
+    path = expand_home("~/.ssh") / expand_home(pattern.strip('"'))
     return sorted(file for file in Path(path.anchor).glob(str(path.relative_to(path.anchor))) if file.is_file())
 
 

@@ -9,7 +9,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from console.api import Immutable, ShellError, parse_digits
+from console.api import Immutable, ShellError, expand_home, parse_digits
 
 from . import known_hosts, openssh, reader
 from .configuration import INVALID_HOST_PATTERN, INVALID_USER_PATTERN, Configuration
@@ -183,6 +183,6 @@ def _list_known_hosts(config: Configuration, settings: ConnectionSettings) -> tu
         return (settings.known_hosts,)
     user_files = [path for path in config.get_known_hosts_paths("userknownhostsfile") if path != Path("/dev/null")]
     return (
-        *(user_files or [Path(DEFAULT_KNOWN_HOSTS).expanduser()]),
+        *(user_files or [expand_home(DEFAULT_KNOWN_HOSTS)]),
         *config.get_known_hosts_paths("globalknownhostsfile"),
     )

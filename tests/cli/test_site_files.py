@@ -31,6 +31,14 @@ def test_own_files_have_priority_over_those_of_the_site(tmp_path: Path, site_fil
     assert find_runbooks(own.parents[1])["nightly"] == runbook
 
 
+@pytest.mark.parametrize(("option", "cause"), [("--cluster", "No such file"), ("--state-dir", "an unknown user")])
+def test_a_path_without_a_slash_after_the_tilde_is_refused(tmp_path: Path, option: str, cause: str) -> None:
+    code, _, error = watchkeeper(tmp_path, option, "~.config/shop.toml", "status")
+    assert code == 2
+    assert "~.config/shop.toml" in error
+    assert cause in error
+
+
 @pytest.mark.virtual_time
 @pytest.mark.thorough
 def test_a_new_host_is_planned_and_added(tmp_path: Path, site_file: Path) -> None:

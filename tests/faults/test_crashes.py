@@ -20,11 +20,14 @@ from console.ports.protocols.written import Unread
 from console.tui.keymap import KEYMAP_FILE as KEYS
 from console.tui.keymap import Keymap
 from plugins.haproxy.answers import ParseError, parse_stat
+from plugins.nginx.discovery import ConfigReader
+from plugins.ssh.configuration import Configuration
 from plugins.ssh.keys import KeySources
 from tests.faults import samples
 from tests.faults.answers import Host
 from tests.faults.parsed import BODIES, CONTAINER, NGINX_HOST, PROXMOX, UNIT
-from tests.faults.reads import asking, looking, records_of
+from tests.faults.parsers import limit_cpu_time
+from tests.faults.reads import Files, asking, looking, records_of
 
 LONG = "9" * 5000
 """Python does not convert it to a number."""
@@ -47,6 +50,14 @@ def test_haproxy_statistics_with_an_invalid_number(number: str) -> None:
 
     with pytest.raises(ParseError, match="not a number"):
         number_in({"scur": number}, "scur")
+
+
+@pytest.mark.thorough
+async def test_nginx_with_thousands_of_nested_blocks() -> None:
+    text = "upstream app { server a:1; }" + "a {" * 100_000 + "}" * 100_000
+    with limit_cpu_time():
+        balancer = await ConfigReader.read("/etc/nginx.conf", Files(text))
+    assert [server.address for server in balancer.servers] == ["a"]
 
 
 @pytest.mark.parametrize(
@@ -94,6 +105,11 @@ async def test_a_certificate_file_without_a_certificate(tmp_path: Path) -> None:
     (tmp_path / "id-cert.pub").write_text(samples.KEY)
     async with KeySources(paths=[], certificates=[tmp_path / "id-cert.pub"]).load() as offer:
         assert not offer.key_pairs
+
+
+def test_an_identity_file_of_an_unknown_user() -> None:
+    configuration = Configuration("lb1", {"identityfile": ("~.ssh/key",)})
+    assert configuration.get_paths("identityfile") == (Path("~.ssh/key"),)
 
 
 def test_keys_with_thousands_of_brackets(tmp_path: Path) -> None:

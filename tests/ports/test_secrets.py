@@ -101,6 +101,8 @@ def test_an_empty_or_missing_file_and_a_directory_are_reported(file: Path) -> No
         resolve_secret({"file": str(file)})
     with pytest.raises(ValueError, match="cannot be read: No such file"):
         resolve_secret({"file": f"{file}.not"})
+    with pytest.raises(ValueError, match="cannot be read: No such file"):
+        resolve_secret({"file": "~.secrets/password"})
     with pytest.raises(ValueError, match="cannot be read: Is a directory"):
         resolve_secret({"file": str(file.parent)})
 

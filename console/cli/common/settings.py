@@ -16,6 +16,7 @@ from console.cluster.base.duration import DURATION_FORMAT_HINT, Duration, format
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.config.locations import LAB_CLUSTER_FILE, find_clusters, select_state_dir
 from console.ports.plugins import PluginLoader, find_bundled_dir
+from console.ports.system.files import expand_home
 
 if TYPE_CHECKING:
     from console.cli.common.background import BackgroundLoop
@@ -98,7 +99,12 @@ class Settings:
     def main_state_dir(self) -> Path:
         """The directory of the labs, and of the journal unless the selected cluster is the lab of a demo."""
         given = self.state_dir_option or os.environ.get("WATCHKEEPER_STATE_DIR")
-        return Path(given).expanduser().absolute() if given else platformdirs.user_state_path(APP_NAME)
+        if not given:
+            return platformdirs.user_state_path(APP_NAME)
+        path = expand_home(given)
+        if str(path).startswith("~"):
+            raise UsageError(f"The state directory {given} begins with an unknown user: write ~/ for your own home")
+        return path.absolute()
 
     @property
     def plugins(self) -> PluginLoader:
@@ -166,7 +172,7 @@ class Settings:
         known = self.find_clusters()
         if selected in known:
             return known[selected]
-        path = Path(selected).expanduser()
+        path = expand_home(selected)
         if path.exists() or path.suffix == ".toml" or "/" in selected:
             return path
         names = ", ".join([*known, "lab"])

@@ -13,6 +13,7 @@ from console.cluster.text import clean, format_name_suggestion
 from console.ports.config.init_template import InitTemplate, Login
 from console.ports.protocols.written import Inventory
 from console.ports.secrets import Secret
+from console.ports.system.files import expand_home
 
 DATABASE_USER_PROMPTS = {
     "monitor": ("MongoDB user for monitoring (-: the set needs no login)", "watchkeeper"),
@@ -44,7 +45,7 @@ def _list_facts(found: Inventory) -> Iterator[str]:
 
 def make_file_reference(path: Path) -> dict[str, str]:
     """Below the home directory it begins with `~`, so that each operator of a shared cluster file has their own."""
-    path = path.expanduser().absolute()
+    path = expand_home(path).absolute()
     return {"file": f"~/{path.relative_to(Path.home())}" if path.is_relative_to(Path.home()) else str(path)}
 
 
@@ -52,9 +53,9 @@ def parse_login(use: str, text: str) -> Login:
     """`NAME=FILE`. Raises UsageError, without repeating what may be a password."""
     name, _, file = text.partition("=")
     try:
-        if name and file and Path(file).expanduser().is_file():
+        if name and file and expand_home(file).is_file():
             return Login(name, make_file_reference(Path(file)))
-    except (OSError, RuntimeError):  # no permission, or `~` with an unknown user
+    except OSError:  # no permission
         pass
     raise UsageError(f"--{use}-user: expected NAME=FILE, with an existing file that contains the password")
 

@@ -4,7 +4,6 @@ import re
 import shlex
 from collections.abc import Iterable, Sequence
 from contextlib import AsyncExitStack, suppress
-from pathlib import Path
 
 from msgspec.structs import replace
 
@@ -19,6 +18,7 @@ from console.ports.config.init_template import BalancerHost
 from console.ports.plugins import Context
 from console.ports.protocols import ShellError, Shells, TrustsHosts
 from console.ports.protocols.written import Files, ReadsBalancer, ReadsFiles, Unread, WrittenBalancer
+from console.ports.system.files import expand_home
 
 SHELL_PLUGIN = "ssh"
 """The plugin for remote hosts, and the URL scheme that selects it."""
@@ -45,7 +45,7 @@ class BalancerConfigSource(Immutable, kw_only=True):
             if not equals or "/" in name:  # the path itself contains it
                 name = ""
                 path = text
-            return cls(name=name or f"lb{number}", plugin=plugin, path=str(Path(path).expanduser()))
+            return cls(name=name or f"lb{number}", plugin=plugin, path=str(expand_home(path)))
         if ":" in rest.partition("/")[0].rpartition("@")[0]:
             raise UsageError(
                 f"--{plugin}: passwords are not allowed in the address; use a key in ~/.ssh or the SSH agent"

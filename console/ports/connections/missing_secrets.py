@@ -7,7 +7,7 @@ from console.cluster.base.immutable import Immutable
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.connections.file import list_secret_references
 from console.ports.system.error import OperatorError
-from console.ports.system.files import write_atomically
+from console.ports.system.files import expand_home, write_atomically
 from console.ports.system.imports import load_keyring
 
 
@@ -24,7 +24,7 @@ class MissingSecret(Immutable):
     def store(self, value: str) -> None:
         """Store it for this user only. Raises OperatorError."""
         if self.source == "file":
-            _write_file(Path(self.name).expanduser(), value)
+            _write_file(expand_home(self.name), value)
             return
         keyring = load_keyring()
         service, _, user = self.name.partition("/")
@@ -46,7 +46,7 @@ def find_missing_secrets(file: ClusterFile) -> dict[MissingSecret, list[str]]:
 
 def _can_create(source: str, name: str) -> bool:
     if source == "file":
-        return _is_free_in_own_folder(Path(os.path.expanduser(name)))  # noqa: PTH111 - no error for an unknown user
+        return _is_free_in_own_folder(expand_home(name))
     return source == "keyring" and _is_free_in_keyring(name)
 
 

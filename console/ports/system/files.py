@@ -7,6 +7,11 @@ import tempfile
 from pathlib import Path
 
 
+def expand_home(path: str | Path) -> Path:
+    """Replace `~` or `~USER`. An unknown user stays, as in a shell."""
+    return Path(os.path.expanduser(path))  # noqa: PTH111 - `Path.expanduser` raises RuntimeError for it
+
+
 def read_limited(path: Path, limit_bytes: int) -> bytes:
     """The contents of a file. Raises OSError, and ValueError with the fix if it exceeds the limit."""
     with path.open("rb") as file:

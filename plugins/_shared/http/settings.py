@@ -5,12 +5,11 @@ import ssl
 from collections.abc import AsyncIterator, Iterator, Mapping
 from contextlib import asynccontextmanager
 from datetime import datetime
-from pathlib import Path
 from urllib.parse import urlsplit
 
 import msgspec
 
-from console.api import Health, Immutable, Reason, ReasonCode, Secret, Tunnel, TunnelError
+from console.api import Health, Immutable, Reason, ReasonCode, Secret, Tunnel, TunnelError, expand_home
 from plugins._shared.tunnel import fail_on_tunnel_loss
 
 MAX_BODY_BYTES = 64 * 1024
@@ -94,7 +93,7 @@ def make_tls_context(scheme: str, ca_file: str) -> ssl.SSLContext:
     if scheme != "https":
         return ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # has no authorities, and is fast to create
     try:
-        return ssl.create_default_context(cafile=Path(ca_file).expanduser() if ca_file else None)
+        return ssl.create_default_context(cafile=expand_home(ca_file) if ca_file else None)
     except OSError as error:
         reason = error.strerror or "no certificates in PEM format"
         raise ValueError(f"cannot use ca_file {ca_file}: {reason}") from None
