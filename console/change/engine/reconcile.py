@@ -25,6 +25,7 @@ class StepObservation(Immutable):
     evidence: str
     is_unchanged: bool
     """The state is still that from before the step."""
+    is_partly_applied: bool = False
 
     @property
     def summary(self) -> str:
@@ -38,15 +39,20 @@ def observe_steps(plan: Plan, started: int, snapshot: Snapshot, since_s: float) 
         result = step.proof.evaluate(snapshot, since_s)
         failure = StepState.INDETERMINATE if result.is_data_missing else StepState.NOT_APPLIED
         state = StepState.APPLIED if result.is_satisfied else failure
-        observations.append(StepObservation(number, step.description, state, result.message, result.is_unchanged))
+        observation = StepObservation(
+            number, step.description, state, result.message, result.is_unchanged, result.is_partly_applied
+        )
+        observations.append(observation)
     return tuple(observations)
 
 
 def find_resume_step(plan: Plan, observations: Sequence[StepObservation]) -> int:
-    """The step to resume with: the one after the last change that is in effect.
+    """The step to resume with: the one that was cut off, or the one after the last change that is in effect.
 
     The proof of an earlier change may have been invalidated by a later one. A wait changes nothing and is repeated.
     """
+    if observations and observations[-1].is_partly_applied:
+        return observations[-1].step
     applied = [seen.step for seen in observations if seen.state is StepState.APPLIED]
     return max((number for number in applied if not plan.steps[number - 1].op.is_wait), default=0) + 1
 

@@ -20,6 +20,8 @@ class ProofResult(Immutable):
     """There is no data yet to decide it."""
     is_permanent_failure: bool = False
     """It cannot hold any more: waiting is pointless."""
+    is_partly_applied: bool = False
+    """A part of the operation is in effect, so that earlier steps cannot be repeated; the rest can follow."""
 
 
 def is_outdated(age_s: float | None, since_s: float) -> bool:

@@ -3,6 +3,7 @@
 from statistics import median
 
 from msgspec import field
+from msgspec.structs import replace
 
 from console.change.model.proof import Proof, ProofResult
 from console.change.pools.operations import BackendServer, ServerSpec
@@ -59,9 +60,11 @@ class ServerDeleted(Immutable, Proof, tag="Gone"):
         for entry in self.backend_servers:
             if reason := explain_missing_data(snapshot, entry, since_s):
                 return ProofResult(False, reason, is_data_missing=True)
-            if find_pool_member(snapshot, entry):
-                return ProofResult(False, f"{entry} still exists")
-        return ProofResult(True, self.description)
+        left = {entry: pool for entry in self.backend_servers if (pool := find_pool_member(snapshot, entry))}
+        if not left:
+            return ProofResult(True, self.description)
+        is_partial = len(left) < len(self.backend_servers) and all(pool.admin is Admin.MAINT for pool in left.values())
+        return ProofResult(False, f"{next(iter(left))} still exists", is_partly_applied=is_partial)
 
 
 class PassesHealthChecks(Immutable, Proof, tag="Passes"):
@@ -93,6 +96,12 @@ class ServesWithoutErrors(Immutable, Proof, tag="ServesWell"):
         return f"{weight}, is healthy, fails no request and is not much slower than the others"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+        pools = (find_fresh_pool_member(snapshot, entry, since_s)[0] for entry, _ in self.weights)
+        is_in_service = all(pool and pool.admin is Admin.READY for pool in pools)
+        result = self._evaluate_service(snapshot, since_s)
+        return replace(result, is_partly_applied=is_in_service and not result.is_satisfied)
+
+    def _evaluate_service(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         """A failed request is final; every other condition may still be met."""
         entries = tuple(entry for entry, _ in self.weights)
         for pool in filter(None, (find_pool_member(snapshot, entry) for entry in entries)):

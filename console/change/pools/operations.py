@@ -249,8 +249,19 @@ async def _add_server(plugins: PluginInstances, entry: ServerSpec) -> None:
             if entry.has_health_check:
                 await plugin.enable_check(backend, server)
         raise
+    except Refused:
+        if not await _is_added(plugins, entry):
+            raise
     if entry.has_health_check:
         await plugin.enable_check(backend, server)
+
+
+async def _is_added(plugins: PluginInstances, spec: ServerSpec) -> bool:
+    """Whether the server is already there as this operation adds it, as after a run that was killed in it."""
+    location = spec.location
+    view = await plugins.get_balancer(location.balancer).look()
+    expected = (location.backend, location.server, spec.address, Admin.MAINT)
+    return any((entry.backend, entry.server, entry.address, entry.admin) == expected for entry in view.servers)
 
 
 def update_pool_members(

@@ -91,7 +91,23 @@ def _list_reload_notes(snapshot: Snapshot, server: AppServer) -> Iterator[str]:
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     """After the deletion, only the lines in the configuration are left to remove."""
     server = snapshot.find_app_server(plan.target)
-    return make_plan(snapshot, plan.target, plan.parameters).checks if server and server.entries else ()
+    if not (server and server.entries):
+        return ()
+    return (*make_plan(snapshot, plan.target, plan.parameters).checks, *_check_partly_deleted(server, plan))
+
+
+def _check_partly_deleted(server: AppServer, plan: Plan) -> Iterator[Check]:
+    """The steps that take it out of service cannot be repeated where it is already deleted."""
+    planned = {entry for step in plan.steps if isinstance(step.op, DeleteServers) for entry in step.op.backend_servers}
+    deleted = planned - set(pool.list_backend_entries(server))
+    if deleted and any(entry.admin is not Admin.MAINT for entry in server.entries):
+        yield Check(
+            name=f"{server.name} in maintenance where it is not deleted",
+            ok=False,
+            actual="no",
+            expected="yes",
+            fix=f"close this run, and run `remove-server {server.name}` again",
+        )
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:

@@ -94,6 +94,22 @@ def collect_kills(session: Session) -> Iterator[list[Kill]]:
         yield kills
 
 
+@contextmanager
+def collect_kills_between_commands() -> Iterator[list[Kill]]:
+    """The state before each command to a load balancer, so that operations are cut off in the middle."""
+    kills: list[Kill] = []
+
+    def capture(command: str) -> None:
+        state = copy.deepcopy(replace(world(CLUSTER), _subscribers=set()))
+        for balancer in state.balancers.values():
+            balancer.before_command_hook = lambda _: None
+        kills.append(Kill(command, "", state))
+
+    for balancer in world(CLUSTER).balancers.values():
+        balancer.before_command_hook = capture
+    yield kills
+
+
 async def kill_run(folder: Path, action: str, target: str) -> World:
     """ann's console is killed after the first operation of a run."""
     async with open_console(folder, "ann") as ann:

@@ -12,9 +12,18 @@ from console.change.runbook.execution import RunbookRun
 from console.cluster.base.outcome import Outcome
 from console.cluster.snapshot import Admin
 from plugins.memory import world
-from tests.change.action_cases import Example, complete, parametrize_examples
+from tests.change.action_cases import Example, complete, list_differences, parametrize_examples, read_all
 from tests.change.runbook.operator import Says, followed
-from tests.change.team.colleagues import CLUSTER, collect_kills, confirm, kill_run, open_console, start_patch, take_over
+from tests.change.team.colleagues import (
+    CLUSTER,
+    collect_kills,
+    collect_kills_between_commands,
+    confirm,
+    kill_run,
+    open_console,
+    start_patch,
+    take_over,
+)
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 
@@ -77,6 +86,40 @@ async def test_each_action_is_planned_again_and_finished(
             assert await asyncio.wait_for(run.wait(), 120) is Outcome.DONE, run.events[-1].message
             assert run.plan.steps == ann.run.plan.steps
         assert state.command_log == commands
+
+
+@pytest.mark.parametrize("rolls_back", [False, pytest.param(True, marks=pytest.mark.slow)])
+@parametrize_examples("app")
+async def test_an_operation_that_was_cut_off_is_finished_or_rolled_back(
+    tmp_path: Path, action: str, example: Example, rolls_back: bool
+) -> None:
+    async with open_console(tmp_path, "ann", failover=example.failover) as ann:
+        plan = await example.prepare(ann, action)
+        before = await read_all(ann)
+        with collect_kills_between_commands() as kills:
+            after = await complete(ann, plan)
+    for number, kill in enumerate(kills):
+        kill.restore()
+        async with open_console(tmp_path / str(number), "bob", failover=example.failover) as bob:
+            id = await take_over(bob)
+            run = (bob.undo if rolls_back else bob.resume)(id, confirm(bob, id))
+            assert await run.wait() is Outcome.DONE, (kill.kind, run.events[-1].message)
+            assert not list_differences(before if rolls_back else after, await read_all(bob)), kill.kind
+
+
+async def test_a_partly_deleted_server_that_serves_again_is_not_deleted(tmp_path: Path) -> None:
+    async with open_console(tmp_path, "ann") as ann:
+        with collect_kills_between_commands() as kills:
+            await complete(ann, ann.make_plan("remove-server", "app1"))
+    state = kills[-1].restore()
+    state.balancers["lb2"].admin_states["web", "app1"] = Admin.READY
+    commands = list(state.command_log)
+    async with open_console(tmp_path, "bob") as bob:
+        id = await take_over(bob)
+        run = bob.resume(id, confirm(bob, id))
+        assert await run.wait() is Outcome.REFUSED
+    assert "run `remove-server app1` again" in run.events[-1].message
+    assert state.command_log == commands
 
 
 async def test_a_single_run_is_rolled_back(tmp_path: Path) -> None:
