@@ -118,7 +118,7 @@ def test_mongodb_refuses_a_change_of_the_implicit_default_write_concern(tmp_path
 
 def test_an_empty_mongod_in_place_of_a_lost_arbiter_votes_at_once(tmp_path: Path) -> None:
     """`force-reconfigure` recommends this if MongoDB refuses the forced configuration."""
-    members = [member(0), member(1), member(2, **ARBITER)]
+    members = [member(0), member(1, priority=0), member(2, **ARBITER)]  # only the first can win the election
     with mongod(tmp_path / "m0", 0) as left:
         with mongod(tmp_path / "m1", 1), mongod(tmp_path / "m2", 2):
             left.admin.command("replSetInitiate", {"_id": "rs0", "members": members})

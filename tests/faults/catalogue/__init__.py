@@ -89,6 +89,7 @@ def measure(seed: int) -> Sequence[Figure]:
     with tempfile.TemporaryDirectory(prefix="wk-") as folder:
         report = Path(folder) / "report.xml"
         options = ["--quiet", "--tb=short", f"--hypothesis-seed={seed}", f"--junit-xml={report}"]
+        options += ["-W", "ignore:The --hypothesis-seed"]  # some tests always use the same examples
         subprocess.run(
             [sys.executable, "-m", "pytest", *options, *(f"{file}::{name}" for file, name in tests)],
             cwd=ROOT,

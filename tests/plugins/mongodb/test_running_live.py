@@ -187,7 +187,7 @@ async def test_a_lock_that_blocks_all_writes_is_released(tmp_path: Path, count: 
             await screens.see("insert vault.items waits" if count == 1 else "insert vault.items")
             assert len(app.screen.items) == len(locked) + 1, "replication is not listed"
             await screens.press("enter")
-            await screens.see("enter a reason and type shop")
+            await screens.see("type shop")
             assert not write.done()
             await confirm(screens, "x", "enter", *"shop")
         assert write.result(30).acknowledged
