@@ -64,6 +64,10 @@ class Kill:
         return world(CLUSTER)
 
 
+def _copy_world() -> World:
+    return copy.deepcopy(replace(world(CLUSTER), _subscribers=set()))
+
+
 @contextmanager
 def collect_kills(session: Session) -> Iterator[list[Kill]]:
     """Each different state of the cluster and of the shared run, also between an intent and its operation."""
@@ -74,7 +78,7 @@ def collect_kills(session: Session) -> Iterator[list[Kill]]:
         now, last = world(CLUSTER), kills[-1].state if kills else World()
         is_new = (now.command_log, now.lease_store.documents) != (last.command_log, last.lease_store.documents)
         if is_new and any(work.is_unfinished for work in session.team.list_runs()):
-            kills.append(Kill(kind, stage, copy.deepcopy(replace(now, _subscribers=set()))))
+            kills.append(Kill(kind, stage, _copy_world()))
 
     async def capture_and_append(kind: str, **fields: Any) -> Record:
         nonlocal stage
@@ -94,20 +98,19 @@ def collect_kills(session: Session) -> Iterator[list[Kill]]:
         yield kills
 
 
-@contextmanager
-def collect_kills_between_commands() -> Iterator[list[Kill]]:
-    """The state before each command to a load balancer, so that operations are cut off in the middle."""
+def collect_kills_between_commands() -> list[Kill]:
+    """A list that from now on gets the state before each command to a load balancer, also within an operation."""
     kills: list[Kill] = []
 
     def capture(command: str) -> None:
-        state = copy.deepcopy(replace(world(CLUSTER), _subscribers=set()))
+        state = _copy_world()
         for balancer in state.balancers.values():
             balancer.before_command_hook = lambda _: None
         kills.append(Kill(command, "", state))
 
     for balancer in world(CLUSTER).balancers.values():
         balancer.before_command_hook = capture
-    yield kills
+    return kills
 
 
 async def kill_run(folder: Path, action: str, target: str) -> World:

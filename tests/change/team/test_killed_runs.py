@@ -96,8 +96,8 @@ async def test_an_operation_that_was_cut_off_is_finished_or_rolled_back(
     async with open_console(tmp_path, "ann", failover=example.failover) as ann:
         plan = await example.prepare(ann, action)
         before = await read_all(ann)
-        with collect_kills_between_commands() as kills:
-            after = await complete(ann, plan)
+        kills = collect_kills_between_commands()
+        after = await complete(ann, plan)
     for number, kill in enumerate(kills):
         kill.restore()
         async with open_console(tmp_path / str(number), "bob", failover=example.failover) as bob:
@@ -109,8 +109,8 @@ async def test_an_operation_that_was_cut_off_is_finished_or_rolled_back(
 
 async def test_a_partly_deleted_server_that_serves_again_is_not_deleted(tmp_path: Path) -> None:
     async with open_console(tmp_path, "ann") as ann:
-        with collect_kills_between_commands() as kills:
-            await complete(ann, ann.make_plan("remove-server", "app1"))
+        kills = collect_kills_between_commands()
+        await complete(ann, ann.make_plan("remove-server", "app1"))
     state = kills[-1].restore()
     state.balancers["lb2"].admin_states["web", "app1"] = Admin.READY
     commands = list(state.command_log)
