@@ -1,6 +1,7 @@
 """Input that once crashed a parser, one example of each kind."""
 
 import math
+import time
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -26,7 +27,6 @@ from plugins.ssh.keys import KeySources
 from tests.faults import samples
 from tests.faults.answers import Host
 from tests.faults.parsed import BODIES, CONTAINER, NGINX_HOST, PROXMOX, UNIT
-from tests.faults.parsers import limit_cpu_time
 from tests.faults.reads import Files, asking, looking, records_of
 
 LONG = "9" * 5000
@@ -53,11 +53,15 @@ def test_haproxy_statistics_with_an_invalid_number(number: str) -> None:
 
 
 @pytest.mark.thorough
-async def test_nginx_with_thousands_of_nested_blocks() -> None:
-    text = "upstream app { server a:1; }" + "a {" * 100_000 + "}" * 100_000
-    with limit_cpu_time():
-        balancer = await ConfigReader.read("/etc/nginx.conf", Files(text))
-    assert [server.address for server in balancer.servers] == ["a"]
+async def test_nested_nginx_blocks_take_about_as_long_as_blocks_in_a_row() -> None:
+    async def measure_cpu_s(blocks: str) -> float:
+        start_s = time.process_time()
+        balancer = await ConfigReader.read("/etc/nginx.conf", Files("upstream app { server a:1; }" + blocks))
+        assert [server.address for server in balancer.servers] == ["a"]
+        return time.process_time() - start_s
+
+    count = 40_000
+    assert await measure_cpu_s("a {" * count + "}" * count) < 5 * await measure_cpu_s("a {}" * count)
 
 
 @pytest.mark.parametrize(
