@@ -23,7 +23,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.layout import NodeLine
 from console.cluster.text import format_name_suggestion, inflect
 from console.ports.secrets import describe_error
-from console.ports.system.files import describe_world_writable_risk
+from console.ports.system.files import describe_world_writable_risk, is_missing
 
 if TYPE_CHECKING:  # not imported before the first frame, to start faster
     from importlib.metadata import EntryPoint, EntryPoints
@@ -99,7 +99,7 @@ class PluginLoader(Immutable):
         stems = {
             entry.stem.replace("_", "-")
             for folder in self.folders
-            if folder.is_dir()
+            if not is_missing(folder) and not folder.is_file()
             for entry in folder.iterdir()
             if (entry.suffix == ".py" or (entry / "__init__.py").is_file()) and not entry.name.startswith(("_", "."))
         }
@@ -138,14 +138,15 @@ class PluginLoader(Immutable):
             return sys.modules[qualified]
         try:
             path = self._find_path(name)
+            insecure = not path.is_relative_to(find_bundled_dir("plugins")) and describe_world_writable_risk(path)
         except PluginError:
             if entry := next(iter(_list_entry_points().select(name=name)), None):
                 return _import_installed(entry)
             raise
         except OSError as error:
-            fix = "check its name, and the permissions of the plugin folder"
+            fix = f"check the permissions of {error.filename} and of the folders above it"
             raise PluginError(f"cannot look for plugin '{name}': {error.strerror}; {fix}") from error
-        if not path.is_relative_to(find_bundled_dir("plugins")) and (insecure := describe_world_writable_risk(path)):
+        if insecure:
             raise PluginError(f"plugin '{name}' at {path} runs with your rights, but {insecure}")
         self._join_namespace()
         spec = importlib.util.spec_from_file_location(qualified, path)
@@ -170,7 +171,7 @@ class PluginLoader(Immutable):
     def _find_path(self, name: str) -> Path:
         for folder in self.folders:
             for path in (folder / f"{_to_module_name(name)}.py", folder / _to_module_name(name) / "__init__.py"):
-                if path.is_file():
+                if not is_missing(path):
                     return path
         names = self.list_names()
         raise PluginError(f"no plugin '{name}'; {format_name_suggestion(name, names)}there are: {', '.join(names)}")

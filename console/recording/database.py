@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from console.ports.system.error import OperatorError
+from console.ports.system.files import is_missing
 
 FORMAT_VERSION = 1
 SQLITE_APPLICATION_ID = int.from_bytes(b"WKRC")
@@ -204,12 +205,3 @@ def _check_readable(path: Path) -> None:
         f"Cannot read {path}: it is not a file that this user may read. "
         "To share a recording, set `group` in [recording] and add the user to that group"
     )
-
-
-def is_missing(path: Path) -> bool:
-    """False if it may exist in a directory that this user cannot read."""
-    try:
-        path.stat()
-    except OSError as error:
-        return not isinstance(error, PermissionError)
-    return False

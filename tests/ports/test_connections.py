@@ -1,6 +1,7 @@
 """The connection test: each kind of failure has its own row and a fix."""
 
 import asyncio
+import os
 from collections.abc import Mapping
 from contextlib import aclosing
 from dataclasses import replace
@@ -203,7 +204,7 @@ async def test_a_pool_server_without_a_node_is_shown_with_the_table_to_add(tmp_p
 async def test_a_directory_of_another_user_cannot_hold_the_journal(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("os.access", lambda path, mode: False)
+    monkeypatch.setattr("os.access", lambda path, mode: mode == os.F_OK and Path(path).exists())
     found = await rows(tmp_path, 'name = "c"\n')
     row = found["journal", "directory"]
     assert row.status is ConnectionTestStatus.FAILED

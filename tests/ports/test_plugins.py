@@ -217,7 +217,7 @@ def test_plugin_names_have_dashes_and_file_names_underscores(tmp_path: Path) -> 
 
 
 def test_a_name_that_the_file_system_refuses_is_reported(tmp_path: Path) -> None:
-    with pytest.raises(PluginError, match=r"cannot look for plugin 'x+': File name too long; check its name"):
+    with pytest.raises(PluginError, match=r"no plugin 'x+'"):
         PluginLoader((tmp_path,)).load("x" * 300, "health")
 
 

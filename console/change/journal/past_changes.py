@@ -7,6 +7,7 @@ from pathlib import Path
 from console.change.journal.record import Record
 from console.change.journal.run_state import RunState, list_past_changes
 from console.change.journal.store import JOURNAL_FILE, Journal
+from console.ports.system.files import is_missing
 
 MAX_RECORDS = 2000
 
@@ -14,7 +15,7 @@ MAX_RECORDS = 2000
 @contextmanager
 def open_for_reading(folder: Path, journal: Journal | None = None) -> Iterator[Journal | None]:
     """The journal that is already open, or else that of the state directory; None if there is none yet."""
-    if journal is not None or not (folder / JOURNAL_FILE).exists():
+    if journal is not None or is_missing(folder / JOURNAL_FILE):
         yield journal
         return
     with closing(Journal.open(folder, "", read_only=True)) as opened:

@@ -1,5 +1,6 @@
 """Tests whether changes can be journaled, without adding a record to the real journal."""
 
+import os
 import sqlite3
 from contextlib import closing
 from pathlib import Path
@@ -14,7 +15,7 @@ from console.change.journal.store import JOURNAL_FILE, Journal, make_read_error
 
 def check_journal(state_dir: Path) -> str:
     """Open the journal if it exists, and write a temporary one on the same disk. Raises JournalError with the fix."""
-    folder = next(folder for folder in (state_dir, *state_dir.parents) if folder.exists())
+    folder = next(folder for folder in (state_dir, *state_dir.parents) if os.access(folder, os.F_OK))
     if folder == state_dir:
         ensure_private_folder(state_dir)
         _check_existing(state_dir / JOURNAL_FILE)

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import os
 import sqlite3
 import threading
 import time
@@ -47,6 +48,7 @@ from console.change.journal.record import (
 )
 from console.change.journal.run_state import RunState, list_unfinished_runs
 from console.cluster.base.masking import mask_values
+from console.ports.system.files import is_missing
 from console.ports.system.process import RECORD_ORIGIN_KEY
 
 JOURNAL_FILE = "journal.sqlite3"
@@ -293,6 +295,8 @@ def read_first_version(folder: Path) -> str:
 
 def make_read_error(path: Path, error: sqlite3.Error) -> JournalError:
     """The error for a journal that cannot be opened."""
+    if not is_missing(path) and not os.access(path, os.R_OK):
+        return JournalError(f"Cannot read journal {path}: Permission denied. Run as its owner, or change --state-dir")
     return JournalError(
         f"Cannot read journal {path}: {error}. To start a new one, move the file and {ANCHOR_FILE} away"
     )

@@ -20,6 +20,7 @@ from console.cli.output.tables import print_sections
 from console.cluster.base.times import format_time
 from console.cluster.text import clean
 from console.ports.system.error import OperatorError
+from console.ports.system.files import is_missing
 from console.ports.team.board import UNSUPPORTED_REASON
 from console.ports.team.summaries import SharedRun
 from console.presentation.records import change_to_json, summarize_change, summarize_record
@@ -111,7 +112,7 @@ async def confirm_takeover(session: Session, takeover: Takeover, reason: str, *,
 @asynccontextmanager
 async def _open_team() -> AsyncIterator[Session]:
     settings = get_settings()
-    read_only = settings.read_only or not (settings.state_dir / JOURNAL_FILE).exists()
+    read_only = settings.read_only or is_missing(settings.state_dir / JOURNAL_FILE)
     async with open_session(settings.read_cluster_file(), read_only=read_only) as session:
         await session.team.refresh()
         if session.sharing and not session.team.problem:

@@ -42,6 +42,10 @@ def run_for_exit_code(command: Callable[[], int | None]) -> int:
         if getattr(crash, "errno", None) in (errno.EMFILE, errno.ENFILE):
             echo("Error: Too many open files. Raise the limit: `ulimit -n 1024`", err=True)
             return 1
+        if isinstance(crash, PermissionError) and crash.filename:
+            fix = "Check the owner and mode of it and of the directories above it"
+            echo(f"Error: Cannot access {crash.filename}: {crash.strerror}. {fix}", err=True)
+            return 1
         echo(f"Unexpected error: {describe_error(crash)}", err=True)
         echo("This is a bug. Set WATCHKEEPER_TRACEBACK=1 to see the traceback", err=True)
         return 1

@@ -145,7 +145,7 @@ class Settings:
 
     def _select_lab_by_default(self) -> bool:
         """Select the lab and say so, if it runs and there is no other cluster; returns whether it was selected."""
-        if self._selection or not (self.main_state_dir / LAB_CLUSTER_FILE).exists() or self.find_clusters():
+        if self._selection or not os.access(self.main_state_dir / LAB_CLUSTER_FILE, os.F_OK) or self.find_clusters():
             return False
         echo(f"Using the running lab, because there is no cluster file in {self.config_dir / 'clusters'}.", err=True)
         self.cluster = "lab"

@@ -40,5 +40,6 @@ def find_runbooks(config_dir: Path) -> dict[str, Path]:
 
 def select_state_dir(state_dir: Path, cluster_file: Path) -> Path:
     """The directory for the journal and the recording of a cluster: the lab of a demo has its own."""
-    is_demo = cluster_file.absolute() == state_dir / LAB_CLUSTER_FILE and (state_dir / DEMO_MARKER_FILE).exists()
+    is_lab = cluster_file.absolute() == state_dir / LAB_CLUSTER_FILE
+    is_demo = is_lab and os.access(state_dir / DEMO_MARKER_FILE, os.F_OK)
     return state_dir / DEMO_STATE_DIR if is_demo else state_dir

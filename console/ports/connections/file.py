@@ -14,6 +14,7 @@ from console.ports.instances import PluginInstances
 from console.ports.plugins import PluginLoader
 from console.ports.secrets import SECRET_SOURCES, resolve_secret
 from console.ports.system.error import OperatorError
+from console.ports.system.files import is_missing
 
 MIN_FREE_BYTES = 64 * 2**20
 """Free space that the journal should have."""
@@ -70,10 +71,10 @@ async def check_secret(reference: object) -> str:
 
 async def check_state_dir(state_dir: Path) -> str:
     """Test whether the journal can be written. Raises CheckFailed."""
-    existing = next(folder for folder in (state_dir, *state_dir.parents) if folder.exists())
+    existing = next(folder for folder in (state_dir, *state_dir.parents) if os.access(folder, os.F_OK))
     journal = state_dir / "journal.sqlite3"
     for path, mode in ((existing, os.W_OK | os.X_OK), (journal, os.R_OK | os.W_OK)):
-        if path.exists() and not os.access(path, mode):
+        if not is_missing(path) and not os.access(path, mode):
             raise CheckFailed(
                 f"this user cannot write to {path}: changes need a journal",
                 f"Change its owner with chown, or give another directory with --state-dir (now {state_dir})",

@@ -12,6 +12,18 @@ def expand_home(path: str | Path) -> Path:
     return Path(os.path.expanduser(path))  # noqa: PTH111 - `Path.expanduser` raises RuntimeError for it
 
 
+def is_missing(path: Path) -> bool:
+    """False if it may exist in a directory that this user cannot read.
+
+    There, `Path.exists` raises PermissionError, and since Python 3.14 it returns False.
+    """
+    try:
+        path.stat()
+    except (OSError, ValueError) as error:
+        return not isinstance(error, PermissionError)
+    return False
+
+
 def read_limited(path: Path, limit_bytes: int) -> bytes:
     """The contents of a file. Raises OSError, and ValueError with the fix if it exceeds the limit."""
     with path.open("rb") as file:
