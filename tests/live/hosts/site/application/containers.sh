@@ -34,6 +34,8 @@ mountpoint --quiet /proc/sys/net || mount --bind /proc/sys/net /proc/sys/net
 for folder in /proc/sys/net $(findmnt --noheadings --list --types cgroup --output TARGET); do
     mount --options remount,bind,rw "$folder"
 done
+# This host has no udev, so a new container can change the MAC address of Podman's bridge. Tell the running ones.
+echo 1 >/proc/sys/net/ipv4/conf/all/arp_notify
 make_image localhost/nginx:1.22 /usr/sbin/nginx /etc/nginx/fastcgi_params /var/lib/nginx
 make_image localhost/php:8.2 /usr/sbin/php-fpm8.2 /usr/bin/php /usr/lib/php/20220829 /etc/php /usr/share/zoneinfo/UTC \
     /usr/sbin/cron /var/spool/cron /bin/sh /etc/pam.d /etc/security /lib/x86_64-linux-gnu/security /etc/shadow
