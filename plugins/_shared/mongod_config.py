@@ -30,15 +30,13 @@ def find_ini_line(text: str) -> int | None:
     return next((number if re.match(r"[\w.]+\s*=", line) else None for number, line in _list_lines(text)), None)
 
 
-def parse_ini(text: str) -> dict[str, str]:
-    """The values by their names, which are those of the command line."""
-    settings = {}
+def parse_ini(text: str) -> Iterator[tuple[int, str, str]]:
+    """Line, name and value of each setting; the names are those of the command line."""
     for number, line in _list_lines(text):
         name, separator, value = line.partition("=")
         if not separator:
             raise Refused(f"line {number}: expected name=value, as in the lines before it")
-        settings[name.strip()] = value.strip()
-    return settings
+        yield number, name.strip(), value.strip()
 
 
 def compose_config(text: str) -> yaml.MappingNode | None:

@@ -18,6 +18,9 @@ COMMAND_TIMEOUT_S = 8.0
 DEFAULT_MONGOD_ARGUMENTS = ("--config", DEFAULT_CONFIG_PATH)
 DEFAULT_PORT_BY_ROLE = {"shardsvr": 27018, "configsvr": 27019}
 SETTING_BY_OPTION = {"--port": "net.port", "--dbpath": "storage.dbPath", "--logpath": "systemLog.path"}
+ENABLING_VALUES = frozenset({"", "true", "yes", "on", "1"})
+DECIMAL_PATTERN = re.compile(r"([1-9][0-9]*)?")
+"""Or no value. mongod reads 027017 as an octal number."""
 ARGUMENT_PATTERN = re.compile(r"--?(?P<name>config|port|dbpath|logpath)(?:=(?P<value>.*))?|-f(?P<path>(?!ork$).+)?")
 
 
@@ -37,13 +40,20 @@ def parse_config(text: str) -> dict[str, str]:
     from . import mongod_config  # here, to start the console faster
 
     if mongod_config.find_ini_line(text):
-        pairs = mongod_config.parse_ini(text).items()
-        return parse_arguments([f"--{name}" if value == "true" else f"--{name}={value}" for name, value in pairs])
+        return parse_arguments([_convert_to_argument(*setting) for setting in mongod_config.parse_ini(text)])
     settings = mongod_config.parse_nodes(text)
-    if not re.fullmatch(r"([1-9]\d*)?", mongod_config.get_text(settings, "net.port")):  # 027017 is octal
+    if not DECIMAL_PATTERN.fullmatch(mongod_config.get_text(settings, "net.port")):
         raise Refused(f"line {mongod_config.get_line(settings['net.port'])}: net.port is not a decimal number")
     names = {**SETTING_BY_OPTION, "role": "sharding.clusterRole"}
     return {option: value for option, name in names.items() if (value := mongod_config.get_text(settings, name))}
+
+
+def _convert_to_argument(line: int, name: str, value: str) -> str:
+    """A setting of the old format as on the command line."""
+    if name == "port" and not DECIMAL_PATTERN.fullmatch(value):
+        raise Refused(f"line {line}: port is not a decimal number")
+    is_role = name in DEFAULT_PORT_BY_ROLE and value.lower() in ENABLING_VALUES
+    return f"--{name}" if is_role else f"--{name}={value}"
 
 
 def add_defaults(options: Mapping[str, str]) -> dict[str, str]:

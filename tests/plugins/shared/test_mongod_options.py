@@ -51,13 +51,15 @@ def test_mongod_reads_the_same(text: str, tmp_path: Path) -> None:
         ("storage:\n  dbPath: /a\nstorage.dbPath: /b", "line 3: storage.dbPath is already set in line 2"),
         ("systemLog: {path: {__exec: x}}", "line 1: systemLog.path comes from a command"),
         ("net:\n  port: 027017", "line 2: net.port is not a decimal number"),
+        ("dbpath=/d\nport=027017", "line 2: port is not a decimal number"),
+        ("port=+27018", "line 1: port is not a decimal number"),
         ("a: &a {b: *a}", "line 1: an alias contains itself"),
         ("a: {{ b }}", "line 1: expected the name of a setting"),
         ("dbpath=/d\nfork\n", "line 2: expected name=value"),
         ('\na: "\\U99999999"', "line 2: invalid YAML"),
         ("[" * 5000, "nested too deeply"),
     ],
-    ids=range(14),
+    ids=range(16),
 )
 def test_what_is_not_read_has_line_and_cause(text: str, cause: str) -> None:
     with pytest.raises(api.Refused, match=cause):
@@ -72,6 +74,11 @@ def test_every_form_of_an_argument_is_read(command: str) -> None:
 def test_the_default_port_depends_on_the_role() -> None:
     found = [parse_config(""), parse_config("shardsvr=true"), parse_config("sharding.clusterRole: configsvr")]
     assert [add_defaults(options)["--port"] for options in found] == ["27017", "27018", "27019"]
+
+
+@pytest.mark.parametrize("value", ["True", "yes", "on", "1", ""])
+def test_every_value_that_enables_a_role_in_the_old_format_is_read(value: str) -> None:
+    assert parse_config(f"shardsvr={value}") == {"role": "shardsvr"}
 
 
 @pytest.mark.parametrize(
