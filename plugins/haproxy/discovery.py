@@ -120,18 +120,20 @@ def _parse_balancer(lines: Sequence[Line], parts: Sequence[str], files: api.File
             _parse_backend_line(draft, line, name)
             if added := draft.notes[note_count:]:
                 draft.notes_by_backend[name] = tuple(dict.fromkeys((*draft.notes_by_backend.get(name, ()), *added)))
+    tcp_backends = tuple(_list_tcp_backends(unconditional, draft))
+    frontends = tuple(_read_frontends(unconditional, draft, tcp_backends))
     socket, notes = choose_socket(draft.sockets, files)
     return api.WrittenBalancer(
         settings={"socket": socket, **_make_config_setting(socket, parts), "backends": tuple(draft.backends)},
         servers=tuple(
             replace(server, backends=tuple(draft.backends_by_server[key])) for key, server in draft.servers.items()
         ),
-        frontends=tuple(find_frontends(unconditional)),
+        frontends=frontends,
         notes=(*notes, *dict.fromkeys(draft.notes)),
         check_notes=tuple(sorted(draft.health_check_notes)),
         notes_by_backend=draft.notes_by_backend,
         backends_setting="backends",
-        tcp_backends=tuple(_list_tcp_backends(unconditional, draft)),
+        tcp_backends=tcp_backends,
         ca_files=tuple(dict.fromkeys(_list_ca_files(unconditional, draft))),
     )
 
@@ -228,7 +230,12 @@ def _add_server(draft: DiscoveredBalancerConfig, name: str, host: str, port: int
     if not check.settings.path and backend in draft.host_by_backend:
         check.settings = replace(check.settings, host=draft.host_by_backend[backend])
     key = host, port
-    draft.backends_by_server.setdefault(key, []).append(backend)
+    backends = draft.backends_by_server.setdefault(key, [])
+    if backend in backends:
+        other = draft.servers[key].name
+        draft.notes.append(f"{name} in {backend} has the same address as {other}: this file has one node for both")
+        return
+    backends.append(backend)
     server = api.WrittenServer(name=name, address=host, port=port, check=check.settings)
     if port is None and check.settings.port is None:
         draft.notes.append(f"{name} in {backend} has no port of its own: add `port` to its node")
@@ -237,7 +244,7 @@ def _add_server(draft: DiscoveredBalancerConfig, name: str, host: str, port: int
         if key not in draft.health_check_backend_by_server and known.check != server.check:
             draft.notes.append(
                 f"backends send requests to {known.name} with different Host headers or TLS: "
-                f"this file has those of {draft.backends_by_server[key][0]}"
+                f"this file has those of {backends[0]}"
             )
         return
     for phrase in check.unsupported_features:
@@ -253,14 +260,25 @@ def _add_server(draft: DiscoveredBalancerConfig, name: str, host: str, port: int
         )
 
 
-def find_frontends(lines: Iterable[Line]) -> Iterator[api.WrittenFrontend]:
-    """The `bind` addresses of sections that forward requests."""
+def _read_frontends(
+    lines: Iterable[Line], draft: DiscoveredBalancerConfig, tcp_backends: Sequence[str]
+) -> Iterator[api.WrittenFrontend]:
+    """The addresses of sections that forward requests. One that forwards HTTP, but has none to probe, gets a note."""
+    http_backends = draft.backends.keys() - tcp_backends
+    http_sections = http_backends.union(*(draft.backend_configs[name].frontends for name in http_backends))
     for header, mode, body in _list_proxies(lines):
         keywords = {words[0] for words in body}
-        if header[0] != "backend" and keywords & FORWARDING_DIRECTIVES and "disabled" not in keywords:
-            for words in body:
-                if words[0] == "bind" and len(words) > 1 and "accept-proxy" not in words:
-                    yield from _read_bind(words[1], ssl="ssl" in words, http=mode == "http")
+        if header[0] == "backend" or not keywords & FORWARDING_DIRECTIVES or "disabled" in keywords:
+            continue
+        binds = [words[1:] for words in body if words[0] == "bind" and words[1:]]
+        if len(header) == 3:  # before HAProxy 1.6: `listen NAME ADDRESS`
+            binds.append(header[2:])
+        frontends = [frontend for bind in binds for frontend in _read_bind(*bind, http=mode == "http")]
+        if binds and not frontends and http_sections.intersection(header[1:2]):
+            draft.notes.append(
+                f"cannot tell how clients reach {header[1]} at {binds[0][0]}: add a [[probes]] table with their URL"
+            )
+        yield from frontends
 
 
 def _list_proxies(lines: Iterable[Line]) -> Iterator[tuple[list[str], str, SectionLines]]:
@@ -288,9 +306,11 @@ def _split_sections(lines: Iterable[Line]) -> list[SectionLines]:
     return sections
 
 
-def _read_bind(addresses: str, *, ssl: bool, http: bool) -> Iterator[api.WrittenFrontend]:
+def _read_bind(addresses: str, *options: str, http: bool) -> Iterator[api.WrittenFrontend]:
+    if "accept-proxy" in options:
+        return
     for address in addresses.split(","):
         host, port = split_address(address)
         is_tcp = "@" not in address or address.startswith(TCP_PREFIXES)
         if port and is_tcp and "$" not in host and (http or port in WEB_PORTS):
-            yield api.WrittenFrontend(address=host, port=port, tls=ssl or (not http and port == 443))
+            yield api.WrittenFrontend(address=host, port=port, tls="ssl" in options or (not http and port == 443))

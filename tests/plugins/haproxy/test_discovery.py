@@ -289,3 +289,31 @@ async def test_multipath_tcp_addresses_are_read() -> None:
         ("10.0.0.9", 81),
         ("10.0.0.1", 80),
     ]
+
+
+async def test_two_servers_of_a_backend_with_one_address_have_a_note() -> None:
+    found = await read("backend shop\n server a 10.0.0.1:443 check\n server b 10.0.0.1:443 check\n")
+    assert [(server.name, server.backends) for server in found.servers] == [("a", ("shop",))]
+    assert found.notes == ("b in shop has the same address as a: this file has one node for both",)
+
+
+@pytest.mark.parametrize("bind", [":8443", ":80 accept-proxy", "/run/shop.sock"])
+@pytest.mark.parametrize(
+    "sections", ["frontend in\n bind {}\n default_backend shop\nbackend shop", "listen in\n bind {}"]
+)
+async def test_a_frontend_for_http_without_an_address_to_probe_has_a_note(sections: str, bind: str) -> None:
+    found = await read(f"{sections.format(bind)}\n option httpchk GET /\n server a 10.0.0.1:8443 check\n")
+    assert not found.frontends
+    assert found.notes == (
+        f"cannot tell how clients reach in at {bind.split()[0]}: add a [[probes]] table with their URL",
+    )
+
+
+async def test_a_frontend_for_a_database_needs_no_probe() -> None:
+    found = await read("listen db\n bind :27017\n server a 10.0.0.1:27017 check\n")
+    assert (found.frontends, found.notes) == ((), ())
+
+
+async def test_an_address_in_the_first_line_of_a_section_is_a_frontend() -> None:
+    found = await read("listen shop *:5000\n mode http\n server a 10.0.0.1:80\n")
+    assert [(frontend.address, frontend.port) for frontend in found.frontends] == [("*", 5000)]
