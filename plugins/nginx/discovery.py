@@ -1,6 +1,7 @@
 """Reads nginx.conf and its included files to create a cluster file."""
 
 import re
+from collections import defaultdict
 from collections.abc import Container, Iterator, Mapping, Sequence
 from pathlib import PurePosixPath
 
@@ -13,6 +14,7 @@ from console.api import (
     WrittenCheck,
     WrittenFrontend,
     WrittenServer,
+    join_names,
     parse_digits,
     split,
 )
@@ -23,6 +25,7 @@ from .upstreams import (
     ParseError,
     ServerLine,
     Statement,
+    Upstream,
     check_syntax,
     parse_statements,
     parse_upstreams,
@@ -76,37 +79,48 @@ class ConfigReader:
             raise ValueError(
                 f"no `upstream` in {path} and its included files: check that this is the nginx.conf of a load balancer"
             )
-        servers: dict[str, WrittenServer] = {}
-        notes: dict[str, None] = {}
         passes = list(_list_passes(_list_blocks(texts)))
-        checks = {pool: _make_check(scheme, block) for pool, scheme, block in reversed(passes)}
-        for pool, upstream in upstreams.items():
-            for line in upstream.servers:
-                if reason := _check_address(line):
-                    notes[f"a server of {pool} {reason}, {line.words[1][0]}: add a [[nodes]] table for it"] = None
-                    continue
-                host, _, port = line.address.rpartition(":")
-                name = host.strip("[]")
-                known = servers.get(line.address)
-                pools = (*known.backends, pool) if known else (pool,)
-                check = known.check if known and known.check.tls else checks.get(pool, WrittenCheck())
-                servers[line.address] = WrittenServer(
-                    name=name, address=name, port=parse_digits(port), check=check, backends=pools
-                )
-        notes |= dict.fromkeys(_list_skipped(texts, upstreams))
+        servers, server_notes = _read_servers(upstreams, passes)
+        notes = dict.fromkeys((*server_notes, *_list_skipped(texts, upstreams)))
         ca_files = (block.find_value("proxy_ssl_trusted_certificate") for *_, block in passes)
         host_setting: dict[str, str] = {} if files.host else {"host": "local"}
         if host_setting:
             notes["nginx is assumed to run on this machine: if it runs on another host, give ssh://HOST/PATH"] = None
         return WrittenBalancer(
             settings={**host_setting, "upstreams": tuple(upstreams)},
-            servers=tuple(servers.values()),
+            servers=tuple(servers),
             notes=tuple(notes),
             frontends=tuple(find_frontends(texts)),
             backends_setting="upstreams",
             tcp_backends=tuple(pool for pool, _, block in passes if block.is_inside("stream")),
             ca_files=tuple(dict.fromkeys(str(PurePosixPath(path).parent / file) for file in ca_files if file)),
         )
+
+
+def _read_servers(
+    upstreams: Mapping[str, Upstream], passes: Sequence[tuple[str, str, Block]]
+) -> tuple[list[WrittenServer], list[str]]:
+    """One server for each address, and notes."""
+    notes = []
+    checks_by_pool = defaultdict[str, list[WrittenCheck]](list)
+    for pool, scheme, block in passes:
+        checks_by_pool[pool].append(_make_check(scheme, block))
+    pools_by_address = defaultdict[str, tuple[str, ...]](tuple)
+    for pool, upstream in upstreams.items():
+        for line in upstream.servers:
+            if reason := _check_address(line):
+                notes.append(f"a server of {pool} {reason}, {line.words[1][0]}: add a [[nodes]] table for it")
+            elif pool not in pools_by_address[line.address]:
+                pools_by_address[line.address] += (pool,)
+    servers = []
+    for address, pools in pools_by_address.items():
+        host, _, port = address.rpartition(":")
+        name = host.strip("[]")
+        check, note = _choose_check(pools, checks_by_pool)
+        servers.append(WrittenServer(name=name, address=name, port=parse_digits(port), check=check, backends=pools))
+        if note:
+            notes.append(note)
+    return servers, notes
 
 
 def _list_blocks(texts: Mapping[str, str]) -> list[Block]:
@@ -141,6 +155,18 @@ def _make_check(scheme: str, block: Block) -> WrittenCheck:
     if not REQUESTED_NAME_VARIABLES.isdisjoint(names):
         names += server_names
     return WrittenCheck(tls=tls, host=next(filter(EXACT_SERVER_NAME_PATTERN.fullmatch, names), ""))
+
+
+def _choose_check(pools: Sequence[str], checks_by_pool: Mapping[str, list[WrittenCheck]]) -> tuple[WrittenCheck, str]:
+    """The check for a server of these upstreams, and a note if they disagree. TLS wins, because it protects a token."""
+    checks = [check for pool in pools for check in checks_by_pool.get(pool, ())]
+    chosen = max(checks, key=lambda check: (check.tls, bool(check.host)), default=WrittenCheck())
+    names = join_names(pools)
+    if any(check.tls != chosen.tls for check in checks):
+        return chosen, f"servers of {names} get requests with and without TLS: this file has TLS"
+    if any(check.host not in ("", chosen.host) for check in checks):
+        return chosen, f"servers of {names} get requests with different Host headers: this file has {chosen.host}"
+    return chosen, ""
 
 
 def _check_address(line: ServerLine) -> str:

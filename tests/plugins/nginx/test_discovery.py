@@ -2,6 +2,7 @@
 
 import pytest
 
+from console.api import WrittenCheck
 from plugins.nginx.discovery import ConfigReader
 from tests.plugins.haproxy.single_file import OneFile
 
@@ -46,3 +47,26 @@ async def test_a_template_is_refused_with_its_line() -> None:
     text = "upstream app {\n server a:1;\n server {{ host }};\n}\n"
     with pytest.raises(ValueError, match="line 3: unexpected"):
         await ConfigReader.read("/etc/nginx/nginx.conf", OneFile(text, "lb1", "10.0.0.1"))
+
+
+@pytest.mark.parametrize(
+    ("locations", "check", "note"),
+    [
+        (("proxy_pass http://a;", "proxy_pass https://a;"), WrittenCheck(tls=True), "with and without TLS"),
+        (("proxy_pass https://a;", "proxy_pass http://b;"), WrittenCheck(tls=True), "with and without TLS"),
+        (
+            ("proxy_pass http://a; proxy_set_header Host x;", "proxy_pass http://a; proxy_set_header Host y;"),
+            WrittenCheck(host="x"),
+            "different Host headers: this file has x",
+        ),
+        (("proxy_pass http://a;", "proxy_pass http://a; proxy_set_header Host y;"), WrittenCheck(host="y"), ""),
+    ],
+)
+async def test_all_requests_to_a_server_are_compared(
+    locations: tuple[str, ...], check: WrittenCheck, note: str
+) -> None:
+    text = "upstream a { server 10.0.1.11:81; } upstream b { server 10.0.1.11:81; }"
+    text += "".join(f"server {{ location / {{ {location} }} }}" for location in locations)
+    found = await ConfigReader.read("/etc/nginx/nginx.conf", OneFile(text, "lb1", "10.0.0.1"))
+    assert [server.check for server in found.servers] == [check]
+    assert [note in found_note for found_note in found.notes] == ([True] if note else [])
