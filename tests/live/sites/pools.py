@@ -9,6 +9,7 @@ from pathlib import Path
 
 from console.lab import programs
 from tests.live.sites.processes import free_port, running, until
+from tests.plugins.support.unix_socket import is_listening
 
 Backends = Mapping[str, Mapping[str, str]]
 """address:port of each server, by backend and server name."""
@@ -70,6 +71,6 @@ def balancer(folder: Path, backends: Backends, around: Sequence[str] = ()) -> It
         (folder / f"{name}.cfg").write_text(text)
     commands = {name: [*around, programs.find_haproxy(), "-db", "-f", str(folder / f"{name}.cfg")] for name in texts}
     with running(folder, "apps", commands["apps"]), running(folder, "lb1", commands["lb1"]):
-        until(found.socket.exists, bool, "a stats socket")
+        until(lambda: is_listening(found.socket), bool, "a stats socket")
         until(found.states, lambda states: set(states.values()) == {"UP"}, "every server is UP")
         yield found

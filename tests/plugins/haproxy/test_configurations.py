@@ -22,6 +22,7 @@ from console.ports.protocols.written import WrittenBalancer, WrittenCheck
 from plugins.haproxy import HAProxy
 from plugins.haproxy.discovery import ConfigReader
 from plugins.haproxy.options import OPTIONS_WITH_VALUE
+from tests.plugins.support.unix_socket import is_listening
 
 pytestmark = pytest.mark.live
 
@@ -61,7 +62,7 @@ async def running(example: Path) -> AsyncIterator[WrittenBalancer]:
         process = await asyncio.create_subprocess_exec(programs.find_haproxy(), "-f", copy, stderr=DEVNULL, env=env)
         try:
             until_s = time.monotonic() + 30
-            while not (folder / "admin.sock").exists():
+            while not is_listening(folder / "admin.sock"):
                 assert process.returncode is None, "HAProxy refuses this file"
                 assert time.monotonic() < until_s
                 await asyncio.sleep(0.02)

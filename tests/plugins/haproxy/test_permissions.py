@@ -16,6 +16,7 @@ from console.lab import programs
 from console.ports.plugins import Context
 from console.ports.protocols import Refused, Use
 from plugins.haproxy import HAProxy
+from tests.plugins.support.unix_socket import is_listening
 
 pytestmark = pytest.mark.live
 
@@ -44,7 +45,7 @@ async def haproxy(use: Use, level: str = "") -> AsyncIterator[HAProxy]:
     )
     try:
         until_s = time.monotonic() + 30
-        while not (folder / "sock").exists():
+        while not is_listening(folder / "sock"):
             assert process.returncode is None
             assert time.monotonic() < until_s
             await asyncio.sleep(0.02)

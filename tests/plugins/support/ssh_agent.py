@@ -11,6 +11,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.plugins.support.unix_socket import is_listening
+
 
 @dataclass(frozen=True)
 class Agent:
@@ -29,7 +31,7 @@ def running(folder: Path) -> Iterator[Agent]:
         pytest.skip("ssh-agent and ssh-add are not installed (openssh-client)")
     socket = folder / "agent.sock"
     process = subprocess.Popen(["ssh-agent", "-D", "-a", str(socket)], stdout=subprocess.DEVNULL)
-    while not socket.exists():
+    while not is_listening(socket):
         assert process.poll() is None
         time.sleep(0.01)
     yield Agent(str(socket))
