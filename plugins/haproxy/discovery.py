@@ -234,8 +234,10 @@ def _add_server(draft: DiscoveredBalancerConfig, name: str, host: str, port: int
     if backend in backends:
         other = draft.servers[key].name
         draft.notes.append(f"{name} in {backend} has the same address as {other}: this file has one node for both")
-        return
-    backends.append(backend)
+        if not check.enabled or draft.health_check_backend_by_server.get(key) == backend:
+            return
+    else:
+        backends.append(backend)
     server = api.WrittenServer(name=name, address=host, port=port, check=check.settings)
     if port is None and check.settings.port is None:
         draft.notes.append(f"{name} in {backend} has no port of its own: add `port` to its node")

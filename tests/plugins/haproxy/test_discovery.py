@@ -297,6 +297,17 @@ async def test_two_servers_of_a_backend_with_one_address_have_a_note() -> None:
     assert found.notes == ("b in shop has the same address as a: this file has one node for both",)
 
 
+@pytest.mark.parametrize(
+    ("first", "second"), [("check port 81", ""), ("", "check port 81"), ("check port 81", "check")]
+)
+async def test_two_servers_of_a_backend_with_one_address_keep_the_first_health_check(first: str, second: str) -> None:
+    backend = "backend shop\n option httpchk GET /health\n"
+    found = await read(f"{backend} server a 10.0.0.1:80 {first}\n server b 10.0.0.1:80 {second}\n")
+    [server] = found.servers
+    assert (server.check.path, server.check.port, server.backends) == ("/health", 81, ("shop",))
+    assert found.notes == ("b in shop has the same address as a: this file has one node for both",)
+
+
 @pytest.mark.parametrize("bind", [":8443", ":80 accept-proxy", "/run/shop.sock"])
 @pytest.mark.parametrize(
     "sections", ["frontend in\n bind {}\n default_backend shop\nbackend shop", "listen in\n bind {}"]
