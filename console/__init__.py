@@ -17,4 +17,4 @@ The front ends read snapshots of the cluster and events of a running change.
 - `plugins`: bundled plugins. They use the same API as third-party plugins.
 """
 
-__version__ = "0.3.0"
+__version__ = "0.3.1"
