@@ -5,8 +5,9 @@ BIN := $(VENV)/bin
 READY := $(VENV)/.ready
 TOOLS := $(VENV)/supply-chain
 PROGRAMS := .programs
+NGINX_PREFIX := $(CURDIR)/$(PROGRAMS)/nginx
 
-export PATH := $(PATH):$(CURDIR)/$(PROGRAMS)/bin
+export PATH := $(PATH):$(NGINX_PREFIX)/bin
 # Without stored bytecode, each child process of a test compiles the console.
 unexport PYTHONDONTWRITEBYTECODE
 
@@ -78,8 +79,8 @@ animation: programs  ## record the animation of the README from the demo; needs 
 # Before the tests, because these have timeouts, and some have no network.
 programs: $(READY)  ## download mongod and haproxy unless they are installed, and with micromamba a current nginx
 	$(BIN)/python -c 'from console.lab import programs; print(programs.find_mongod(), programs.find_haproxy())'
-	if command -v micromamba && [ ! -x $(PROGRAMS)/bin/nginx ]; then \
-		micromamba create --yes --quiet --prefix $(CURDIR)/$(PROGRAMS) --channel conda-forge nginx=1.31.1; \
+	if command -v micromamba && [ ! -x $(NGINX_PREFIX)/bin/nginx ]; then \
+		micromamba create --yes --quiet --prefix $(NGINX_PREFIX) --channel conda-forge nginx=1.31.1; \
 	fi
 
 $(TOOLS)/.ready: Makefile  # tools with dependencies of their own, which the console does not need
