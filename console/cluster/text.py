@@ -34,9 +34,9 @@ ValueT = TypeVar("ValueT")
 def clean(text: str, limit: int = MAX_TEXT_LENGTH) -> str:
     """One line of at most `limit` characters without passwords; control and invisible characters are escaped."""
     # Cut before and after, because escaping makes text longer.
-    line = mask_passwords(text)[: limit + 1].translate(_BREAKS_TO_SPACES)
+    line = mask_passwords(text)[: limit + 1]
     if not line.isprintable() or _INVISIBLE_CHARS.search(line):
-        line = "".join(map(_escape, line))
+        line = "".join(map(_escape, line.translate(_BREAKS_TO_SPACES)))
     return line if len(line) <= limit else line[: limit - 1] + "…"
 
 

@@ -318,7 +318,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
 
     async def _get_known_primary(self) -> str | None:
         """The address of the Primary with the highest term."""
-        views = (watch.view for watch in self._watches.values())
+        views = (watch.view for watch in self._watches.values() if watch.last_answered_as_primary)
         primaries = [view for view in views if view.itself.writable]
         return max(primaries, key=lambda view: view.itself.term or 0).address if primaries else None
 

@@ -101,6 +101,11 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         self._scheduler.mark_all_due()
 
     @property
+    def last_answered_as_primary(self) -> bool:
+        """Only then can its view, which takes much longer to make, be that of a Primary."""
+        return is_writable(self._hello or {})
+
+    @property
     def primary_term(self) -> int | None:
         """Its term while it is a Primary that answers, and is not known to be locked."""
         hello = self._hello or {}

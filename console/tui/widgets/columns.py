@@ -46,6 +46,8 @@ class ColumnLayout:
     def _measure(self, index: int, column: Column, heading: str, rows: Sequence[Row], visible: Sequence[Row]) -> int:
         if column.expands:
             return column.min_width
+        if column.min_width == column.max_width:
+            return max(len(heading), column.max_width)
         if len(rows) <= MAX_ROWS_FOR_COLUMN_SIZING or not isinstance(rows, LazyRows):
             cells = [cell_len(row.cells[index].text) for row in rows]
         elif index == 0:

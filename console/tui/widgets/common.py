@@ -42,6 +42,7 @@ class TextBlock(Widget):
 
     def __init__(self, draw: DrawFunction = lambda _: (), *, id: str | None = None, fixed: bool = False) -> None:
         super().__init__(id=id, markup=False)
+        self.auto_links = False  # there are no links, and Textual would search each line for them
         self._draw = draw
         self._fixed_height = fixed
         """Whether the height is independent of the text."""

@@ -92,8 +92,10 @@ class Table(ScrollView, can_focus=True):
     @property
     def _title_width(self) -> int:
         """The room for the title in the line of the headings; 0 if it is not there."""
+        if self._framed or not self._data.title_columns:
+            return 0
         free = self.size.width - 2 - self._data.measure_essential_width(self._data.title_columns)
-        return 0 if self._framed or not self._data.title_columns else max(24, min(32, free))
+        return max(24, min(32, free))
 
     def show(self, data: TableData) -> None:
         """Show other contents; only the differences are drawn."""
@@ -105,7 +107,8 @@ class Table(ScrollView, can_focus=True):
         if self.row_order is not None and self.row_order.column >= len(data.columns):  # `wgt` exists only at times
             self.set_reactive(Table.row_order, None)
         self._rows = self._filter_rows(data)
-        self._highlight_changes(old, rows)
+        visible = self._visible_rows
+        self._highlight_changes(old, rows, slice(visible.start, visible.stop))
         keys = list_row_keys(self._rows)
         if self.marked_names:  # rows that no longer exist lose their marks
             self.set_reactive(Table.marked_names, self.marked_names & {*list_row_keys(data.rows)})
@@ -131,7 +134,6 @@ class Table(ScrollView, can_focus=True):
             self._show_title()
         elif (old.title, old.tabs, old.summary) != (data.title, data.tabs, data.summary):
             self.refresh(Region(0, 0, self.size.width, 1))
-        visible = self._visible_rows
         self._strips = {index: strip for index, strip in self._strips.items() if index in visible}
         for index in visible:
             if rows[index] != self._rows[index]:
@@ -174,11 +176,10 @@ class Table(ScrollView, can_focus=True):
             self.marked_names = self.marked_names ^ {self.selected_key}
             self.select(self.cursor + 1)
 
-    def _highlight_changes(self, old: TableData, rows: Sequence[Row]) -> None:
+    def _highlight_changes(self, old: TableData, rows: Sequence[Row], visible: slice) -> None:
         """Mark for a moment the visible rows that differ in more than numbers and ages; new rows are not changes."""
         if not self._mark_changes or old.columns != self._data.columns:
             return
-        visible = slice(self._visible_rows.start, self._visible_rows.stop)
         watched = [index for index, column in enumerate(old.columns) if column.highlights_changes]
         before = {row.key: row.cells for row in rows[visible]}
         for row in self._rows[visible]:
@@ -352,7 +353,8 @@ class Table(ScrollView, can_focus=True):
             flags.append(Cell(f"/{clean(self.filter_text)}{f' ({error})' if error else ''}  ", "$warning bold"))
         if self._title_width and self.row_order and self.row_order.column < data.title_columns:
             flags.append(Cell(f"{self._format_heading(self.row_order.column)}  ", styles.MUTED))
-        hidden = {"▲": self._visible_rows.start, "▼": len(self._rows) - self._visible_rows.stop}
+        visible = self._visible_rows
+        hidden = {"▲": visible.start, "▼": len(self._rows) - visible.stop}
         more = [Cell(f"{arrow} {count} more  ", "bold") for arrow, count in hidden.items() if count > 0]
         margin = "" if self._framed else " "
         pointer = "►" if self.has_focus else margin
@@ -395,7 +397,7 @@ class Table(ScrollView, can_focus=True):
     def _fit_columns(self) -> bool:
         """Set the widths of the columns that fit; returns whether they have changed."""
         headings = [self._format_heading(index) for index in range(len(self._data.columns))]
-        visible = self._rows[self._visible_rows.start : self._visible_rows.stop]
+        visible = [self._rows[index] for index in self._visible_rows]
         scrolls = self._header_height + len(self._data.rows) > self.size.height > 0
         width = self.size.width or self.app.size.width  # the first frame can be drawn before its size is known
         return self._columns.fit_to_width(self._data, headings, visible, width - 1 - scrolls, self._title_width)

@@ -1,6 +1,7 @@
 """The parts of the dashboard that need a snapshot: their widgets, heights and contents."""
 
 from collections.abc import Callable, Mapping
+from itertools import islice
 from typing import TYPE_CHECKING
 
 from textual.containers import Container
@@ -151,7 +152,10 @@ class DashboardParts:
             title, lines = draw_trends(feed, width, heights["trends"] - (border if wide else 0))
             return title if wide else "", lines
 
-        chart_key = make_chart_key(feed), wide, heights["trends"]
+        cache_keys = {
+            "trends": (make_chart_key(feed), wide, heights["trends"]),
+            "events": (tuple(islice(feed.events, heights["events"])), wide, heights["events"]),
+        }
         parts: dict[str, Callable[[int], PanelContent]] = {
             "grid": lambda width: (SERVER_GRID_TITLE, draw_server_grid(snapshot, width, heights["grid"] - border)),
             "trends": draw_charts,
@@ -160,4 +164,4 @@ class DashboardParts:
         }
         for name, draw in parts.items():
             if heights[name]:
-                screen.query_one(f"#{name}", Panel).set_content(draw, chart_key if name == "trends" else None)
+                screen.query_one(f"#{name}", Panel).set_content(draw, cache_keys.get(name))

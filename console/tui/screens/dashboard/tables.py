@@ -25,7 +25,7 @@ from console.tui.widgets import styles
 from console.tui.widgets.chart import draw_bar
 from console.tui.widgets.styled_text import Cell
 from console.tui.widgets.symbols import SYMBOL_BY_STATUS_LEVEL, format_status
-from console.tui.widgets.table_data import Column, LazyRows, Row, TableData
+from console.tui.widgets.table_data import Column, LazyRows, Row, TableData, list_row_keys
 
 MIN_SERVERS_FOR_GRID = 200
 """From this number of application servers on, only those that differ have rows; all are shown as one character."""
@@ -64,14 +64,14 @@ COLUMN_BY_TITLE = {
 def make_server_table(snapshot: Snapshot) -> TableData:
     servers = snapshot.app_servers
     groups = group_by_state(servers)
-    table = present_servers(snapshot)
-    # The cells of servers in the same state differ only in numbers.
-    unusual = [group for group in groups if _make_row(table, group[0]).has_abnormal_state]
-    unusual += [snapshot.spare_servers, [server for server in servers if is_stale(server)]]
-    unusual_keys = frozenset(server.name for group in unusual for server in group) | find_unusual_weights(snapshot)
     serving = sum(len(group) for group in groups if group[0].is_serving)
     summary = format_ratio(serving, len(servers), "serving", any(group[0].health is Health.UNKNOWN for group in groups))
-    data = _make_table(table, "SERVERS", summary, 14, "no application servers configured")
+    data = _make_table(present_servers(snapshot), "SERVERS", summary, 14, "no application servers configured")
+    index_by_name = {name: index for index, name in enumerate(list_row_keys(data.rows))}
+    # The cells of servers in the same state differ only in numbers.
+    unusual = [group for group in groups if data.rows[index_by_name[group[0].name]].has_abnormal_state]
+    unusual += [snapshot.spare_servers, [server for server in servers if is_stale(server)]]
+    unusual_keys = frozenset(server.name for group in unusual for server in group) | find_unusual_weights(snapshot)
     return replace(data, hide_normal_rows=len(servers) >= MIN_SERVERS_FOR_GRID, abnormal_row_keys=unusual_keys)
 
 
