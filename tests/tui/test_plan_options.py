@@ -33,6 +33,23 @@ async def test_a_form_opens_with_the_proposal_unless_a_value_is_given(
         assert pilot.app.screen.query_one("#field-deadline Input", Input).value == expected
 
 
+async def test_a_proposal_is_made_as_soon_as_its_data_has_been_read(monkeypatch: pytest.MonkeyPatch) -> None:
+    change_deadline_option(
+        monkeypatch,
+        propose_value=lambda snapshot, target: 77.0 if snapshot.find_app_server(target).sessions > 900 else None,
+    )
+    session = StillSession(calm())
+    async with opened(session) as pilot:
+        pilot.app.navigator.open_plan("drain", "app2")
+        await pilot.see("$ watchkeeper")
+        session.picture = with_pools(calm(), "app2", sessions=901)
+        pilot.app.feed.publish(session.picture)
+        await pilot.until(lambda: any(line.split()[1:3] == ["deadline", "77s"] for line in pilot.lines))
+        assert not pilot.app.screen.query_one("#go").display, "the operator has read another plan"
+        pilot.app.screen.action_reload()
+        await pilot.see("--deadline=77")
+
+
 async def test_an_option_is_offered_as_soon_as_it_applies(monkeypatch: pytest.MonkeyPatch) -> None:
     change_deadline_option(
         monkeypatch, is_rare=False, applies_to=lambda snapshot, target: snapshot.find_app_server(target).sessions > 900

@@ -31,7 +31,7 @@ class ParameterFields(Vertical):
         self._session = session
         self._action = find_action(action)
         self._target = target
-        self._values = {**self._action.propose_values(session.snapshot, target), **values}
+        self._values = dict(values)
         self._settings = self._action.read_current_values(session.snapshot, target, {})
         self._field_names: set[str] = set()
 
@@ -66,8 +66,21 @@ class ParameterFields(Vertical):
 
     def make_plan(self) -> Plan:
         """The plan in the current state of the cluster. Raises PlanError."""
+        self._add_proposals()
         values = self._action.with_current_values(self._session.snapshot, self._target, self._values)
         return self._session.make_plan(self._action.name, self._target, values)
+
+    def _add_proposals(self) -> None:
+        """Fill in the options that have no chosen value. The data for a proposal may arrive after the form opens."""
+        for name, value in self._action.propose_values(self._session.snapshot, self._target).items():
+            if name in self._values:
+                continue
+            self._values[name] = value
+            parameter = next(parameter for parameter in self._action.parameters if parameter.name == name)
+            for field in self.query(f"#field-{name}"):
+                field.display = True
+            for widget in self.query(f"#field-{name} Input").results(Input):
+                widget.value = parameter.format_value(value)
 
     def set_value(self, name: str, text: str) -> bool:
         """Keep a typed value; returns whether the plan must be made again. An empty or current value is no change."""
