@@ -1,8 +1,4 @@
-"""`--keep-away` on a real replica set with the priorities 2.5, 1 and 1. Elections are counted by terms.
-
-The return after the hold is MongoDB's own priority takeover. It loses its vote if a write arrives just after its dry
-run, and is then repeated in a later term, so the terms of the return are not counted.
-"""
+"""`--keep-away` on a real replica set with the priorities 2.5, 1 and 1. Elections are counted by terms."""
 
 import asyncio
 from pathlib import Path
@@ -42,6 +38,7 @@ async def test_a_member_stays_away_through_a_restart_until_another_console_ends_
         after = await until(bob, lambda now: [m.name for m in now.replica_set.members if m.writable] == [name], 90)
         await until(bob, lambda now: now.replica_set.elections_last_minute <= 2, 90)
         await run(bob, "set-priority", name, {"priority": "1"})
+    assert after.replica_set.term == before.term + 2
     assert after.replica_set.primary
     assert after.replica_set.primary.priority == 2.5
     assert after.priority_holds == ()

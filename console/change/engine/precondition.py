@@ -4,6 +4,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
+from console.change.actions.members.operations import Freeze
 from console.change.actions.nodes.checks import check_hosts, list_step_inspections
 from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.confirmation import describe_unconfirmed_risk, describe_worsening
@@ -49,7 +50,7 @@ class StepGate:
         """Wait until nothing is in the way, at most until the timeout, a stop of the run, or worse service."""
 
         def find_problem() -> str:
-            snapshot = self._cluster.poller.snapshot()
+            snapshot = self._make_snapshot_before(number)
             result = step.precondition and step.precondition.evaluate(snapshot, MAX_OBSERVATION_AGE_S)
             if result and not result.is_satisfied:
                 # An election may have done the work of a step-down. The plugin sends none for a past term.
@@ -66,6 +67,14 @@ class StepGate:
         return await wait_until(
             find_problem, PRECONDITION_TIMEOUT_S, holds=lambda problem: not problem, stop=should_stop
         )
+
+    def _make_snapshot_before(self, number: int) -> Snapshot:
+        """A freeze that an earlier step has ended cannot be read back, and its record stays until the run ends."""
+        snapshot = self._cluster.poller.snapshot()
+        for step in self._run.plan.steps[: number - 1]:
+            if isinstance(step.op, Freeze):
+                snapshot = step.op.predict_snapshot(snapshot)
+        return snapshot
 
     def _judge(self, steps: Sequence[Step], snapshot: Snapshot, is_rollback: bool) -> str:
         """Holds are not compared again, because no other operator can change them while this run has the lock."""

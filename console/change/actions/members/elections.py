@@ -102,7 +102,8 @@ def _describe_elections(
         when = "its start" if stops else f"{parameters['period']} s"
         takeover = f"{member.name} becomes Primary again after {when}"
         fix = "`--keep-away yes` prevents that."
-        note = Abridged(f"With priority {member.priority:g}, {takeover}. {fix}", f"{takeover}. {fix}")
+        risk = f"Its return can pause writes for {snapshot.replica_set.election_timeout_s:g} s."
+        note = Abridged(f"With priority {member.priority:g}, {takeover}. {risk} {fix}", f"{takeover}. {fix}")
         return _describe_count(step_downs + 1), note
     if preferred and step_downs:
         reason = f"{preferred.name} has priority {preferred.priority:g}"

@@ -132,7 +132,10 @@ class Freeze(Immutable, Operation, tag="Freeze"):
         return plugins.require_capability(Freezes).freeze_command(self.address, self.seconds)
 
     def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
-        return snapshot
+        if self.seconds:
+            return snapshot
+        others = tuple(freeze for freeze in snapshot.election_freezes if freeze.address != self.address)
+        return replace(snapshot, election_freezes=others)
 
     def list_election_freezes(self) -> tuple[tuple[str, int], ...]:
         return ((self.address, self.seconds),)

@@ -48,7 +48,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         steps=() if member.priority == priority else (step,),
         impact=assess_impact(snapshot, simulate_priority(snapshot, member.name, priority), tier="replica_set"),
         state_fingerprint=members.make_state_fingerprint(snapshot),
-        notes=_list_notes(snapshot, member, priority),
+        notes=describe_takeover(snapshot, member, priority),
     )
     hold = snapshot.find_priority_hold(member.name)
     if hold is None or not plan.steps:
@@ -93,7 +93,7 @@ def _check_priority(snapshot: Snapshot, member: Member, priority: float) -> tupl
     )
 
 
-def _list_notes(snapshot: Snapshot, member: Member, priority: float) -> tuple[str, ...]:
+def describe_takeover(snapshot: Snapshot, member: Member, priority: float) -> tuple[str, ...]:
     """Whether an election follows, and which member will win it."""
     primary = snapshot.replica_set.primary
     if primary is None:

@@ -40,6 +40,10 @@ def make_plan(snapshot: Snapshot, name: str, target: str, values: dict[str, str]
     return action.make_plan(snapshot, target, action.parse_parameters(values))
 
 
+async def refuse(*arguments: object, **options: object) -> None:
+    raise Refused("not now")
+
+
 async def prefer_db1(session: Session, world: World, priority: float = PRIORITY) -> None:
     world.configure((replace(world.config[0], priority=priority), *world.config[1:]))
     await session.refresh("app1", "app2", "app3", "db1", "db2", "db3")
@@ -105,7 +109,34 @@ async def test_the_hold_lasts_until_unfreeze_restores_the_exact_priority(
         await asyncio.sleep(2 * world.takeover_delay_s)
         assert world.term == term + 1
         snapshot = await run_on_db1(session, "unfreeze")
-        assert (world.config, snapshot.priority_holds, snapshot.election_freezes) == (config, (), ())
+        assert (world.config, snapshot.priority_holds) == (config, ())
+        assert config[0].address not in [freeze.address for freeze in snapshot.election_freezes]
+        assert (world.primary, world.term) == ("db1", term + 2)
+
+
+async def test_unfreeze_hands_over_only_to_a_member_that_can_take_over(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        await prefer_db1(session, world)
+        held = await run_on_db1(session, "step-down", keep_away="yes")
+    handover = make_plan(held, "unfreeze", "db1", {})
+    assert [step.op.moves_primary for step in handover.steps] == [False, False, True]
+    assert "Expected elections: 1." in handover.notes
+    assert "calls an election" not in " ".join(handover.notes)
+    for snapshot in (with_member(held, "db1", lag_s=600.0), with_member(held, world.primary, priority=5.0)):
+        plan = make_plan(snapshot, "unfreeze", "db1", {})
+        assert [step.op.moves_primary for step in plan.steps] == [False, False]
+        assert not plan.blocking_checks
+
+
+async def test_a_failed_handover_keeps_the_hold(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        await prefer_db1(session, world)
+        await run_on_db1(session, "step-down", keep_away="yes")
+        monkeypatch.setattr(MemoryReplicaSet, "step_down", refuse)
+        run = start(session, "unfreeze", "db1")
+        await finished(run)
+        assert "Rolled back: step 2" in last(run)
+        assert (await session.refresh()).find_priority_hold("db1").original_priority == PRIORITY
 
 
 async def test_another_priority_ends_the_hold(tmp_path: Path) -> None:
@@ -122,9 +153,6 @@ async def test_another_priority_ends_the_hold(tmp_path: Path) -> None:
 async def test_a_failure_leaves_the_priority_and_no_hold(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, plugin: type, method: str, outcome: Outcome
 ) -> None:
-    async def refuse(*arguments: object, **options: object) -> None:
-        raise Refused("not now")
-
     async with memory_session(tmp_path) as (session, world):
         await prefer_db1(session, world)
         monkeypatch.setattr(plugin, method, refuse)

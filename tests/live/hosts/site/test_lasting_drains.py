@@ -63,8 +63,11 @@ async def test_persist_works_with_the_printed_rules_on_a_slow_network(site: Site
 
 
 async def patch_all_hosts(site: Site) -> list[str]:
-    """Run `rolling-patch` at a terminal, and reboot each host when it asks; return these hosts."""
-    command = f"watchkeeper runbook run rolling-patch --reason patch --confirm {CLUSTER}"
+    """Run `rolling-patch` at a terminal, and reboot each host when it asks; return these hosts.
+
+    Without `keep-away`, db1 would call an election after its reboot, which it sometimes loses while clients write.
+    """
+    command = f"watchkeeper runbook run rolling-patch --param keep-away=yes --reason patch --confirm {CLUSTER}"
     argv = site.alice.make_command("script", "-qec", command, "/dev/null")
     process = await asyncio.create_subprocess_exec(*argv, stdin=PIPE, stdout=PIPE, start_new_session=True)
     patched = []
@@ -104,7 +107,8 @@ async def test_a_rolling_patch_harms_no_client_despite_reloads(site: Site) -> No
             )
             reloads += 1
         assert sorted(await patching) == ["app1", "app2", "db1", "db2", "db3"]
-        site.database.wait_for_preferred_primary()
+        await site.alice.run_action("unfreeze", "db1")
+        assert site.database.find_primary() == "db1"
     elections = read_term(site) - term
     print(f"{reloads} reloads of each HAProxy, {elections} elections")  # noqa: T201
     assert_unharmed(clients)
