@@ -7,6 +7,7 @@ from typing import Any
 from msgspec import field
 from msgspec.structs import replace
 
+from console.cluster.identity.shell_names import strip_jump_hosts
 from console.instances.plugin_instances import PluginInstances
 from console.ports.capabilities import supports
 from console.ports.protocols import HostKey, ProvidesTunnel, Route, Shell, ShellError, TrustsHosts
@@ -42,12 +43,12 @@ class HostList(Immutable):
 
     def get_label(self, host: str) -> str:
         """The names of its nodes, else the host name."""
-        return ", ".join(self.nodes_by_host.get(host, ())) or host.rpartition(",")[2]
+        return ", ".join(self.nodes_by_host.get(host, ())) or strip_jump_hosts(host)
 
 
 def list_jump_names(route: Route) -> list[str]:
     """The jump hosts, each without those that it is reached through."""
-    return [jump.rpartition(",")[2] for jump in route.jumps]
+    return [strip_jump_hosts(jump) for jump in route.jumps]
 
 
 def describe_route(route: Route) -> str:

@@ -7,6 +7,7 @@ from typing import Any, Self
 
 from msgspec import field
 
+from console.cluster.identity.shell_names import strip_jump_hosts
 from console.cluster.text import format_name_suggestion
 from console.config.clusterfile import ClusterFile, ClusterFileError, get_journal_copy_name, get_probe_name
 from console.instances.log_reader import LogReader, make_log_reader
@@ -249,7 +250,7 @@ class PluginInstances(Immutable, kw_only=True):
     async def _list_log_permissions(self, silent_hosts: set[str]) -> list[Permission]:
         """They come last, because the search for logs has a short deadline, and SSH has few sessions for each host."""
         shells = {} if isinstance(self.host_facts, ReadsLogs) else self.shell_name_by_node
-        nodes = (node for node, shell in shells.items() if shell.rpartition(",")[2] not in silent_hosts)
+        nodes = (node for node, shell in shells.items() if strip_jump_hosts(shell) not in silent_hosts)
         requests = (LogRequest(node=node, period_s=0, replica_set=self.replica_set) for node in nodes)
         answers = await asyncio.gather(*(self.get_log_reader().list_log_permissions(request) for request in requests))
         return [permission for answer in answers for permission in answer]

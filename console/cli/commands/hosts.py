@@ -16,6 +16,7 @@ from console.cli.common.echo import echo, echo_json
 from console.cli.common.help import CommandGroup
 from console.cli.common.settings import JSON_OPTION, UsageError, get_settings, with_common_options
 from console.cli.common.sudo_prompt import ask_for_sudo_password
+from console.cluster.identity.shell_names import strip_jump_hosts
 from console.cluster.layout import Layout
 from console.cluster.text import clean, format_name_suggestion
 from console.config.clusterfile import ClusterFile
@@ -136,7 +137,7 @@ async def _trust(file: ClusterFile, nodes: Sequence[str], fingerprints: Sequence
 
 async def _select_hosts(shells: TrustsHosts, routes: HostList, layout: Layout, nodes: Sequence[str]) -> list[str]:
     """The hosts of these nodes, each after its jump hosts. Raises UsageError with the nearest name, or ShellError."""
-    by_name = {host.rpartition(",")[2]: host for host in routes.connection_order}
+    by_name = {strip_jump_hosts(host): host for host in routes.connection_order}
     by_name |= {node: host for host, own in routes.nodes_by_host.items() for node in own}
     wanted: list[str] = []
     for typed in nodes:

@@ -15,6 +15,7 @@ from console.cli.common.settings import JSON_OPTION, UsageError, get_settings, w
 from console.cli.common.sudo_prompt import prepare_sudo
 from console.cli.role_scripts.folder import ScriptFolder
 from console.cli.role_scripts.host_script import OPT_IN_PREFIX
+from console.cluster.identity.shell_names import strip_jump_hosts
 from console.cluster.text import format_name_suggestion
 from console.config.clusterfile import ClusterFile
 from console.config.editing import append_node
@@ -105,7 +106,7 @@ async def _include_new_host(file: ClusterFile, host: str, role: str) -> tuple[Cl
     name = host.partition("=")[0]
     role = role or guess_role(file, name)
     is_listed = complete_node_name(file.layout, name, new_role=role) in file.layout.names
-    hosts = [shell.rpartition(",")[2] for shell in file.shell_hosts_by_node.values()]
+    hosts = [strip_jump_hosts(shell) for shell in file.shell_hosts_by_node.values()]
     if is_listed or name in hosts or role not in NEW_HOST_ROLES:
         return file, name
     async with PluginInstances.from_file(file) as plugins:
@@ -119,7 +120,7 @@ async def _include_new_host(file: ClusterFile, host: str, role: str) -> tuple[Cl
 def _map_hosts(file: ClusterFile, plugins: PluginInstances, permissions: Sequence[Permission]) -> dict[str, str]:
     """The host for each name of a node or a host; several nodes may be on one."""
     names = [*file.layout.names, *(item.host for item in permissions)]
-    shells = {node: shell.rpartition(",")[2] for node, shell in plugins.shell_name_by_node.items()}
+    shells = {node: strip_jump_hosts(shell) for node, shell in plugins.shell_name_by_node.items()}
     return {name: name for name in names} | shells | {host: host for host in shells.values()}
 
 

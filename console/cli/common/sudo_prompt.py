@@ -10,6 +10,7 @@ from contextlib import suppress
 import click
 
 from console.cli.common.echo import echo
+from console.cluster.identity.shell_names import strip_jump_hosts
 from console.cluster.text import clean
 from console.config.clusterfile import ClusterFile
 from console.instances.plugin_instances import PluginFactory
@@ -86,7 +87,7 @@ async def _list_hosts_with_password(shells: UsesSudoPassword, hosts: Iterable[st
 
 
 async def _unlock_host(shells: UsesSudoPassword, host: str, passwords: SudoPasswords) -> None:
-    name = clean(host.rpartition(",")[2])
+    name = clean(strip_jump_hosts(host))
     for _ in range(MAX_ATTEMPTS):
         if passwords.get(host) is None and passwords.may_ask:
             passwords.latest = _read_password(name)

@@ -7,6 +7,7 @@ from pathlib import Path
 from console.cli.common.settings import UsageError
 from console.cli.role_scripts.host_script import format_host_script, make_file_name
 from console.cli.role_scripts.team_file import make_team_files
+from console.cluster.identity.shell_names import make_ssh_argv, strip_jump_hosts
 from console.config.clusterfile import ClusterFile
 from console.config.locations import get_system_config_dir
 from console.ports.protocols import Permission, ScriptFile, Use
@@ -55,13 +56,9 @@ class ScriptFolder:
         return f"  {self._format_ssh_command(host, on_host)} sudo sh -s < {path}"
 
     def _format_ssh_command(self, host: str, permissions: Sequence[Permission]) -> str:
-        routes = (route.rpartition(",") for route in self._file.shell_hosts_by_node.values())
-        jumps = next((jumps for jumps, _, last in routes if last == host), "")
+        names = (name for name in self._file.shell_hosts_by_node.values() if strip_jump_hosts(name) == host)
         user = next(item.user for item in permissions if item.user)
-        login = host if "@" in host else f"{user}@{host}"
-        has_port = host.count(":") == 1 or "]:" in host
-        destination = f"ssh://{login}" if has_port or login.startswith("-") else login
-        return shlex.join(["ssh", *(("-J", jumps) if jumps else ()), destination])
+        return shlex.join(make_ssh_argv(next(names, host), user))
 
     def _write_other_scripts(self, scripts: Sequence[ScriptFile]) -> list[str]:
         commands = []

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
+from console.cluster.identity.shell_names import strip_jump_hosts
 from console.config.clusterfile import MAX_FILE_BYTES, ClusterFile
 from console.config.editing import change_settings
 from console.config.locations import get_system_config_dir
@@ -41,7 +42,7 @@ def make_team_files(file: ClusterFile, users: Mapping[str, str], *, is_for_group
 def _remove_ssh_users(text: str, file: ClusterFile) -> str:
     """Each member of a group logs in with their own account: `ann@lb1` becomes `lb1`."""
     for route in file.shell_hosts_by_node.values():
-        login = route.rpartition(",")[2]
+        login = strip_jump_hosts(route)
         text = text.replace(login, login.rpartition("@")[2])
     return text
 

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from console.cli.common.settings import UsageError, get_settings
 from console.cli.setup.certificates import extract_certificates
 from console.cli.setup.hosts import confirm_host_key
+from console.cluster.identity.shell_names import make_ssh_argv
 from console.cluster.text import clean
 from console.config.files import LocalFiles, RemoteFiles
 from console.config.init_template import BalancerHost
@@ -155,13 +156,5 @@ async def _check_host_key(source: BalancerConfigSource, host: str, shells: Trust
     if key.trust == "unknown":
         raise UsageError(
             f"--{source.plugin} {clean(host)}: unknown host key {key.kind} {key.fingerprint}. "
-            f"Compare it with the key on the host, then connect once with: {_format_ssh_command(host)}"
+            f"Compare it with the key on the host, then connect once with: {shlex.join(make_ssh_argv(host))}"
         )
-
-
-def _format_ssh_command(host: str) -> str:
-    """The ssh command for a host and its jump hosts."""
-    jumps, _, last = host.rpartition(",")
-    # `ssh` takes a port only in a URL. The end of `db1:2222` or `[::1]:2222` is a port; that of `fe80::1` is not.
-    has_port = re.search(r":\d+$", last) and (last.count(":") == 1 or "]" in last)
-    return shlex.join(["ssh", *(["-J", jumps] if jumps else []), f"ssh://{last}" if has_port else last])

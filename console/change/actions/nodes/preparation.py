@@ -12,7 +12,7 @@ from console.change.actions.nodes.installation_checks import check_items
 from console.change.model.abridged import Abridged
 from console.change.model.plan import Check, Plan
 from console.cluster.fault_tolerance.installations import list_differences, list_servers_reporting_item
-from console.cluster.identity.address import split
+from console.cluster.identity.shell_names import make_ssh_argv
 from console.cluster.snapshot import Health, Node, Snapshot, SpareMember
 from console.cluster.snapshot.inspection import HostTest, InspectionRequest
 from console.cluster.snapshot.installation import ComparedItemKind
@@ -157,10 +157,7 @@ def _describe_copies(copies: Sequence[FileCopy], target: str, shell_names: Mappi
 
 def _format_ssh(shell_name: str, argv: Sequence[str]) -> str:
     """The command is quoted twice, because two shells read it."""
-    jump_hosts, _, host = shell_name.rpartition(",")
-    has_port = split(host.rpartition("@")[2])[1] is not None
-    destination = f"ssh://{host.removeprefix('ssh://')}" if has_port else host
-    return shlex.join(["ssh", *(("-J", jump_hosts) if jump_hosts else ()), destination, shlex.join(argv)])
+    return shlex.join([*make_ssh_argv(shell_name), shlex.join(argv)])
 
 
 def _format_roles_command(node: Node, role: str) -> str:
