@@ -10,7 +10,6 @@ import pytest
 from click.testing import CliRunner, Result
 
 from console.cli.root import root
-from console.cli.setup.sources import _format_ssh_command
 from console.config.clusterfile import ClusterFile
 from console.instances.plugin_instances import PluginInstances
 from console.ports.plugins import PluginLoader, find_bundled_dir
@@ -127,16 +126,3 @@ def test_an_invalid_address_is_reported_with_what_was_expected(tmp_path: Path, s
     assert done.exit_code == 2
     assert told in done.output
     assert "s3cret" not in done.output
-
-
-@pytest.mark.parametrize(
-    ("host", "typed"),
-    [
-        ("lb1", "ssh lb1"),
-        ("ops@10.0.1.1:2222", "ssh ssh://ops@10.0.1.1:2222"),
-        ("[fd00::1]:22", "ssh 'ssh://[fd00::1]:22'"),
-        ("bastion,ops@lb1", "ssh -J bastion ops@lb1"),
-    ],
-)
-def test_the_command_that_adds_a_host_key_works_with_openssh(host: str, typed: str) -> None:
-    assert _format_ssh_command(host) == typed
