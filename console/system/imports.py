@@ -12,6 +12,12 @@ def load_keyring() -> ModuleType:
     return keyring
 
 
+def load_markdown_it() -> ModuleType:
+    import markdown_it
+
+    return markdown_it
+
+
 def load_psutil() -> ModuleType:
     import psutil
 
