@@ -2,6 +2,7 @@
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
+from itertools import groupby
 from math import floor, log10
 from operator import itemgetter
 
@@ -54,7 +55,13 @@ def draw_time_axis(span_s: float, width: int, end_label: str, mark_ages_s: Seque
     if free := [column for column, cell in enumerate(cells) if cell.text == "─"]:
         for column in marked:  # one that would cover a label is drawn beside it
             cells[max(free[0], min(column, free[-1]))] = Cell(EVENT_MARKER_SYMBOL, styles.CHANGING)
-    return [Cell(f"{'╰':>{AXIS_LABEL_WIDTH + 1}}", "$frame"), *cells]
+    return [Cell(f"{'╰':>{AXIS_LABEL_WIDTH + 1}}", "$frame"), *_join_equal_styles(cells)]
+
+
+def _join_equal_styles(cells: Sequence[Cell]) -> list[Cell]:
+    """The time to draw a line grows with its number of cells, not with its length."""
+    runs = groupby(cells, key=lambda cell: cell.style)
+    return [Cell("".join(cell.text for cell in run), style) for style, run in runs]
 
 
 def plot_series(series: Series, now_s: float, width: int, height: int) -> list[str]:
