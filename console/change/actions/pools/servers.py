@@ -13,7 +13,7 @@ from console.change.model.abridged import Abridged
 from console.change.model.action import ReverseAction
 from console.change.model.plan import Plan, PlanError, Step, make_wait_step
 from console.cluster.findings.pools import join_backend_names
-from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot, sum_sessions
+from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot, sum_sessions
 from console.cluster.text import join_names, pluralize
 
 MIN_IDLE_TIME_S = 1.0
@@ -49,8 +49,18 @@ def make_state_fingerprint(server: AppServer) -> tuple[tuple[str, str], ...]:
     """The state that a pool plan is valid for."""
     return (
         (f"{server.name} health", str(server.health)),
-        *((str(to_backend_server(pool)), f"{pool.admin}, check {pool.check}") for pool in server.entries),
+        *(
+            (str(to_backend_server(pool)), _describe_entry(pool))
+            for pool in server.entries
+        ),
     )
+
+
+def _describe_entry(entry: PoolMember) -> str:
+    """A load balancer treats a server as up until its first health check, so a reload does not outdate a plan."""
+    is_being_checked = entry.known and entry.checked and entry.admin in (Admin.READY, Admin.DRAIN)
+    check = Health.UP if is_being_checked and entry.check is Health.UNKNOWN else entry.check
+    return f"{entry.admin}, check {check}"
 
 
 def make_weight_fingerprint(server: AppServer) -> tuple[tuple[str, str], ...]:
