@@ -49,10 +49,7 @@ def make_state_fingerprint(server: AppServer) -> tuple[tuple[str, str], ...]:
     """The state that a pool plan is valid for."""
     return (
         (f"{server.name} health", str(server.health)),
-        *(
-            (str(to_backend_server(pool)), _describe_entry(pool))
-            for pool in server.entries
-        ),
+        *((str(to_backend_server(pool)), _describe_entry(pool)) for pool in server.entries),
     )
 
 
