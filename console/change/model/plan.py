@@ -27,6 +27,7 @@ from console.values.identity_cache import cache_by_identity
 from console.values.immutable import Immutable, list_compared_fields
 from console.values.reason import ReasonCode, classify
 
+RESULTS_BY_SEVERITY = ("ok", "warning", "failed")
 UNREAD_VALUES = ("None", "unknown")
 """How a fingerprint stores what has not been read."""
 STORED_OBJECT_PATTERN = re.compile(r"\w+\(")
@@ -99,6 +100,18 @@ class Check(Immutable, kw_only=True):
     def describe(self) -> str:
         """`NAME: FOUND (expected: EXPECTED)`."""
         return f"{self.name}: {self.actual}" + (f" (expected: {self.expected_text})" if self.expected_text else "")
+
+
+def merge_checks(checks: Iterable[Check], further: Iterable[Check]) -> list[Check]:
+    """Add further checks; one that has the name of an earlier check replaces it only if its result is worse."""
+    merged = list(checks)
+    for check in further:
+        index = next((index for index, known in enumerate(merged) if known.name == check.name), None)
+        if index is None:
+            merged.append(check)
+        else:
+            merged[index] = max(merged[index], check, key=lambda each: RESULTS_BY_SEVERITY.index(each.result))
+    return merged
 
 
 class Step(Immutable, kw_only=True):

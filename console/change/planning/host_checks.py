@@ -1,8 +1,8 @@
 """What a new plan asks of the hosts: the tests of its steps, and that its facts come from the right machine."""
 
 from console.change.actions.members.access_checks import check_database_access
-from console.change.actions.nodes.checks import check_inspections, list_step_inspections, merge_checks
-from console.change.model.plan import Check, Plan
+from console.change.actions.nodes.checks import check_inspections, list_step_inspections
+from console.change.model.plan import Check, Plan, merge_checks
 from console.change.planning.registry import find_action
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect

@@ -19,12 +19,12 @@ from itertools import accumulate, pairwise
 
 from msgspec.structs import replace
 
-from console.change.actions.nodes.checks import check_hosts, merge_checks
+from console.change.actions.nodes.checks import check_hosts
 from console.change.actions.nodes.proofs import ServerHealthy
 from console.change.actions.pools.down_balancers import drop_pools_of_skipped_balancers
 from console.change.journal.record import format_user_at_host
 from console.change.model.operation import Operation
-from console.change.model.plan import Check, Plan, PlanError, PlannedHold, Step
+from console.change.model.plan import Check, Plan, PlanError, PlannedHold, Step, merge_checks
 from console.change.planning.data_wait import PlanFactory
 from console.change.planning.equivalent_plans import EquivalentPlanner
 from console.cluster.fault_tolerance.candidates import ignore_transient_lag

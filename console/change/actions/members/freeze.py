@@ -8,9 +8,8 @@ from console.change.actions.members import configuration as members
 from console.change.actions.members import set_priority, step_down
 from console.change.actions.members.configuration_proofs import StaysSecondary
 from console.change.actions.members.operations import Freeze
-from console.change.actions.nodes.checks import merge_checks
 from console.change.model.action import Action, Parameter, ParameterValue, make_reversal_finder
-from console.change.model.plan import Plan, Step
+from console.change.model.plan import Plan, Step, merge_checks
 from console.cluster.fault_tolerance.candidates import find_preferred_member
 from console.cluster.fault_tolerance.simulation import simulate_priority
 from console.cluster.fault_tolerance.whatif import assess_impact

@@ -12,7 +12,7 @@ from console.change.actions.pools.checks import check_backends, check_capacity
 from console.change.actions.pools.down_balancers import find_skipped_balancers
 from console.change.model.abridged import Abridged
 from console.change.model.action import ParameterValue
-from console.change.model.plan import Check, Plan, Step
+from console.change.model.plan import Check, Plan, Step, merge_checks
 from console.cluster.fault_tolerance.reachability import is_seen_up
 from console.cluster.snapshot import Admin, Node, ServiceState, Snapshot
 from console.cluster.snapshot.inspection import (
@@ -25,8 +25,6 @@ from console.cluster.snapshot.inspection import (
 )
 from console.cluster.text import join_names
 from console.values.freshness import NOT_READ_YET_REASON, describe_age
-
-RESULTS_BY_SEVERITY = ("ok", "warning", "failed")
 
 
 def check_stop(
@@ -140,18 +138,6 @@ def check_inspections(snapshot: Snapshot, requests: Iterable[InspectionRequest])
         elif result:
             checks.append(_check_verification(f"machine of {request.member}", result, "its own"))
     return merge_checks((), checks)
-
-
-def merge_checks(checks: Iterable[Check], further: Iterable[Check]) -> list[Check]:
-    """Add further checks; one that has the name of an earlier check replaces it only if its result is worse."""
-    merged = list(checks)
-    for check in further:
-        index = next((index for index, known in enumerate(merged) if known.name == check.name), None)
-        if index is None:
-            merged.append(check)
-        else:
-            merged[index] = max(merged[index], check, key=lambda each: RESULTS_BY_SEVERITY.index(each.result))
-    return merged
 
 
 def _get_test_result(inspection: Inspection) -> Verification | None:
