@@ -16,6 +16,8 @@ from .settings import ReplicaSetSettings
 from .uri import MongoUri
 
 NO_OPERATOR_USER_MESSAGE = "no operator user: add [replica_set.operator] with a user that has the role clusterManager"
+CHANGE_CONNECT_TIMEOUT_S = 5.0
+"""Longer than the deadline of a read: a read that times out is repeated, but a change fails its whole run."""
 
 
 class DatabaseUsers:
@@ -50,7 +52,8 @@ class DatabaseUsers:
         # With timeoutMS, PyMongo would replace the maxTimeMS shown in the plan.
         address = self._find_reachable_address(address)
         timeout_ms = int(timeout_s * 1000)
-        client = await self.connect_as_operator(address, self._settings.deadline_s, socketTimeoutMS=timeout_ms)
+        connect_s = max(self._settings.deadline_s, min(timeout_s, CHANGE_CONNECT_TIMEOUT_S))
+        client = await self.connect_as_operator(address, connect_s, socketTimeoutMS=timeout_ms)
         async with client:
             yield client
 

@@ -69,6 +69,22 @@ async def test_a_primary_that_was_stopped_and_continued_is_primary_in_its_first_
         await port.close()
 
 
+async def test_a_change_waits_longer_for_its_connection_than_a_read(pair: MongodSet) -> None:
+    settings = MongoDB.Settings(uri=f"mongodb://{pair.addresses[1]}/")
+    port = MongoDB(settings, Context(name="rs0"))
+    try:
+        await port.look()
+        pair.processes[1].send_signal(signal.SIGSTOP)
+        change = asyncio.create_task(port.freeze(pair.addresses[1], 0))
+        await asyncio.wait([change], timeout=settings.deadline_s + 1)
+        assert not change.done()
+        pair.processes[1].send_signal(signal.SIGCONT)
+        await change
+    finally:
+        pair.processes[1].send_signal(signal.SIGCONT)
+        await port.close()
+
+
 async def test_a_member_is_read_again_after_an_unexpected_error(pair: MongodSet) -> None:
     failed = asyncio.Event()
 
