@@ -143,11 +143,11 @@ def test_a_server_that_does_not_answer_is_refused_and_not_added(pools: Pools) ->
     assert pools.places("app5") == set()
 
 
-def test_an_address_that_the_balancers_cannot_resolve_is_refused_with_the_fix(pools: Pools) -> None:
+def test_a_host_name_is_resolved_for_the_balancers(pools: Pools) -> None:
     pools.write_address("localhost")
     code, out, _ = pools("plan", "add-server", "app5", "--json")
-    assert code == 3
-    assert "set `address` in the cluster file to the IP address" in out
+    assert code == 3, "no application answers there"
+    assert "add server app/app5 127.0.0.1:" in out
 
 
 def test_an_unknown_spare_server_is_reported_with_the_nearest_name(pools: Pools) -> None:

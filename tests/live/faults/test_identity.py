@@ -41,6 +41,11 @@ def assert_not_back(snapshot: Snapshot) -> None:
     assert snapshot.fault_tolerance.members == 0
 
 
+def has_read_former_set(snapshot: Snapshot) -> bool:
+    """A new console can tell the two sets apart only after members of both have answered."""
+    return all(member.version and not member.reason for member in map(snapshot.find_member, ("db1", "db2")))
+
+
 async def test_a_name_that_resolves_to_a_member_is_not_added(cluster: Cluster, tmp_path: Path) -> None:
     spare = f'name = "db4"\naddress = "localhost"\nport = {cluster.ports["db2"]}\nroles = ["member"]\nspare = true'
     async with cluster.open_session(tmp_path, f"{cluster.make_file()}\n[[nodes]]\n{spare}") as session:
@@ -86,7 +91,8 @@ async def test_a_member_comes_back_with_another_replica_set_id(cluster: Cluster,
             assert "another replica set" in MemberCaughtUp("db3").evaluate(snapshot, 60).message
             assert roles(snapshot) == ("db1", ["db2", "db3"])
             async with cluster.open_session(tmp_path / "later") as later:
-                assert roles(later.snapshot) == ("db1", ["db2", "db3"])
+                snapshot = await read_until(later, has_read_former_set)
+                assert roles(snapshot) == ("db1", ["db2", "db3"])
 
 
 async def test_a_member_comes_back_at_another_address(cluster: Cluster, tmp_path: Path) -> None:

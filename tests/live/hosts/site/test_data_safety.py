@@ -86,7 +86,8 @@ async def test_a_resync_leaves_other_files_and_a_finding_reminds_of_its_data(sit
     assert not await read_reminder(site.bob)
     await site.alice.run_action("resync", member)
 
-    site.lab.run(member, "sed", "-i", rf"/^bob .*\/bin\/sh/d; 1i Defaults logfile={SUDO_LOG}, loglinelen=0", SUDOERS)
+    site.lab.run(member, "sed", "-i", r"/^bob .*\/bin\/sh/d", SUDOERS)
+    site.lab.run(member, "sed", "-i", f"1i Defaults logfile={SUDO_LOG}, loglinelen=0", SUDOERS)
     for operator in (site.alice, site.bob):
         assert re.search(rf"still uses [\d.]+ MiB .*delete-old-data {member}", await read_reminder(operator))
     site.lab.run(member, "chmod", "750", DATA_PATH)
