@@ -24,7 +24,7 @@ from console.change.planning.prediction import predict_snapshot
 from console.change.runbook.dry_run import DryRunStage, dry_run
 from console.change.runbook.library import load_runbook
 from console.change.runbook.stage_keys import find_stage_position
-from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot import Node, ServiceState, Snapshot
 from console.config.clusterfile import ClusterFile
 from console.config.locations import BUNDLED_RUNBOOKS_DIR, find_runbooks
 from console.ports.plugins import PluginLoader, find_bundled_dir
@@ -47,6 +47,25 @@ UNPROMISED = ("recover-majority", "balancer-reload")
 
 class RunbookKillError(Exception):
     """A condition that was not met."""
+
+
+def is_read(node: Node) -> bool:
+    if node.service_state is ServiceState.RUNNING and "balancer" not in node.roles:
+        return node.size is not None
+    return node.service_state is not ServiceState.UNKNOWN
+
+
+async def read_completely(observer: Session, nodes: Sequence[str]) -> Snapshot:
+    """A snapshot with all services and sizes. On a busy machine, one refresh ends before they have all answered."""
+    deadline_s = time.monotonic() + READY_WITHIN_S
+    while True:
+        snapshot = await observer.refresh(*nodes)
+        unread = [node.name for node in snapshot.nodes if not is_read(node)]
+        if not unread:
+            return snapshot
+        if time.monotonic() > deadline_s:
+            raise RunbookKillError(f"the service or size of {', '.join(unread)} cannot be read")
+        await asyncio.sleep(0.5)
 
 
 @dataclass
@@ -98,7 +117,7 @@ class RunbookKill:
             expected = state_of(reduce(predict_snapshot, plans, snapshot), cluster_file.parent)
             while not await asyncio.to_thread(self._once, cluster_file, values):
                 self._told.resumed += 1
-            found = state_of(await observer.refresh(*nodes), cluster_file.parent)
+            found = state_of(await read_completely(observer, nodes), cluster_file.parent)
         if differs := expected.changes(found):
             words = [f"{what}: {expected.things.get(what)}, is {found.things.get(what)}" for what in differs]
             raise RunbookKillError(f"{self._told.name} ended otherwise than predicted: {'; '.join(words)}")
@@ -113,7 +132,7 @@ class RunbookKill:
         """The lab, prepared so that the runbook can complete."""
         ends_s = time.monotonic() + READY_WITHIN_S
         while True:
-            snapshot = await observer.refresh(*nodes)
+            snapshot = await read_completely(observer, nodes)
             values = self._runbook.resolve_rehearsal_values({}, snapshot)
             stages = dry_run(self._runbook, values, snapshot, observer.plan_on_snapshot)
             refused = [stage.message for stage in stages if stage.status == "refused"]
