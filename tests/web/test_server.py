@@ -263,8 +263,8 @@ async def test_a_long_text_can_be_pasted() -> None:
         await there.log_in()
         tab = await there.tab()
         await told(tab, "size")
-        await tab.send_json(["stdin", "y" * 100_000 + "x"])
-        await told(tab, "yx")
+        await tab.send_json(["stdin", "#" * 100_000 + "!"])
+        assert (await told(tab, "!")).count("#") == 100_000
         await tab.close()
 
 
