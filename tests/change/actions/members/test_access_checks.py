@@ -20,6 +20,8 @@ from tests.change.memory_session import memory_session
 from tests.change.refusals import refusal, warned
 from tests.cluster.pictures import large, with_pools
 
+pytestmark = pytest.mark.virtual_time
+
 
 class Servers:
     """Answers for all application servers; a test sets their faults."""
