@@ -31,42 +31,58 @@ POOL_CHANGE_VERBS = {"admin": "is set to", "check": "is", "weight": "has weight"
 """Kinds that have a change for each entry of a server in a pool."""
 
 
+class _Event:
+    """The changes with one cause, oldest first; with the facts that each new change is compared with."""
+
+    def __init__(self, change: TimelineEntry) -> None:
+        self.parts: tuple[TimelineEntry, ...] = ()
+        self.node_names: set[str] = set()
+        self.has_only_symptoms = True
+        self.add(change)
+
+    def add(self, change: TimelineEntry) -> None:
+        self.parts += (change,)
+        self.node_names.add(_get_node_name(change))
+        self.has_only_symptoms &= _is_symptom(change)
+
+
 class EventLog:
     """The newest events; each change becomes a part of the event with the same cause, or a new event."""
 
     def __init__(self, changes: Iterable[TimelineEntry] = ()) -> None:
         self.changes: deque[TimelineEntry] = deque(maxlen=MAX_EVENTS)
         """Every single change, newest first."""
-        self._events: deque[tuple[TimelineEntry, ...]] = deque(maxlen=MAX_EVENTS)
-        """The changes of each event, oldest first."""
+        self._events: deque[_Event] = deque(maxlen=MAX_EVENTS)
         self.extend(changes)
 
     def __iter__(self) -> Iterator[TimelineEntry]:
         """The events, newest first."""
-        return map(summarize_changes, self._events)
+        return (summarize_changes(event.parts) for event in self._events)
 
     def __len__(self) -> int:
         return len(self._events)
 
     def list_for_node(self, name: str) -> list[TimelineEntry]:
         """The events in which a node or load balancer has changed, newest first."""
-        own = (parts for parts in self._events if any(name in part.subject.split("/") for part in parts))
-        return [summarize_changes(parts) for parts in own]
+        own = (event for event in self._events if any(name in part.subject.split("/") for part in event.parts))
+        return [summarize_changes(event.parts) for event in own]
 
     def extend(self, changes: Iterable[TimelineEntry]) -> None:
         """Add newer changes, oldest first."""
         for change in changes:
             self.changes.appendleft(change)
-            if (index := self._find_event(change)) is None:
-                self._events.appendleft((change,))
+            if event := self._find_event(change):
+                event.add(change)
             else:
-                self._events[index] += (change,)
+                self._events.appendleft(_Event(change))
 
-    def _find_event(self, change: TimelineEntry) -> int | None:
-        """The index of the event that the change belongs to."""
+    def _find_event(self, change: TimelineEntry) -> _Event | None:
+        """The event that the change belongs to."""
+        name = _get_node_name(change)
         is_symptom = _is_symptom(change)
         simultaneous = None
-        for index, parts in enumerate(self._events):
+        for event in self._events:
+            parts = event.parts
             age_s = (change.at - parts[0].at).total_seconds()
             if age_s > SIDE_EFFECT_WINDOW_S and change.kind not in KINDS_GROUPED_AT_ANY_AGE:
                 break
@@ -75,22 +91,21 @@ class EventLog:
                 # a full disk, its end an hour later is news.
                 first = summarize_changes(parts)
                 own = (first.kind, first.subject, first.after) == ("finding", change.subject, change.before)
-                return None if own and age_s > GROUPING_WINDOW_S else index
+                return None if own and age_s > GROUPING_WINDOW_S else event
             if change.kind == "lease" and any(part.subject == change.subject for part in parts):
-                return index  # a later step of the same run
+                return event  # a later step of the same run
             if age_s <= SIDE_EFFECT_WINDOW_S and _shows_same_failed_requests(parts, change):
-                return index
-            only_symptoms = all(map(_is_symptom, parts))
-            fits = _has_same_direction(parts, change)
+                return event
             # A symptom names another subject than its cause, so only the same snapshot connects them: "0 members
             # can be lost" and "db3 is down". An event of the same node is a better match, so the search continues.
-            if simultaneous is None and parts[-1].at == change.at and fits and (is_symptom or only_symptoms):
-                simultaneous = index
-            if _get_node_name(change) in map(_get_node_name, parts):
+            is_simultaneous = (is_symptom or event.has_only_symptoms) and parts[-1].at == change.at
+            if simultaneous is None and is_simultaneous and _has_same_direction(parts, change):
+                simultaneous = event
+            if name in event.node_names:
                 # "app2 is set to drain" on lb1, and a second later on lb2, is one event.
                 near = age_s <= (SIDE_EFFECT_WINDOW_S if is_symptom else GROUPING_WINDOW_S) or change.kind == "hold"
-                if near and fits and (is_symptom or not only_symptoms):
-                    return index
+                if near and _has_same_direction(parts, change) and (is_symptom or not event.has_only_symptoms):
+                    return event
                 if not is_symptom:
                     break  # after drain and ready, a second drain must not join the first one
         return simultaneous
@@ -110,7 +125,7 @@ def _is_probe_finding(change: TimelineEntry) -> bool:
 
 def _shows_same_failed_requests(parts: tuple[TimelineEntry, ...], change: TimelineEntry) -> bool:
     """Each probe and the counters notice one fault at different moments, in any order."""
-    is_server_lost = (change.kind, change.subject, _get_direction(change)) == ("tolerates", "app_servers", "out")
+    is_server_lost = change.kind == "tolerates" and change.subject == "app_servers" and _get_direction(change) == "out"
     if not is_server_lost and change.after not in FAILED_REQUEST_CODES:
         return False
     codes = {part.after for part in parts if part.kind == "finding" and part.after in FAILED_REQUEST_CODES}
@@ -132,8 +147,9 @@ def _has_same_direction(parts: tuple[TimelineEntry, ...], change: TimelineEntry)
 
 def _resolves_finding(parts: tuple[TimelineEntry, ...], change: TimelineEntry) -> bool:
     """A finding is resolved that began with this event."""
-    found = ((part.subject, part.after) for part in parts if part.kind == "finding")
-    return change.kind == "finding" and change.after is None and (change.subject, change.before) in found
+    if change.kind != "finding" or change.after is not None:
+        return False
+    return (change.subject, change.before) in ((part.subject, part.after) for part in parts if part.kind == "finding")
 
 
 def _is_symptom(change: TimelineEntry) -> bool:
