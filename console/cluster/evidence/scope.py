@@ -4,6 +4,7 @@ Each list is a sample of a few nodes, so that 1,000 failing servers cost no more
 """
 
 from collections.abc import Iterable, Sequence
+from itertools import islice
 
 from console.cluster.findings.finding import Layer, get_layer
 from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Snapshot
@@ -100,7 +101,7 @@ def _list_important_members(snapshot: Snapshot, *, with_secondaries: bool = Fals
 
 def _choose_peers(names: Iterable[str], snapshot: Snapshot) -> tuple[str, ...]:
     faulty = {f.subject.partition("/")[0] for f in snapshot.findings if get_layer(f) not in (None, Layer.POOL)}
-    return tuple(name for name in names if name not in faulty)[:MAX_PEERS]
+    return tuple(islice((name for name in names if name not in faulty), MAX_PEERS))
 
 
 def _take_sample(names: Sequence[str]) -> tuple[str, ...]:

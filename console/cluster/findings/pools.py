@@ -63,7 +63,7 @@ def detect_outdated_state_file(snapshot: Snapshot) -> Iterator[Finding]:
     if snapshot.lease:  # a change writes the file a moment before it sets the state
         return
     for server in snapshot.app_servers:
-        entries = [entry for entry in server.known_pool_entries if entry.saved and entry.differs_from_saved]
+        entries = [entry for entry in server.entries if entry.saved and entry.known and entry.differs_from_saved]
         if not entries or (saved := entries[0].saved) is None:
             continue
         admin = entries[0].admin
@@ -188,9 +188,9 @@ def detect_weight_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
 )
 def detect_unpublished_backend(snapshot: Snapshot) -> Iterator[Finding]:
     """A load balancer sends no clients to a backend."""
-    entries = [entry for server in snapshot.app_servers for entry in server.known_pool_entries]
+    unpublished = [entry for server in snapshot.app_servers for entry in server.entries if entry.unpublished]
     for balancer in snapshot.balancers:
-        if names := sorted({e.backend for e in entries if e.unpublished and e.balancer == balancer.name}):
+        if names := sorted({e.backend for e in unpublished if e.known and e.balancer == balancer.name}):
             commands = "; ".join(f"publish backend {name}" for name in names)
             backends = f"{inflect(len(names), 'backend', 'backends')} {join_names(names)}"
             text = f"{balancer.name} sends no clients to the unpublished {backends}."

@@ -101,9 +101,10 @@ def _list_servers_by_backend(snapshot: Snapshot) -> dict[str, set[str]]:
     """The servers that run, and that are meant to get clients."""
     servers: dict[str, set[str]] = {}
     for (_, backend), entries in group_by_backend(snapshot).items():
-        ready = (server for server, entry in entries if entry.admin is Admin.READY and not entry.backup)
-        servers.setdefault(backend, set()).update(server.name for server in ready if not has_exited(server))
-    return servers
+        ready = {server.name for server, entry in entries if entry.admin is Admin.READY and not entry.backup}
+        servers.setdefault(backend, set()).update(ready)
+    exited = {server.name for server in snapshot.app_servers if has_exited(server)}
+    return {backend: names - exited for backend, names in servers.items()}
 
 
 def _list_symptoms(findings: Sequence[Finding], backend: str, servers: set[str]) -> list[Finding]:

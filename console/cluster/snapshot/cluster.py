@@ -16,6 +16,7 @@ from console.cluster.snapshot.states import Admin, Severity
 from console.cluster.snapshot.traffic import Load, Probe
 from console.cluster.text import pluralize
 from console.values.freshness import NOT_READ_YET_REASON
+from console.values.identity_cache import cache_by_identity
 from console.values.immutable import Immutable, Uncompared
 from console.values.times import format_time, format_time_of_day
 
@@ -231,7 +232,7 @@ class Snapshot(Immutable, kw_only=True):
         return f"lease until {format_time_of_day(self.at + timedelta(seconds=self.lease.left_s))} unless renewed"
 
     def find_app_server(self, name: str) -> AppServer | None:
-        return next((server for server in self.app_servers if server.name == name), None)
+        return _index_servers(self.app_servers).get(name)
 
     def find_member(self, name: str) -> Member | None:
         """The member of that name or address, or None."""
@@ -279,4 +280,15 @@ class Snapshot(Immutable, kw_only=True):
         return hold.stop if hold else None
 
     def find_node(self, name: str) -> Node | None:
-        return next((node for node in self.nodes if node.name == name), None)
+        return _index_nodes(self.nodes).get(name)
+
+
+@cache_by_identity
+def _index_servers(servers: tuple[AppServer, ...]) -> dict[str, AppServer]:
+    """By name, because callers look up each of thousands. If a name is repeated, the first one counts."""
+    return {server.name: server for server in reversed(servers)}
+
+
+@cache_by_identity
+def _index_nodes(nodes: tuple[Node, ...]) -> dict[str, Node]:
+    return {node.name: node for node in reversed(nodes)}
