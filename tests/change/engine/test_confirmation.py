@@ -68,6 +68,14 @@ async def test_the_name_of_the_target_does_not_cover_a_plan_that_has_become_unsa
         assert world.command_log == []
 
 
+async def test_a_person_is_asked_only_for_the_name_if_the_plan_has_not_changed(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        plan = session.make_plan("add-secondary", "db4")
+        end = await describe_end(session.start(plan, Confirmation("a test", interactive=True)))
+        assert end.endswith("Type db4 to confirm (`--confirm db4`)")
+        assert world.command_log == []
+
+
 async def test_a_plan_that_has_become_safer_runs_with_the_name_that_it_asked_for(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.kill("app3")
@@ -112,6 +120,19 @@ async def test_the_name_of_the_cluster_covers_losses_between_steps_until_no_othe
             world.kill(server)
         assert await run.wait() is outcome, run.events[-1].message
         assert world.get_admin_states("app2") == {Admin.MAINT if outcome is Outcome.DONE else Admin.READY}
+
+
+async def test_a_name_that_covers_a_worse_impact_does_not_cover_a_failed_check(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        plan = session.make_plan("restart", "app2")
+        run = session.start(plan, Confirmation("a test", session.cluster, is_script=True))
+        await reach(run, 1, EventKind.STEP_VERIFIED)
+        world.kill("app3")
+        world.config_error_by_node["app2"] = "unknown directive"
+        end = await describe_end(run)
+        assert "was not started" in end
+        assert "unknown directive" in end
+        assert world.stopped_nodes == set()
 
 
 async def test_a_stopped_server_is_started_again_whatever_else_was_lost(tmp_path: Path) -> None:
