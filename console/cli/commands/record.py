@@ -19,6 +19,7 @@ from console.recording.notifications import IncidentNotifier, make_receiver
 from console.recording.recorder import Recorder
 from console.reloading import FileReloader
 from console.system.coarse_loop import CoarseEventLoop
+from console.system.event_loop import run_in_new_loop
 
 METRICS_HOST = "127.0.0.1"
 METRICS_PORT = 9478
@@ -63,8 +64,8 @@ def record(address: str, no_metrics: bool, write_probe: bool, seconds: float | N
     _adapt_file(file, write_probe)
     prepare_sudo(file)
     gc.set_threshold(GC_THRESHOLD)
-    with suppress(KeyboardInterrupt, asyncio.CancelledError), asyncio.Runner(loop_factory=CoarseEventLoop) as runner:
-        runner.run(_record(file, listen_address, write_probe, seconds))
+    with suppress(KeyboardInterrupt, asyncio.CancelledError):
+        run_in_new_loop(_record(file, listen_address, write_probe, seconds), CoarseEventLoop)
 
 
 def _parse_address(address: str) -> tuple[str, int]:

@@ -12,9 +12,9 @@ from typing import Any, TypeVar
 import click
 
 from console.cli.common.signals import SignalHandler
+from console.system.event_loop import end_other_tasks
 
 ResultT = TypeVar("ResultT")
-CANCEL_TIMEOUT_S = 5.0
 
 
 class BackgroundLoop:
@@ -94,17 +94,7 @@ class BackgroundLoop:
 
     def close(self) -> None:
         """Cancel what is left, such as connections to nodes that do not answer, and stop the loop."""
-        asyncio.run_coroutine_threadsafe(_cancel_other_tasks(), self._loop).result()
+        asyncio.run_coroutine_threadsafe(end_other_tasks(), self._loop).result()
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
         self._loop.close()
-
-
-async def _cancel_other_tasks() -> None:
-    """A task that outlives its loop prints a traceback at exit; a cancelled one may start others to clean up."""
-    with suppress(TimeoutError):
-        async with asyncio.timeout(CANCEL_TIMEOUT_S):
-            while tasks := [task for task in asyncio.all_tasks() if task is not asyncio.current_task()]:
-                for task in tasks:
-                    task.cancel()
-                await asyncio.wait(tasks)

@@ -1,10 +1,10 @@
 """Runs a coroutine from a command."""
 
-import asyncio
 from collections.abc import Coroutine
 from typing import Any, TypeVar
 
 from console.cli.common.settings import get_settings
+from console.system.event_loop import run_in_new_loop
 
 ResultT = TypeVar("ResultT")
 
@@ -12,4 +12,4 @@ ResultT = TypeVar("ResultT")
 def run_blocking(work: Coroutine[Any, Any, ResultT]) -> ResultT:
     """Run a coroutine and return its result, in a new event loop or in that of the plain prompt."""
     background = get_settings().background_loop
-    return background.run(work) if background else asyncio.run(work)
+    return background.run(work) if background else run_in_new_loop(work)

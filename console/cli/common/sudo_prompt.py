@@ -17,6 +17,7 @@ from console.instances.plugin_instances import PluginFactory
 from console.ports.protocols import ShellError, Shells, UsesSudoPassword
 from console.ports.secrets import Secret
 from console.ports.sudo_passwords import SudoPasswords, get_sudo_passwords, keep_sudo_passwords
+from console.system.event_loop import run_in_new_loop
 from console.system.resolver import Resolver
 from console.system.tasks import TaskOwner
 
@@ -29,7 +30,7 @@ SLOW_HOST_WAIT_S = 2.0
 def prepare_sudo(file: ClusterFile) -> None:
     """As `ask_for_sudo_password`, outside of an event loop."""
     if _should_ask(file):
-        asyncio.run(ask_for_sudo_password(file))
+        run_in_new_loop(ask_for_sudo_password(file))
 
 
 async def ask_for_sudo_password(file: ClusterFile) -> None:
