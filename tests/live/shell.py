@@ -2,6 +2,7 @@
 
 import json
 import os
+import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -21,7 +22,7 @@ class Shell:
 
     def start(self, *words: str) -> subprocess.Popen[str]:
         return subprocess.Popen(
-            [sys.executable, "-m", "console", *words, "--cluster", self.cluster],
+            [sys.executable, "-X", "faulthandler", "-m", "console", *words, "--cluster", self.cluster],
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             text=True,
@@ -30,7 +31,12 @@ class Shell:
 
     def __call__(self, *words: str) -> tuple[int, str, str]:
         process = self.start(*words)
-        out, err = process.communicate(timeout=90)
+        try:
+            out, err = process.communicate(timeout=90)
+        except subprocess.TimeoutExpired as timeout:
+            process.send_signal(signal.SIGABRT)  # it prints the stacks of its threads, and ends
+            timeout.add_note("".join(process.communicate(timeout=10)))
+            raise
         assert "Traceback" not in err
         return process.returncode, out, err
 
