@@ -10,6 +10,7 @@ import time
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from functools import cache
+from itertools import takewhile
 from math import inf
 from pathlib import Path
 
@@ -125,7 +126,14 @@ def _is_recent(time_s: float) -> bool:
     return time.monotonic() - time_s < VERIFIED_PERIOD_S
 
 
+def _split_environment(argv: Sequence[str]) -> tuple[Sequence[str], Sequence[str]]:
+    """A leading `env NAME=VALUE …`, and the command. `env` cannot call a function, so it must start the shell."""
+    environment = list(takewhile(lambda word: word == "env" or "=" in word, argv))
+    return environment, argv[len(environment) :]
+
+
 def _uses_sudo(argv: Sequence[str], stdin: bytes) -> bool:
+    _, argv = _split_environment(argv)
     match argv:
         case ["sh" | "/bin/sh", "-c", script, *_]:
             return "sudo -n " in script
@@ -139,6 +147,7 @@ def _add_setup(argv: Sequence[str], password: Secret | None) -> tuple[Sequence[s
     variables = {"sudo_password": password.reveal() if password else "", "sudo_password_mark": sudo.PASSWORD_MARK}
     assignments = "".join(f"{name}={shlex.quote(value)}; " for name, value in variables.items())
     setup = assignments + _read_functions()
+    environment, argv = _split_environment(argv)
     match argv:
         case [_, "-s", *_]:
             setup = f'sudo_setup={shlex.quote(setup)}; eval "$sudo_setup"'
@@ -146,7 +155,7 @@ def _add_setup(argv: Sequence[str], password: Secret | None) -> tuple[Sequence[s
             argv = [program, "-c", READ_SETUP_SCRIPT + script, *arguments]
         case _:
             argv = ["sh", "-c", READ_SETUP_SCRIPT + '"$@"', "sh", *argv]
-    return argv, f"{setup}\n".encode(errors="surrogateescape")
+    return [*environment, *argv], f"{setup}\n".encode(errors="surrogateescape")
 
 
 @cache

@@ -1,10 +1,14 @@
 """A sudo password, with the real sshd, sudo and PAM."""
 
 import asyncio
+import shutil
 from collections.abc import Iterator
 
 import pytest
 
+from console.api import Context
+from plugins._shared.database_access.reader import read_access
+from plugins._shared.host.installation import LinuxInstallation
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.textfile import TextFile
 from plugins._shared.logs.host import LogHost
@@ -56,6 +60,25 @@ async def test_files_and_logs_of_root_can_be_used(sudo_host: SudoHost, rules: st
     [output] = await logs.run([Job('cat "$1"', [str(path)]).as_root()])
     assert output.text.endswith("after\n")
     assert path.read_text() == "after\n"
+
+
+@pytest.mark.parametrize(("sudo_host", "rules"), VARIANTS, indirect=["sudo_host"])
+async def test_files_that_only_the_application_may_read_are_compared(sudo_host: SudoHost, rules: str) -> None:
+    sudo_host.install(f"{FULL_SUDO}\n{rules}")
+    for name, text in {"key": "right", "same": "right", "other": "wrong", "config": "A=mongodb://127.0.0.1:1/"}.items():
+        shutil.chown(sudo_host.write(name, text, 0o400), "nobody")
+    settings = LinuxInstallation.Settings(
+        directory=str(sudo_host.folder), key_files=("key", "same", "other"), connection_files=("config",)
+    )
+    shells = sudo_host.connect()
+    installation = LinuxInstallation(settings, Context(name="app1", shells=shells))
+    assert await shells.verify_sudo_password("app1")
+    key, same, other = (await installation.look()).items
+    assert (key.read_error, other.read_error) == ("", "")
+    assert key.value == same.value != other.value
+    [string] = (await read_access(shells.on("app1"), "app1", {}, [installation])).strings
+    assert string.addresses == ("127.0.0.1:1",)
+    assert sudo_host.count_failures() == 0
 
 
 async def test_the_password_allows_only_what_the_rules_allow(sudo_host: SudoHost) -> None:
