@@ -104,7 +104,8 @@ class MachineCheck:
         found = await asyncio.gather(*(self._is_machine_of(other, machine) for other in self._others))
         owners = [other for other, is_owner in zip(self._others, found, strict=True) if is_owner]
         if not owners:
-            return Verification(True, f"SSH leads to {machine.hostname}, which has no other node's address")
+            detail = f"SSH leads to {machine.hostname}, which has no other node's address"
+            return Verification(True, detail, is_assumed=self._find_evidence(node, machine) is Evidence.NONE)
         names = join_names(owner.name for owner in owners)
         detail = f"SSH for {node.name} leads to the machine of {names}"
         if not any(map(self._has_same_service, owners)):

@@ -40,6 +40,7 @@ class ServiceGroup:
         views = await asyncio.gather(*(service.look() for service in self._services.values()))
         states = {view.state for view in views}
         mixed = ServiceState.UNKNOWN if ServiceState.UNKNOWN in states else ServiceState.PARTIAL
+        has_unread = any(view.state is ServiceState.UNKNOWN and not view.restarting for view in views)
         named = zip(self._services, views, strict=True)
         restarts = [view.automatic_restart for view in views if view.automatic_restart]
         return ServiceView(
@@ -48,7 +49,7 @@ class ServiceGroup:
             reason="; ".join(f"{name}: {view.reason}" for name, view in named if view.reason),
             forbidden=next((view.forbidden for view in views if view.forbidden), ""),
             stop_s=sum(view.stop_s or 0 for view in views) or None,
-            restarting=any(view.restarting for view in views),
+            restarting=any(view.restarting for view in views) and not has_unread,
             automatic_restart=max(restarts, key=lambda restart: restart.started_at, default=None),
             boot_problem="; ".join(view.boot_problem for view in views if view.boot_problem),
             boot_fix="; ".join(view.boot_fix for view in views if view.boot_fix),

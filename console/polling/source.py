@@ -180,6 +180,8 @@ class PolledSource:
 
 def _is_failed(view: View) -> bool:
     match view:
+        case ServiceView(restarting=True):
+            return False
         case ServiceView() | FailoverStatus():
             return view.state is ServiceState.UNKNOWN
         case SizeView():

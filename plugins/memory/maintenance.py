@@ -12,7 +12,8 @@ class MemoryMaintenance(MemoryPort):
 
     async def inspect(self, request: api.InspectionRequest) -> api.Inspection:
         answers = request.member in self.world.members and self.world.is_up(request.member)
-        if request.member and not request.path and not answers:
+        is_unused = request.topic is api.InspectionTopic.DATA and request.member in self.world.stopped_nodes
+        if request.member and not (request.path or answers or is_unused):
             raise api.Refused(f"{request.member} cannot be read")
         if request.topic is api.InspectionTopic.OPERATION:
             found = (replace(o, query="") for o in self.world.operations[request.member] if o.id == request.operation)

@@ -18,6 +18,8 @@ class MemoryService(MemoryPort):
     """The service of one node; a stopped node refuses connections."""
 
     async def look(self) -> api.ServiceView:
+        if self.name in self.world.restarting_nodes:
+            return api.ServiceView(node=self.name, state=api.ServiceState.UNKNOWN, restarting=True)
         stopped = self.name in self.world.stopped_nodes
         return api.ServiceView(node=self.name, state=api.ServiceState.STOPPED if stopped else api.ServiceState.RUNNING)
 
@@ -26,6 +28,11 @@ class MemoryService(MemoryPort):
         await asyncio.sleep(self.world.service_start_stop_delay_s)
         if verb == "start" and self.name in self.world.unstartable_nodes:
             raise api.Refused(f"{self.name}: job failed, see its log")
+        self.world.restarting_nodes.discard(self.name)
+        if verb == "start" and self.name in self.world.damaged_members:
+            if not self.world.files[self.name].is_data_directory_empty:
+                return
+            self.world.damaged_members.remove(self.name)
         if verb == "stop" and self.name not in self.world.stopped_nodes:
             self.world.stopped_nodes.add(self.name)
             self.world.kill(self._node)

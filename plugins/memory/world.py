@@ -99,6 +99,10 @@ class World(ReplicaSetState):
     stopped_nodes: set[str] = field(default_factory=set)
     """Nodes with a stopped service."""
     unstartable_nodes: set[str] = field(default_factory=set)
+    damaged_members: set[str] = field(default_factory=set)
+    """They exit at each start, until their data is moved aside."""
+    restarting_nodes: set[str] = field(default_factory=set)
+    """Stopped nodes that their service manager keeps trying to start, until it gets a command."""
     node_by_service: dict[str, str] = field(default_factory=dict)
     """The node that a service really runs, if it is not its own."""
     can_verify_services: bool = True

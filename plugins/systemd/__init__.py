@@ -2,6 +2,7 @@
 
 import shlex
 from collections.abc import Mapping
+from contextlib import suppress
 
 from msgspec.structs import replace
 
@@ -44,6 +45,7 @@ class SystemdService:
         self._context = context
         self._commands = make_node_runner(context, settings.deadline_s, sudo=settings.sudo)
         self._restarts = AutomaticRestartReader(self._commands)
+        self._may_reach_start_limit = False
 
     @property
     def _is_balancer(self) -> bool:
@@ -63,21 +65,23 @@ class SystemdService:
         except ReadError as problem:
             view = api.ServiceView(node=node, state=api.ServiceState.UNKNOWN, reason=str(problem))
             return self._add_boot_problem(view, problem.properties) if isinstance(problem, UnitNotLoadedError) else view
+        self._may_reach_start_limit = _has_restarted(properties) or properties["Result"] == "start-limit-hit"
         view = api.ServiceView(
             node=node,
             state=state,
             reason=reason,
             forbidden=forbidden,
-            restarting=properties["SubState"].startswith("auto-restart"),
+            restarting=_is_restarting(properties),
             automatic_restart=await self._restarts.read(properties),
         )
         return self._add_boot_problem(view, properties)
 
     async def turn(self, verb: api.Verb) -> None:
+        advice = await self._reset_start_limit() if verb == "start" and self._may_reach_start_limit else ""
         try:
             await self._commands.change(self._make_argv(verb))
         except api.Refused as refusal:
-            raise api.Refused(f"{refusal}{await self._read_last_log_line()}") from None
+            raise api.Refused(f"{refusal}{await self._read_last_log_line()}{advice}") from None
 
     def command(self, verb: api.Verb) -> str:
         return self._commands.format_command(self._make_argv(verb))
@@ -129,6 +133,15 @@ class SystemdService:
             rules += await self._list_test_permissions()
         return (*await self._commands.list_group_permissions(JOURNAL_GROUP, JOURNAL_GROUP_NOTE), *rules)
 
+    async def _reset_start_limit(self) -> str:
+        """Automatic restarts use up the starts that systemd allows. Return advice if sudo does not allow the reset."""
+        argv = self._make_argv("reset-failed")
+        with suppress(api.Refused, api.Unclear):  # the start may work without it
+            if await self._commands.find_sudo_problem([argv]):
+                return f"; if the unit has reached its start limit, run `sudo {shlex.join(argv)}` there first"
+            await self._commands.change(argv)
+        return ""
+
     def _add_boot_problem(self, view: api.ServiceView, properties: Mapping[str, str]) -> api.ServiceView:
         problem, fix = find_boot_problem(self._unit, properties)
         return replace(view, boot_problem=problem, boot_fix=fix)
@@ -159,6 +172,16 @@ class SystemdService:
         except ReadError:
             return ""
         return f"; last log line: {line}" if (line := get_first_line(log)) else ""
+
+
+def _has_restarted(properties: Mapping[str, str]) -> bool:
+    return bool(api.parse_digits(properties.get("NRestarts", "")))
+
+
+def _is_restarting(properties: Mapping[str, str]) -> bool:
+    """systemd waits for its next attempt, or is in the middle of one."""
+    is_trying = properties["ActiveState"] == "activating" and _has_restarted(properties)
+    return is_trying or properties["SubState"].startswith("auto-restart")
 
 
 def _describe_state(properties: dict[str, str]) -> str:

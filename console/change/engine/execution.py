@@ -5,6 +5,7 @@ from contextlib import nullcontext
 from enum import Enum, auto
 from typing import Any
 
+from console.change.actions.maintenance.resync import suggest_after_failed_start
 from console.change.engine.client_meter import measure_clients
 from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.holds import record_maintenance_holds
@@ -62,6 +63,8 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
                     message += await record_maintenance_holds(run, cluster, lock, rolled_back=mode is RunMode.ROLL_BACK)
                     if mode is not RunMode.ROLL_BACK:
                         message += await clear_spare_flag(run)
+                elif runner.failure and (advice := suggest_after_failed_start(cluster.poller.snapshot(), run.plan)):
+                    message = join_sentences(message, advice)
     except (RunRefused, PlanError, RunTakenOver) as refusal:
         outcome = Outcome.REFUSED
         message = str(refusal)

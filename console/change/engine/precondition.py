@@ -52,7 +52,7 @@ class StepGate:
         def find_problem() -> str:
             snapshot = self._make_snapshot_before(number)
             result = step.precondition and step.precondition.evaluate(snapshot, MAX_OBSERVATION_AGE_S)
-            if result and not result.is_satisfied:
+            if result and not result.is_satisfied and not _starts_looping_service(step, snapshot):
                 # An election may have done the work of a step-down. The plugin sends none for a past term.
                 is_done = step.op.moves_primary and step.proof.evaluate(snapshot, MAX_OBSERVATION_AGE_S).is_satisfied
                 return "" if is_done else result.message
@@ -104,6 +104,12 @@ class StepGate:
         known = {check.name for check in self._run.plan.checks if not check.ok}
         checks = check_hosts(self._cluster.poller.snapshot(), [step])
         return [check for check in checks if check.result == "warning" and check.name not in known]
+
+
+def _starts_looping_service(step: Step, snapshot: Snapshot) -> bool:
+    """A start waits until its service is stopped, which one in a restart loop never is."""
+    node = snapshot.find_node(step.op.started_service)
+    return node is not None and node.is_in_restart_loop
 
 
 def _drop_restoring_steps(steps: Sequence[Step]) -> Sequence[Step]:

@@ -34,7 +34,7 @@ def list_unread_host_inspections(plan: Plan, snapshot: Snapshot) -> list[Inspect
 
 def add_host_checks(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     """The checks of the plan with those of the hosts. A mismatch comes first, because it may explain other failures."""
-    found = check_inspections(snapshot, list_host_inspections(plan))
+    found = check_inspections(snapshot, list_host_inspections(plan), plan.steps)
     mismatches = [check for check in found if check.result == "failed"]
     rest = merge_checks(plan.checks, (*found, *check_database_access(snapshot, plan.steps)))
     return (*(check for check in rest if check in mismatches), *(check for check in rest if check not in mismatches))

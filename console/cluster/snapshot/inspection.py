@@ -220,6 +220,8 @@ class Verification(Immutable):
     """Another program has the port of the node, such as a web server that passes requests on to the service."""
     is_unanswered: bool = False
     """Set by the console: the test timed out, lost its connection or crashed, so an earlier mismatch stays."""
+    is_assumed: bool = False
+    """It has passed only because nothing contradicts it."""
 
 
 class StopFacts(Immutable, kw_only=True):

@@ -94,9 +94,15 @@ class Node(Immutable, kw_only=True):
     age_s: Uncompared[float | None] = None
 
     @property
+    def is_in_restart_loop(self) -> bool:
+        """Its service neither runs nor stays stopped. This is no `ServiceState`: older consoles could not read it."""
+        return self.service_restarting and self.service_state is ServiceState.UNKNOWN
+
+    @property
     def service_state_text(self) -> str:
         """The state of its service, with the reason if there is one."""
         if not self.has_service:
             return "not configured"
         reason = self.service_state_reason
-        return str(self.service_state) if reason in ("", str(self.service_state)) else f"{self.service_state}: {reason}"
+        state = "in a restart loop" if self.is_in_restart_loop else str(self.service_state)
+        return state if reason in ("", state) else f"{state}: {reason}"

@@ -100,6 +100,8 @@ class ContainerService:
         )
 
     async def turn(self, verb: api.Verb) -> None:
+        if verb == "start" and (await self.look()).restarting:
+            await self.turn("stop")  # the engine ignores a start while it waits for its own next attempt
         commands = self._commands
         if verb == "stop":
             commands = commands.with_deadline(max(self._settings.deadline_s, self._stop_s + TIMEOUT_MARGIN_S))

@@ -66,6 +66,9 @@ class MemberAccess:
     def list_answering_views(self) -> list[api.MemberView]:
         return [view for watch in self._watches.values() if (view := watch.view).itself.health is api.Health.UP]
 
+    def is_answering(self, member: str) -> bool:
+        return any(self._is_named(view, member) for view in self.list_answering_views())
+
     def may_be_running(self, member: str) -> bool:
         """False for a member that is down, and for a spare one."""
         views = (watch.view for watch in self._watches.values() if self._is_named(watch.view, member))

@@ -24,11 +24,20 @@ async def inspect_data_directory(
     host: MemberHost, path: str, process: MongodProcess | None = None
 ) -> api.DataDirectoryInfo:
     """The state of a data directory; with `process`, only if that uses it and it can be moved. Raises Refused."""
-    user = {"pid": process.pid, "hostname": process.hostname} if process else {}
-    task = "identify" if process else "report"
+    if process:
+        return await _read_directory(host, path, "identify", pid=process.pid, hostname=process.hostname)
+    return await _read_directory(host, path, "report")
+
+
+async def inspect_unused_directory(host: MemberHost, path: str) -> api.DataDirectoryInfo:
+    """The state of a data directory, if no process uses it and it can be moved. Raises Refused."""
+    return await _read_directory(host, path, "check_unused")
+
+
+async def _read_directory(host: MemberHost, path: str, task: str, **variables: object) -> api.DataDirectoryInfo:
     owner = await host.as_owner_of(path)
     with override_output_limit(MAX_LISTING_BYTES):
-        output = await owner.read_script(_load_script(), old=OLD_DATA_DIR_NAME, task=task, path=path, **user)
+        output = await owner.read_script(_load_script(), old=OLD_DATA_DIR_NAME, task=task, path=path, **variables)
     *listing, summary = output.rstrip("\n").split("\n")
     real_path, identity, state, *numbers = summary.split()
     old_kib, moved_at_s, free_blocks, block_bytes, is_in_use = map(int, numbers)

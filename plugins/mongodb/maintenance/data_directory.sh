@@ -105,7 +105,14 @@ identify() {
     [ "$(cat mongod.lock)" != "$pid" ] || flock -n -E 9 mongod.lock true || status=$?
     [ "$status" = 9 ] || refuse "the member's mongod (PID $pid) does not use $here: check ssh and data_path of its node"
     list_hostnames | grep -qixF -- "$hostname" || refuse "the member runs on $hostname, not here: check ssh of its node"
-    check_layout
+}
+
+# The lock is tried only if the kernel lists one for this inode number: a mongod that starts at that moment would fail.
+check_unused() {
+    ! grep -qs ":$(stat -c %i mongod.lock) " /proc/locks || (lock)
+}
+
+list_contents() {
     list_groups . ""
     for entry in "$old" "$deleting"; do
         [ ! -d "$entry" ] || list_groups "$entry" old_
@@ -215,7 +222,7 @@ machine=$(cat /etc/machine-id 2>/dev/null | cksum)
 actual=$(uname -n)/${machine%% *}/$(stat -c %i .)/$(stat -c %i mongod.lock)
 
 case $task in
-identify) identify; report ;;
+identify | check_unused) $task; check_layout; list_contents; report ;;
 report) report ;;
 move_aside | move_back | delete)
     [ "$here $actual" = "$path $identity" ] || refuse "$path is on another host or file system than in the plan"

@@ -11,7 +11,7 @@ from plugins.mongodb.configuration import Document
 from plugins.mongodb.uri import MongoUri
 
 from .access import MemberAccess, format_command
-from .data_directory import OLD_DATA_DIR_NAME, inspect_data_directory, run_directory_operation
+from .data_directory import OLD_DATA_DIR_NAME, inspect_data_directory, inspect_unused_directory, run_directory_operation
 from .old_data import OldDataFinder
 from .process import MongodProcess, read_process
 from .running import RunningOperationsMixin
@@ -179,9 +179,15 @@ class MaintenanceMixin(RunningOperationsMixin):
         host = self._access.get_host(member)
         if known_path:
             facts = await inspect_data_directory(host, known_path)
-        else:
+        elif self._access.is_answering(member):
             process = await self._access.read_process(member)
             facts = await inspect_data_directory(host, await host.find_data_path(process), process)
+        else:
+            from .next_start.membership import read_membership
+            from .stopped_member import find_next_data_path
+
+            membership = await read_membership(self._access, member, self._uri.set_name)
+            facts = await inspect_unused_directory(host, await find_next_data_path(host, membership))
         timeout_s = PRIMARY_READ_TIMEOUT_S if known_path else None  # a rollback must not depend on the Primary
         with suppress(api.Refused, TimeoutError):  # the size stays unknown, which the plan reports
             async with asyncio.timeout(timeout_s), self._access.open_monitoring_client("") as primary:

@@ -6,9 +6,10 @@ from console.change.actions.members import configuration as members
 from console.change.model.plan import Check, PlanError
 from console.cluster.fault_tolerance.candidates import list_up_to_date_members
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
-from console.cluster.snapshot import Member, MemberState, Snapshot
-from console.cluster.snapshot.inspection import Inspection
+from console.cluster.snapshot import Health, Member, MemberState, Snapshot
+from console.cluster.snapshot.inspection import HostTest, Inspection, InspectionRequest
 from console.cluster.text import join_names
+from console.values.freshness import NOT_READ_YET_REASON
 
 SERVING_STATES = (MemberState.PRIMARY, MemberState.SECONDARY)
 
@@ -32,6 +33,27 @@ def check_inspection_succeeded(inspection: Inspection, found: str) -> Check:
     name = f"{inspection.request.topic} of {inspection.request.member}"
     problem = inspection.problem
     return Check(name=name, ok=not problem, actual=problem or found, expected="accessible")
+
+
+def check_machine_is_proved(snapshot: Snapshot, member: Member) -> tuple[Check, ...]:
+    """The files of a member that does not answer are changed only on a machine with its address or name.
+
+    A running member proves its machine by its process.
+    """
+    inspection = snapshot.get_inspection(InspectionRequest.for_host_test(HostTest.MACHINE, member.name))
+    result = inspection.verification
+    is_doubtful = result is not None and (result.is_assumed or result.is_passed is None)
+    has_failed = inspection.problem not in ("", NOT_READ_YET_REASON)
+    if member.health is Health.UP or not (is_doubtful or has_failed):
+        return ()
+    check = Check(
+        name=f"machine of {member.name}",
+        ok=False,
+        actual=f"not proved: {result.detail if result else inspection.problem}",
+        expected=f"one with the address or name of {member.name}",
+        fix="check `ssh` in its [[nodes]] table; if that is right, add the machine's own address to `also` there",
+    )
+    return (check,)
 
 
 def list_other_data_copies(snapshot: Snapshot, name: str) -> list[Member]:

@@ -67,6 +67,7 @@ def _check_deletion(snapshot: Snapshot, member: Member, data: DataDirectoryInfo)
         expected="completely moved aside",
         fix="resume or roll back the unfinished resync",
     )
+    yield from checks.check_machine_is_proved(snapshot, member)
     yield checks.check_other_data_copies(snapshot, member.name)
     # Only a warning: the member may need the space to finish its sync, or may need another resync.
     yield replace(members.check_member_state(member, checks.SERVING_STATES), is_warning_only=True)

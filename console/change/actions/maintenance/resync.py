@@ -1,11 +1,24 @@
-"""resync: stop a member, move its data aside, and let it copy everything from the others."""
+"""resync: stop a member, move its data aside, and let it copy everything from the others.
+
+A member that cannot start has no process that shows its directory. These rules take the place of that proof:
+
+1. No other member reaches it, and its service is stopped or in a restart loop.
+2. The machine has its address or name.
+3. The directory is that of its next start, and no process uses it. The plugin tests this.
+
+Example: db3 exits at each start, because a file is damaged. Its plan has no stop, and no rollback starts it.
+"""
 
 from collections.abc import Iterator, Mapping
 from math import inf
 
-from msgspec.structs import replace
-
-from console.change.actions.maintenance.checks import check_inspection_succeeded, find_data_member, list_data_members
+from console.change.actions.maintenance.checks import (
+    check_inspection_succeeded,
+    check_machine_is_proved,
+    check_other_data_copies,
+    find_data_member,
+    list_data_members,
+)
 from console.change.actions.maintenance.data_proofs import (
     DataIsRedundant,
     MemberResynced,
@@ -21,10 +34,11 @@ from console.change.actions.nodes.proofs import HasServiceState
 from console.change.actions.nodes.service import START_TIMEOUT_S, find_node, make_stop_step
 from console.change.model.action import Action, ParameterValue, make_deadline_parameters
 from console.change.model.listing import format_limited_names
-from console.change.model.plan import Check, Plan, Step, make_wait_step
+from console.change.model.plan import Check, Plan, PlannedHold, Step, make_wait_step
+from console.cluster.fault_tolerance.reachability import is_unreachable_by_all
 from console.cluster.fault_tolerance.simulation import simulate_member_down
 from console.cluster.fault_tolerance.whatif import assess_impact
-from console.cluster.snapshot import Health, Member, MemberState, Node, ServiceState, Snapshot
+from console.cluster.snapshot import Admin, Health, Member, MemberState, Node, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.inspection import DataDirectoryInfo, InspectionRequest, InspectionTopic, OldDataState
 from console.ports.protocols import MovesDataDirectory
@@ -50,26 +64,35 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.DATA, target))
     data = inspection.data_directory
     impact = assess_impact(snapshot, simulate_member_down(snapshot, target), tier="replica_set")
+    usage = f"in use by {target}" if member.health is Health.UP else "not in use"
     return Plan(
         title=f"Resync {target}",
         checks=(
             *check_data_is_redundant(snapshot, target),
-            *_check_node(member, node),
-            check_inspection_succeeded(inspection, f"{data.directory.path}, in use by {target}" if data else ""),
+            *_check_state(member, node),
+            *_check_node(node),
+            *check_machine_is_proved(snapshot, member),
+            check_inspection_succeeded(inspection, f"{data.directory.path}, {usage}" if data else ""),
             *(_check_directory(target, data) if data else ()),
         ),
         steps=tuple(_make_steps(node, data, float(parameters["deadline"]))) if data else (),
         impact=impact.degrade(f"{target} has no data until its sync ends; {impact.summary}"),
         state_fingerprint=(*members.make_state_fingerprint(snapshot), (f"{target} process", member.process_id)),
         notes=tuple(_list_notes(snapshot, member, data)),
+        hold=PlannedHold(admin_state=Admin.READY) if snapshot.find_planned_stop(target) else None,
     )
 
 
-def _check_node(member: Member, node: Node) -> Iterator[Check]:
-    fix = "start it: only a running member shows which directory is its own" if member.health is Health.DOWN else ""
+def _check_state(member: Member, node: Node) -> Iterator[Check]:
+    if is_unreachable_by_all(member):
+        yield check_service(node, (ServiceState.STOPPED,))
+        return
     if not member.writable:  # another check refuses the Primary
-        yield replace(members.check_member_state(member, RESYNCABLE_STATES), fix=fix)
+        yield members.check_member_state(member, RESYNCABLE_STATES)
     yield check_service(node, (ServiceState.RUNNING,))
+
+
+def _check_node(node: Node) -> Iterator[Check]:
     yield from check_service_permission(node)
     if set(node.roles) != {"member"}:
         fix = "its service may not be mongod: give the member a node of its own in the cluster file"
@@ -102,7 +125,8 @@ def _check_free_space(name: str, data: DataDirectoryInfo) -> Check:
 def _make_steps(node: Node, data: DataDirectoryInfo, deadline_s: float) -> Iterator[Step]:
     name = node.name
     directory = data.directory
-    yield make_stop_step(node, DataIsRedundant(name), HasServiceState(name, ServiceState.RUNNING))
+    if node.service_state is not ServiceState.STOPPED:
+        yield make_stop_step(node, DataIsRedundant(name), HasServiceState(name, ServiceState.RUNNING))
     yield Step(
         description=f"move the data of {name} to {data.old_data_path}",
         precondition=DataIsRedundant(name, must_be_stopped=True),
@@ -131,6 +155,8 @@ def _list_notes(snapshot: Snapshot, member: Member, data: DataDirectoryInfo | No
     name = member.name
     primary = snapshot.replica_set.primary
     yield f"There is no rollback once {name} has started again. Its old data stays until `delete-old-data {name}`."
+    if member.health is not Health.UP:
+        yield f"If {name} has writes that never reached the other members, they remain only in its old data."
     if data and data.other_files:
         files = format_limited_names(data.other_files)
         yield f"Only the files of the database are moved. These stay in {data.directory.path}: {files}."
@@ -139,6 +165,19 @@ def _list_notes(snapshot: Snapshot, member: Member, data: DataDirectoryInfo | No
     yield "Its oplog starts again with the size in its configuration: repeat an earlier `resize-oplog --size`."
     if primary and member.priority > primary.priority:
         yield f"{name} has a higher priority than {primary.name}: it becomes Primary by an election after the sync."
+
+
+def suggest_after_failed_start(snapshot: Snapshot, plan: Plan) -> str:
+    """What to add to the result if the plan could not start its member, and the others could give it a new copy."""
+    name = plan.target
+    member = snapshot.find_member(name)
+    if plan.action == ACTION.name or not any(step.op.started_service for step in plan.steps):
+        return ""
+    if member is None or member.health is Health.UP or name not in list_data_members(snapshot):
+        return ""
+    if not check_other_data_copies(snapshot, name).ok:
+        return ""
+    return f"If its log shows damaged data, `resync {name}` copies the data from the other members"
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:

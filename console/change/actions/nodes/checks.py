@@ -7,14 +7,20 @@ from msgspec.structs import replace
 from console.change.actions.balancers.checks import check_balancer_writable, check_handover
 from console.change.actions.members import stop_checks
 from console.change.actions.members.access_checks import check_database_access, make_access_query
-from console.change.actions.nodes.service import NodeComponents, find_node_components, has_failed, plan_step_down
+from console.change.actions.nodes.service import (
+    NodeComponents,
+    find_node_components,
+    has_failed,
+    is_down,
+    plan_step_down,
+)
 from console.change.actions.pools.checks import check_backends, check_capacity
 from console.change.actions.pools.down_balancers import find_skipped_balancers
 from console.change.model.abridged import Abridged
 from console.change.model.action import ParameterValue
 from console.change.model.plan import Check, Plan, Step, merge_checks
 from console.cluster.fault_tolerance.reachability import is_seen_up
-from console.cluster.snapshot import Admin, Node, ServiceState, Snapshot
+from console.cluster.snapshot import Admin, Health, Node, ServiceState, Snapshot
 from console.cluster.snapshot.inspection import (
     HostTest,
     Inspection,
@@ -97,13 +103,28 @@ def _check_primary(snapshot: Snapshot, roles: NodeComponents) -> tuple[Check, ..
 
 
 def check_service(node: Node, states: tuple[ServiceState, ...] = (ServiceState.RUNNING, ServiceState.STOPPED)) -> Check:
-    """The service is configured, and in one of these states; if it runs partly, it can be started and stopped."""
+    """The service is configured, and in one of these states; one that is between them can be started and stopped."""
+    is_between = node.service_state is ServiceState.PARTIAL or node.is_in_restart_loop
     return Check(
         name=f"service of {node.name}",
-        ok=node.has_service and node.service_state in (*states, ServiceState.PARTIAL),
+        ok=node.has_service and (is_between or node.service_state in states),
         actual=node.service_state_text,
         expected=" or ".join(states) if node.has_service else "configured with `service` in its [[nodes]] table",
+        fix=_suggest_service_fix(node),
     )
+
+
+def _suggest_service_fix(node: Node) -> str:
+    """For a service that is not in the state that a plan needs."""
+    if not node.has_service:
+        return "add it to the cluster file"
+    if node.service_state is ServiceState.STOPPED:
+        return f"run `start {node.name}`"
+    if node.service_state is ServiceState.RUNNING:
+        return f"run `stop {node.name}` first"
+    if node.has_shell and node.health is not Health.UP:
+        return f"check that the host of {node.name} is on; `watchkeeper config test` tests the connection to it"
+    return f"if it is starting or stopping, wait; otherwise correct `service` of {node.name} in the cluster file"
 
 
 def check_service_permission(node: Node) -> tuple[Check, ...]:
@@ -119,11 +140,11 @@ def check_hosts(snapshot: Snapshot, steps: Sequence[Step]) -> Iterator[Check]:
 
     They also leave the servers their database. A proved mismatch refuses; what could not be tested is a warning.
     """
-    yield from check_inspections(snapshot, list_step_inspections(steps))
+    yield from check_inspections(snapshot, list_step_inspections(steps), steps)
     yield from check_database_access(snapshot, steps)
 
 
-def check_inspections(snapshot: Snapshot, requests: Iterable[InspectionRequest]) -> list[Check]:
+def check_inspections(snapshot: Snapshot, requests: Iterable[InspectionRequest], steps: Sequence[Step]) -> list[Check]:
     """The results of these tests on the hosts, one for each subject."""
     checks: list[Check] = []
     for request in requests:
@@ -132,7 +153,9 @@ def check_inspections(snapshot: Snapshot, requests: Iterable[InspectionRequest])
         inspection = snapshot.get_inspection(request)
         result = _get_test_result(inspection)
         if request.host_test is None:
-            checks += _check_stop_facts(inspection)
+            stays_stopped = all(step.op.started_service != request.member for step in steps)
+            ends_loop = stays_stopped and _keeps_exiting(snapshot, request.member)
+            checks += _check_stop_facts(inspection, ends_loop=ends_loop)
         elif result and request.host_test is HostTest.CONFIGURATION:
             checks.append(_check_configuration(request.member, result))
         elif result:
@@ -147,13 +170,21 @@ def _get_test_result(inspection: Inspection) -> Verification | None:
     return Verification(None, inspection.problem)
 
 
-def _check_stop_facts(inspection: Inspection) -> Iterator[Check]:
+def _keeps_exiting(snapshot: Snapshot, name: str) -> bool:
+    """It is in a restart loop, also at a moment when its service runs."""
+    node = snapshot.find_node(name)
+    return bool(node and (node.is_in_restart_loop or (node.automatic_restart and is_down(snapshot, name))))
+
+
+def _check_stop_facts(inspection: Inspection, *, ends_loop: bool) -> Iterator[Check]:
+    """A service that already fails at each start loses nothing by a stop, so its configuration is only a warning."""
     name = inspection.request.member
     unread = Verification(None, inspection.problem)
     facts = inspection.stop or StopFacts(process=unread, configuration=unread)
     yield _check_verification(f"process of {name}", facts.process, "run by its service")
     if facts.configuration:
-        yield _check_configuration(name, facts.configuration)
+        check = _check_configuration(name, facts.configuration)
+        yield replace(check, is_warning_only=True) if ends_loop else check
 
 
 def _check_configuration(name: str, result: Verification) -> Check:

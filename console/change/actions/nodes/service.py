@@ -199,9 +199,10 @@ def has_failed(server: AppServer) -> bool:
 
 
 def make_state_fingerprint(snapshot: Snapshot, roles: NodeComponents) -> tuple[tuple[str, str], ...]:
-    """The state that the plan is valid for."""
+    """The state that the plan is valid for. A service in a restart loop counts as running, as it does at times."""
+    service_state = ServiceState.RUNNING if roles.node.is_in_restart_loop else roles.node.service_state
     state = [
-        (f"{roles.node.name} service", str(roles.node.service_state)),
+        (f"{roles.node.name} service", str(service_state)),
         (f"{roles.node.name} size", str(roles.node.size)),
     ]
     if roles.app_server:

@@ -45,13 +45,20 @@ class MongodUnit(api.Immutable, kw_only=True):
 
 async def read_unit(host: CommandRunner, names: Sequence[str]) -> MongodUnit:
     """The first of these units that starts mongod. Raises Refused."""
+    if unit := await find_unit(host, names):
+        return unit
+    raise api.Refused(f"ExecStart of {api.join_names(names)} does not run mongod directly")
+
+
+async def find_unit(host: CommandRunner, names: Sequence[str]) -> MongodUnit | None:
+    """None if none of these units runs mongod directly. Raises Refused if they cannot be read."""
     for name in names:
         properties = parse_properties(
             await host.read(["systemctl", "show", name, f"--property={','.join(PROPERTIES)}"])
         )
         if unit := parse_unit(name, properties, await _read_environment(host, properties)):
             return unit
-    raise api.Refused(f"ExecStart of {api.join_names(names)} does not run mongod directly")
+    return None
 
 
 def parse_properties(output: str) -> dict[str, str]:

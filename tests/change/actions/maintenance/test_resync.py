@@ -36,7 +36,7 @@ def change_data(**fields: object) -> Callable[[World], None]:
         ("db1", lambda world: world.stale_members.update(("db2", "db3")), "db1 may have the only current copy"),
         ("db2", lambda world: world.kill("db3"), "current data: db1 (expected: at least 2"),
         ("db2", lambda world: world.set_lag("db3", 60), "current data: db1 (expected: at least 2"),
-        ("db2", lambda world: world.kill("db2"), "start it"),
+        ("db2", lambda world: world.kill("db2"), "run `stop db2` first"),
         ("db2", lambda world: world.backup_locked_members.add("db2"), "backup lock on db2"),
         ("db2", change_data(free_bytes=2**31), "free disk space of db2: 2 GiB"),
         ("db2", change_data(primary_data_bytes=None), "which is unknown"),
