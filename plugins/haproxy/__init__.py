@@ -1,5 +1,6 @@
 """HAProxy through its Runtime API."""
 
+import asyncio
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -25,7 +26,9 @@ from .raw import fetch_documents
 from .runtime import CommandNotSentError, NoAnswerError, RuntimeApi
 from .servers import parse_pool_members
 from .sockets import make_socket_permission
+from .state_access import StateFileAccess
 from .state_file import StateFiles
+from .state_rules import RunningProcess
 from .state_setup import list_setup_steps
 from .traffic import read_balancer_traffic
 from .workers import NO_SHELL_REASON, PROCESS_PATTERN, read_current_worker, read_old_workers
@@ -59,7 +62,7 @@ class HAProxy(ServerCommands):
         checker: tuple[str, ...] = DEFAULT_CHECKER
         """The command that checks a new haproxy.cfg before it replaces the old one, and before a stop."""
         sudo: bool = False
-        """Use sudo to write and check haproxy.cfg, and over SSH for a socket or file that is closed to this user."""
+        """Use sudo to write and check haproxy.cfg, and for a socket or file that is closed to this user."""
         deadline_s: float = 2.0
 
         def __post_init__(self) -> None:
@@ -68,7 +71,9 @@ class HAProxy(ServerCommands):
 
     def __init__(self, settings: Settings, context: api.Context) -> None:
         runtime = RuntimeApi(settings.socket, context.shells, settings.deadline_s, context.tunnel, sudo=settings.sudo)
-        super().__init__(context.name, runtime, StateFiles(context.name, runtime.file_shell, settings.deadline_s))
+        shell = runtime.file_shell
+        access = StateFileAccess(context.name, shell, settings.deadline_s, sudo=settings.sudo) if shell else None
+        super().__init__(context.name, runtime, StateFiles(access, settings.config))
         self._settings = settings
         self.shell_name = self._runtime.shell_name
         self._level: tuple[int, bool] | None = None
@@ -88,7 +93,11 @@ class HAProxy(ServerCommands):
         That takes a login and several programs, so only a host that is silent gets the deadline of one answer.
         """
         deadline_s = self._settings.deadline_s
-        await self._file.read(deadline_s if self._is_silent else max(deadline_s, CHECK_TIMEOUT_S), waits_for_check=True)
+        async with asyncio.TaskGroup() as tasks:
+            if not self._is_silent:
+                deadline_s = max(deadline_s, CHECK_TIMEOUT_S)
+                tasks.create_task(self._read_config())
+            await self._file.read(deadline_s, waits_for_check=True)
         return await self.look()
 
     async def look(self) -> api.BalancerView:
@@ -110,9 +119,11 @@ class HAProxy(ServerCommands):
             managed = tuple(self._settings.backends) or present
             found = tuple(name for name in managed if name in present)
             facts = read_balancer_traffic(rows, managed, self._config, process.free_connections)
-            servers = tuple(server for server in servers if server.backend in managed)
-            self._state_files.running = states
-            servers = await self._state_files.add_saved_states(servers)
+            self._state_files.process = RunningProcess(
+                pid=process.process_id, version=process.version, servers=servers, states=states, managed_backends=found
+            )
+            await self._state_files.refresh()
+            servers = self._state_files.add_saved_states(tuple(entry for entry in servers if entry.backend in managed))
             return api.BalancerView(
                 balancer=self._name,
                 health=api.Health.UP,
@@ -130,7 +141,10 @@ class HAProxy(ServerCommands):
             )
         except CommandNotSentError as problem:
             cause = await self._stop_detector.explain_failure(problem)
-            return api.BalancerView(balancer=self._name, health=cause.health, reason=str(cause))
+            reason = str(cause)
+            if cause.health is api.Health.DOWN and (hint := await self._explain_failed_start()):
+                reason = f"{reason}; {hint}"
+            return api.BalancerView(balancer=self._name, health=cause.health, reason=reason)
         except NoAnswerError as problem:
             reason = str(problem)
         except ParseError as problem:
@@ -138,7 +152,7 @@ class HAProxy(ServerCommands):
         return api.BalancerView(balancer=self._name, health=api.Health.UNKNOWN, reason=reason)
 
     async def check_configuration(self) -> None:
-        self._config_due_s = float("-inf")
+        self._mark_files_outdated()
         await self._file.check()
 
     async def describe_process(self, node: str) -> api.NodeProcess:
@@ -215,23 +229,42 @@ class HAProxy(ServerCommands):
         if self._level is None or self._level[0] != process.process_id:
             level = answers.require_complete_response(await self._runtime.send("show cli level", deadline))
             if self._state_files.is_used:  # whoever has reloaded HAProxy may have changed both files
-                self._state_files.mark_outdated()
-                self._config_due_s = float("-inf")
+                self._mark_files_outdated()
             self._level = process.process_id, level.strip() == "admin"
         return process, answers.parse_stat(answers.require_complete_response(stat)), answers.parse_server_states(states)
 
+    async def _read_again(self) -> str:
+        self._mark_files_outdated()
+        view = await self.look()
+        return "" if view.health is api.Health.UP else f"the running states could not be read: {view.reason}"
+
+    async def _explain_failed_start(self) -> str:
+        await self._refresh_config()
+        await self._state_files.refresh()
+        return self._state_files.explain_failed_start()
+
+    def _mark_files_outdated(self) -> None:
+        self._config_due_s = float("-inf")
+        self._state_files.mark_outdated()
+
     async def _refresh_config(self) -> None:
-        if self._settings.config and time.monotonic() >= self._config_due_s:
-            try:
-                self._config = await read_config(self._settings.config, self._runtime, self._settings.deadline_s)
-                self._config_problem = ""
-                self._state_files.config = self._config
-            except api.Refused as problem:  # outdated settings are better than none
-                self._config_problem = str(problem)
-            is_late = api.classify(self._config_problem).code is api.ReasonCode.NO_ANSWER
-            self._config_due_s = time.monotonic() + (CONFIG_RETRY_INTERVAL_S if is_late else CONFIG_POLL_INTERVAL_S)
+        if time.monotonic() >= self._config_due_s:
+            await self._read_config()
         if self._file.outdated:
             await self._file.read(self._settings.deadline_s)
+
+    async def _read_config(self) -> None:
+        if not self._settings.config:
+            return
+        try:
+            self._config = await read_config(self._settings.config, self._runtime, self._settings.deadline_s)
+            self._config_problem = ""
+        except api.Refused as problem:  # outdated settings are better than none
+            self._config_problem = str(problem)
+        self._state_files.config = self._config
+        self._state_files.config_problem = self._config_problem
+        is_late = api.classify(self._config_problem).code is api.ReasonCode.NO_ANSWER
+        self._config_due_s = time.monotonic() + (CONFIG_RETRY_INTERVAL_S if is_late else CONFIG_POLL_INTERVAL_S)
 
 
 def _describe_missing(backends: Sequence[str], present: Sequence[str]) -> str:

@@ -1,5 +1,6 @@
 """The commands that change servers at run time."""
 
+from abc import ABC, abstractmethod
 from collections.abc import Mapping
 from functools import partial
 
@@ -15,7 +16,7 @@ DELETE_TIMEOUT_S = 20.0
 DELETE_RETRY_INTERVAL_S = 0.25
 
 
-class ServerCommands:
+class ServerCommands(ABC):
     """Sends changes to the stats socket, and returns the commands for plans."""
 
     def __init__(self, name: str, runtime: RuntimeApi, state_files: StateFiles) -> None:
@@ -32,8 +33,8 @@ class ServerCommands:
 
     def admin_command(self, backend: str, server: str, admin: Admin) -> str:
         command = self._make_state_command(backend, server, admin)
-        path = self._state_files.find_own_path(backend, server)
-        return f"{command}  # saved in {path}" if path else command
+        saved = self._state_files.find_saved_state(backend, server)
+        return f"{command}  # saved in {saved.path}" if saved and not saved.explain_refusal(admin) else command
 
     def _make_state_command(self, backend: str, server: str, admin: Admin) -> str:
         entry = format_entry(backend, server)
@@ -86,7 +87,7 @@ class ServerCommands:
         if answer not in ("Server deleted.", "No such server."):
             raise Refused(f"{self._name}: {answer}")
         # A later server of this name must not start in maintenance.
-        if problem := await self._state_files.save(backend, server, Admin.READY):
+        if problem := await self._save(backend, server, Admin.READY):
             raise Unclear(f"{self._name}: {problem}")
 
     def delete_server_command(self, backend: str, server: str) -> str:
@@ -114,18 +115,29 @@ class ServerCommands:
         The command is sent even if the file cannot be written: a full disk must not prevent a drain, nor its end.
         """
         files = self._state_files
-        before = files.get_saved_admin(backend, server)
-        problem = await files.save(backend, server, admin)
+        problem = await self._save(backend, server, admin)
+        before = self._servers.get((backend, server))
         try:
             await self._change(command)
         except Refused:
-            if before is not None:
-                await files.save(backend, server, before)
+            if before and not problem:
+                await files.save(backend, server, before.admin)
             raise
         finally:
             files.mark_outdated()
         if problem:
             raise Unclear(f"the next reload of {self._name} may revert this change: {problem}")
+
+    async def _save(self, backend: str, server: str, admin: Admin) -> str:
+        """Return why the state file could not be written. It is made from a new read, as it gets all running states."""
+        files = self._state_files
+        if not (files.find_own_path(backend) or files.config_problem):
+            return ""
+        return await self._read_again() or await files.save(backend, server, admin)
+
+    @abstractmethod
+    async def _read_again(self) -> str:
+        """Read the process, haproxy.cfg and the state files; return why the process could not be read."""
 
     async def _change(self, command: str, success: str = "") -> None:
         answer = await self._send(command)

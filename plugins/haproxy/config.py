@@ -44,8 +44,10 @@ def parse_backends(lines: Iterable[Line]) -> dict[str, ProxyConfig]:
     defaults = ProxyConfig()
     section = defaults
     state_paths = {"server-state-base": "", "server-state-file": ""}
+    has_zero_warning = False
     for line in lines:
         words = line.words
+        has_zero_warning |= words[0] == "zero-warning"
         if words[0] in state_paths:
             state_paths[words[0]] = words[-1]
         if words[0] not in SECTION_KEYWORDS:
@@ -67,6 +69,7 @@ def parse_backends(lines: Iterable[Line]) -> dict[str, ProxyConfig]:
         backend.healthchecks = healthchecks
         backend.frontends = frozenset(key for key, frontend in frontends.items() if frontend.can_route_to(name))
         backend.state_file = _find_state_file(name, backend, state_paths)
+        backend.has_zero_warning = has_zero_warning
     return backends
 
 

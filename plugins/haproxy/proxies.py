@@ -52,6 +52,8 @@ class ProxyConfig(msgspec.Struct):
     local_state_file: str = ""
     state_file: str = ""
     """The file from which a new process loads the states of its servers; empty: none."""
+    has_zero_warning: bool = False
+    """The section `global` lets every warning prevent a start."""
 
     def make_derived_section(self) -> "ProxyConfig":
         """A new section that has this one as its defaults."""

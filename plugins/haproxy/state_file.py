@@ -1,61 +1,53 @@
 """HAProxy's state file, from which a new process takes the servers that are out of service."""
 
-import asyncio
+import shlex
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping
 from math import inf
+from posixpath import dirname
 
 from msgspec.structs import replace
 
 from console import api
 from console.api import Admin
-from plugins._shared.host.node_commands import CommandRunner
-from plugins._shared.host.output import TRUNCATION_MARK, describe_failure, override_output_limit
 
-from .answers import ServerStates
 from .checks import split_address
 from .proxies import ProxyConfig
-from .servers import MAX_PORT, AdminFlag, parse_forced_state
+from .state_access import StateFileAccess
+from .state_lines import OWNER_MARK, ServerKey, StateLine, format_state_lines, parse_state_lines
+from .state_rules import RunningProcess, StateRules
+from .zero_warning import WarningPolicy, WarningPolicyReader
 
 POLL_INTERVAL_S = 30.0
 RETRY_INTERVAL_S = 5.0
-WRITE_TIMEOUT_S = 10.0
-FORMAT_VERSION = "1"
-MIN_FIELDS = 20
-OWNER_MARK = "# Written by Watchkeeper"
-"""A file without this line belongs to the site, and is never written."""
 OWN_FILE_SUFFIX = "/watchkeeper/servers.state"
-READ_SCRIPT = 'if [ -w "${1%/*}" ]; then echo writable; else echo read-only; fi; cat -- "$1"'
-WRITE_SCRIPT = """\
-grep -qsxF -- "$2" "$1" || exit 0
-new=$(mktemp "$1.XXXXXX")
-trap 'rm -f -- "$new"' EXIT
-awk -v entry="$3" -v line="$4" '$2 "/" $4 != entry; END { if (line) print line }' "$1" >"$new"
-chmod 644 "$new"
-sync "$new"
-mv -f -- "$new" "$1"
-"""
-"""Replaces one line atomically, in one round trip. Arguments: path, OWNER_MARK, `backend/server`, the new line."""
+LAST_SERVER_REASON = "the state file never takes the last server of a backend out of service"
 
 
 class FileContent(api.Immutable, kw_only=True):
     """One state file, as last read."""
 
-    states: Mapping[tuple[str, str], Admin] | None = None
-    """By backend and server; None: it could not be read."""
+    lines: Mapping[ServerKey, StateLine] | None = None
+    """None: it could not be read."""
     is_foreign: bool = False
+    is_damaged: bool = False
     problem: str = ""
 
 
 class StateFiles:
-    """The state files of one load balancer. Nothing is read or written unless haproxy.cfg names one."""
+    """The state files of one load balancer. Nothing is written unless haproxy.cfg names one."""
 
-    def __init__(self, name: str, shell: api.Shell | None, deadline_s: float) -> None:
+    def __init__(self, access: StateFileAccess | None, config_path: str) -> None:
         self.config: Mapping[str, ProxyConfig] = {}
-        self.running: ServerStates = {}
-        self._commands = CommandRunner(shell, deadline_s, host=name) if shell else None
+        self.config_problem = ""
+        """Why the last read of haproxy.cfg has failed; `config` is then outdated or empty."""
+        self.process = RunningProcess()
+        self.standard_path = dirname(config_path) + OWN_FILE_SUFFIX
+        self._access = access
+        self._warning_reader = WarningPolicyReader(access.commands, config_path) if access else None
+        self._warnings = WarningPolicy.from_failed_read("not read yet")
         self._contents: dict[str, FileContent] = {}
-        self._compared_states: list[tuple[str, Admin]] = []
+        self._compared_states: list[Admin] = []
         self._due_s = -inf
 
     @property
@@ -65,136 +57,150 @@ class StateFiles:
     def mark_outdated(self) -> None:
         self._due_s = -inf
 
-    async def add_saved_states(self, servers: tuple[api.PoolMember, ...]) -> tuple[api.PoolMember, ...]:
+    async def refresh(self) -> None:
         """The files are read again when a running state has changed, because any console may have written them."""
-        if not any(backend.state_file for backend in self.config.values()):
-            return servers
-        states = [(self._find_path(entry.backend, entry.server), entry.admin) for entry in servers]
-        if states != self._compared_states or time.monotonic() >= self._due_s:
-            self._due_s = time.monotonic() + POLL_INTERVAL_S
-            paths = list({path for path, _ in states if path})
-            self._contents = dict(zip(paths, await asyncio.gather(*map(self.read, paths)), strict=True))
-            self._compared_states = states
-        return tuple(replace(entry, saved=self._find_saved_state(entry)) for entry in servers)
+        paths = {backend.state_file for backend in self.config.values()} - {""}
+        states = [entry.admin for entry in self.process.servers] if paths else []
+        if paths == self._contents.keys() and states == self._compared_states and time.monotonic() < self._due_s:
+            return
+        self._due_s = time.monotonic() + POLL_INTERVAL_S
+        self._compared_states = []  # a read that overlaps this one must not use the old contents
+        self._contents = {path: await self.read(path) for path in paths}
+        if self._warning_reader and self._own_files:
+            self._warnings = await self._warning_reader.read(self.process.pid)
+        self._compared_states = states
 
     async def read(self, path: str) -> FileContent:
         """Never raises. Only the name of an unreadable file shows whose it is."""
         unread = FileContent(is_foreign=not path.endswith(OWN_FILE_SUFFIX))
-        if self._commands is None or not path.startswith("/"):
+        if self._access is None or not path.startswith("/"):
             return replace(unread, problem=f"the full path of {path} is unknown")
         try:
-            with override_output_limit(api.CONFIG_LIMIT_BYTES):
-                result = await self._commands.run(["sh", "-c", READ_SCRIPT, "sh", path])
-        except api.Refused as problem:
+            text, problem = await self._access.read(path)
+        except api.Refused as refusal:
             self._due_s = time.monotonic() + RETRY_INTERVAL_S
-            return replace(self._contents.get(path, unread), states=None, problem=f"cannot read {path}: {problem}")
-        if result.status or TRUNCATION_MARK in result.stdout:
-            return replace(unread, problem=describe_failure(result) if result.status else f"{path} is too large")
-        access, *lines = result.stdout.split("\n")
-        is_foreign = OWNER_MARK not in lines
-        if (states := parse_states(lines)) is None:
-            reason = f"HAProxy ignores {path}, because it is damaged: delete it and repeat the set-up"
-            return FileContent(states={}, is_foreign=is_foreign, problem=reason)
-        reason = "" if access == "writable" else f"this user may not write to the folder of {path}"
-        return FileContent(states=states, is_foreign=is_foreign, problem=reason)
+            return replace(self._contents.get(path, unread), lines=None, problem=f"cannot read {path}: {refusal}")
+        if text is None:
+            return replace(unread, problem=f"{problem}. `watchkeeper config roles` prints the set-up")
+        lines = parse_state_lines(text)
+        is_foreign = OWNER_MARK not in text.split("\n")
+        return FileContent(lines=lines or {}, is_foreign=is_foreign, is_damaged=lines is None, problem=problem)
+
+    def add_saved_states(self, servers: tuple[api.PoolMember, ...]) -> tuple[api.PoolMember, ...]:
+        saved = {key: state for path in self._contents for key, state in self._list_saved_states(path)}
+        return tuple(replace(e, saved=saved.get((e.backend, e.server))) for e in servers) if saved else servers
 
     async def save(self, backend: str, server: str, admin: Admin) -> str:
-        """Return why the state could not be saved; empty if it was, or if there is no file of this console."""
-        path = self.find_own_path(backend, server)
-        if not path or self._commands is None:
-            return ""
-        running = self.running.get((backend, server))
-        line = format_line(backend, server, admin, running.port) if running else ""
-        arguments = [path, OWNER_MARK, f"{backend}/{server}", line]
+        """Write the running states with this change, as far as the rules allow; return why that has failed."""
+        if self.config_problem and not self.config:
+            return await self._explain_unknown_file()
+        path = self.find_own_path(backend)
+        return await self._write(path, self._make_rules(path).make_lines((backend, server), admin)) if path else ""
+
+    async def remove_lines(self, servers: Collection[ServerKey]) -> str:
+        """Return why that has failed. It needs no running process."""
+        for path, content in self._own_files.items():
+            kept = {key: line for key, line in (content.lines or {}).items() if key not in servers}
+            if kept != content.lines and (problem := await self._write(path, kept)):
+                return problem
+        return ""
+
+    def list_saved_servers(self) -> list[ServerKey]:
+        """Raises Refused if a file could not be read."""
+        for content in self._own_files.values():
+            if content.lines is None:
+                raise api.Refused(content.problem)
+        return [key for content in self._own_files.values() for key in content.lines or ()]
+
+    def find_own_path(self, backend: str) -> str:
+        """The file in which this console saves the states of a backend; empty if there is none."""
+        path = self.config[backend].state_file if backend in self.config else ""
+        return path if path in self._own_files else ""
+
+    def find_saved_state(self, backend: str, server: str) -> api.SavedState | None:
+        """None unless a file of this console applies to the server."""
+        path = self.find_own_path(backend)
+        return dict(self._list_saved_states(path)).get((backend, server)) if path else None
+
+    def explain_failed_start(self) -> str:
+        """For a stopped HAProxy, whose file no action can save: what may keep it from starting, with the fix."""
+        for path in self._own_files:
+            if problem := self._find_start_problem(path):
+                return f"{problem}: if it does not start, run `sed -i '3,$d' {shlex.quote(path)}` on its host"
+        return ""
+
+    @property
+    def _own_files(self) -> dict[str, FileContent]:
+        return {path: content for path, content in self._contents.items() if not content.is_foreign}
+
+    async def _write(self, path: str, lines: Mapping[ServerKey, StateLine]) -> str:
+        content = self._contents[path]
+        if self._access is None or content.problem:
+            return "" if lines == content.lines else content.problem
         try:
-            commands = self._commands.with_deadline(WRITE_TIMEOUT_S)
-            result = await commands.send_change(["sh", "-ec", WRITE_SCRIPT, "sh", *arguments])
-        except api.Unclear:
-            return f"the write of {path} was not confirmed"
-        return f"cannot write {path}: {describe_failure(result)}" if result.status else ""
+            return await self._access.write(path, format_state_lines(lines))
+        finally:
+            self.mark_outdated()
 
-    def find_own_path(self, backend: str, server: str) -> str:
-        """The file in which this console saves the state of a server; empty if there is none."""
-        path = self._find_path(backend, server)
-        return path if path in self._contents and not self._contents[path].is_foreign else ""
-
-    def get_saved_admin(self, backend: str, server: str) -> Admin | None:
-        content = self._contents.get(self._find_path(backend, server), FileContent())
-        return None if content.states is None else content.states.get((backend, server), Admin.READY)
-
-    def _find_path(self, backend: str, server: str) -> str:
-        """Empty for a slot of `server-template`, which may stand for another machine after a reload."""
-        running = self.running.get((backend, server))
-        if running and not 0 <= running.port <= MAX_PORT:  # HAProxy does not load a negative offset of the port
+    async def _explain_unknown_file(self) -> str:
+        """An account that may never read haproxy.cfg is warned only if the file of the set-up is there."""
+        is_closed = api.classify(self.config_problem).code is api.ReasonCode.PERMISSION_DENIED
+        if is_closed and (await self.read(self.standard_path)).lines is None:
             return ""
-        config = self.config.get(backend)
-        return config.state_file if config and server not in config.template_servers else ""
+        return f"its state file is unknown, because haproxy.cfg cannot be read: {self.config_problem}"
 
-    def _find_saved_state(self, entry: api.PoolMember) -> api.SavedState | None:
+    def _make_rules(self, path: str) -> StateRules:
+        backends = {name: backend for name, backend in self.config.items() if backend.state_file == path}
+        warnings = self._warnings
+        if any(backend.has_zero_warning for backend in backends.values()):
+            warnings = WarningPolicy(is_fatal=True, reason="haproxy.cfg has `zero-warning`")
+        elif self.config_problem and not warnings.is_fatal:
+            warnings = WarningPolicy.from_failed_read(self.config_problem)
+        lines = self._contents[path].lines or {}
+        return StateRules(backends=backends, process=self.process, lines=lines, warnings=warnings)
+
+    def _find_start_problem(self, path: str) -> str:
+        rules = self._make_rules(path)
+        if rules.warnings.is_fatal and (self._contents[path].is_damaged or rules.has_warning_line):
+            return f"HAProxy warns of a line in {path}, and {rules.warnings.reason}"
+        return ""
+
+    def _list_saved_states(self, path: str) -> Iterator[tuple[ServerKey, api.SavedState]]:
         """None where haproxy.cfg decides: it lacks the server, or disables it."""
-        path = self._find_path(entry.backend, entry.server)
-        content = self._contents.get(path)
-        if content is None or entry.dynamic or self.config[entry.backend].is_server_disabled(entry.server):
-            return None
-        admin = self.get_saved_admin(entry.backend, entry.server)
-        is_listed = (entry.backend, entry.server) in (content.states or {})
-        return api.SavedState(
-            path=path,
-            admin=admin,
-            is_foreign=content.is_foreign,
-            problem=content.problem,
-            conflict=self._describe_old_port(entry) if is_listed and not content.is_foreign else "",
-        )
+        content = self._contents[path]
+        rules = self._make_rules(path)
+        last_servers = rules.find_last_servers()
+        start_problem = self._find_start_problem(path)
+        for key, entry in rules.list_servers().items():
+            if entry.server not in self.config[entry.backend].addresses:
+                continue
+            admin = rules.lines[key].admin if key in rules.lines else Admin.READY
+            saved = api.SavedState(
+                path=path,
+                admin=None if content.lines is None else admin,
+                is_foreign=content.is_foreign,
+                problem=content.problem,
+            )
+            if not content.is_foreign:
+                refusal = LAST_SERVER_REASON if key in last_servers else ""
+                saved = replace(
+                    saved,
+                    conflict=self._describe_old_port(entry, is_listed=key in rules.lines),
+                    refuses_drain=refusal or rules.explain_risk(key, Admin.DRAIN),
+                    refuses_maint=refusal or rules.explain_risk(key, Admin.MAINT),
+                    start_problem=start_problem,
+                )
+            yield key, saved
 
-    def _describe_old_port(self, entry: api.PoolMember) -> str:
-        running = self.running.get((entry.backend, entry.server))
+    def _describe_old_port(self, entry: api.PoolMember, *, is_listed: bool) -> str:
+        """The process keeps the port that it has loaded, also after `ready` has removed the line."""
+        running = self.process.states[entry.backend, entry.server]
         _, port = split_address(self.config[entry.backend].addresses[entry.server])
-        if running is None or not running.address or port in (None, running.port):
+        if not running.address or port in (None, running.port):
             return ""
         command = f"set server {entry.backend}/{entry.server} addr {running.address} port {port}"
-        return (
-            f"{entry.balancer} keeps port {running.port} for {entry.server} from its state file, but haproxy.cfg has "
-            f"{port}: send `{command}` to its stats socket before `ready`"
-        )
-
-
-def parse_states(lines: Sequence[str]) -> dict[tuple[str, str], Admin] | None:
-    """By position, as HAProxy reads the file; None if it ignores the whole file, as it does for one short line."""
-    rows = [row for row in map(str.split, lines[1:]) if row and not row[0].startswith("#")]
-    if not lines or lines[0] != FORMAT_VERSION or any(len(row) < MIN_FIELDS for row in rows):
-        return None
-    return {(row[1], row[3]): parse_forced_state(api.parse_digits(row[6]) or 0) for row in rows}
-
-
-def format_line(backend: str, server: str, admin: Admin, port: int) -> str:
-    """The shortest line that HAProxy accepts; none for a ready server.
-
-    A line of `show servers state` would override later edits of haproxy.cfg with the old resolved address, check port
-    and use of TLS. Only the port cannot be left out. The weight applies only if it equals the configured one.
-    """
-    if admin is Admin.READY:
-        return ""
-    is_drain = admin is Admin.DRAIN
-    fields = {
-        "be_id": 0,
-        "be_name": backend,
-        "srv_id": 0,
-        "srv_name": server,
-        "srv_addr": "-",
-        "srv_op_state": 2 if is_drain else 0,  # running, or stopped
-        "srv_admin_state": int(AdminFlag.FORCED_DRAIN if is_drain else AdminFlag.FORCED_MAINT),
-        "srv_uweight": 1,
-        "srv_iweight": 1,
-        "srv_time_since_last_change": 0,
-        "srv_check_status": 1,  # not checked yet
-        "srv_check_result": 0,
-        "srv_check_health": 0,
-        "srv_check_state": 0,
-        "srv_agent_state": 2,  # off, if there is an agent: it could end the state
-        "bk_f_forced_id": 0,
-        "srv_f_forced_id": 0,
-        "srv_fqdn": "-",
-        "srv_port": port,
-        "srvrecord": "-",
-    }
-    return " ".join(map(str, fields.values()))
+        old = f"port {running.port} for {entry.server}"
+        new = f"haproxy.cfg has {port}: send `{command}` to its stats socket"
+        if is_listed:
+            return f"{entry.balancer} keeps {old} from its state file, but {new} before `ready`"
+        return f"{entry.balancer} still uses {old}, but {new}, or reload it"

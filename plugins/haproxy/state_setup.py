@@ -9,11 +9,15 @@ from console.api import Permission, Refused
 
 from .config import read_config
 from .runtime import RuntimeApi
-from .state_file import FORMAT_VERSION, OWN_FILE_SUFFIX, OWNER_MARK, StateFiles
+from .state_file import StateFiles
+from .state_lines import FORMAT_VERSION, OWNER_MARK
 
 READ_TIMEOUT_S = 10.0
 PURPOSE = "OPTIONAL: lasting drains"
-FOLDER_NOTE = "The group of the stats socket may write this folder. Create it before you edit haproxy.cfg."
+FOLDER_NOTE = (
+    "Create this folder before you edit haproxy.cfg. To write in it, an operator needs full sudo and `sudo = true` in "
+    "[[balancers]], or the group of the stats socket: `usermod --append --groups GROUP USER`."
+)
 DEFAULTS_NOTE = "No reload is needed. If a tool such as Ansible writes haproxy.cfg, add both lines to its template."
 FOREIGN_FILE_NOTE = (
     "HAProxy loads this site's own state file {path}, which Watchkeeper does not write. A drain lasts if the service "
@@ -36,7 +40,7 @@ async def list_setup_steps(
     for used in sorted({backend.state_file for backend in config.values()} - {""}):
         if (await files.read(used)).is_foreign:
             return (replace(place, note=FOREIGN_FILE_NOTE.format(path=used)),)
-    path = dirname(config_path) + OWN_FILE_SUFFIX
+    path = files.standard_path
     file = shlex.quote(path)
     script = (
         f"install -d -m 2775 -g {{group}} {shlex.quote(dirname(path))}\n"

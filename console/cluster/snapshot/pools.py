@@ -5,6 +5,7 @@ from functools import cached_property, lru_cache
 from operator import attrgetter, is_
 
 from msgspec import field
+from msgspec.structs import replace
 
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.outcomes import AnswerCounters, Fault, Traffic
@@ -27,6 +28,24 @@ class SavedState(Immutable, kw_only=True):
     """Why the file cannot be read or written; empty: it can."""
     conflict: str = ""
     """A setting of the configuration that the file overrides, with the fix; empty: none."""
+    refuses_drain: str = ""
+    """Why a drain is left out of the file, where it could do harm; empty: it is saved."""
+    refuses_maint: str = ""
+    """The same for maintenance."""
+    start_problem: str = ""
+    """Why the load balancer cannot start with the file until it is saved again; empty: it can."""
+
+    def explain_refusal(self, admin: Admin) -> str:
+        """Why this console does not save that state; empty if it does."""
+        if self.is_foreign:
+            return f"it lasts only if the site saves it in {self.path} first"
+        return self.problem or {Admin.DRAIN: self.refuses_drain, Admin.MAINT: self.refuses_maint}.get(admin, "")
+
+    def predict_save(self, admin: Admin) -> "SavedState":
+        """The file after this console has set that state."""
+        if self.is_foreign or self.problem:
+            return self
+        return replace(self, admin=Admin.READY if self.explain_refusal(admin) else admin, start_problem="")
 
 
 class PoolMember(Immutable, kw_only=True):
@@ -119,7 +138,7 @@ class PoolMember(Immutable, kw_only=True):
 
     @property
     def saves_state(self) -> bool:
-        """A state that this console sets lasts through reloads and restarts."""
+        """This console writes the state file that applies to it."""
         return self.saved is not None and not self.saved.is_foreign and not self.saved.problem
 
     @property
@@ -128,6 +147,16 @@ class PoolMember(Immutable, kw_only=True):
         if self.saved is None or self.saved.admin in (None, self.admin):
             return False
         return not (self.agent and self.saved.admin is Admin.READY)
+
+    @property
+    def needs_saving(self) -> bool:
+        """Setting its present state again would correct the state file."""
+        return self.saved is not None and self.saved.predict_save(self.admin) != self.saved
+
+    @property
+    def is_saved_out_of_service(self) -> bool:
+        """A new process takes it out of service, because of a state file that consoles write."""
+        return self.saved is not None and not self.saved.is_foreign and self.saved.admin in (Admin.DRAIN, Admin.MAINT)
 
     @property
     def is_impaired(self) -> bool:

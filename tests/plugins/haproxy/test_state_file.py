@@ -1,87 +1,13 @@
 """A real HAProxy with the printed set-up of its state file; a new process loads it, at a reload as at a restart."""
 
-import asyncio
-import subprocess
-import tempfile
-from collections.abc import AsyncIterator
-from pathlib import Path
-
 import pytest
 
-from console.cluster.snapshot import Admin, PoolMember
-from console.lab import programs
-from console.ports.plugins import Context
+from console.cluster.snapshot import Admin
 from console.ports.protocols import Refused, Unclear, Use
-from console.system.waiting import wait_until
-from plugins.haproxy import HAProxy
 from plugins.haproxy.config import parse_config
-from plugins.haproxy.runtime import RuntimeApi
-from tests.plugins.support.haproxy_process import HEAD
-from tests.plugins.support.unix_socket import is_listening
+from tests.plugins.haproxy.saving_balancer import Balancer
 
 pytestmark = pytest.mark.live
-
-BACKENDS = """\
-backend app
-    server app1 127.0.0.1:{port} weight 10 check
-    server app2 localhost:{port} weight 20
-    server app3 127.0.0.1:{port} check agent-check agent-port {port}
-    server-template slot 1 127.0.0.1:{port}
-"""
-
-
-class Balancer:
-    def __init__(self, folder: Path, port: int) -> None:
-        self.port = port
-        self.socket = folder / "admin"
-        self.config = folder / "haproxy.cfg"
-        self.state_file = folder / "watchkeeper/servers.state"
-        self.config.write_text((HEAD + BACKENDS).format(folder=folder, port=port))
-        self.runtime = RuntimeApi(f"unix://{self.socket}", None, 30.0)
-        self._process: asyncio.subprocess.Process | None = None
-
-    def edit(self, old: str, new: str) -> None:
-        assert old in self.config.read_text()
-        self.config.write_text(self.config.read_text().replace(old, new, 1))
-
-    async def stop(self) -> None:
-        if self._process and self._process.returncode is None:
-            self._process.kill()
-            await self._process.wait()
-
-    async def restart(self) -> None:
-        await self.stop()
-        self._process = await asyncio.create_subprocess_exec(programs.find_haproxy(), "-db", "-f", self.config)
-        assert await wait_until(lambda: is_listening(self.socket), 60, interval_s=0.02)
-
-    async def connect(self) -> HAProxy:
-        """The plugin of a new console."""
-        settings = HAProxy.Settings(socket=f"unix://{self.socket}", config=str(self.config), deadline_s=30.0)
-        plugin = HAProxy(settings, Context(name="lb1"))
-        await plugin.look()
-        return plugin
-
-    async def set_admin(self, server: str, admin: Admin) -> None:
-        await (await self.connect()).set_admin("app", server, admin)
-
-    async def read(self, server: str, plugin: HAProxy | None = None) -> PoolMember:
-        view = await (plugin or await self.connect()).look()
-        return next(entry for entry in view.servers if entry.server == server)
-
-
-@pytest.fixture
-async def balancer() -> AsyncIterator[Balancer]:
-    async with await asyncio.start_server(lambda _, writer: writer.close(), "127.0.0.1", 0) as server:
-        with tempfile.TemporaryDirectory(prefix="wk") as folder:  # the path of a socket must be short
-            balancer = Balancer(Path(folder), server.sockets[0].getsockname()[1])
-            try:
-                await balancer.restart()
-                _, script, global_line, defaults_line = await (await balancer.connect()).permissions(Use.OPERATOR)
-                await asyncio.to_thread(subprocess.run, ["sh", "-ec", script.text], check=True)
-                balancer.edit("defaults\n", f"{global_line.text}\ndefaults\n{defaults_line.text}\n")
-                yield balancer
-            finally:
-                await balancer.stop()
 
 
 @pytest.mark.parametrize("admin", [Admin.DRAIN, Admin.MAINT])
@@ -124,12 +50,15 @@ async def test_a_port_that_the_file_overrides_is_reported_with_a_command_that_se
     assert (entry.address, entry.saved.conflict) == ("127.0.0.1:81", "")
 
 
-async def test_a_damaged_file_keeps_nothing(balancer: Balancer) -> None:
+async def test_a_damaged_file_keeps_nothing_until_the_next_change(balancer: Balancer) -> None:
     await balancer.set_admin("app1", Admin.DRAIN)
     balancer.state_file.write_text(f"{balancer.state_file.read_text()}0 app\n")
     await balancer.restart()
     entry = await balancer.read("app1")
-    assert (entry.admin, entry.saved.admin, entry.saves_state) == (Admin.READY, Admin.READY, False)
+    assert (entry.admin, entry.saved.admin) == (Admin.READY, Admin.READY)
+    await balancer.set_admin("app1", Admin.DRAIN)
+    await balancer.restart()
+    assert (await balancer.read("app1")).admin is Admin.DRAIN
 
 
 async def test_the_configuration_can_disable_and_remove_drained_servers(balancer: Balancer) -> None:
@@ -191,7 +120,8 @@ async def test_a_file_that_cannot_be_written_prevents_no_change(balancer: Balanc
 
 async def test_a_missing_file_is_unknown(balancer: Balancer) -> None:
     balancer.state_file.unlink()
-    await balancer.set_admin("app1", Admin.DRAIN)
+    with pytest.raises(Unclear, match=r"may revert this change: .*No such file"):
+        await balancer.set_admin("app1", Admin.DRAIN)
     entry = await balancer.read("app1")
     assert (entry.admin, entry.saved.admin, entry.saves_state) == (Admin.DRAIN, None, False)
     assert "No such file" in entry.saved.problem

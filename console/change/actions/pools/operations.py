@@ -105,7 +105,7 @@ class SetAdminState(Immutable, _PoolChange, Operation, tag="SetAdmin"):
             if entry not in admins:
                 return pool
             agent = None if pool.agent is None else agents.get(entry, admins[entry] is Admin.READY)
-            saved = replace(pool.saved, admin=admins[entry]) if pool.saved and pool.saves_state else pool.saved
+            saved = pool.saved.predict_save(admins[entry]) if pool.saved else None
             return replace(pool, admin=admins[entry], agent=agent, saved=saved)
 
         return update_pool_members(snapshot, set_state)

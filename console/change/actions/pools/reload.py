@@ -54,14 +54,11 @@ def list_weight_reset_notes(
 
 
 def _list_state_file_notes(server: AppServer, admin: Admin) -> tuple[str, ...]:
-    """The state files that this console does not write, and that have another state."""
+    """The state files that will have another state than this one."""
     balancers_by_reason: dict[str, list[str]] = {}
     for entry in server.entries:
-        if (saved := entry.saved) and not entry.saves_state and saved.admin is not admin:
-            reason = f"{saved.problem}. `watchkeeper config roles` prints the set-up"
-            if saved.is_foreign:
-                reason = f"it lasts only if the site saves it in {saved.path} first"
-            balancers_by_reason.setdefault(reason, []).append(entry.balancer)
+        if (saved := entry.saved) and saved.predict_save(admin).admin is not admin:
+            balancers_by_reason.setdefault(saved.explain_refusal(admin), []).append(entry.balancer)
     return tuple(
         f"The next reload of {join_names(balancers)} can end this state of {server.name}: {reason}."
         for reason, balancers in balancers_by_reason.items()

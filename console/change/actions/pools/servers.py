@@ -133,7 +133,7 @@ def make_drain_step(snapshot: Snapshot, server: AppServer, pools: Sequence[PoolM
 
 def plan_admin_state_change(pools: Sequence[PoolMember], admin: Admin, description: str) -> Step | None:
     """The step that sets one state in all these backends; None if all have it already, also in their state files."""
-    is_saved = not any(pool.saves_state and pool.differs_from_saved for pool in pools)
+    is_saved = not any(pool.needs_saving for pool in pools)
     if is_saved and all(pool.admin is admin and not _agent_differs(pool, admin) for pool in pools):
         return None
     before = _list_current_states(pools)

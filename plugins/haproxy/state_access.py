@@ -1,0 +1,83 @@
+"""Reads and replaces a state file on its host: as the user where that is possible, and otherwise with sudo."""
+
+from collections.abc import Sequence
+
+from console import api
+from plugins._shared.host.node_commands import CommandRunner
+from plugins._shared.host.output import TRUNCATION_MARK, describe_failure, override_output_limit
+
+from .state_lines import OWNER_MARK
+
+WRITE_TIMEOUT_S = 10.0
+READ_SCRIPT = """\
+if [ -L "$1" ]; then echo link; elif [ -w "${1%/*}" ]; then echo writable; else echo read-only; fi
+cat -- "$1"
+"""
+WRITE_SCRIPT = """\
+[ ! -L "$1" ] && grep -qsxF -- "$2" "$1" || { echo "it is not a file of Watchkeeper" >&2; exit 1; }
+new=$(mktemp -u "$1.XXXXXXXXXX")
+trap 'rm -f -- "$new"' EXIT
+umask 022
+set -C
+cat >"$new"
+[ "$(stat -c %s -- "$new")" = "$3" ] || { echo "its new text is incomplete" >&2; exit 1; }
+sync "$new"
+mv -fT -- "$new" "$1"
+"""
+"""Replaces the file with the input, atomically. Arguments: path, OWNER_MARK, the number of bytes.
+
+Root may run this in a folder where others can put links. So the copy gets its mode and its text from the one call that
+creates it, and `mv -T` replaces a link instead of following it.
+"""
+
+
+class StateFileAccess:
+    """Only an account that may run a shell as root uses sudo, so restricted accounts need no new rule."""
+
+    def __init__(self, host: str, shell: api.Shell, deadline_s: float, *, sudo: bool) -> None:
+        self.commands = CommandRunner(shell, deadline_s, host=host)
+        self._root = CommandRunner(shell, WRITE_TIMEOUT_S, sudo=sudo, host=host)
+        self._sudo_paths: set[str] = set()
+
+    async def read(self, path: str) -> tuple[str | None, str]:
+        """The text, or None, and why the file cannot be read or written. Raises Refused without an answer."""
+        with override_output_limit(api.CONFIG_LIMIT_BYTES):
+            result = await self.commands.run(["sh", "-c", READ_SCRIPT, "sh", path])
+            access, _, text = result.stdout.partition("\n")
+            is_closed = "Permission denied" in result.stderr and bool(result.status)
+            if access == "writable" and not is_closed:
+                self._sudo_paths.discard(path)
+            elif await self._can_use_sudo(path, text, is_closed=is_closed) and is_closed:
+                result = await self._root.run(["dd", f"if={path}", "iflag=nofollow", "status=none"], privileged=True)
+                text = result.stdout
+        if result.status or TRUNCATION_MARK in text:
+            return None, describe_failure(result) if result.status else f"{path} is too large"
+        if access == "link":
+            return text, f"{path} is a symbolic link: replace it with a file"
+        if access == "writable" or path in self._sudo_paths:
+            return text, ""
+        other_way = "use an account with full sudo" if self._root.uses_sudo else "set `sudo = true` in [[balancers]]"
+        return text, f"this user may not write to the folder of {path}: join the group of that folder, or {other_way}"
+
+    async def write(self, path: str, text: str) -> str:
+        """Return why the file was not replaced; empty if it was."""
+        commands = self._root if path in self._sudo_paths else self.commands.with_deadline(WRITE_TIMEOUT_S)
+        try:
+            result = await commands.send_change(_make_write_argv(path, text), stdin=text)
+        except api.Unclear:
+            return f"the write of {path} was not confirmed"
+        if result.status:
+            self._sudo_paths.discard(path)
+            return f"cannot write {path}: {describe_failure(result)}"
+        return ""
+
+    async def _can_use_sudo(self, path: str, text: str, *, is_closed: bool) -> bool:
+        """sudo is not asked about a file of the site, and its consent is kept until a write fails."""
+        must_ask = self._root.uses_sudo and path not in self._sudo_paths and (is_closed or OWNER_MARK in text)
+        if must_ask and await self._root.is_allowed_by_sudo(_make_write_argv(path, text)):
+            self._sudo_paths.add(path)
+        return path in self._sudo_paths
+
+
+def _make_write_argv(path: str, text: str) -> Sequence[str]:
+    return ["sh", "-ec", WRITE_SCRIPT, "sh", path, OWNER_MARK, str(len(text.encode()))]

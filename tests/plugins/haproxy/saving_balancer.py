@@ -1,0 +1,89 @@
+"""A real HAProxy with the printed set-up of its state file."""
+
+import asyncio
+import subprocess
+import tempfile
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from pathlib import Path
+
+from console.api import Shells
+from console.cluster.snapshot import Admin, PoolMember
+from console.lab import programs
+from console.ports.plugins import Context
+from console.ports.protocols import Use
+from console.system.waiting import wait_until
+from plugins.haproxy import HAProxy
+from plugins.haproxy.runtime import RuntimeApi
+from tests.plugins.support.haproxy_process import HEAD
+from tests.plugins.support.unix_socket import is_listening
+
+BACKENDS = """\
+backend app
+    server app1 127.0.0.1:{port} weight 10 check
+    server app2 localhost:{port} weight 20
+    server app3 127.0.0.1:{port} check agent-check agent-port {port}
+    server-template slot 1 127.0.0.1:{port}
+"""
+
+
+class Balancer:
+    def __init__(self, folder: Path, port: int) -> None:
+        folder.chmod(0o755)
+        self.port = port
+        self.arguments: list[str] = []
+        self.socket = folder / "admin"
+        self.config = folder / "haproxy.cfg"
+        self.state_file = folder / "watchkeeper/servers.state"
+        self.config.write_text((HEAD + BACKENDS).format(folder=folder, port=port))
+        self.runtime = RuntimeApi(f"unix://{self.socket}", None, 30.0)
+        self._process: asyncio.subprocess.Process | None = None
+
+    def edit(self, old: str, new: str) -> None:
+        assert old in self.config.read_text()
+        self.config.write_text(self.config.read_text().replace(old, new, 1))
+
+    async def stop(self) -> None:
+        if self._process and self._process.returncode is None:
+            self._process.kill()
+            await self._process.wait()
+
+    async def restart(self) -> None:
+        await self.stop()
+        argv = [programs.find_haproxy(), "-db", "-f", self.config, *self.arguments]
+        self._process = await asyncio.create_subprocess_exec(*argv)
+        assert await wait_until(lambda: is_listening(self.socket), 60, interval_s=0.02)
+
+    def can_start(self) -> bool:
+        argv = [programs.find_haproxy(), "-c", "-f", self.config, *self.arguments]
+        return subprocess.run(argv, check=False).returncode == 0
+
+    async def connect(self, shells: Shells | None = None, *, sudo: bool = False) -> HAProxy:
+        """The plugin of a new console."""
+        socket = f"ssh://lb1{self.socket}" if shells else f"unix://{self.socket}"
+        settings = HAProxy.Settings(socket=socket, config=str(self.config), sudo=sudo, deadline_s=30.0)
+        plugin = HAProxy(settings, Context(name="lb1", shells=shells))
+        await plugin.look()
+        return plugin
+
+    async def set_admin(self, server: str, admin: Admin) -> None:
+        await (await self.connect()).set_admin("app", server, admin)
+
+    async def read(self, server: str, plugin: HAProxy | None = None) -> PoolMember:
+        view = await (plugin or await self.connect()).look()
+        return next(entry for entry in view.servers if entry.server == server)
+
+
+@asynccontextmanager
+async def open_balancer() -> AsyncIterator[Balancer]:
+    async with await asyncio.start_server(lambda _, writer: writer.close(), "127.0.0.1", 0) as server:
+        with tempfile.TemporaryDirectory(prefix="wk") as folder:  # the path of a socket must be short
+            balancer = Balancer(Path(folder), server.sockets[0].getsockname()[1])
+            try:
+                await balancer.restart()
+                _, script, global_line, defaults_line = await (await balancer.connect()).permissions(Use.OPERATOR)
+                await asyncio.to_thread(subprocess.run, ["sh", "-ec", script.text], check=True)
+                balancer.edit("defaults\n", f"{global_line.text}\ndefaults\n{defaults_line.text}\n")
+                yield balancer
+            finally:
+                await balancer.stop()
