@@ -87,7 +87,9 @@ def _present_outcome(run: Run, outcome: Outcome, width: int) -> list[Line]:
     if clients := last.client_impact and last.client_impact.summary:
         text = join_sentences(text, capitalize(clients))
     level = StatusLevel.PROMINENT if outcome is Outcome.DONE else StatusLevel.PLAIN
-    return wrap(LABEL_BY_OUTCOME[outcome], Span(f"{text.removesuffix('.')}.", level), width)
+    is_harmed = outcome is Outcome.DONE and run.stopped_by_guard
+    label = Span("▲ ", StatusLevel.WARNING) if is_harmed else LABEL_BY_OUTCOME[outcome]
+    return wrap(label, Span(f"{text.removesuffix('.')}.", level), width)
 
 
 def _present_step(

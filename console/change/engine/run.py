@@ -79,7 +79,7 @@ class Run:
         """By the monotonic clock."""
         self.stopped_by: str | None = None
         self.stopped_by_guard = False
-        """It has stopped by itself, because service got worse."""
+        """Service got worse, so it has stopped by itself, or has only returned its server first."""
         self.choice: str | None = None
         """The operator's answer to the newest question."""
         self.client_impact: ClientImpact | None = None

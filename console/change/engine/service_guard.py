@@ -8,25 +8,27 @@ accepted that harm, or the remaining work restores service. `cluster/service/reg
    to service fails only if that node has a fault itself.
 3. An announced interruption, such as an election, is tolerated until service has recovered, and at most for
    RECOVERY_TIMEOUT_S.
-4. Between the proved stop and the start of a restart, the run goes on: its rollback would be the same start.
+4. A run that only has its node left to return does that, and reports the harm afterwards: the node may be the cure.
 5. A plan that was confirmed as an outage is never stopped.
 6. A repair of the replica set is stopped only if requests or writes worked before it, and are now worse.
 7. Failing writes are ignored if the run does not concern the replica set, and has no change left to make.
+8. A server that returns is watched until it has answered some requests. If it fails its clients, it is taken out
+   again. `cluster/service/returned_server.py` defines that.
 
 Example: `restart app2` has drained app2, and the other servers begin to fail under the load. By rule 1 the run ends
 before it stops app2. The same errors right after the step-down of `restart db1` are tolerated by rule 3.
 """
 
 import time
-from collections.abc import Sequence
 from math import inf
 
 from console.change.engine.run import Run
 from console.change.model.operation import Operation
-from console.change.model.plan import Step
+from console.change.model.plan import Plan, Step
 from console.change.planning.registry import find_action
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.service.regression import ServiceOutcomes, list_regressions
+from console.cluster.service.returned_server import ReturnedServer
 from console.cluster.snapshot import Admin, Snapshot, SuccessState
 from console.polling.polling import Poller
 from console.system.waiting import wait_until
@@ -37,6 +39,10 @@ FAULT_CONFIRMATION_S = 5.0
 """The longest wait for first signs of a fault to be confirmed."""
 RECOVERY_TIMEOUT_S = 35.0
 """Time for an announced interruption to end, and for its errors to leave the window of the counters."""
+MIN_TRIAL_REQUESTS = 3
+"""So many successes, and as many more for each other outcome, show that a returned server works."""
+MAX_TRIAL_S = 15.0
+"""The longest wait for more requests, after a returned server has failed some of its first ones."""
 
 
 class ServiceGuard:
@@ -51,6 +57,22 @@ class ServiceGuard:
         self._recovered_at_s = inf
         self._effect_s = inf
         """Since when clients can notice the latest operation of this run."""
+        self._returned: ReturnedServer | None = None
+
+    @property
+    def has_returned_server(self) -> bool:
+        return self._returned is not None
+
+    def describe_server_failure(self) -> str:
+        """How the server that this run has returned fails its clients; empty if it does not."""
+        return self._returned.describe_failure(self._poller.snapshot()) if self._returned else ""
+
+    def note_operation(self, op: Operation) -> None:
+        """Call this before it is sent, so that rule 8 counts all requests after it."""
+        plan = self._run.plan
+        snapshot = self._poller.snapshot()
+        if op.new_admin_state is Admin.READY and _returns_node(plan) and snapshot.find_app_server(plan.target):
+            self._returned = ReturnedServer(name=plan.target, before=snapshot)
 
     def record_baseline(self) -> None:
         self._baseline = ServiceOutcomes.from_snapshot(self._poller.snapshot())
@@ -67,7 +89,9 @@ class ServiceGuard:
         self._recovered_at_s = inf
 
     def find_regression(self, snapshot: Snapshot) -> str:
-        """What has got worse, beyond what was announced; empty if nothing has."""
+        """What has got worse, beyond what was announced; empty if nothing has, or if rule 4 applies."""
+        if self._must_return_node():
+            return ""
         harm = self._compare(snapshot)
         now_s = time.monotonic()
         # The counters may show the errors of an interruption a few seconds after writes have recovered.
@@ -93,6 +117,8 @@ class ServiceGuard:
             if not result.is_satisfied and not result.is_data_missing:
                 return self._compare(snapshot)  # something else was stopped, so this is not the announced outage
         # A node that returns is needed all the more if others fail.
+        if self._returned:
+            return self._returned.describe_failure(snapshot)
         is_return = step.undo.interrupts_service or step.op.started_service or step.op.new_admin_state is Admin.READY
         if is_return and not ServiceOutcomes.from_snapshot(snapshot).faults.get(self._run.plan.target):
             return ""
@@ -103,7 +129,9 @@ class ServiceGuard:
         steps = self._run.plan.steps
         op = steps[number - 1].op
         self.tolerate_announced_outage(op)
-        if _is_between_stop_and_start(steps[:number], steps[number:]):
+        if self._returned and op.new_admin_state is Admin.READY:
+            await self._wait_for_requests(self._returned)
+        if self._must_return_node(number) or self.describe_server_failure():
             self._effect_s = inf
             return ""
         if op.causes_election or op.stopped_service:  # clients notice these at the end of the step
@@ -122,6 +150,35 @@ class ServiceGuard:
 
         await wait_until(is_decided, inf)
         return harm
+
+    async def _wait_for_requests(self, server: ReturnedServer) -> None:
+        """Rule 8. Without clients, there is nothing to wait for."""
+        began_s = time.monotonic()
+
+        def is_decided() -> bool:
+            snapshot = self._poller.snapshot()
+            traffic = server.count_requests(snapshot)
+            watched_s = time.monotonic() - began_s
+            if self._run.stopped_by or server.describe_failure(snapshot):
+                return True
+            if traffic.served >= MIN_TRIAL_REQUESTS * (1 + traffic.attempts - traffic.served):
+                return True
+            if traffic.failed or traffic.retried:
+                return watched_s >= MAX_TRIAL_S
+            return not snapshot.load.requests_per_s or watched_s >= FAULT_CONFIRMATION_S
+
+        await wait_until(is_decided, inf)
+
+    def _must_return_node(self, done: int | None = None) -> bool:
+        """Rule 4, after so many steps; by default during the newest step."""
+        plan = self._run.plan
+        unproved = plan.steps[max(0, self._run.step - 1) if done is None else done :]
+        if not _returns_node(plan) or any(step.op.interrupts_service for step in unproved):
+            return False
+        unsent = [step.op for step in plan.steps[self._run.step :]]
+        if self._returned:  # such as the line of `ready --persist`
+            return bool(unsent)
+        return any(op.started_service or op.new_admin_state is Admin.READY or op.moves_virtual_address for op in unsent)
 
     def _must_wait(self, snapshot: Snapshot, began_s: float) -> bool:
         """Whether it is too early to judge a step (rule 1), or a tolerated interruption still lasts (rule 3).
@@ -153,6 +210,5 @@ class ServiceGuard:
         return "; ".join(list_regressions(self._baseline, ServiceOutcomes.from_snapshot(snapshot), ignored))
 
 
-def _is_between_stop_and_start(completed: Sequence[Step], remaining: Sequence[Step]) -> bool:
-    """Rule 4: a remaining step does what the rollback of a completed stop would do."""
-    return any(done.undo_failure_stops_rollback and done.undo == later.op for done in completed for later in remaining)
+def _returns_node(plan: Plan) -> bool:
+    return plan.effect.returns_to_service or any(step.op.started_service for step in plan.steps)

@@ -89,11 +89,8 @@ class StepRunner:
                 return self._stop_for_regression(number - 1, str(error))
             if result is None:
                 return await self._stop(number - 1)
-            if not result.is_satisfied:
-                unapplied = {number} if result.is_unchanged else ()
-                return await self._fail(number, result.message, last=number, unapplied=unapplied)
-            if harm := await self._guard.watch_after_step(number, began_s):
-                return await self._react_to_regression(number, harm)
+            if ending := await self._judge_step(number, result, began_s):
+                return ending
         return Outcome.DONE, f"{run.plan.title}: {'done' if run.plan.steps else 'no change needed'}"
 
     async def roll_back(self, last: int) -> tuple[Outcome, str]:
@@ -117,12 +114,46 @@ class StepRunner:
         when = f"after step {done} of {len(run.plan.steps)}" if done else "before the first step"
         return Outcome.PARTIAL, f"stopped by {run.stopped_by} {when}. {remains}"
 
+    async def _judge_step(self, number: int, result: ProofResult, began_s: float) -> tuple[Outcome, str] | None:
+        """How the run ends after this result of a proof; None if it continues."""
+        harm = await self._guard.watch_after_step(number, began_s) if result.is_satisfied else ""
+        if failure := self._guard.describe_server_failure():
+            return await self._take_server_out(number, failure)
+        if not result.is_satisfied:
+            unapplied = {number} if result.is_unchanged else ()
+            return await self._fail(number, result.message, last=number, unapplied=unapplied)
+        return await self._react_to_regression(number, harm) if harm else None
+
     async def _react_to_regression(self, number: int, harm: str) -> tuple[Outcome, str]:
         """After a proved step. A stop is rolled back at once: clients may have needed what it has stopped."""
         step = self._run.plan.steps[number - 1]
+        if self._guard.has_returned_server:  # a rollback would only take capacity away
+            self._run.stopped_by_guard = True
+            return Outcome.DONE, f"{self._run.plan.title}: done, but service got worse meanwhile: {harm}"
         if step.op.stopped_service and step.undo:
             return await self._fail(number, f"service got worse after step {number}: {harm}", last=number)
         return self._stop_for_regression(number, harm)
+
+    async def _take_server_out(self, number: int, failure: str) -> tuple[Outcome, str]:
+        """A returned server fails its clients. The complete rollback of a restart would give it clients again."""
+        plan = self._run.plan
+        step = plan.steps[number - 1]
+        if plan.effect.returns_to_service or step.undo is None:
+            return await self._fail(number, failure, last=number)
+        self.failure = failure
+        await self._run.emit(EventKind.FAILED, number, failure)
+        try:
+            result = await self._roll_back_step(number, step, step.undo)
+        except LockLost as lost:
+            result = ProofResult(False, f"stopped by {lost}")
+        if not result.is_satisfied:
+            problem = f"{failure}, and could not be taken out of service again: {result.message}"
+            return Outcome.UNKNOWN, join_sentences(problem, CHECK_CLUSTER_HINT)
+        self._run.stopped_by_guard = True
+        return Outcome.PARTIAL, (
+            f"{failure}, so {plan.target} is in maintenance again. "
+            f"Find the cause with `watchkeeper logs {plan.target}`; {self._recovery_hint}"
+        )
 
     def _stop_for_regression(self, done: int, harm: str) -> tuple[Outcome, str]:
         """The run ends because service got worse; the operator decides, as the cause may be another one."""
@@ -147,6 +178,7 @@ class StepRunner:
     async def _run_step(self, number: int, step: Step) -> ProofResult | None:
         """Result of the proof; None if a stop ended a step that only waits. Raises LockLost before the operation."""
         began_s = time.monotonic()
+        self._guard.note_operation(step.op)
         answer = await self._sender.send(number, step.op, step.description, step.timeout_s)
         await self._follow_service(number, step.op, answer)
         if answer.refused and not (step.op.causes_election and await self._holds_anyway(step.proof, began_s)):

@@ -56,8 +56,8 @@ class StageRunner:
         """Run one stage. Raises StageError, RunStopped or RollbackRequested."""
         stage = task.stage
         progress = self._progress
-        compares = bool(stage.action) or not progress.last_cluster_state
-        snapshot = await (self._compare(task) if stage.action else self._context.read_cluster())
+        snapshot, postponed = await self._compare(task) if stage.action else (await self._context.read_cluster(), ())
+        compares = (bool(stage.action) and not postponed) or not progress.last_cluster_state
         reached = events.StageReached(
             stage=task.key, title=task.title, is_compared=compares, cluster_state=capture_state(snapshot)
         )
@@ -66,6 +66,9 @@ class StageRunner:
             reached = replace(reached, boot_id=node.boot_id if node else "")
         await self._context.record(reached)
         yield RunbookEvent(kind="stage", task=task, message=task.fill_placeholders(stage.says))
+        for change in postponed:
+            await self._context.record(events.OutsideChangeNoticed(stage=task.key, message=change))
+            yield RunbookEvent(kind="changed", task=task, message=change)
         if stage.unless and (check := check_condition(stage.unless, snapshot, task, progress)).ok:
             await self._context.record_stage_end(task, "left out", f"{check.name}: {check.actual}")
             yield RunbookEvent(kind="left out", task=task, message=f"{check.name}: {check.actual}")
@@ -93,10 +96,11 @@ class StageRunner:
         await self._context.record_stage_end(task, "done", message, changed)
         yield RunbookEvent(kind="done", task=task, message=task.title)
 
-    async def _compare(self, task: StageTask) -> Snapshot:
+    async def _compare(self, task: StageTask) -> tuple[Snapshot, tuple[str, ...]]:
         """Read the cluster and compare it with its last state. Raises StageError if it is worse and not accepted.
 
         Failing clients alone do not hold back a stage that puts a node back or repairs, because it may be the cure.
+        A node is also put back after changes of other nodes. These are returned, and hold back the next other change.
         """
         progress = self._progress
         action = find_action(task.stage.action)
@@ -107,6 +111,9 @@ class StageRunner:
             changes = tuple(list_outside_changes(before, capture_state(snapshot), progress.changed_nodes))
             return changes if changes or may_cure else tuple(list_service_regressions(before, snapshot))
 
+        if action.effect.returns_to_service and not self.state_accepted:
+            snapshot = await self._context.read_cluster()
+            return snapshot, list_worse(snapshot)
         snapshot = await wait_until(
             self._context.read_cluster,
             RECOVERY_TIMEOUT_S,
@@ -116,7 +123,7 @@ class StageRunner:
         if not self.state_accepted and (worse := list_worse(snapshot)):
             raise StageError("the cluster has changed since the previous stage: ", worse)
         self.state_accepted = False
-        return snapshot
+        return snapshot, ()
 
     async def _compare_after_waiting(self, task: StageTask, confirmation: Confirmation) -> None:
         """A person may have needed hours to confirm or approve a plan. Raises StageError."""
@@ -224,7 +231,7 @@ class StageRunner:
             yield RunbookEvent(kind="event", task=task, action_event=run_event)
         outcome = await run.wait()
         self.current_run = None
-        if outcome is not Outcome.DONE:
+        if outcome is not Outcome.DONE or run.stopped_by_guard:
             raise StageError(run.events[-1].message)
         if run.drill_summary:
             await self._context.record(events.StageMeasured(stage=task.key, message=run.drill_summary))

@@ -23,7 +23,7 @@ from console.cluster.snapshot import Admin, AnswerCounters, Health, ServiceState
 from console.session import Session
 from console.values.outcome import Outcome
 from plugins.memory import World
-from tests.change.engine.altered_plans import ALWAYS, WEIGHT_7, make_step, make_wait, start_plan, start_steps
+from tests.change.engine.altered_plans import ALWAYS, WEIGHT_7, make_step, make_wait, start_steps
 from tests.change.engine.runs import NAMED, finish, measure_duration_s, reach, start_as_person
 from tests.change.memory_session import memory_session
 
@@ -33,13 +33,15 @@ Fault = Callable[[World], None]
 
 
 @asynccontextmanager
-async def send_traffic(session: Session, world: World, fails: Callable[[str], bool]) -> AsyncIterator[None]:
+async def send_traffic(
+    session: Session, world: World, fails: Callable[[str], bool], count: int = 10, interval_s: float = 0.05
+) -> AsyncIterator[None]:
     async def send() -> None:
         while True:
             for name in ("app1", "app2", "app3"):
                 if world.get_admin_states(name) == {Admin.READY}:
-                    world.add_requests(name, 10, 10 * fails(name))
-            await asyncio.sleep(0.05)
+                    world.add_requests(name, count, count * fails(name))
+            await asyncio.sleep(interval_s)
 
     task = asyncio.create_task(send())
     try:
@@ -78,19 +80,10 @@ async def test_errors_from_before_the_run_do_not_stop_it(tmp_path: Path) -> None
         assert await session.start(session.make_plan("maint", "app2"), NAMED).wait() is Outcome.DONE
 
 
-async def test_errors_after_the_last_step_are_reported(tmp_path: Path) -> None:
-    async with memory_session(tmp_path) as (session, world):
-        assert await session.start(session.make_plan("maint", "app2"), NAMED).wait() is Outcome.DONE
-        async with send_traffic(session, world, lambda name: name == "app2"):
-            run = session.start(session.make_plan("ready", "app2"), NAMED)
-            assert await run.wait() is Outcome.PARTIAL
-            assert "some requests fail" in run.events[-1].message
-
-
 @pytest.mark.parametrize(
     ("counter", "harm"), [("refusals", "app2 refuses requests"), ("retries", "app2 fails requests, which are retried")]
 )
-async def test_a_server_that_alone_refuses_or_is_retried_stops_the_run_and_can_be_drained(
+async def test_a_server_that_alone_refuses_or_is_retried_is_taken_out_again(
     tmp_path: Path, counter: str, harm: str
 ) -> None:
     def count(name: str) -> bool:
@@ -104,8 +97,8 @@ async def test_a_server_that_alone_refuses_or_is_retried_stops_the_run_and_can_b
         await finish(session.start(session.make_plan("maint", "app2"), NAMED))
         async with send_traffic(session, world, count):
             run = session.start(session.make_plan("ready", "app2"), NAMED)
-            assert harm in await finish(run, Outcome.PARTIAL)
-            await finish(session.start(session.make_plan("drain", "app2"), NAMED))
+            assert harm in await finish(run, Outcome.FAILED)
+            assert world.get_admin_states("app2") == {Admin.MAINT}
 
 
 async def test_errors_during_an_announced_election_do_not_count(tmp_path: Path) -> None:
@@ -132,19 +125,17 @@ async def test_the_rollback_of_a_start_waits_for_requests_in_flight(tmp_path: Pa
     async with memory_session(tmp_path) as (session, world):
         assert await session.start(session.make_plan("stop", "app2"), NAMED).wait() is Outcome.DONE
         await session.refresh("app2")
+        world.set_sessions("app2", 3)
         async with send_traffic(session, world, lambda name: name == "app2"):
             run = session.start(session.make_plan("start", "app2"), NAMED)
-            assert await run.wait() is Outcome.PARTIAL
-        world.set_sessions("app2", 3)
-        rollback = session.undo(run.id, NAMED)
-        async for event in rollback.follow():
-            if "has no sessions" in event.message:
-                break
+            async for event in run.follow():
+                if "has no sessions" in event.message:
+                    break
         await asyncio.sleep(0.5)
-        assert rollback.events[-1] is event
-        assert rollback.outcome is None
+        assert run.events[-1] is event
+        assert run.outcome is None
         world.set_sessions("app2", 0)
-        assert await rollback.wait() is Outcome.DONE
+        assert "no changes remain" in await finish(run, Outcome.FAILED)
 
 
 async def test_errors_stop_a_run_that_waits_for_an_answer(tmp_path: Path) -> None:
@@ -258,17 +249,6 @@ async def test_a_stop_by_the_operator_is_not_ascribed_to_the_guard(session: Sess
     run.stop("a test")
     assert "service got worse after step 1" in await finish(run, Outcome.PARTIAL)
     assert not run.stopped_by_guard
-
-
-async def test_a_service_that_the_run_has_stopped_is_started_although_requests_fail(
-    session: Session, world: World
-) -> None:
-    run = start_plan(session, session.make_plan("restart", "app2"))
-    await reach(run, 5)
-    world.kill("app1")
-    world.kill("app3")
-    assert "service got worse after step 6 of 7" in await finish(run, Outcome.PARTIAL)
-    assert world.stopped_nodes == set()
 
 
 async def test_any_other_step_is_watched_although_a_later_one_reverses_it(session: Session, world: World) -> None:

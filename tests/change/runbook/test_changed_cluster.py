@@ -23,6 +23,7 @@ from tests.change.runbook.operator import Says, begun, followed, told
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]
 
+ENDS_WITH_MAINT = DRAINS.replace('action = "ready"', 'action = "maint"')
 APPROVED = """
 title = "Weighed by two"
 purpose = "a test"
@@ -68,10 +69,22 @@ def unwinds(kind: str, key: str) -> Callable[[RunbookRun, RunbookEvent], None]:
     return at
 
 
+async def test_a_server_is_put_back_although_another_died_and_the_next_change_is_held_back(tmp_path: Path) -> None:
+    text = f'{DRAINS}\n[[stages]]\nname = "next"\naction = "drain"\non = "app2"\n'
+    async with memory_session(tmp_path) as (session, world):
+        operator = Says()
+        _, moments = await followed(await begun(session, operator, text), dies_after(world, "2", "app3"))
+        assert world.get_admin_states("app1") == world.get_admin_states("app2") == {Admin.READY}
+        assert told(moments, "changed") == ["4"]
+        [question] = operator.problems
+        assert question.task.key == "5"
+        assert question.regressions[0].startswith("app3 was serving")
+
+
 async def test_a_run_stops_before_the_next_stage_if_a_server_died(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         operator = Says()
-        run, moments = await followed(await begun(session, operator, DRAINS), dies_after(world, "2", "app3"))
+        run, moments = await followed(await begun(session, operator, ENDS_WITH_MAINT), dies_after(world, "2", "app3"))
         [asks] = operator.problems
         assert asks.task.key == "4", "a manual stage does not check for changes"
         [difference] = asks.regressions
@@ -93,19 +106,19 @@ async def test_a_drain_by_another_operator_is_reported_and_the_runs_own_drains_a
             return True
 
         operator = Says(drained_elsewhere)
-        await followed(await begun(session, operator, DRAINS))
+        await followed(await begun(session, operator, ENDS_WITH_MAINT))
         assert operator.problems[0].regressions == ("app3 was serving and is now drained",)
 
 
 async def test_a_run_continues_after_the_operator_accepts_the_difference(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         operator = Says(solved=lambda asks: Answer(choice=CONTINUE_CHOICE))
-        run, _ = await followed(await begun(session, operator, DRAINS), dies_after(world, "2", "app3"))
+        run, _ = await followed(await begun(session, operator, ENDS_WITH_MAINT), dies_after(world, "2", "app3"))
         assert (run.progress.outcome, len(operator.problems)) == ("done", 1)
 
 
 async def test_a_stage_skipped_for_a_difference_is_not_asked_about_again(tmp_path: Path) -> None:
-    text = f'{DRAINS}\n[[stages]]\nname = "and out"\naction = "set-weight"\non = "app2"\n'
+    text = f'{ENDS_WITH_MAINT}\n[[stages]]\nname = "and out"\naction = "set-weight"\non = "app2"\n'
     async with memory_session(tmp_path) as (session, world):
         operator = Says(solved=lambda asks: Answer(choice="skip", reason="app3 is scrap"))
         run, moments = await followed(await begun(session, operator, text), dies_after(world, "2", "app3"))
@@ -125,13 +138,13 @@ async def test_a_difference_that_disappears_is_not_reported(tmp_path: Path) -> N
                 asyncio.get_running_loop().call_later(1.0, world.revive, "app3")
 
         operator = Says(dies_at(world, "3", "app3"))
-        run, _ = await followed(await begun(session, operator, DRAINS), revived)
+        run, _ = await followed(await begun(session, operator, ENDS_WITH_MAINT), revived)
         assert (run.progress.outcome, operator.problems) == ("done", [])
 
 
 async def test_a_resumed_run_reports_the_difference_too(tmp_path: Path) -> None:
     async with memory_session(tmp_path, name="resumed") as (session, world):
-        first, _ = await followed(await begun(session, Says(lambda task: task.key != "3"), DRAINS))
+        first, _ = await followed(await begun(session, Says(lambda task: task.key != "3"), ENDS_WITH_MAINT))
         assert first.progress.outcome == "stopped"
         world.kill("app3")
     async with memory_session(tmp_path, name="resumed") as (session, _):
