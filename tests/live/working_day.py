@@ -51,6 +51,11 @@ class Console(Terminal):
             self._enter_command(command)
             self._run_plan(command)
 
+    def expect_refusal(self, command: str, reason_pattern: str) -> None:
+        with self._record_change(f"{command} (refused)"):
+            self._enter_command(command)
+            self.wait_for(rf"(?s)REFUSED.*{reason_pattern}")
+
     def add_unlisted_secondary(self, host: str, domain: str, prepare: Callable[[], None] = lambda: None) -> None:
         """`prepare` is called while the plan is open."""
         with self._record_change(command := f"add-secondary {host}"):
