@@ -4,6 +4,7 @@ from console.change.model.action import CurrentParameterValues
 from console.change.model.plan import Check, Plan, Step
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade
+from console.cluster.text import join_names
 from console.presentation.rows import Row, Section, Status, StatusLevel, make_note_row
 
 SEVERITY_BY_CHECK_RESULT = {"failed": StatusLevel.FAILED, "warning": StatusLevel.WARNING, "ok": StatusLevel.OK}
@@ -28,6 +29,9 @@ def present_result(plan: Plan) -> Row:
         return Row("result", plan.blocking_checks[0].describe(), Status("refused", StatusLevel.FAILED))
     if not plan.steps:
         reason = f"{plan.target or 'the cluster'} is already in the requested state"
+        if plan.unreachable_balancers:
+            reason += f", but its state on {join_names(plan.unreachable_balancers)} is unknown"
+            return Row("result", reason, Status("warning", StatusLevel.WARNING))
         return Row("result", reason, Status("no change needed", StatusLevel.OK))
     return present_impact(plan.impact, has_warnings=plan.is_safe_with_warnings)
 

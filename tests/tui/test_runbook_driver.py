@@ -489,8 +489,10 @@ async def test_the_field_gets_the_focus_back_when_its_plan_is_current_again(tmp_
         field = screen.query_one(ConfirmInput)
         await pilot.until(lambda: console.focused is field)
         world.pause("lb1")
+        world.pause("lb2")
         await pilot.until(lambda: console.focused is not field)
         world.revive("lb1")
+        world.revive("lb2")
         await pilot.until(lambda: screen.query_one("#buttons").display)
         await pilot.press(*"app2")
         assert field.value == "app2"

@@ -11,7 +11,8 @@ asks for a name that it did not ask for.
 3. A person must read a worse plan again, whatever they have typed.
 4. A script must give the name that the plan asks for now. The name for the earlier plan is enough if the plan has not
    become worse, or if it is the name of the cluster.
-5. A script that resumes or rolls back a run needs a further name only if the operations do new harm.
+5. A script that resumes or rolls back a run needs a further name only if the operations do new harm, or leave out an
+   unreachable load balancer.
 
 Example: `stop app2` is confirmed as safe, and app3 fails before the run starts, so the plan is now degraded. A person
 is refused by rule 3. By rule 4, a script with `--yes` is refused, and one with `--confirm app2` continues.
@@ -67,7 +68,7 @@ def check_recovery_confirmation(run: Run, lock: ClusterLock, judgement: Judgemen
     check_typed_cluster_name(run, lock)
     if given.typed_text is not None and given.typed_text in (current.text_to_type, current.cluster):
         return
-    if judgement.does_new_harm and current.text_to_type:
+    if (judgement.does_new_harm or current.unreachable_balancers) and current.text_to_type:
         raise _ask_for_name(describe_worsening(run.plan, current) or f"this plan {current.risk_description}", current)
     if needs_name:
         check_confirmation(run, lock, run.plan)

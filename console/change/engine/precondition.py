@@ -18,6 +18,7 @@ from console.change.model.plan import Check, Step, describe_blocking_checks
 from console.change.planning.judgement import has_impact_ahead, judge_operations
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import Snapshot
+from console.cluster.text import join_names
 from console.system.waiting import wait_until
 from console.values.freshness import MAX_OBSERVATION_AGE_S
 
@@ -80,6 +81,8 @@ class StepGate:
         """Holds are not compared again, because no other operator can change them while this run has the lock."""
         run = self._run
         judged = judge_operations(run.plan, steps, snapshot, self._cluster.planner, is_rollback=is_rollback).plan
+        if lost := set(judged.unreachable_balancers) - set(run.plan.unreachable_balancers):
+            return f"{join_names(lost)} can no longer be read, which this plan does not allow for: run it again"
         if judged.impact.is_worse_than(run.plan.impact):
             current = replace(run.plan, impact=judged.impact)
             if current.impact.grade is SafetyGrade.UNSAFE:  # the checks would refuse such a plan, whatever is typed

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from msgspec.structs import replace
 
 from console.change.actions.pools.down_balancers import drop_pools_of_skipped_balancers
+from console.change.actions.pools.unreachable_balancers import find_unreachable_balancers, warn_of_unreachable_balancer
 from console.change.engine.reconcile import StepObservation, find_resume_step, find_rollback_blocker
 from console.change.journal import RunState, events
 from console.change.model.plan import Check, Plan, Step, merge_checks
@@ -38,6 +39,11 @@ def judge_recovery(
     else:
         judgement = _judge_resume(plan, observations, snapshot, planner)
         judged = judgement.plan
+    # The steps lack these load balancers, also if no operation is left that a new plan would have to check.
+    left_out = [
+        balancer for balancer in find_unreachable_balancers(snapshot) if balancer.name in plan.unreachable_balancers
+    ]
+    judged = replace(judged, checks=tuple(merge_checks(judged.checks, map(warn_of_unreachable_balancer, left_out))))
     overrules_later_hold = bool(judged.overridden_hold_owner) and _has_later_hold(state, snapshot)
     return Judgement(plan=judged, does_new_harm=judgement.does_new_harm or overrules_later_hold)
 

@@ -62,6 +62,8 @@ class Check(Immutable, kw_only=True):
     is_warning_only: bool = field(name="warns", default=False)
     skipped_balancer: str = ""
     """A load balancer that the plan does not change, because this check has found it down."""
+    unreachable_balancer: str = ""
+    """A load balancer that the plan does not change, although it may still serve clients."""
     unread_cause: ReasonCode | None = None
     """Why its subject could not be read; None if it was read."""
     preparation: Preparation | None = None
@@ -232,12 +234,17 @@ class Plan(Immutable, kw_only=True):
         return tuple(check for check in self.checks if check.unread_cause)
 
     @property
+    def unreachable_balancers(self) -> tuple[str, ...]:
+        """The load balancers that it leaves out without knowing their state. Only the cluster's name confirms that."""
+        return tuple(check.unreachable_balancer for check in self.checks if check.unreachable_balancer)
+
+    @property
     def text_to_type(self) -> str | None:
         """The cluster for an unsafe plan, the target for a degraded one, and nothing for a safe one.
 
         A safe plan also needs the target if it ends another operator's hold, or if something could not be read.
         """
-        if self.impact.grade is SafetyGrade.UNSAFE:
+        if self.impact.grade is SafetyGrade.UNSAFE or self.unreachable_balancers:
             return self.cluster
         if self.impact.grade is SafetyGrade.DEGRADED:
             return self.target
@@ -250,6 +257,8 @@ class Plan(Immutable, kw_only=True):
 
         A script has no terminal. For a safe plan it never needs a name, and must be shown the warnings instead.
         """
+        if self.unreachable_balancers:
+            return typed_text == self.cluster
         if self.text_to_type in (None, typed_text):
             return True
         if typed_text == self.cluster and not self.impact.before.servers_up:
@@ -261,6 +270,8 @@ class Plan(Immutable, kw_only=True):
         """Completes "This plan …"."""
         if self.overridden_hold_owner:
             return f"ends the stop or hold of {self.target} by {self.overridden_hold_owner}"
+        if self.unreachable_balancers and self.impact.grade is not SafetyGrade.UNSAFE:
+            return f"leaves out {join_names(self.unreachable_balancers)}, which may still serve clients"
         if self.unread_checks and self.impact.grade is SafetyGrade.SAFE:
             return f"was made without reading the {join_names(check.name for check in self.unread_checks)}"
         return f"is {self.impact.grade}: {self.impact.summary}"

@@ -185,7 +185,7 @@ class StageRunner:
         while answer.choice == "again":
             await self._session.refresh_for_plan(task.stage.action, target, task.parameters)
             plan, resume_id = await self._make_plan(task, target, undo_id)
-            if not resume_id and not plan.steps and not plan.blocking_checks:
+            if not resume_id and not (plan.steps or plan.blocking_checks or plan.unreachable_balancers):
                 return  # no change needed
             message = f"resume run {resume_id}" if resume_id and not undo_id else plan.title
             yield RunbookEvent(kind="plan", task=task, plan=plan, message=message)
@@ -290,6 +290,7 @@ def _only_ends_own_hold(plan: Plan, snapshot: Snapshot) -> bool:
         and only_waits
         and not plan.overridden_hold_owner
         and not plan.unread_checks
+        and not plan.unreachable_balancers
         and snapshot.expired_lease is None
     )
 

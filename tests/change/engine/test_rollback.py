@@ -70,6 +70,7 @@ async def test_a_rollback_is_waited_for_until_its_deadline(
 async def test_a_refused_rollback_is_waited_for_while_there_is_no_data(session: Session, world: World) -> None:
     stopped = await stop_after(session, make_step(undo=UNSUPPORTED))
     world.pause("lb1")
+    world.pause("lb2")  # or the rollback would leave lb1 out
     run = session.undo(stopped, YES)
     await finish(run, Outcome.UNKNOWN)
     assert measure_duration_s(run) > 1.9

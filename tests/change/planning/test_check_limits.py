@@ -140,7 +140,7 @@ LIMITS = [
     ("stop db2", "service of", NODE, "has_service", REQUIRED),
     ("start db2", "service of", NODE, "has_service", REQUIRED),
     ("stop app4", "app4 in the backends", partial(with_balancer, SPARE_SERVER, "lb2"), "age_s", AGES),
-    ("stop app4", "app4 in the backends", partial(with_balancer, SPARE_SERVER, "lb2"), "health", HEALTH | {DOWN: "ok"}),
+    ("stop app4", "requests from lb2", partial(with_balancer, SPARE_SERVER, "lb2"), "health", HEALTH | {DOWN: "ok"}),
     (
         "start app4",
         "another process",
@@ -163,7 +163,7 @@ LIMITS = [
     ),
     ("drain app2", "backends with", SERVER, "entries", {(): "failed"}),
     ("drain app2", "health of lb2", LB2, "age_s", AGES),
-    ("drain app2", "health of lb2", LB2, "health", HEALTH),
+    ("drain app2", "health of lb2", LB2, "health", HEALTH | {Health.UNKNOWN: "warning"}),
     ("ready app2", "health of app2", SERVER, "age_s", AGES),
 ]
 

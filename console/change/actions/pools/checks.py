@@ -4,7 +4,8 @@ from collections.abc import Iterable, Iterator
 
 from msgspec.structs import replace
 
-from console.change.actions.pools.down_balancers import find_skipped_balancers
+from console.change.actions.pools.down_balancers import find_down_balancers
+from console.change.actions.pools.unreachable_balancers import find_unreachable_balancers, warn_of_unreachable_balancer
 from console.change.model.plan import Check
 from console.cluster.fault_tolerance.reachability import is_seen_up
 from console.cluster.fault_tolerance.serving import (
@@ -39,12 +40,13 @@ def check_backends(snapshot: Snapshot, server: AppServer) -> tuple[Check, ...]:
 
 
 def check_balancers(snapshot: Snapshot) -> Iterator[Check]:
-    """Every load balancer is up, was seen recently, and accepts changes; one that is proved down is a warning."""
-    skipped = find_skipped_balancers(snapshot)
+    """Every load balancer is up, was seen recently, and accepts changes; one that the plan skips is a warning."""
+    down = find_down_balancers(snapshot)
+    unreachable = find_unreachable_balancers(snapshot)
     for balancer in snapshot.balancers:
         name = balancer.name
-        health = check_health(balancer)
-        if name in skipped:
+        health = warn_of_unreachable_balancer(balancer) if balancer in unreachable else check_health(balancer)
+        if name in down:
             value = f"down, so it is not changed: {get_reason(balancer)}"
             health = replace(health, actual=value, expected="up", is_warning_only=True, skipped_balancer=name)
         yield health

@@ -1,4 +1,7 @@
-"""Pool changes while a load balancer is proved down: they skip it, and need a typed confirmation."""
+"""Pool changes while a load balancer is down or unreachable: they skip it, and need a typed confirmation.
+
+An unreachable one may still serve clients, so it has further rules in unreachable_balancers.py.
+"""
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
@@ -8,9 +11,14 @@ from msgspec.structs import asdict, astuple, replace
 
 from console.change.actions.pools.operations import BackendServer, update_pool_members
 from console.change.actions.pools.proofs import HasAdminState
+from console.change.actions.pools.unreachable_balancers import (
+    check_no_clients_are_lost,
+    find_unreachable_balancers,
+    warn_of_unreachable_balancer,
+)
 from console.change.model.action import ParameterValue
 from console.change.model.operation import Wait
-from console.change.model.plan import Plan, Step
+from console.change.model.plan import Plan, Step, merge_checks
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.text import inflect, join_names
 from console.instances.plugin_instances import PluginInstances
@@ -22,6 +30,11 @@ PlanFactory = Callable[[Snapshot, str, Mapping[str, ParameterValue]], Plan]
 
 
 def find_skipped_balancers(snapshot: Snapshot) -> tuple[str, ...]:
+    """The load balancers that pool changes leave out."""
+    return (*find_down_balancers(snapshot), *(balancer.name for balancer in find_unreachable_balancers(snapshot)))
+
+
+def find_down_balancers(snapshot: Snapshot) -> tuple[str, ...]:
     """The load balancers that were just seen down; none unless another one is up."""
     recent = [balancer for balancer in snapshot.balancers if is_fresh(balancer.age_s)]
     if not any(balancer.health is Health.UP for balancer in recent):
@@ -42,49 +55,85 @@ def skip_down_balancers(planner: PlanFactory) -> PlanFactory:
 
     def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
         plan = planner(drop_pools_of_skipped_balancers(snapshot), target, parameters)
-        skipped = tuple(check.skipped_balancer for check in plan.checks if check.skipped_balancer)
-        return _mark_skipped(replace(plan, target=target), skipped) if skipped and plan.steps else plan
+        plan = _add_stop_checks(replace(plan, target=target), snapshot)
+        down = tuple(check.skipped_balancer for check in plan.checks if check.skipped_balancer and plan.steps)
+        return _mark_skipped(plan, down, plan.unreachable_balancers)
 
     return make_plan
 
 
 def drop_down_balancers_from_plan(plan: Plan, snapshot: Snapshot, plugins: PluginInstances) -> Plan:
-    """The plan of an interrupted run without the load balancers that have gone down since it was made."""
+    """The plan of an interrupted run without the load balancers that have been lost since it was made."""
     used = set(_list_balancers(plan.steps))
-    skipped = tuple(name for name in find_skipped_balancers(snapshot) if name in used)
-    if not skipped:
+    down = tuple(name for name in find_down_balancers(snapshot) if name in used)
+    lost = [balancer for balancer in find_unreachable_balancers(snapshot) if balancer.name in used - {plan.target}]
+    if not down and not lost:
         return plan
-    steps = tuple(_adapt_step(step, skipped, plugins) for step in plan.steps)
-    return _mark_skipped(replace(plan, steps=steps), skipped)
+    unreachable = tuple(balancer.name for balancer in lost)
+    still_skipped = HasAdminState((), down_balancers=down, unreachable_balancers=unreachable)
+    steps = tuple(_adapt_step(step, (*down, *unreachable), still_skipped, plugins) for step in plan.steps)
+    checks = merge_checks(plan.checks, map(warn_of_unreachable_balancer, lost))
+    return _mark_skipped(replace(plan, steps=steps, checks=tuple(checks)), down, unreachable)
 
 
-def _mark_skipped(plan: Plan, skipped: tuple[str, ...]) -> Plan:
-    names = join_names(skipped)
-    summary = f"{plan.impact.summary}; {names} {inflect(len(skipped), 'is', 'are')} down and will not be changed"
-    note = (
-        f"After a start, {names} will use the configured state of {plan.target}. The console then reports any "
-        "difference between the load balancers: repeat this change to remove it."
-    )
+def _add_stop_checks(plan: Plan, snapshot: Snapshot) -> Plan:
+    """Also for a server that the other load balancers have in maintenance, or in no backend."""
+    servers = (*snapshot.app_servers, *snapshot.spare_servers)
+    stopped = {step.op.stopped_service for step in plan.steps}
+    checks = [
+        check
+        for balancer in find_unreachable_balancers(snapshot)
+        for server in servers
+        if server.name in stopped
+        for check in (warn_of_unreachable_balancer(balancer), check_no_clients_are_lost(snapshot, balancer, server))
+    ]
+    return replace(plan, checks=tuple(merge_checks(plan.checks, checks)))
+
+
+def _mark_skipped(plan: Plan, down: tuple[str, ...], unreachable: tuple[str, ...]) -> Plan:
+    if not down and not unreachable:
+        return plan
+    if down:
+        note = (
+            f"After a start, {join_names(down)} will use the configured state of {plan.target}. The console then "
+            "reports any difference between the load balancers: repeat this change to remove it."
+        )
+        plan = _describe_skipped(plan, down, "down", note)
+    if unreachable:
+        names = join_names(unreachable)
+        note = (
+            f"It is unknown whether clients still use {names}, and which state {plan.target} has there. "
+            f"The console reports any difference when it can read {names} again."
+        )
+        plan = _describe_skipped(plan, unreachable, "unreachable", note)
+    return replace(plan, steps=tuple(_mark_step(step, down, unreachable) for step in plan.steps))
+
+
+def _describe_skipped(plan: Plan, names: tuple[str, ...], state: str, note: str) -> Plan:
+    fact = f"{join_names(names)} {inflect(len(names), 'is', 'are')} {state} and will not be changed"
     return replace(
         plan,
-        steps=tuple(_mark_step(step, skipped) for step in plan.steps),
-        impact=plan.impact.degrade(summary),
-        state_fingerprint=(*plan.state_fingerprint, *((f"{name} health", "down") for name in skipped)),
+        impact=plan.impact.degrade(f"{plan.impact.summary}; {fact}"),
+        state_fingerprint=(*plan.state_fingerprint, *((f"{name} health", state) for name in names)),
         notes=(note, *plan.notes),
     )
 
 
-def _mark_step(step: Step, skipped: tuple[str, ...]) -> Step:
+def _mark_step(step: Step, down: tuple[str, ...], unreachable: tuple[str, ...]) -> Step:
     """A server is not stopped after a skipped load balancer has returned, because that sends it traffic."""
     if isinstance(step.precondition, HasAdminState):
-        down = tuple(sorted({*step.precondition.down_balancers, *skipped}))
-        return replace(step, precondition=replace(step.precondition, down_balancers=down))
+        precondition = replace(
+            step.precondition,
+            down_balancers=tuple(sorted({*step.precondition.down_balancers, *down})),
+            unreachable_balancers=tuple(sorted({*step.precondition.unreachable_balancers, *unreachable})),
+        )
+        return replace(step, precondition=precondition)
     if step.op.is_wait or not any(_list_balancers(step.op)):
         return step
-    return replace(step, description=f"{step.description} (without {join_names(skipped)})")
+    return replace(step, description=f"{step.description} (without {join_names((*down, *unreachable))})")
 
 
-def _adapt_step(step: Step, skipped: tuple[str, ...], plugins: PluginInstances) -> Step:
+def _adapt_step(step: Step, skipped: tuple[str, ...], still_skipped: HasAdminState, plugins: PluginInstances) -> Step:
     def adapt(part: Any, substitute: object) -> Any:
         """An operation or a proof without its skipped entries; the substitute if it has no other."""
         used = set(_list_balancers(part))
@@ -99,7 +148,6 @@ def _adapt_step(step: Step, skipped: tuple[str, ...], plugins: PluginInstances) 
         }
         return replace(part, **kept)
 
-    still_down = HasAdminState((), down_balancers=skipped)
     operation = adapt(step.op, Wait())
     text = step.command
     with suppress(Refused):  # the step reports it when it is sent
@@ -107,10 +155,10 @@ def _adapt_step(step: Step, skipped: tuple[str, ...], plugins: PluginInstances) 
     return replace(
         step,
         op=operation,
-        proof=adapt(step.proof, still_down),
-        precondition=adapt(step.precondition, still_down),
+        proof=adapt(step.proof, still_skipped),
+        precondition=adapt(step.precondition, still_skipped),
         undo=adapt(step.undo, Wait()),
-        undo_proof=adapt(step.undo_proof, still_down),
+        undo_proof=adapt(step.undo_proof, still_skipped),
         end_sessions_operation=adapt(step.end_sessions_operation, None),
         command=text,
     )

@@ -21,6 +21,8 @@ class HasAdminState(Immutable, Proof, tag="AdminIs"):
     """The load balancers that the plan skips; they must still be down."""
     agents: Uncompared[AgentStates] = ()
     """Agent checks that are restored. One that is on again may change the state."""
+    unreachable_balancers: Uncompared[tuple[str, ...]] = ()
+    """The load balancers that the plan leaves out; they must not be up again. Released plans have hashes without it."""
 
     @property
     def description(self) -> str:
@@ -29,12 +31,17 @@ class HasAdminState(Immutable, Proof, tag="AdminIs"):
         for admin in sorted({admin for _, admin in self.states}):
             entries = [entry for entry, state in self.states if state is admin]
             clauses.append(f"{entries[0].server} is {STATE_LABELS[admin]} on {format_backends(entries)}")
-        return ", ".join((*clauses, *(f"{name} is still down" for name in self.down_balancers)))
+        clauses += (f"{name} is still down" for name in self.down_balancers)
+        clauses += (f"{name} has not returned" for name in self.unreachable_balancers)
+        return ", ".join(clauses)
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         for balancer in filter(None, map(snapshot.find_balancer, self.down_balancers)):
             if balancer.health is not Health.DOWN:
                 return ProofResult(False, f"{balancer.name} is no longer down and lacks this change: run it again")
+        for balancer in filter(None, map(snapshot.find_balancer, self.unreachable_balancers)):
+            if balancer.health is Health.UP:
+                return ProofResult(False, f"{balancer.name} has returned and lacks this change: run it again")
         agents = dict(self.agents)
         for entry, admin in self.states:
             pool, reason = find_fresh_pool_member(snapshot, entry, since_s)

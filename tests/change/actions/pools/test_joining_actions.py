@@ -145,9 +145,9 @@ def test_a_spare_server_without_recent_data_is_not_added() -> None:
     )
 
 
-def test_one_unreachable_load_balancer_refuses_add_server() -> None:
+def test_add_server_leaves_out_an_unreachable_load_balancer_but_not_a_read_only_one() -> None:
     silent = with_balancer(with_spare_server(calm()), "lb2", health=Health.UNKNOWN, reason="no answer")
-    assert "health of lb2: unknown, seen 0.3 s ago: no answer" in refusal(added(silent))
+    assert added(silent).unreachable_balancers == ("lb2",)
     reading = with_balancer(with_spare_server(calm()), "lb1", writable=False)
     assert "lb1 accepts changes: no: the socket is read-only / yes" in refusal(added(reading))
 

@@ -131,8 +131,9 @@ def test_a_server_out_of_service_may_be_drained_while_only_one_other_is_in_servi
     assert not plan(lonely, target="app3").blocking_checks
 
 
-def test_a_balancer_that_does_not_answer_refuses_the_drain() -> None:
-    words = refusal(plan(with_balancer(calm(), "lb2", health=Health.UNKNOWN, reason="no answer within 2 s")))
+def test_a_drain_is_refused_if_no_balancer_answers() -> None:
+    only_lb2 = with_balancer(calm(), "lb1", health=Health.DOWN)
+    words = refusal(plan(with_balancer(only_lb2, "lb2", health=Health.UNKNOWN, reason="no answer within 2 s")))
     assert "health of lb2: unknown, seen 0.3 s ago: no answer within 2 s / up, seen within 5 s" in words
 
 

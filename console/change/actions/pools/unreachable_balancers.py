@@ -1,0 +1,83 @@
+"""A load balancer that the console cannot read. It may be off, or it may serve clients as before.
+
+1. While another load balancer is up, a plan may leave it out. The operator then types the name of the cluster.
+2. Its last known pools prove nothing, because a reload or another operator may have changed them.
+3. A server is stopped only with evidence that this costs the clients of that load balancer nothing: the others hold
+   all virtual addresses, or the server has already failed.
+
+Example: the host of lb1 has lost power, and lb2 holds the virtual address. `ready app3` and `restart app2` change only
+lb2. If a firewall only keeps the console from lb1, which still holds the address, `restart app2` is refused by rule 3.
+"""
+
+from console.change.model.abridged import Abridged
+from console.change.model.plan import Check
+from console.cluster.fault_tolerance.reachability import is_seen_up
+from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addresses
+from console.cluster.snapshot import AppServer, Balancer, Health, Snapshot
+from console.cluster.text import join_names
+from console.values.freshness import get_reason, is_fresh, is_not_read_yet
+
+
+def find_unreachable_balancers(snapshot: Snapshot) -> tuple[Balancer, ...]:
+    """Those that plans leave out by rule 1. A first read that has not ended yet may still succeed."""
+    if not any(map(is_seen_up, snapshot.balancers)):
+        return ()
+    unknown = (balancer for balancer in snapshot.balancers if balancer.health is Health.UNKNOWN)
+    return tuple(balancer for balancer in unknown if not is_not_read_yet(balancer))
+
+
+def describe_connection_fix(name: str) -> str:
+    """The way on for anything that the console cannot read."""
+    return f"restore the connection to {name}; `watchkeeper config test` shows what fails"
+
+
+def warn_of_unreachable_balancer(balancer: Balancer) -> Check:
+    """The warning with which a plan asks for the name of the cluster."""
+    return Check(
+        name=f"health of {balancer.name}",
+        ok=False,
+        actual=f"unknown: {get_reason(balancer)}",
+        expected=Abridged("up"),
+        is_warning_only=True,
+        unreachable_balancer=balancer.name,
+    )
+
+
+def check_no_clients_are_lost(snapshot: Snapshot, balancer: Balancer, server: AppServer) -> Check:
+    """Rule 3, before the service of this server is stopped."""
+    evidence = _describe_other_holders(snapshot, balancer) or _describe_failure(server)
+    return Check(
+        name=f"requests from {balancer.name} to {server.name}",
+        ok=bool(evidence),
+        actual=evidence or f"unknown, {balancer.name} may still serve clients",
+        expected="none that the stop would fail",
+        fix=_suggest_way_to_stop(balancer),
+    )
+
+
+def _describe_other_holders(snapshot: Snapshot, balancer: Balancer) -> str:
+    """Empty unless load balancers that are up hold every virtual address. Without one, clients come directly."""
+    addresses = list_virtual_addresses(snapshot)
+    holders = {name for shared in addresses for name in shared.holders}
+    up = {other.name for other in snapshot.balancers if is_seen_up(other)}
+    are_all_held = bool(addresses) and all(shared.holders for shared in addresses)
+    if balancer.failover and are_all_held and holders <= up:
+        return f"none, every virtual address is on {join_names(holders, 'or')}"
+    return ""
+
+
+def _describe_failure(server: AppServer) -> str:
+    """Empty unless it is down, and serves no client. A silent server may be cut off from the console only."""
+    serves_clients = any(entry.serving and not entry.fault for entry in server.entries)
+    is_down = server.health is Health.DOWN and is_fresh(server.age_s)
+    return f"none that succeed, {server.name} is down" if is_down and not serves_clients else ""
+
+
+def _suggest_way_to_stop(balancer: Balancer) -> str:
+    name = balancer.name
+    host = balancer.failover
+    if host and host.held_addresses:
+        return f"send its clients to another load balancer first: `move-address {name}`"
+    if host:
+        return f"{describe_connection_fix(name)}. Or stop {host.title}, so that another host takes its addresses"
+    return f"{describe_connection_fix(name)}. If you know that {name} is off, remove it from the cluster file for now"
