@@ -37,7 +37,7 @@ def plan_to_json(plan: Plan) -> dict[str, Any]:
                 "warning": check.is_warning_only and not check.ok,
                 "unread": check.unread_cause is not None,
                 "value": check.actual,
-                "limit": check.expected_with_fix,
+                "limit": check.expected_text,
             }
             for check in plan.checks
         ],

@@ -93,7 +93,7 @@ async def test_a_maintenance_on_both_balancers_fails_no_request(both: Both) -> N
 async def test_a_refused_drain_names_the_alternative(both: Both) -> None:
     run = await both.change("drain", "app2")
     assert run.outcome is Outcome.REFUSED
-    assert "Use `maint app2`" in run.events[-1].message
+    assert "use `maint app2`" in run.events[-1].message
 
 
 async def test_a_server_joins_and_leaves_both_balancers(both: Both) -> None:

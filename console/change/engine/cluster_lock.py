@@ -79,7 +79,7 @@ class ClusterLock:
                 takes_over=(run.id, *self._host_lock.crashed_run_ids),
             )
         except (HostLockTaken, LeaseTaken) as error:
-            raise RunRefused(f"another change is running: {error}") from None
+            raise RunRefused(f"another change is running: {error}. Try again when it has ended") from None
         except (Refused, Unclear) as problem:
             await self._continue_without_lease(f"Could not acquire the lease: {problem}")
         else:

@@ -45,7 +45,8 @@ def check_confirmation(run: Run, lock: ClusterLock, current: Plan) -> None:
     """Raises RunRefused unless the confirmation covers the plan as it is now."""
     given = run.confirmation
     if given.plan_hash is not None and not any(plan.matches_hash(given.plan_hash) for plan in (run.plan, current)):
-        raise RunRefused(f"the confirmed plan {given.plan_hash} is out of date: the current plan is {run.plan.hash}")
+        problem = f"the confirmed plan {given.plan_hash} is out of date: the current plan is {run.plan.hash}"
+        raise RunRefused(f"{problem}. Read the plan again")
     check_typed_cluster_name(run, lock)
     if risk := describe_unconfirmed_risk(run, lock, current):
         if given.interactive and describe_worsening(run.confirmed_plan, current):

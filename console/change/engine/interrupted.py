@@ -147,7 +147,8 @@ def _check_skipped(run: Run, state: RunState, cluster: LiveCluster) -> bool:
     stored = load_stored_plan(state)
     current = drop_down_balancers_from_plan(stored, cluster.poller.snapshot(), cluster.plugins)
     if current.hash != run.plan.hash:
-        raise RunRefused(f"the cluster has changed since this plan was shown: {run.plan.describe_difference(current)}")
+        difference = run.plan.describe_difference(current)
+        raise RunRefused(f"the cluster has changed since this plan was shown: {difference}. Read the plan again")
     return current is not stored
 
 

@@ -59,7 +59,8 @@ async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> Sn
     is_same_state = run.confirmation.plan_hash is None and plan.has_state_of(fresh)
     if not plan.is_repeated_by(fresh) and not is_same_state:
         last = f"; last changed: {describe_holder(lock.previous_lease_holder)}" if lock.previous_lease_holder else ""
-        raise RunRefused(f"the cluster has changed since this plan was made: {plan.describe_difference(fresh)}{last}")
+        difference = plan.describe_difference(fresh)
+        raise RunRefused(f"the cluster has changed since this plan was made: {difference}{last}. Read the plan again")
     run.plan = replace(fresh, new_node=plan.new_node)
     await report_new_warnings(run)
     return snapshot

@@ -118,7 +118,11 @@ class EquivalentPlanner(Immutable, kw_only=True):
         for action, lets_clients_in in actions.items():
             plan = self._make_plan(action, self.plan.target)
             # A new drain would leave a server that is down in maintenance. This operation cannot.
-            yield replace(plan, checks=(*plan.checks, check_health(server))) if server and lets_clients_in else plan
+            yield (
+                replace(plan, checks=(*plan.checks, check_health(self.predicted, server)))
+                if server and lets_clients_in
+                else plan
+            )
 
     def _plan_weight(self, op: SetWeights) -> Iterator[Plan]:
         entries = ((find_pool_member(self.predicted, location), weight) for location, weight in op.weights)

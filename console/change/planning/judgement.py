@@ -70,7 +70,10 @@ def judge_operations(
         try:
             equivalents += equivalent_planner.list_plans(op)
         except PlanError as error:
-            checks.append(Check(name="the same change as a new plan", ok=False, actual=str(error), expected="possible"))
+            fix = "close this run with `watchkeeper journal close`, and plan what is left as a new change"
+            checks.append(
+                Check(name="the same change as a new plan", ok=False, actual=str(error), expected="possible", fix=fix)
+            )
     checks += (check for equivalent in equivalents for check in equivalent.checks)
 
     impacts = [replace(equivalent.impact, before=measure_redundancy(snapshot)) for equivalent in equivalents]

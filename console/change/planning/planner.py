@@ -54,7 +54,8 @@ def add_commands(plan: Plan, plugins: PluginInstances) -> Plan:
     try:
         steps = tuple(replace(step, command=step.op.format_command(plugins)) for step in plan.steps)
     except Refused as refusal:
-        unsupported = Check(name="commands for all steps", ok=False, actual=str(refusal), expected="supported")
+        fix = "correct the cluster file, or make this change by hand"
+        unsupported = Check(name="commands for all steps", ok=False, actual=str(refusal), expected="supported", fix=fix)
         return replace(plan, checks=(*plan.checks, unsupported))
     return replace(plan, steps=steps)
 
@@ -134,11 +135,13 @@ def _check_common(snapshot: Snapshot, plan: Plan) -> Iterator[Check]:
         yield Check(name="other running changes", ok=False, actual=value, expected="none", is_warning_only=True)
     if (node := snapshot.find_node(plan.target)) and node.identity_problem:
         label = f"member or backend server of {node.name}"
-        yield Check(name=label, ok=False, actual=node.identity_problem, expected="exactly one")
+        fix = f"correct `address`, `port` or `also` of {node.name} in the cluster file"
+        yield Check(name=label, ok=False, actual=node.identity_problem, expected="exactly one", fix=fix)
     if snapshot.lease_error:
         yield Check(name="lease", ok=False, actual=snapshot.lease_error, expected="available", is_warning_only=True)
     if plan.causes_election:
         count = snapshot.replica_set.elections_last_minute
         is_stable = count <= MAX_RECENT_ELECTIONS
         limit = f"at most {MAX_RECENT_ELECTIONS}"
-        yield Check(name="elections in the last minute", ok=is_stable, actual=str(count), expected=limit)
+        fix = "wait for a minute; `watchkeeper timeline` lists the elections"
+        yield Check(name="elections in the last minute", ok=is_stable, actual=str(count), expected=limit, fix=fix)

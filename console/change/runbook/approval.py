@@ -23,7 +23,9 @@ async def request_approval(
 ) -> str:
     """Request approval, wait for it, and return who gave it. Raises StageError with the reason if there is none."""
     if store is None:
-        raise StageError("another operator must approve, but this cluster cannot store approvals")
+        raise StageError(
+            "another operator must approve, but this cluster cannot store approvals. Use a runbook without `approval`"
+        )
     request = Approval(id=id, owner=format_user_at_host(), says=title, reason=reason, since=datetime.now(UTC))
 
     async def read_request() -> Approval:

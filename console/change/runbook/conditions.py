@@ -100,7 +100,9 @@ def _check_answer(name: str, snapshot: Snapshot) -> Check:
 
 
 def _check_balancers(snapshot: Snapshot) -> Check:
-    unhealthy = {balancer.name: balancer.name for balancer in snapshot.balancers if not check_health(balancer).ok}
+    unhealthy = {
+        balancer.name: balancer.name for balancer in snapshot.balancers if not check_health(snapshot, balancer).ok
+    }
     total = len(snapshot.balancers)
     return Check(
         name="load balancers that answer",

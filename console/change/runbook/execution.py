@@ -94,7 +94,7 @@ class RunbookRun:
             raise PlanError(f"{progress.summary}. It has ended and cannot be resumed")
         if progress.is_running_elsewhere:
             pid = progress.owner_process.get("process.pid")
-            raise PlanError(f"{progress.summary}. It is running in another console: process {pid}")
+            raise PlanError(f"{progress.summary}. It is running in another console: process {pid}. Continue it there")
         run = cls(session, operator, progress)
         await run._context.record(events.RunbookResumed())
         return run

@@ -33,7 +33,7 @@ def check_runbook_matches_local(progress: RunbookProgress, config_dir: Path, sna
     targets = {target for targets in progress.targets.values() for target in targets}
     finders = snapshot.find_node, snapshot.find_app_server, snapshot.find_member
     if unknown := [name for name in targets if not any(find(name) for find in finders)]:
-        raise PlanError(f"your cluster file lacks {join_names(sorted(unknown))}")
+        raise PlanError(f"your cluster file lacks {join_names(sorted(unknown))}. Use the same file as its operator")
 
 
 def check_run_matches_stage(

@@ -67,7 +67,7 @@ class Takeover(Immutable):
         """Read, check and plan the run; this changes nothing. Raises TakeoverRefused."""
         with _explain_errors(f"Cannot take over run {work.id}"):
             if (sharing := session.sharing) is None:
-                raise PlanError("this console is read-only")
+                raise PlanError("this console is read-only. Open one that may make changes")
             newest = work.all_changes[-1]
             if newest.outcome != Outcome.DONE and (work.changes or not work.is_runbook):
                 await _inspect_target(session, newest)

@@ -1,14 +1,16 @@
 """The checks before a load balancer's host gives up its virtual addresses."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from console.change.actions.balancers.pool_state import (
     explain_balancer_not_ready,
     find_reenabled_server,
     make_balancer_view,
 )
+from console.change.actions.pools.fixes import RETRY_FIX, describe_access_fix, describe_connection_fix, suggest_repair
 from console.change.actions.pools.proofs import STATE_LABELS
 from console.change.model.plan import Check, PlanError
+from console.cluster.fault_tolerance.reachability import is_seen_up
 from console.cluster.fault_tolerance.virtual_addresses import VirtualAddress, list_virtual_addresses
 from console.cluster.snapshot import Balancer, Health, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
@@ -52,13 +54,21 @@ def check_failover_controllable(own: FailoverStatus) -> Iterator[Check]:
     """Its state is known, and may be changed."""
     yield _check_known(own)
     if own.forbidden:
-        yield Check(name=f"permission to start and stop {own.title}", ok=False, actual=own.forbidden, expected="yes")
+        yield Check(
+            name=f"permission to start and stop {own.title}",
+            ok=False,
+            actual=own.forbidden,
+            expected="yes",
+            fix=describe_access_fix(own.node),
+        )
 
 
 def check_successor_balancer(snapshot: Snapshot, name: str, source: str, *, with_holds: bool = True) -> Check:
     """This load balancer serves clients as well as the source, and sends none to a server that is out of service."""
     balancer = snapshot.find_balancer(name)
-    fix = ""
+    fix = f"repair {name} or its servers first; `watchkeeper check` shows the cause"
+    if balancer and not is_seen_up(balancer):
+        fix = suggest_repair(snapshot, balancer)
     problem = explain_balancer_not_ready(make_balancer_view(snapshot, name), make_balancer_view(snapshot, source))
     if not problem and balancer and not is_fresh(balancer.age_s):
         problem = describe_age(balancer.age_s)
@@ -74,13 +84,26 @@ def check_balancer_writable(snapshot: Snapshot, name: str) -> Iterator[Check]:
     """Its pools can be restored; that is unknown while it does not answer."""
     balancer = find_balancer(snapshot, name)
     if balancer.health is Health.UP and balancer.writable is False:
-        yield Check(name=f"{name} accepts changes", ok=False, actual=balancer.read_only_reason or "no", expected="yes")
+        yield Check(
+            name=f"{name} accepts changes",
+            ok=False,
+            actual=balancer.read_only_reason or "no",
+            expected="yes",
+            fix=describe_access_fix(name),
+        )
 
 
 def _check_known(host: FailoverStatus) -> Check:
     is_recent = host.age_s is not None and host.age_s <= MAX_FAILOVER_STATE_AGE_S
     value = host.describe() if is_recent or host.reason else describe_age(host.age_s)
-    return Check(name=host.title, ok=host.is_known and is_recent and not host.reason, actual=value, expected="known")
+    fix = (
+        f"make its state readable; `watchkeeper config test` shows what fails on {host.node}"
+        if host.reason
+        else RETRY_FIX
+    )
+    return Check(
+        name=host.title, ok=host.is_known and is_recent and not host.reason, actual=value, expected="known", fix=fix
+    )
 
 
 def _check_address(shared: VirtualAddress, own: FailoverStatus) -> Iterator[Check]:
@@ -89,19 +112,41 @@ def _check_address(shared: VirtualAddress, own: FailoverStatus) -> Iterator[Chec
     successors = _list_successors(shared, own.node)
     others = [host for host in shared.hosts if host.node != own.node]
     yield from map(_check_known, others if own.node in holders or not holders else successors)
-    yield Check(name=f"holder of {address}", ok=len(holders) == 1, actual=join_names(holders), expected="exactly one")
+    yield Check(
+        name=f"holder of {address}",
+        ok=len(holders) == 1,
+        actual=join_names(holders),
+        expected="exactly one",
+        fix=_suggest_way_to_one_holder(shared),
+    )
     if own.node in holders and not own.reason and not own.find_router(address):
         fix = "correct `addresses` in the cluster file" if own.is_running else f"run `start {own.node}` first"
         yield Check(name=f"{own.title} controls {address}", ok=False, actual="no", expected="yes", fix=fix)
     states = "".join(f"; {host.title}: {host.role}" for host in others if not successors)
-    stopped = next((host.node for host in others if host.is_known and not host.is_running), "")
     yield Check(
         name=f"other hosts for {address}",
         ok=bool(successors),
         actual=join_names(host.node for host in successors) + states,
         expected="at least 1",
-        fix=stopped and f"run `start {stopped}` first",
+        fix=_suggest_standby(others),
     )
+
+
+def _suggest_way_to_one_holder(shared: VirtualAddress) -> str:
+    if shared.holders:
+        return f"repair the network between {join_names(shared.holders)}, so that they can elect one holder"
+    return _suggest_standby(shared.hosts)
+
+
+def _suggest_standby(hosts: Sequence[FailoverStatus]) -> str:
+    """What lets one of these hosts take an address."""
+    if stopped := [host.node for host in hosts if host.is_known and not host.is_running]:
+        return f"run `start {stopped[0]}` first"
+    if unread := [host.node for host in hosts if not host.is_known]:
+        return describe_connection_fix(unread[0])
+    if hosts:
+        return f"find out why {hosts[0].title} does not take it; `watchkeeper check` shows known causes"
+    return "add a second load balancer with this address to the cluster file"
 
 
 def _list_successors(shared: VirtualAddress, name: str) -> list[FailoverStatus]:

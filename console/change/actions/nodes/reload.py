@@ -116,7 +116,7 @@ def _check_reload(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
         _check_configuration(snapshot, name),
         check_service(find_node(snapshot, name), (ServiceState.RUNNING,)),
         # Its state can be unknown just because it has not loaded its files.
-        replace(check_health(balancer), is_warning_only=balancer.health is Health.UNKNOWN),
+        replace(check_health(snapshot, balancer), is_warning_only=balancer.health is Health.UNKNOWN),
     )
 
 

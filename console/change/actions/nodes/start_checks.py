@@ -67,7 +67,7 @@ def check_start(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
     if roles.server_to_enable:
         yield from check_backends(snapshot, roles.server_to_enable)
         if roles.is_running:
-            yield check_health(roles.server_to_enable)
+            yield check_health(snapshot, roles.server_to_enable)
     if "member" in node.roles and not roles.member and not node.is_spare and snapshot.replica_set.is_known:
         # Removed members still have the old configuration, and could elect a Primary of their own.
         name = f"{node.name} in the replica set"

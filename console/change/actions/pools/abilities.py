@@ -33,7 +33,8 @@ def check_capabilities(snapshot: Snapshot, plan: Plan, protocols: Iterable[type]
     for protocol, (balancer, backend) in product(protocols, backends):
         if reason := find_unsupported_reason(snapshot.find_backend(balancer, backend), protocol):
             name = f"{balancer} can {CAPABILITIES[protocol].action_description} in {backend} without a reload"
-            yield Check(name=name, ok=False, actual=reason, expected="yes")
+            fix = f"make this change in the configuration of {balancer}, and reload it"
+            yield Check(name=name, ok=False, actual=reason, expected="yes", fix=fix)
 
 
 def check_drain_support(snapshot: Snapshot, server: AppServer) -> tuple[Check, ...]:
@@ -42,9 +43,9 @@ def check_drain_support(snapshot: Snapshot, server: AppServer) -> tuple[Check, .
         Check(
             name=f"drain in backend {pool.backend} on {pool.balancer}",
             ok=False,
-            actual=f"not supported: {backend.refuses_drain}. Use `maint {server.name}`: "
-            "it stops new requests and lets requests in flight finish",
+            actual=f"not supported: {backend.refuses_drain}",
             expected="supported",
+            fix=f"use `maint {server.name}`: it stops new requests and lets requests in flight finish",
         )
         for pool in server.entries
         if (backend := snapshot.find_backend(pool.balancer, pool.backend)) and backend.refuses_drain

@@ -120,7 +120,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         checks=(
             _check_missing(server, entries),
             *_check_name(snapshot, server, entries),
-            check_health(server),
+            check_health(snapshot, server),
             *check_balancers(snapshot),
         ),
         steps=ramp.make_ramp_up_steps(snapshot, target, entries, float(parameters["hold"])) if entries else (),
@@ -222,7 +222,13 @@ def _check_name(snapshot: Snapshot, server: AppServer, entries: tuple[ServerSpec
 def _check_missing(server: AppServer, entries: tuple[ServerSpec, ...]) -> Check:
     present = join_names(f"{entry.backend} on {entry.balancer}" for entry in server.entries)
     value = str(len(entries)) if entries else f"none, it is already in {present}"
-    return Check(name=f"backends without {server.name}", ok=bool(entries), actual=value, expected="at least 1")
+    if not server.entries:
+        fix = "a load balancer must have a backend with a server of the cluster file; see `watchkeeper config test`"
+    elif server.admin_states == {Admin.READY}:
+        fix = "choose another server"
+    else:
+        fix = f"to put it back into service, run `ready {server.name}`"
+    return Check(name=f"backends without {server.name}", ok=bool(entries), actual=value, expected="at least 1", fix=fix)
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:

@@ -1,10 +1,11 @@
 """The checks before the pools of the load balancers are changed."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
 from msgspec.structs import replace
 
 from console.change.actions.pools.down_balancers import find_down_balancers
+from console.change.actions.pools.fixes import describe_access_fix, suggest_more_capacity, suggest_repair
 from console.change.actions.pools.unreachable_balancers import find_unreachable_balancers, warn_of_unreachable_balancer
 from console.change.model.plan import Check
 from console.cluster.fault_tolerance.reachability import is_seen_up
@@ -25,16 +26,20 @@ from console.values.freshness import (
     is_fresh,
 )
 
-MAX_SUGGESTED_SERVERS = 3
-"""The maximum number of servers that a refusal suggests to put back."""
+NO_BALANCER_FIX = "repair a load balancer first, or the connection to it"
 IMPAIRMENT_WORDS = {Fault.ERRORS: "fails requests", Fault.STALLED: "keeps requests waiting", None: "is saturated"}
 
 
 def check_backends(snapshot: Snapshot, server: AppServer) -> tuple[Check, ...]:
     """The server is in a backend, and every load balancer is up and accepts changes."""
     count = len({pool.backend for pool in server.entries})
+    is_read = any(map(is_seen_up, snapshot.balancers))
     present = Check(
-        name=f"backends with {server.name}", ok=bool(server.entries), actual=str(count), expected="at least 1"
+        name=f"backends with {server.name}",
+        ok=bool(server.entries),
+        actual=str(count),
+        expected="at least 1",
+        fix=f"run `add-server {server.name}` first" if is_read else NO_BALANCER_FIX,
     )
     return (present, *check_balancers(snapshot))
 
@@ -45,24 +50,31 @@ def check_balancers(snapshot: Snapshot) -> Iterator[Check]:
     unreachable = find_unreachable_balancers(snapshot)
     for balancer in snapshot.balancers:
         name = balancer.name
-        health = warn_of_unreachable_balancer(balancer) if balancer in unreachable else check_health(balancer)
+        health = warn_of_unreachable_balancer(balancer) if balancer in unreachable else check_health(snapshot, balancer)
         if name in down:
             value = f"down, so it is not changed: {get_reason(balancer)}"
-            health = replace(health, actual=value, expected="up", is_warning_only=True, skipped_balancer=name)
+            health = replace(health, actual=value, expected="up", fix="", is_warning_only=True, skipped_balancer=name)
         yield health
         if health.ok:
             reason = balancer.read_only_reason or "the socket is read-only"
             access = {True: "yes", False: f"no: {reason}", None: "unknown"}[balancer.writable]
-            yield Check(name=f"{name} accepts changes", ok=balancer.writable is True, actual=access, expected="yes")
+            yield Check(
+                name=f"{name} accepts changes",
+                ok=balancer.writable is True,
+                actual=access,
+                expected="yes",
+                fix=describe_access_fix(name),
+            )
 
 
-def check_health(server: AppServer | Balancer) -> Check:
+def check_health(snapshot: Snapshot, server: AppServer | Balancer) -> Check:
     """This console saw it up recently. A server that is made ready gets traffic before its load balancer checks it."""
     return Check(
         name=f"health of {server.name}",
         ok=is_seen_up(server),
         actual=describe_last_observation(server.health, server.age_s, server.reason),
         expected=f"up, seen within {MAX_OBSERVATION_AGE_S:g} s",
+        fix="" if is_seen_up(server) else suggest_repair(snapshot, server),
     )
 
 
@@ -86,23 +98,16 @@ def check_capacity(snapshot: Snapshot, server: AppServer, admin: Admin = Admin.D
     unread = fewest is None and any(not pool.known for pool in server.entries)
     value = f"not needed, {server.name} is not in service" if fewest is None else str(fewest)
     value = backups or value + (f" (not counted: {join_names(ignored)})" if ignored else "")
+    lacking = (pools[key] for key, serving in others.items() if not any(is_fresh(s.age_s) for s in serving))
+    candidates = [(other, entry) for pool in lacking for other, entry in pool if other is not server]
     return Check(
         name=f"other servers in service in every backend of {server.name}",
         ok=not unread and (fewest is None or fewest >= 1),
         is_warning_only=fewest == 0 and all_fail,
         actual="unknown" if unread else value,
         expected="at least 1",
-        fix=_suggest_ready_commands(server, emptied.values()),
+        fix=NO_BALANCER_FIX if unread else suggest_more_capacity(snapshot, candidates),
     )
-
-
-def _suggest_ready_commands(server: AppServer, pools: Iterable[list[ServerEntry]]) -> str:
-    """The commands that put other healthy servers back into these backends; empty if none is out of service."""
-    others = [(other, entry) for pool in pools for other, entry in pool if other is not server]
-    usable = [(s, entry) for s, entry in others if is_seen_up(s) and not s.entries_disabled_by_balancer]
-    drained = {other.name for other, entry in usable if entry.admin is not Admin.READY}
-    commands = ", ".join(f"`ready {name}`" for name in sorted(drained)[:MAX_SUGGESTED_SERVERS])
-    return f"put a drained server back first: {commands}" if drained else ""
 
 
 def _describe_backups(snapshot: Snapshot, server: AppServer, pools: dict[BackendKey, list[ServerEntry]]) -> str:

@@ -59,7 +59,10 @@ def add_write_step(
         if backend.lasts:
             continue
         name = f"{entry.balancer} can write the configuration of backend {entry.backend}"
-        check = Check(name=name, ok=not backend.refuses_lines, actual=backend.refuses_lines or "yes", expected="yes")
+        fix = "correct that, or leave out --persist and edit the configuration yourself"
+        check = Check(
+            name=name, ok=not backend.refuses_lines, actual=backend.refuses_lines or "yes", expected="yes", fix=fix
+        )
         if classify(backend.refuses_lines).code is ReasonCode.NOT_READ:
             check = replace(check, unread_cause=ReasonCode.NOT_READ)
         plan = replace(plan, checks=(*plan.checks, check))

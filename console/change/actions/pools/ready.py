@@ -32,7 +32,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=f"Make {target} ready",
         checks=(
             *check_backends(snapshot, server),
-            check_health(server),
+            check_health(snapshot, server),
             *_check_state_files(server),
             *(() if step else _check_not_disabled(server)),
         ),

@@ -47,11 +47,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 
 def _check_deletable(server: AppServer) -> Iterator[Check]:
     """A failed check for each backend that cannot delete the server at run time."""
-    advice = f"Use `maint {server.name}`, remove its configuration lines and reload"
+    fix = f"use `maint {server.name}`, remove its configuration lines and reload"
     for entry in server.entries:
         if entry.refuses_deletion:
             name = f"{entry.balancer} can delete {entry.backend}/{entry.server} without a reload"
-            yield Check(name=name, ok=False, actual=f"no: {entry.refuses_deletion}. {advice}", expected="yes")
+            yield Check(name=name, ok=False, actual=f"no: {entry.refuses_deletion}", expected="yes", fix=fix)
 
 
 def _make_delete_step(server: AppServer) -> Step:

@@ -9,6 +9,7 @@ Example: the host of lb1 has lost power, and lb2 holds the virtual address. `rea
 lb2. If a firewall only keeps the console from lb1, which still holds the address, `restart app2` is refused by rule 3.
 """
 
+from console.change.actions.pools.fixes import describe_connection_fix
 from console.change.model.abridged import Abridged
 from console.change.model.plan import Check
 from console.cluster.fault_tolerance.reachability import is_seen_up
@@ -24,11 +25,6 @@ def find_unreachable_balancers(snapshot: Snapshot) -> tuple[Balancer, ...]:
         return ()
     unknown = (balancer for balancer in snapshot.balancers if balancer.health is Health.UNKNOWN)
     return tuple(balancer for balancer in unknown if not is_not_read_yet(balancer))
-
-
-def describe_connection_fix(name: str) -> str:
-    """The way on for anything that the console cannot read."""
-    return f"restore the connection to {name}; `watchkeeper config test` shows what fails"
 
 
 def warn_of_unreachable_balancer(balancer: Balancer) -> Check:

@@ -329,8 +329,8 @@ def test_an_added_server_has_its_own_port_or_that_of_the_others() -> None:
 def test_a_server_tracked_by_another_is_not_removed() -> None:
     tracked = with_pools(calm(), "app2", "lb1", "app", refuses_deletion="chat/app2 tracks its health check (`track`)")
     assert (
-        "lb1 can delete app/app2 without a reload: no: chat/app2 tracks its health check (`track`). "
-        "Use `maint app2`, remove its configuration lines and reload / yes"
+        "lb1 can delete app/app2 without a reload: no: chat/app2 tracks its health check (`track`) / yes; "
+        "use `maint app2`, remove its configuration lines and reload"
     ) in refusal(plan(tracked, "remove-server"))
 
 
