@@ -255,15 +255,14 @@ class Plan(Immutable, kw_only=True):
     def is_confirmed_by(self, typed_text: str | None, *, is_script: bool) -> bool:
         """Whether a confirmation with this text is enough; None stands for `--yes` or one key.
 
+        The name of the cluster confirms every plan, so a script keeps working when its plan gets a better grade.
         A script has no terminal. For a safe plan it never needs a name, and must be shown the warnings instead.
         """
         if self.unreachable_balancers:
             return typed_text == self.cluster
-        if self.text_to_type in (None, typed_text):
+        if self.text_to_type is None or typed_text in (self.text_to_type, self.cluster):
             return True
-        if typed_text == self.cluster and not self.impact.before.servers_up:
-            return True  # earlier versions asked for it before every stop in an outage
-        return self.impact.grade is SafetyGrade.SAFE and (is_script or typed_text == self.cluster)
+        return self.impact.grade is SafetyGrade.SAFE and is_script
 
     @property
     def risk_description(self) -> str:

@@ -9,6 +9,7 @@ immediate rollback of a failed step does not, because it must not wait for a per
    before it will leave it.
 3. A stop is refused while its node has work that a new plan would move away first.
 4. The result has the checks of all these plans, their worst impact, and the hold that they would overrule.
+5. A working server that the run itself has drained still counts as a loss, because a rollback would return it.
 
 Example: `start db3` was interrupted, and db3 has become Primary since. The rollback of that start is a stop. It gets
 the checks and the impact of `stop db3` by rule 2, and is refused by rule 3, because it has no step-down.
@@ -81,7 +82,9 @@ def judge_operations(
         impact = find_worst_impact(impacts) if impacts else _assess_unchanged_service(snapshot)
         has_worsened = False
     else:
-        own_impacts = [own.impact] if own and has_impact_ahead(plan, steps) else []
+        own_impacts = (
+            [own.impact, *_assess_from_start(plan, snapshot, planner)] if own and has_impact_ahead(plan, steps) else []
+        )
         impact = find_worst_impact([plan.impact, *own_impacts, *impacts])
         has_worsened = any(fresh.is_worse_than(plan.impact) for fresh in own_impacts)
     owners = (new.overridden_hold_owner for new in (*equivalents, own) if new)
@@ -117,6 +120,18 @@ def _plan_again(plan: Plan, snapshot: Snapshot, planner: PlanFactory) -> Plan | 
         return planner(snapshot, plan.action, plan.target, plan.parameters)
     except PlanError:  # its change is already in effect: a removed server is no target any more
         return None
+
+
+def _assess_from_start(plan: Plan, snapshot: Snapshot, planner: PlanFactory) -> Iterator[Impact]:
+    """Rule 5: the impact of the run's action if its server had the states from before the run."""
+    if plan.impact.is_harmless:
+        return
+    restored = snapshot
+    for step in reversed(plan.steps):
+        if step.undo and step.undo.new_admin_state:
+            restored = step.undo.predict_snapshot(restored)
+    if restored.app_servers != snapshot.app_servers and (again := _plan_again(plan, restored, planner)):
+        yield again.impact
 
 
 def _speaks_for(own: Plan, op: Operation) -> bool:

@@ -41,6 +41,11 @@ class RequiredConfirmation(Immutable, kw_only=True):
     def accepts(self, typed_text: str) -> bool:
         return self.text_to_type in (None, self.complete(typed_text))
 
+    def accepts_answer(self, answer: str) -> bool:
+        """At a prompt, where a safe plan needs `yes`. A stronger answer is enough, because a script may give it."""
+        enough = (self.text_to_type,) if self.text_to_type else ("yes", self.plan.target)
+        return bool(answer) and self.complete(answer) in (*enough, self.plan.cluster)
+
     def confirm(self, reason: str, typed_text: str) -> Confirmation:
         """The confirmation of a person who has read this plan."""
         return Confirmation(

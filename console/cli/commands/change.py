@@ -192,7 +192,7 @@ async def confirm_plan(
     if is_confirmed:
         return Confirmation(reason, confirm)
     expected = required.text_to_type or "yes"
-    if required.complete(await _ask_line(f"Type {expected} to confirm")) != expected:
+    if not required.accepts_answer(await _ask_line(f"Type {expected} to confirm")):
         echo("Not confirmed: nothing was changed", err=True)
         raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
     return required.confirm(reason, expected)

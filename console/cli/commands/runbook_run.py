@@ -86,10 +86,10 @@ class TerminalOperator:
         print_plan_to_confirm(required)
         expected = required.text_to_type or "yes"
         typed = ""
-        while typed not in (expected, "skip", "stop"):
+        while typed not in ("skip", "stop") and not required.accepts_answer(typed):
             typed = await _ask_text(f"Type {expected} to confirm, or skip, or stop")
-        if typed == expected:
-            return Answer(choice=CONTINUE_CHOICE, confirmation=required.confirm(self._reason, typed))
+        if required.accepts_answer(typed):
+            return Answer(choice=CONTINUE_CHOICE, confirmation=required.confirm(self._reason, expected))
         if typed == "skip":
             return Answer(choice="skip", reason=await _ask_text("reason for skipping this stage"))
         return Answer(choice="stop")

@@ -7,7 +7,8 @@ servers work while one serves in every backend, and the replica set works while 
 2. It is degraded if the tier would not work after the worst further loss.
 3. It is also degraded if the peak load would overload a server, at once or after that loss; if the loss of one failure
    domain would newly stop the tier; or if the oplog is too short for a member's absence.
-4. Otherwise it is safe. An action may adjust the grade, for example because it deletes data.
+4. Otherwise it is safe. An action may adjust the grade: because it deletes data, or because it makes nothing worse
+   (worsening.py).
 
 Example: three members vote. Stopping one leaves two, and the next loss would stop writes, so it is degraded by
 rule 2. Stopping a second one is unsafe by rule 1. With five voting members, the first stop is safe.
@@ -67,6 +68,8 @@ class Impact(Immutable, kw_only=True):
     """It ends with the plan, although the target is not restarted."""
     deleted: tuple[str, ...] = ()
     """The names of the databases or files that it deletes."""
+    is_harmless: bool = False
+    """It takes nothing away that works now."""
 
     def is_worse_than(self, other: "Impact") -> bool:
         """Whether it deletes more than another impact, or has a worse grade or a further reason for it."""
@@ -94,8 +97,9 @@ class Impact(Immutable, kw_only=True):
 
 
 def find_worst_impact(impacts: Sequence[Impact]) -> Impact:
-    """The first of these impacts than which no later one is worse."""
-    return reduce(lambda worst, impact: impact if impact.is_worse_than(worst) else worst, impacts)
+    """The first of these impacts than which no later one is worse; it is harmless only if all are."""
+    worst = reduce(lambda worst, impact: impact if impact.is_worse_than(worst) else worst, impacts)
+    return replace(worst, is_harmless=all(impact.is_harmless for impact in impacts))
 
 
 def assess_impact(before: Snapshot, after: Snapshot, tier: str = "app", absence_s: float = 0.0) -> Impact:
@@ -105,7 +109,7 @@ def assess_impact(before: Snapshot, after: Snapshot, tier: str = "app", absence_
     """
     then = measure_redundancy(after)
     further = measure_redundancy(_with_worst_loss(after, tier))
-    exposed = _describe_domain_risks(before, after, tier)
+    exposed = describe_domain_risks(before, after, tier)
     oplog_checks = _check_absent_members(before, after, absence_s)
     oplog_too_short = not all(check.ok for check in oplog_checks.values())
     if tier == "app":
@@ -183,7 +187,7 @@ def _grade(after: Redundancy, further: Redundancy, tier: str, *, exposed: bool) 
     return SafetyGrade.SAFE if works(further) and not overloaded and not exposed else SafetyGrade.DEGRADED
 
 
-def _describe_domain_risks(before: Snapshot, after: Snapshot, tier: str) -> tuple[str, ...]:
+def describe_domain_risks(before: Snapshot, after: Snapshot, tier: str) -> tuple[str, ...]:
     """What the loss of one failure domain would stop after the change, but not before."""
     parts: list[AppServer | Balancer | Member] = [*after.balancers, *after.app_servers, *after.replica_set.members]
     domains = {part.domain for part in parts if part.domain}

@@ -6,6 +6,7 @@ from msgspec.structs import replace
 from console.change.model.plan import Check, Plan
 from console.change.planning.plan_storage import decode_plan, encode_plan
 from console.change.planning.registry import find_action
+from console.change.review.required_confirmation import RequiredConfirmation
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.values.reason import describe_timeout
 from tests.cluster.pictures import calm
@@ -26,8 +27,8 @@ def make_plan(grade: SafetyGrade, **fields: object) -> Plan:
         (SafetyGrade.SAFE, {}, ANY_TEXT, ANY_TEXT),
         (SafetyGrade.SAFE, {"checks": (UNREAD,)}, {"app2", "shop"}, ANY_TEXT),
         (SafetyGrade.SAFE, {"overridden_hold_owner": "ann@bastion"}, {"app2", "shop"}, ANY_TEXT),
-        (SafetyGrade.DEGRADED, {}, {"app2"}, {"app2"}),
-        (SafetyGrade.DEGRADED, {"checks": (UNREAD,)}, {"app2"}, {"app2"}),
+        (SafetyGrade.DEGRADED, {}, {"app2", "shop"}, {"app2", "shop"}),
+        (SafetyGrade.DEGRADED, {"checks": (UNREAD,)}, {"app2", "shop"}, {"app2", "shop"}),
         (SafetyGrade.UNSAFE, {"checks": (UNREAD,)}, {"shop"}, {"shop"}),
     ],
 )
@@ -35,6 +36,20 @@ def test_the_texts_that_confirm_a_plan(grade, fields, of_person, of_script):
     plan = make_plan(grade, **fields)
     assert {text for text in ANY_TEXT if plan.is_confirmed_by(text, is_script=False)} == of_person
     assert {text for text in ANY_TEXT if plan.is_confirmed_by(text, is_script=True)} == of_script
+
+
+@pytest.mark.parametrize(
+    ("grade", "accepted"),
+    [
+        (SafetyGrade.SAFE, {"yes", "app2", "shop"}),
+        (SafetyGrade.DEGRADED, {"app2", "shop"}),
+        (SafetyGrade.UNSAFE, {"shop"}),
+    ],
+)
+def test_a_prompt_accepts_a_stronger_answer(grade, accepted):
+    plan = make_plan(grade)
+    required = RequiredConfirmation(plan=plan, text_to_type=plan.text_to_type)
+    assert set(filter(required.accepts_answer, ("", "no", "yes", "app1", "app2", "shop"))) == accepted
 
 
 def test_a_safe_plan_names_what_was_not_read_and_asks_for_the_target():

@@ -171,7 +171,7 @@ def test_the_next_step_takes_the_failing_server_out(sticky: bool, action: str) -
         (failing("app2"), False, SafetyGrade.DEGRADED),
         (failing("app2", "app3"), True, SafetyGrade.UNSAFE),
         (with_pools(failing("app2"), "app3", saturated=True), True, SafetyGrade.UNSAFE),
-        (failing(*SERVERS), False, SafetyGrade.UNSAFE),
+        (failing(*SERVERS), False, SafetyGrade.SAFE),
     ],
 )
 def test_a_failing_or_saturated_server_is_no_replacement(snapshot: Snapshot, refused: bool, grade: SafetyGrade) -> None:

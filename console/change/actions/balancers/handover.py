@@ -21,8 +21,10 @@ from console.change.actions.balancers.proofs import (
 )
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, Step, make_wait_step
+from console.cluster.fault_tolerance.failed_nodes import is_balancer_useless
 from console.cluster.fault_tolerance.virtual_addresses import is_balancer_out_of_vip_rotation, list_virtual_addresses
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
+from console.cluster.fault_tolerance.worsening import mark_harmless
 from console.cluster.snapshot import Health, ServiceState, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.text import inflect, join_names
@@ -114,7 +116,7 @@ def make_rejoin_steps(snapshot: Snapshot, own: FailoverStatus, restore: RestoreP
 
 
 def assess_balancer_downtime(snapshot: Snapshot, own: FailoverStatus) -> Impact:
-    """Safe only if no connection breaks, and two other hosts remain for each address."""
+    """Safe if no connection breaks and two other hosts remain for each address, or if only the others can serve."""
     up = {balancer.name for balancer in snapshot.balancers if balancer.health is Health.UP}
     addresses = list_virtual_addresses(snapshot, own.node)
     left = min((sum(host.node in up for host in shared.list_candidates(own.node)) for shared in addresses), default=0)
@@ -127,13 +129,17 @@ def assess_balancer_downtime(snapshot: Snapshot, own: FailoverStatus) -> Impact:
     if own.held_addresses:
         breaks = "" if find_balancer(snapshot, own.node).health is Health.DOWN else ", and requests in flight break"
         summary = _describe_move(snapshot, own, inflect(len(own.held_addresses), "moves to", "move to")) + breaks
-    return replace(
+    impact = replace(
         impact,
         grade=SafetyGrade.DEGRADED if own.held_addresses or left == 1 else SafetyGrade.SAFE,
         summary=f"{summary}; no other load balancer is left as standby" if left == 1 else summary,
         after_next_loss=outage if left == 1 else impact.after,
         considerations=(),
     )
+    useless = {balancer.name for balancer in snapshot.balancers if is_balancer_useless(snapshot, balancer)}
+    if own.node in useless and useless.isdisjoint(list_successor_balancers(snapshot, own.node)):
+        return mark_harmless(impact, f"{own.node} can serve no client; {summary}")
+    return impact
 
 
 def list_plan_notes(own: FailoverStatus) -> Iterator[str]:

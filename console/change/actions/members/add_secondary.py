@@ -19,7 +19,8 @@ from console.change.model.listing import format_sizes
 from console.change.model.plan import Check, Plan, PlanError, Step, make_wait_step
 from console.cluster.configuration import MemberConfigs
 from console.cluster.fault_tolerance.simulation import simulate_member_added
-from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
+from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade
+from console.cluster.fault_tolerance.worsening import assess_member_change
 from console.cluster.snapshot import Snapshot, SpareMember
 from console.cluster.snapshot.activity import Effect
 from console.cluster.views import MemberConfig
@@ -139,7 +140,7 @@ def _make_vote_steps(spare: SpareMember, without_vote: MemberConfigs) -> tuple[S
 
 def _assess_impact(snapshot: Snapshot, spare: SpareMember, votes: int) -> Impact:
     after = simulate_member_added(snapshot, spare.name, votes)
-    result = assess_impact(snapshot, after, tier="replica_set")
+    result = assess_member_change(snapshot, after)
     result = members.warn_if_even_voters(result, after.replica_set.votes) if votes else result
     if not spare.databases:
         return result

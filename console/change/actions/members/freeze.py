@@ -11,8 +11,6 @@ from console.change.actions.members.operations import Freeze
 from console.change.model.action import Action, Parameter, ParameterValue, make_reversal_finder
 from console.change.model.plan import Plan, Step, merge_checks
 from console.cluster.fault_tolerance.candidates import find_preferred_member
-from console.cluster.fault_tolerance.simulation import simulate_priority
-from console.cluster.fault_tolerance.whatif import assess_impact
 from console.cluster.snapshot import MemberState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import Freezes
@@ -88,7 +86,7 @@ def _plan_end_of_freeze(snapshot: Snapshot, target: str) -> Plan:
             members.check_operator_privileges(snapshot.replica_set),
         ),
         steps=(step,),
-        impact=assess_impact(snapshot, snapshot, tier="replica_set"),
+        impact=set_priority.assess_priority(snapshot, member, member.priority),
         state_fingerprint=((f"{member.name} state", str(member.state)),),
         notes=("Whether the member is frozen cannot be read back. If it is not, this changes nothing.",),
     )
@@ -106,7 +104,7 @@ def plan_freeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Parame
         unfreeze,
         title=f"Freeze {member.name} for {seconds} s",
         steps=(replace(step, undo_note="end the freeze"),),
-        impact=assess_impact(snapshot, simulate_priority(snapshot, member.name, 0), tier="replica_set"),
+        impact=set_priority.assess_priority(snapshot, member, 0),
         notes=(
             f"The freeze ends after {seconds} s, or when the member restarts. A freeze cannot be read back: the only "
             "evidence is MongoDB's answer, which is recorded in the journal.",

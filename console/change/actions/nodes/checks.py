@@ -7,20 +7,15 @@ from msgspec.structs import replace
 from console.change.actions.balancers.checks import check_balancer_writable, check_handover
 from console.change.actions.members import stop_checks
 from console.change.actions.members.access_checks import check_database_access, make_access_query
-from console.change.actions.nodes.service import (
-    NodeComponents,
-    find_node_components,
-    has_failed,
-    is_down,
-    plan_step_down,
-)
+from console.change.actions.nodes.service import NodeComponents, find_node_components, is_down, plan_step_down
 from console.change.actions.pools.checks import check_backends, check_capacity
 from console.change.actions.pools.down_balancers import find_skipped_balancers
 from console.change.model.abridged import Abridged
 from console.change.model.action import ParameterValue
 from console.change.model.plan import Check, Plan, Step, merge_checks
+from console.cluster.fault_tolerance.failed_nodes import is_server_useless
 from console.cluster.fault_tolerance.reachability import is_seen_up
-from console.cluster.snapshot import Admin, Health, Node, ServiceState, Snapshot
+from console.cluster.snapshot import Admin, AppServer, Health, Node, ServiceState, Snapshot, SuccessState
 from console.cluster.snapshot.inspection import (
     HostTest,
     Inspection,
@@ -74,8 +69,19 @@ def _check_roles(snapshot: Snapshot, roles: NodeComponents) -> Iterator[Check]:
         yield from _check_unread_balancers(snapshot, name)
     if roles.app_server:
         yield from check_backends(snapshot, roles.app_server)
-        capacity = check_capacity(snapshot, roles.app_server, Admin.MAINT)
-        yield replace(capacity, is_warning_only=True) if has_failed(roles.app_server) else capacity
+        yield _check_other_servers(snapshot, roles.app_server)
+
+
+def _check_other_servers(snapshot: Snapshot, server: AppServer) -> Check:
+    """A last server that is faulty must be repairable. If it may still answer some clients, that plan is unsafe."""
+    check = check_capacity(snapshot, server, Admin.MAINT)
+    if check.ok:
+        return check
+    if is_server_useless(server):
+        return replace(check, ok=True, actual=f"not needed, {server.name} fails every request")
+    is_unhealthy = server.health is Health.DOWN and snapshot.availability.requests.result is not SuccessState.YES
+    is_faulty = is_unhealthy or any(entry.fault for entry in server.entries)
+    return replace(check, is_warning_only=True) if is_faulty else check
 
 
 def _check_unread_balancers(snapshot: Snapshot, name: str) -> Iterator[Check]:

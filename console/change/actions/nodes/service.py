@@ -24,7 +24,6 @@ from console.change.actions.nodes.proofs import (
 )
 from console.change.actions.pools import drain
 from console.change.actions.pools import servers as pool
-from console.change.actions.pools.checks import may_have_clients
 from console.change.actions.pools.proofs import HasAdminState
 from console.change.model.abridged import Abridged
 from console.change.model.action import Parameter, ParameterValue
@@ -34,12 +33,12 @@ from console.change.model.proof import Proof
 from console.cluster.fault_tolerance.reachability import is_unreachable_by_all
 from console.cluster.fault_tolerance.simulation import simulate_member_down, simulate_server_in_maint
 from console.cluster.fault_tolerance.virtual_addresses import find_failover_status
-from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact, find_worst_impact
+from console.cluster.fault_tolerance.whatif import Impact, find_worst_impact
+from console.cluster.fault_tolerance.worsening import assess_member_change, assess_server_change
 from console.cluster.snapshot import Admin, AppServer, Health, Member, Node, ServiceState, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
 from console.values.duration import Duration
 from console.values.immutable import Immutable
-from console.values.reason import ReasonCode, classify
 
 MIN_STOP_TIMEOUT_S = 60.0
 """The shortest time limit for a clean stop, in which mongod writes and closes its files."""
@@ -172,30 +171,14 @@ def assess_downtime(snapshot: Snapshot, roles: NodeComponents, parameters: Mappi
         after = simulate_member_down(snapshot, roles.node.name)
         absence_s = float(parameters["absence"])
         if roles.app_server is None:
-            return assess_impact(snapshot, after, tier="replica_set", absence_s=absence_s)
+            return assess_member_change(snapshot, after, absence_s)
         after = simulate_server_in_maint(after, roles.node.name)
-        impacts = [assess_impact(snapshot, after, tier, absence_s) for tier in ("replica_set", "app")]
+        impacts = [assess_member_change(snapshot, after, absence_s), assess_server_change(snapshot, after)]
         return replace(find_worst_impact(impacts), summary="; ".join(impact.summary for impact in impacts))
-    result = assess_impact(snapshot, simulate_server_in_maint(snapshot, roles.node.name), tier="app")
+    result = assess_server_change(snapshot, simulate_server_in_maint(snapshot, roles.node.name))
     if not result.before.are_servers_known:
         return replace(result, summary="unknown: no load balancer can be read")
-    if result.grade is SafetyGrade.UNSAFE and roles.app_server and has_failed(roles.app_server):
-        summary = f"nothing gets worse, as {roles.node.name} has already failed"
-        return replace(result, grade=SafetyGrade.DEGRADED, summary=summary)
     return result
-
-
-def has_failed(server: AppServer) -> bool:
-    """It fails its own health check, and every load balancer sends it no requests or sees them fail.
-
-    Either alone is not enough: such a server may still answer many clients. A drained server still gets the requests of
-    its sticky clients.
-    """
-    is_silent = server.health is Health.UNKNOWN and classify(server.reason).code is ReasonCode.NO_ANSWER
-    is_useless = all(
-        entry.known and (entry.fault or not may_have_clients(entry, Admin.MAINT)) for entry in server.entries
-    )
-    return (server.health is Health.DOWN or is_silent) and is_useless
 
 
 def make_state_fingerprint(snapshot: Snapshot, roles: NodeComponents) -> tuple[tuple[str, str], ...]:

@@ -92,7 +92,9 @@ def _assess_impact(snapshot: Snapshot, roles: NodeToStart) -> Impact:
         summary = f"{pluralize(redundancy.votes_up, 'vote')} will be up, {redundancy.majority} are needed"
     else:
         summary = f"{redundancy.servers_up} of {redundancy.non_backup_server_count} application servers will serve"
-    return replace(result, grade=SafetyGrade.SAFE, summary=f"nothing is taken out of service; {summary}")
+    return replace(
+        result, grade=SafetyGrade.SAFE, summary=f"nothing is taken out of service; {summary}", is_harmless=True
+    )
 
 
 def _list_notes(snapshot: Snapshot, roles: NodeToStart) -> Iterator[str]:

@@ -16,7 +16,7 @@ from console.change.actions.pools.operations import AddServers, BackendServer, S
 from console.change.model.action import Action, Parameter, ParameterValue, ReverseAction
 from console.change.model.plan import Check, Plan, PlanError, PlannedHold
 from console.cluster.fault_tolerance.simulation import simulate_server_added
-from console.cluster.fault_tolerance.whatif import assess_impact
+from console.cluster.fault_tolerance.worsening import assess_server_change
 from console.cluster.identity.address import is_ip, join_address, split
 from console.cluster.snapshot import Admin, AppServer, Backend, Health, PoolMember, Snapshot, WrittenLine
 from console.cluster.snapshot.activity import Effect
@@ -124,7 +124,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *check_balancers(snapshot),
         ),
         steps=ramp.make_ramp_up_steps(snapshot, target, entries, float(parameters["hold"])) if entries else (),
-        impact=assess_impact(snapshot, simulate_server_added(snapshot, after), tier="app"),
+        impact=assess_server_change(snapshot, simulate_server_added(snapshot, after)),
         state_fingerprint=(
             *pool.make_state_fingerprint(server),
             *((str(entry.location), "absent") for entry in entries),

@@ -8,6 +8,7 @@ from console.change.actions.pools.down_balancers import find_down_balancers
 from console.change.actions.pools.fixes import describe_access_fix, suggest_more_capacity, suggest_repair
 from console.change.actions.pools.unreachable_balancers import find_unreachable_balancers, warn_of_unreachable_balancer
 from console.change.model.plan import Check
+from console.cluster.fault_tolerance.failed_nodes import may_have_clients
 from console.cluster.fault_tolerance.reachability import is_seen_up
 from console.cluster.fault_tolerance.serving import (
     BackendKey,
@@ -16,7 +17,7 @@ from console.cluster.fault_tolerance.serving import (
     is_serving,
     list_standby_backups,
 )
-from console.cluster.snapshot import Admin, AppServer, Balancer, Fault, Health, PoolMember, Snapshot
+from console.cluster.snapshot import Admin, AppServer, Balancer, Fault, Snapshot
 from console.cluster.text import inflect, join_names
 from console.values.freshness import (
     MAX_OBSERVATION_AGE_S,
@@ -120,9 +121,3 @@ def _describe_backups(snapshot: Snapshot, server: AppServer, pools: dict[Backend
     if not standbys or not all(standbys):
         return ""
     return f"only backup {inflect(len(names), 'server', 'servers')} {join_names(names)}"
-
-
-def may_have_clients(pool: PoolMember, admin: Admin) -> bool:
-    """Whether it may have clients; only maintenance also moves the sticky clients of a draining server."""
-    pinned = pool.sticky and pool.admin is not Admin.MAINT and pool.check is not Health.DOWN
-    return pool.serving or (admin is Admin.MAINT and pinned)

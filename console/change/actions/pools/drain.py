@@ -11,7 +11,7 @@ from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.model.action import Action, Parameter, ParameterValue, make_deadline_parameters
 from console.change.model.plan import Plan, PlanError, PlannedHold
 from console.cluster.fault_tolerance.simulation import simulate_server_in_maint
-from console.cluster.fault_tolerance.whatif import assess_impact
+from console.cluster.fault_tolerance.worsening import assess_server_change
 from console.cluster.findings.pools import join_backend_names
 from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -97,7 +97,7 @@ def _make_drain_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, P
             check_capacity(snapshot, server),
         ),
         steps=tuple(step for step in (drain_step, wait_step) if step) if drain_step else (),
-        impact=assess_impact(snapshot, simulate_server_in_maint(snapshot, target)),
+        impact=assess_server_change(snapshot, simulate_server_in_maint(snapshot, target)),
         state_fingerprint=pool.make_state_fingerprint(server),
         notes=(
             *([kept_note] if kept else ()),

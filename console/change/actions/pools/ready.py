@@ -12,7 +12,7 @@ from console.change.actions.pools.proofs import HasAdminState
 from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import Check, Plan, PlannedHold, Step, make_wait_step
 from console.cluster.fault_tolerance.simulation import simulate_server_ready
-from console.cluster.fault_tolerance.whatif import assess_impact
+from console.cluster.fault_tolerance.worsening import assess_server_change
 from console.cluster.findings.pools import describe_state_file_conflicts, explain_disabled_entries, join_backend_names
 from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -37,7 +37,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *(() if step else _check_not_disabled(server)),
         ),
         steps=(step,) if step else (),
-        impact=assess_impact(snapshot, simulate_server_ready(snapshot, target)),
+        impact=assess_server_change(snapshot, simulate_server_ready(snapshot, target)),
         state_fingerprint=pool.make_state_fingerprint(server),
         notes=(*_list_notes(server), *reload.list_admin_state_reset_notes(snapshot, server, Admin.READY, parameters)),
         hold=PlannedHold(admin_state=Admin.READY),

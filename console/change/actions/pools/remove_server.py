@@ -13,7 +13,7 @@ from console.change.actions.pools.operations import AddServers, DeleteServers, S
 from console.change.model.action import Action, ParameterValue, ReverseAction
 from console.change.model.plan import Check, Plan, PlannedHold, Step
 from console.cluster.fault_tolerance.simulation import simulate_server_removed
-from console.cluster.fault_tolerance.whatif import assess_impact
+from console.cluster.fault_tolerance.worsening import assess_server_change
 from console.cluster.snapshot import Admin, AppServer, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names
@@ -34,7 +34,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=f"Remove {target} from the backends",
         checks=(*maint_plan.checks, *_check_deletable(server)),
         steps=(*steps, _make_delete_step(server)) if server.entries else (),
-        impact=assess_impact(snapshot, simulate_server_removed(snapshot, target), tier="app"),
+        impact=assess_server_change(snapshot, simulate_server_removed(snapshot, target)),
         state_fingerprint=(*maint_plan.state_fingerprint, *pool.make_weight_fingerprint(server)),
         notes=(
             *pool.list_maint_notes(snapshot, server),

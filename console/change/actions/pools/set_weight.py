@@ -18,7 +18,8 @@ from console.change.model.action import (
 )
 from console.change.model.plan import Plan, Step
 from console.cluster.fault_tolerance.simulation import simulate_weight
-from console.cluster.fault_tolerance.whatif import assess_impact
+from console.cluster.fault_tolerance.whatif import Impact, assess_impact
+from console.cluster.fault_tolerance.worsening import assess_server_change
 from console.cluster.findings.pools import join_backend_names
 from console.cluster.snapshot import AppServer, Snapshot, WrittenLine
 from console.cluster.snapshot.activity import Effect
@@ -64,7 +65,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=f"Set the weight of {target} to {label}",
         checks=(*check_backends(snapshot, server), *((check_capacity(snapshot, server),) if wanted == 0 else ())),
         steps=(step,) if before != after else (),
-        impact=assess_impact(snapshot, simulate_weight(snapshot, target, 0) if wanted == 0 else snapshot, tier="app"),
+        impact=_assess_impact(snapshot, server, max(weights.values(), default=0)),
         state_fingerprint=(*pool.make_state_fingerprint(server), *pool.make_weight_fingerprint(server)),
         notes=(*_list_notes(server, weights), *reload.list_weight_reset_notes(snapshot, server, weights, parameters)),
     )
@@ -73,6 +74,13 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         return line.weighed.replace("{weight}", str(weights[entry])) if line else None
 
     return persist.add_write_step(plan, snapshot, entries, parameters, edit_line)
+
+
+def _assess_impact(snapshot: Snapshot, server: AppServer, weight: int) -> Impact:
+    """Another weight above 0 takes no server away, but moves load; a first weight only adds a server."""
+    if weight and any(entry.serving for entry in server.entries):
+        return assess_impact(snapshot, snapshot)
+    return assess_server_change(snapshot, simulate_weight(snapshot, server.name, weight))
 
 
 def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentParameterValues:

@@ -37,8 +37,8 @@ def test_a_started_server_will_serve_despite_its_earlier_errors() -> None:
 def test_the_restart_of_a_failed_server_makes_nothing_worse(health: Health, check: Health) -> None:
     outage = make_outage(health, check)
     plan = make_plan(outage, "restart", "app1")
-    assert plan.impact.summary == "nothing gets worse, as app1 has already failed"
-    assert (plan.blocking_checks, plan.text_to_type) == ((), "app1")
+    assert plan.impact.summary.startswith("nothing gets worse")
+    assert (plan.blocking_checks, plan.text_to_type) == ((), None)
     assert plan.is_confirmed_by(plan.cluster, is_script=True)
     drained = with_pools(simulate_server_in_maint(outage, "app1"), "app1", fault=None)
     assert not make_plan(drained, "restart", "app1").impact.is_worse_than(plan.impact)

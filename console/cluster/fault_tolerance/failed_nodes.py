@@ -1,0 +1,72 @@
+"""Which nodes are proved to be of no use to clients now, so that a plan loses nothing with them.
+
+Invariant: unknown is not failing. A node that may still answer some clients is no replacement for another one
+(serving.py), but its loss counts.
+
+Example: app1 fails all its requests, and app2 fails half of them. Neither can replace app3. The restart of app1 takes
+nothing from clients, whereas that of app2 does.
+"""
+
+from console.cluster.fault_tolerance.reachability import is_unreachable_by_all
+from console.cluster.snapshot import Admin, AppServer, Balancer, Fault, Health, Member, PoolMember, Snapshot
+from console.cluster.snapshot.outcomes import add_up
+from console.values.freshness import is_fresh
+from console.values.reason import ReasonCode, classify
+
+MIN_FAILED_REQUESTS = 3
+"""Fewer failures in a row are common on a server that answers half of its requests."""
+
+
+def may_have_clients(entry: PoolMember, admin: Admin) -> bool:
+    """Whether it may have clients; only maintenance also moves the sticky clients of a draining server."""
+    pinned = entry.sticky and entry.admin is not Admin.MAINT and entry.check is not Health.DOWN
+    return entry.serving or (admin is Admin.MAINT and pinned)
+
+
+def may_answer_clients(server: AppServer, entry: PoolMember) -> bool:
+    """False only if the load balancer is seen to send it no clients, or if all of them fail."""
+    return not entry.known or (may_have_clients(entry, Admin.MAINT) and not fails_every_request(server, entry))
+
+
+def is_server_useless(server: AppServer) -> bool:
+    return not any(may_answer_clients(server, entry) for entry in server.entries)
+
+
+def fails_every_request(server: AppServer, entry: PoolMember) -> bool:
+    """The load balancers see a fault at this address of the server, and count no success there.
+
+    Requests that only wait may still succeed, unless the server fails its own health check too. An idle load balancer
+    would get the same error pages as a busy one, but its connections need not break like those of the other.
+    """
+    same_address = [other for other in server.known_pool_entries if other.address == entry.address]
+    faults = {other.fault for other in same_address if other.fault}
+    if not faults or not (entry.fault or entry.traffic):  # without counters, its successes would not be seen
+        return False
+    total = add_up([other.traffic for other in same_address if other.traffic])
+    if _fails_health_check(server):
+        return not total.succeeded_per_s
+    failures = total.failed + total.retried if entry.fault else total.failed - total.broken
+    return Fault.ERRORS in faults and failures >= MIN_FAILED_REQUESTS and not (total.served or total.redirected)
+
+
+def _fails_health_check(server: AppServer) -> bool:
+    is_silent = server.health is Health.UNKNOWN and classify(server.reason).code is ReasonCode.NO_ANSWER
+    return server.health is Health.DOWN or is_silent
+
+
+def is_member_lost(member: Member) -> bool:
+    """No other member reaches it, or it refuses connections and no member reports otherwise."""
+    is_seen_by_peer = any(view.health is Health.UP for _, view in member.seen_by)
+    return is_unreachable_by_all(member) or (member.health is Health.DOWN and not is_seen_by_peer)
+
+
+def is_balancer_useless(snapshot: Snapshot, balancer: Balancer) -> bool:
+    """It was just seen to be down, or to have no server that answers."""
+    if not is_fresh(balancer.age_s):
+        return False
+    if balancer.health is not Health.UP:
+        return balancer.health is Health.DOWN
+    if any(backend.traffic and backend.traffic.served for backend in balancer.facts.backends):
+        return False
+    pairs = [(s, entry) for s in snapshot.app_servers for entry in s.entries if entry.balancer == balancer.name]
+    return bool(pairs) and not any(may_answer_clients(*pair) for pair in pairs)

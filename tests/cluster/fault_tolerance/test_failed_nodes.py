@@ -1,0 +1,37 @@
+"""Only evidence makes a server useless. Here lb1 has the clients, and lb2 is idle."""
+
+import pytest
+from msgspec.structs import replace
+
+from console.cluster.fault_tolerance.failed_nodes import is_server_useless
+from console.cluster.snapshot import Fault, Health, Traffic
+from tests.cluster.pictures import calm
+
+IDLE = {"traffic": Traffic()}
+CASES = {
+    "only errors": (Health.UP, Fault.ERRORS, Traffic(failed=9), IDLE, True),
+    "errors and a scanner": (Health.UP, Fault.ERRORS, Traffic(failed=9, succeeded=2, refused=2), IDLE, True),
+    "one success": (Health.UP, Fault.ERRORS, Traffic(failed=99, succeeded=1), IDLE, False),
+    "one redirect": (Health.UP, Fault.ERRORS, Traffic(failed=99, succeeded=1, redirected=1), IDLE, False),
+    "too few errors": (Health.UP, Fault.ERRORS, Traffic(failed=2), IDLE, False),
+    "only lb1 cannot connect": (Health.UP, Fault.ERRORS, Traffic(failed=9, broken=9), IDLE, False),
+    "lb2 is served": (Health.UP, Fault.ERRORS, Traffic(failed=9), {"traffic": Traffic(succeeded=1)}, False),
+    "lb2 counts nothing": (Health.UP, Fault.ERRORS, Traffic(failed=9), {"traffic": None}, False),
+    "lb2 is not read": (Health.UP, Fault.ERRORS, Traffic(failed=9), IDLE | {"known": False}, False),
+    "lb2 uses another port": (Health.UP, Fault.ERRORS, Traffic(failed=9), IDLE | {"address": "app1:81"}, False),
+    "requests wait": (Health.UP, Fault.STALLED, Traffic(waiting=9), IDLE, False),
+    "it hangs": (Health.DOWN, Fault.STALLED, Traffic(waiting=9), IDLE, True),
+    "unhealthy, but answers": (Health.DOWN, Fault.ERRORS, Traffic(failed=9, succeeded_per_s=2.0), IDLE, False),
+    "only its health check fails": (Health.DOWN, None, Traffic(), IDLE, False),
+    "unknown": (Health.UNKNOWN, None, Traffic(), IDLE, False),
+}
+
+
+@pytest.mark.parametrize(("health", "fault", "traffic", "standby", "is_useless"), CASES.values(), ids=CASES)
+def test_which_server_is_useless(
+    health: Health, fault: Fault | None, traffic: Traffic, standby: dict[str, object], is_useless: bool
+) -> None:
+    server = calm().app_servers[0]
+    entry = server.entries[0]
+    entries = replace(entry, fault=fault, traffic=traffic), replace(entry, balancer="lb2", **standby)
+    assert is_server_useless(replace(server, health=health, entries=entries)) is is_useless
