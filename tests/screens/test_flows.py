@@ -11,7 +11,7 @@ from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from console.tui.feed import SnapshotFeed
 from console.tui.widgets.table import Table
-from plugins.memory import cluster_file
+from plugins.memory import cluster_file, world
 from tests.screens.approved import PICTURE_SIZE, SCREENSHOTS, Gallery, list_files, make_extension
 from tests.tui.driver import Driver, make_console
 from tests.tui.shortcuts import skip_unused_work
@@ -26,10 +26,14 @@ class Flow(NamedTuple):
 
     to_plan: dict[str, str]
     to_result: dict[str, str]
+    silent_nodes: tuple[str, ...] = ()
 
 
 FLOWS = {
     "drain": Flow({"down a enter": "Drain app2", "O S enter": "--reason OS"}, {"enter": "● Done in"}),
+    "unreachable": Flow(
+        {"down a enter": "Drain app2", "O S enter": "--confirm shop"}, {"s h o p enter": "● Done in"}, ("lb1",)
+    ),
     "step-down": Flow({"tab a s t e enter": "Step down db1", "O S enter": "--reason OS"}, {"enter": "● Done in"}),
     "add-secondary": Flow({"tab end a enter": "Add db4", "O S enter": "--reason OS"}, {"enter": "● Done in"}),
     "resize": Flow(
@@ -74,6 +78,8 @@ def test_plan_and_result_are_as_approved(
     monkeypatch.setattr("pytest_textual_snapshot.SVGImageExtension", make_extension(result))
     snap_compare = request.getfixturevalue("snap_compare")  # after the patch, which says where the picture is
     file = ClusterFile.decode(cluster_file(CLUSTER), Path("shop.toml"), PluginLoader((find_bundled_dir("plugins"),)))
+    for node in FLOWS[name].silent_nodes:
+        world(CLUSTER).pause(node)
     app = make_console(CLUSTER, lambda _: Session.open(file, tmp_path), tmp_path)
     assert snap_compare(app, terminal_size=(120, 40), run_before=run_flow)
 
