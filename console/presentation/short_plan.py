@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 
 from console.change.model.abridged import Abridged, abridge
 from console.change.model.plan import Check, Plan, Step
-from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, describe_members, describe_servers
+from console.cluster.fault_tolerance.whatif import SafetyGrade, describe_members, describe_servers
 from console.cluster.text import pluralize
 from console.presentation.impact import list_changed_figures
 from console.presentation.lines import MAX_WIDTH, Line, Span, capitalize, measure, wrap
@@ -48,7 +48,7 @@ def _present_decision(plan: Plan, width: int) -> Iterator[Line]:
         labelled = [(note.label, note.short) for note in plan.notes if isinstance(note, Abridged) and note.label]
         yield from _join_figures([*list_changed_figures(plan.impact), *labelled], width)
     indent = INDENT if can_run else Span("  note: ", StatusLevel.QUIET)  # it must not look like a part of a fix
-    for note in (*(_list_reasons_for_grade(plan.impact) if can_run else ()), *plan.notes):
+    for note in (*(_list_reasons_for_grade(plan) if can_run else ()), *plan.notes):
         if not isinstance(note, Abridged) or (can_run and note.short and not note.label):
             yield from wrap(indent, Span(abridge(note)), width)
     yield from _present_problems([check for check in plan.checks if check.result == "warning"], width)
@@ -72,14 +72,15 @@ def _describe_reserve(count: int, noun: str) -> str:
     return f"can still lose {pluralize(count, noun)}" if count else f"cannot lose another {noun}"
 
 
-def _list_reasons_for_grade(impact: Impact) -> Iterator[str]:
+def _list_reasons_for_grade(plan: Plan) -> Iterator[str]:
     """What else was considered, if the load or a failure domain makes it degraded although a node can be lost."""
+    impact = plan.impact
     if impact.grade is not SafetyGrade.DEGRADED:
         return
     after = impact.after
     loses_last_server = after.servers_up <= 1 and after.servers_up < impact.before.servers_up
     loses_last_member = not after.tolerated_losses and after.votes_up < impact.before.votes_up
-    if after.peak_load.is_overloaded or not (loses_last_server or loses_last_member):
+    if after.peak_load.is_overloaded or not (loses_last_server or loses_last_member or plan.unreachable_balancers):
         yield from (f"{capitalize(text)}." for text in impact.considerations)
 
 

@@ -115,7 +115,8 @@ def _has_unread_parts(plan: Plan, snapshot: Snapshot) -> bool:
         if node.has_size_config and node.size is None and node.size_reading_age_s is None:
             return True
     hosts = (balancer.failover for balancer in snapshot.balancers if balancer.failover)
-    if snapshot.find_balancer(plan.target) and any(map(is_not_read_yet, hosts)):
+    needs_addresses = snapshot.find_balancer(plan.target) or plan.unreachable_balancers
+    if needs_addresses and any(map(is_not_read_yet, hosts)):
         return True
     targets = (snapshot.app_servers, snapshot.spare_servers, snapshot.spare_members)
     if any(is_not_read_yet(part) for tier in targets for part in tier if part.name == plan.target):

@@ -162,7 +162,8 @@ def test_the_last_server_is_not_its_own_replacement(servers: int, change: dict[s
     for server in snapshot.app_servers:
         snapshot = with_pools(snapshot, server.name, **change)
     check = check_capacity(snapshot, snapshot.app_servers[0], Admin.MAINT)
-    assert (check.result, check.actual[0], check.fix) == (result, "0", "")
+    assert (check.result, check.actual[0]) == (result, "0")
+    assert ("`add-server`" if servers == 1 else "`watchkeeper check`") in check.fix
 
 
 @pytest.mark.parametrize(

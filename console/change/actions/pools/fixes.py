@@ -52,5 +52,5 @@ def suggest_more_capacity(snapshot: Snapshot, others: Sequence[ServerEntry]) -> 
     if unhealthy := [server for server in regular if not is_seen_up(server)]:
         return suggest_repair(snapshot, unhealthy[0])
     if regular:
-        return f"repair {regular[0].name} first; `watchkeeper check` shows why it does not serve"
+        return "`watchkeeper check` shows why the other servers do not serve, and what to do"
     return "add another server with `add-server` first"

@@ -1,7 +1,6 @@
 """Changes while the console cannot read lb1, which may still serve clients."""
 
 import asyncio
-import re
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -90,7 +89,7 @@ async def test_a_new_console_leaves_it_out_and_the_advice_after_its_return_compl
     world.revive("lb1")
     async with memory_session(tmp_path, name=first.cluster) as (session, _):
         finding = next(finding for finding in session.snapshot.findings if finding.code == "pool-split")
-        await run_action(session, re.findall(r"`(\w+) app2`", finding.next_step)[0])
+        await run_action(session, *finding.fix_action.split())
         assert world.get_admin_states("app2") == {state}
 
 
