@@ -90,8 +90,12 @@ class HealthCheckClient:
         query: str = "",
         json: object = None,
         read: bool = True,
+        connect_to: str = "",
     ) -> Response:
-        """Any answer of the server; its body only with `read`, or after a status 5xx. Raises RequestError."""
+        """Any answer of the server; its body only with `read`, or after a status 5xx. Raises RequestError.
+
+        With `connect_to`, that host gets the request, and must have a certificate for the same name.
+        """
         settings = self._settings
         default_port = 443 if self._tls else 80
         port = port or settings.port or default_port
@@ -107,12 +111,14 @@ class HealthCheckClient:
             **({"Content-Length": str(len(body))} if body or method == "POST" else {}),
         }
         request = Request(method=method, target=quote(path, safe=URL_SAFE_CHARACTERS), headers=headers, body=body)
+        name = address
+        address = connect_to or address
         async with fail_request_on_tunnel_loss(self._tunnel, address, port):
             with convert_connection_errors(address, settings.deadline_s):
                 async with asyncio.timeout(settings.deadline_s) as timeout:
                     if self._sends_plain_secrets:
                         return await self._send_unless_port_uses_tls(request, address, port, read, timeout)
-                    return await self._send(request, address, port, read)
+                    return await self._send(request, address, port, read, name)
 
     async def _send_unless_port_uses_tls(
         self, request: Request, address: str, port: int, read: bool, timeout: asyncio.Timeout
@@ -137,13 +143,13 @@ class HealthCheckClient:
                 return False
         return await api.fetch_certificate(address, port, self._settings.host or address, self._tunnel) is not None
 
-    async def _send(self, request: Request, address: str, port: int, read: bool) -> Response:
+    async def _send(self, request: Request, address: str, port: int, read: bool, name: str = "") -> Response:
         return await send_request(
             request,
             address,
             port,
             tls=self._tls,
-            name=self._settings.host or address,
+            name=self._settings.host or name or address,
             read=read,
             tunnel=self._tunnel,
             pinned_fingerprints=self._fingerprints,

@@ -36,7 +36,7 @@ class URLProbe:
         url = urlsplit(settings.url)
         try:
             self._host = url.hostname or ""
-            self._port = url.port
+            self._port = url.port or PORT_BY_SCHEME[url.scheme]
             self._query = url.query
         except ValueError:
             raise ValueError("url: expected a port from 1 to 65535") from None
@@ -53,10 +53,18 @@ class URLProbe:
         self._text = settings.expect
         self._statuses = _parse_expected_statuses(settings)
 
+    def get_port(self) -> int:
+        return self._port
+
     async def look(self) -> ProbeReply:
+        return await self.look_at(self._host)
+
+    async def look_at(self, address: str) -> ProbeReply:
         read = bool(self._text)
         try:
-            response = await self._client.request("GET", self._host, self._port, query=self._query, read=read)
+            response = await self._client.request(
+                "GET", self._host, self._port, query=self._query, read=read, connect_to=address
+            )
         except RequestError as problem:
             cause = problem.__context__
             expired = isinstance(cause, ssl.SSLCertVerificationError) and cause.verify_code == CERTIFICATE_EXPIRED_CODE

@@ -29,7 +29,7 @@ from console.cluster.snapshot import (
 )
 from console.cluster.snapshot.cluster import PriorityHold
 from console.cluster.snapshot.disk import DataDiskUsage
-from console.cluster.snapshot.failover import FailoverStatus
+from console.cluster.snapshot.failover import FailoverStatus, StandbyResult
 from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
 from console.cluster.snapshot.past import AutomaticRestart
@@ -232,6 +232,14 @@ class ResolvedHostsView(Immutable, kw_only=True):
     """(host name, its IP addresses)."""
 
 
+class StandbysView(Immutable, kw_only=True):
+    """The results of the probes at the own addresses of the load balancers that are up."""
+
+    results: tuple[StandbyResult, ...] = ()
+    reason: str = ""
+    """Why there are none."""
+
+
 View = (
     HealthView
     | BalancerView
@@ -247,4 +255,5 @@ View = (
     | Probe
     | Installation
     | FailoverStatus
+    | StandbysView
 )

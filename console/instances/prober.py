@@ -14,13 +14,14 @@ from collections import deque
 from collections.abc import Callable
 from http import HTTPStatus
 from statistics import median_low
+from typing import cast
 
 from msgspec.structs import replace
 
 from console.cluster.service.comparison import has_too_many_failures
 from console.cluster.service.probe_slowdown import ProbeSlowdownDetector
 from console.cluster.snapshot import Probe, ProbeFailure, SuccessState, Traffic
-from console.ports.protocols import ProbePort, ProbeReply
+from console.ports.protocols import ProbePort, ProbeReply, ProbesOtherAddress
 from console.system.tasks import TaskOwner
 from console.values.reason import ReasonCode, classify
 
@@ -40,6 +41,7 @@ RATE_LIMIT_PAUSE_S = 1.0
 RATE_LIMIT_MEMORY_S = 300.0
 """After HTTP 429, one request confirms it after the pause, and rounds begin with a single request for this long."""
 INCONCLUSIVE_FIX = "set `expect_status` of the probe if that is the normal answer"
+NETWORK_FAILURE_CODES = (ReasonCode.NO_ANSWER, ReasonCode.CONNECTION_REFUSED, ReasonCode.UNRESOLVED_NAME)
 LOCAL_TIMEOUT_REASON = "it timed out while this console did not run on time"
 
 
@@ -48,10 +50,12 @@ class Prober:
 
     def __init__(self, name: str, balancer: str, port: ProbePort) -> None:
         self.port = port
+        self.balancer = balancer
         self.empty_result = Probe(name=name, balancer=balancer)
         self._rounds: deque[list[ProbeReply]] = deque(maxlen=PROBE_ROUNDS_TO_KEEP)
         self.sent_requests = 0
         self._totals = Traffic()
+        self._outcomes = Traffic()
         self._has_succeeded = False
         self._limited_until_s = -math.inf
         self.result = SuccessState.NOT_MEASURED
@@ -91,9 +95,27 @@ class Prober:
             # Beside other answers, the limit may only have met the parallel requests of this round.
             replies = [reply for reply in replies if not _is_rate_limited(reply)] or replies
         self.sent_requests += len(replies)
+        for reply in replies:
+            self.count_outcome(reply)
         probe = self._judge(replies)
         self.result = probe.result
         return probe
+
+    async def send_request(self) -> ProbeReply:
+        reply = self._judge_refusal(await self.port.look())
+        self._has_succeeded |= not (reply.failure or reply.is_inconclusive)
+        return reply
+
+    async def send_to(self, address: str) -> ProbeReply:
+        """One request to another host, for a plugin that can do that. It does not change the result of this probe."""
+        return self._judge_refusal(await cast(ProbesOtherAddress, self.port).look_at(address))
+
+    def count_outcome(self, reply: ProbeReply) -> None:
+        """An address that has never answered may be closed only for this console."""
+        if not reply.failure:
+            self._outcomes += Traffic(succeeded=1)
+        elif is_conclusive_failure(reply) or (self._outcomes.answered and is_failure_of_site(reply)):
+            self._outcomes += Traffic(failed=1)
 
     def _forget_replies(self) -> None:
         self._rounds.clear()
@@ -167,29 +189,29 @@ class Prober:
         )
 
     def _make_result(self, **values: object) -> Probe:
-        return replace(self.empty_result, sent_requests=self.sent_requests, totals=self._totals, **values)
+        return replace(
+            self.empty_result, sent_requests=self.sent_requests, totals=self._totals, outcomes=self._outcomes, **values
+        )
 
     async def _make_round(self, size: int) -> list[ProbeReply]:
         name = f"probing {self.empty_result.name}"
         async with TaskOwner() as tasks:
-            requests = [tasks.start(name, self._send_request()) for _ in range(size)]
+            requests = [tasks.start(name, self.send_request()) for _ in range(size)]
             was_slow = self._replies and (self._replies[-1].latency_ms or 0.0) >= 1000 * SLOW_REPLY_THRESHOLD_S
             done, slow = await asyncio.wait(requests, timeout=None if was_slow else SLOW_REPLY_THRESHOLD_S)
             replies = [request.result() for request in done]
             if not any(map(_is_rate_limited, replies)):
                 retries = self._count_retries(replies, is_slow=bool(slow))
-                requests += [tasks.start(name, self._send_request()) for _ in range(retries)]
+                requests += [tasks.start(name, self.send_request()) for _ in range(retries)]
             elif not any(map(_is_rate_limited, self._list_failures())):
                 await asyncio.sleep(RATE_LIMIT_PAUSE_S)
-                requests.append(tasks.start(name, self._send_request()))
+                requests.append(tasks.start(name, self.send_request()))
             return await asyncio.gather(*requests)
 
-    async def _send_request(self) -> ProbeReply:
+    def _judge_refusal(self, reply: ProbeReply) -> ProbeReply:
         """A refusal is a failure once the address has succeeded: 403 after 200 is one, 401 from the start is not."""
-        reply = await self.port.look()
         if reply.is_inconclusive and self._has_succeeded:
             return replace(reply, failure=ProbeFailure.ERROR)
-        self._has_succeeded |= not (reply.failure or reply.is_inconclusive)
         return reply
 
     def _list_failures(self) -> list[ProbeReply]:
@@ -202,6 +224,18 @@ def _is_timeout(reply: ProbeReply) -> bool:
 
 def _is_rate_limited(reply: ProbeReply) -> bool:
     return reply.status == HTTPStatus.TOO_MANY_REQUESTS
+
+
+def is_failure_of_site(reply: ProbeReply) -> bool:
+    """It has failed, and neither because of this console's tunnel nor because of its rate of requests."""
+    is_own = _is_rate_limited(reply) or classify(reply.reason).code is ReasonCode.TUNNEL_LOST
+    return reply.failure is not None and not is_own
+
+
+def is_conclusive_failure(reply: ProbeReply) -> bool:
+    """Something has accepted the connection and then failed, so the network of this console is not the cause."""
+    is_unreached = reply.failure is ProbeFailure.UNREACHED and classify(reply.reason).code in NETWORK_FAILURE_CODES
+    return is_failure_of_site(reply) and not is_unreached
 
 
 def count_answer(reply: ProbeReply) -> Traffic:

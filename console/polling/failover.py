@@ -32,6 +32,10 @@ class FailoverSources:
     def is_any_node_being_changed(self) -> bool:
         return any(map(self._activity.is_changing_node, self._ports))
 
+    @property
+    def is_needed_by_plan(self) -> bool:
+        return self.is_any_node_being_changed or any(map(self._activity.is_planning, self._ports))
+
     def request_full_reads(self, nodes: Collection[str]) -> list[PolledSource]:
         """The sources that plans for these nodes need; their next read is thorough."""
         if self._ports.keys().isdisjoint(nodes):
@@ -40,10 +44,6 @@ class FailoverSources:
         return self.sources
 
     async def _read(self, node: str) -> FailoverStatus:
-        thorough = (
-            node in self._requested
-            or self.is_any_node_being_changed
-            or any(map(self._activity.is_planning, self._ports))
-        )
+        thorough = node in self._requested or self.is_needed_by_plan
         self._requested.discard(node)
         return await self._ports[node].look(thorough=thorough)

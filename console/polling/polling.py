@@ -29,9 +29,10 @@ from console.polling.history import HistoryReader
 from console.polling.inspector import Inspector
 from console.polling.pace import strip_measurements
 from console.polling.source import READ_TIMEOUT_S, PolledSource, make_probe_source, make_sources, stagger_reads
+from console.polling.standbys import StandbySource
 from console.polling.starvation import TICK_INTERVAL_S, StallDetector
 from console.ports.capabilities import supports
-from console.ports.protocols import KeepsLease, ReplicaSetPort
+from console.ports.protocols import KeepsLease, ProbeReply, ReplicaSetPort
 from console.system.tasks import RESTART_DELAY_S, TaskOwner, report_failure
 from console.values.freshness import is_not_read_yet
 from console.values.reason import ReasonCode, classify
@@ -143,6 +144,9 @@ class Poller:
         self._disks = plugins.disk_plugins
         self._joins = JoinInspector(plugins, self.snapshot, self.read_installations)
         self._sources += [*self._probes, *self._failover.sources]
+        self._standbys = StandbySource(plugins, self._store, intervals.probes_s, self.snapshot)
+        if self._standbys.prober.has_work:
+            self._sources.append(self._standbys)
         stagger_reads(self._sources, self._probes)
         self._set_history = HistoryReader(plugins.replica_set, self._store.put_replica_set_history)
 
@@ -198,8 +202,22 @@ class Poller:
     async def send_probe_request(self, prober: Prober) -> bool:
         """Send one more request of a probe, which does not count as that of a client; return whether it succeeded."""
         reply = await prober.port.look()
-        self._store.add_own_requests(prober.empty_result.balancer, count_answer(reply), time.monotonic())
+        self._store.add_own_requests(prober.balancer, count_answer(reply), time.monotonic())
         return reply.failure is None
+
+    async def send_counted_request(self, prober: Prober) -> ProbeReply:
+        """Like `send_probe_request`, but its outcome also counts in the result of a change."""
+        reply = await prober.send_request()
+        prober.count_outcome(reply)
+        self._store.add_own_requests(prober.balancer, count_answer(reply), time.monotonic())
+        return reply
+
+    async def read_standbys(self) -> Snapshot:
+        """Test now whether the load balancers would serve the clients of their virtual addresses."""
+        return await self._read([self._standbys]) if self._standbys.prober.has_work else self.snapshot()
+
+    async def read_probes(self) -> None:
+        await self._read(self._probes)
 
     def forget_state_lost_on_reload(self, server: str) -> None:
         """Forget the state that this server lost in a reload, because an operator has set it again."""
@@ -261,6 +279,9 @@ class Poller:
         due = [
             s for s in due if not s.installation_reader_node or s.installation_reader_node in nodes or s.last_read_s < 0
         ]
+        due = [s for s in due if s is not self._standbys or s.last_read_s < 0]
+        if self._standbys.prober.has_work and self.plugins.failover_plugins.keys() & nodes:
+            due.append(self._standbys)
         sources = self._sources
         snapshot = await self._read([*due, *self._failover.request_full_reads(nodes)])
         return snapshot if sources is self._sources else await self.refresh(background=background, nodes=nodes)
@@ -347,6 +368,8 @@ class Poller:
         for source in self._sources:
             if (node := source.node or source.installation_reader_node) and self._activity.is_planning(node):
                 source.request_read()
+        if self._failover.is_needed_by_plan:
+            self._standbys.request_read()
 
     @contextmanager
     def poll_fast(self, node: str) -> Iterator[None]:
@@ -361,6 +384,8 @@ class Poller:
         activity = self._activity
         pace = source.pace
         changed = activity.is_changing_node(source.node or source.server)
+        if source is self._standbys:
+            return self._standbys.get_interval_s(is_needed_by_plan=self._failover.is_needed_by_plan)
         if source in self._failover.sources and self._failover.is_any_node_being_changed:
             return CHANGED_NODE_POLL_INTERVAL_S
         if source.node:
@@ -407,6 +432,8 @@ class Poller:
             self._activated.set()
         self._refresh_health(self._checks.update(now))
         self._refresh_services(_collect_health(before), _collect_health(now))
+        if _summarize_balancers(before) != _summarize_balancers(now):
+            self._standbys.request_read()
 
     def _reschedule(self) -> None:
         """Let every source wait only for its present interval."""
@@ -537,6 +564,11 @@ def _summarize_states(snapshot: Snapshot) -> object:
     replica_set = snapshot.replica_set
     members = [(m.address, m.configured, m.state, m.process_id) for m in replica_set.members]
     return _collect_health(snapshot), members, replica_set.config_version
+
+
+def _summarize_balancers(snapshot: Snapshot) -> object:
+    """What puts the last test of the standbys in doubt."""
+    return [(b.health, b.reloads) for b in snapshot.balancers], [probe.failure for probe in snapshot.probes]
 
 
 def _collect_health(snapshot: Snapshot) -> dict[str, Health]:

@@ -147,6 +147,7 @@ def _describe_failover(host: FailoverStatus) -> dict[str, object]:
         "virtual address": ", ".join(host.addresses),
         "failover": f"{host.program}: {host.describe()}",
         "election": "; ".join(routers),
+        **({"test request": host.standby_result.describe()} if host.standby_result else {}),
     }
 
 

@@ -84,6 +84,8 @@ def _client_impact_to_json(impact: ClientImpact) -> dict[str, Any]:
         "waited": requests and requests.delayed,
         "longest_wait_s": round_number(requests.longest_wait_s) if requests and requests.delayed else None,
         "write_pause_s": round_number(impact.write_pause_s),
+        "test_requests": impact.probes.answered,
+        "failed_test_requests": impact.probes.failed,
         "not_counted": list(impact.missing_data_notes),
     }
 

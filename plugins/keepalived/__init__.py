@@ -22,6 +22,7 @@ READ_STATE_SCRIPT = (
     'systemctl show "$1" --property=LoadState,ActiveState,UnitFileState,MainPID,ExecStart,BindsTo && '
     'PATH="$PATH:/usr/sbin:/sbin" ip -o address show'
 )
+LIST_LISTENERS_SCRIPT = 'PATH="$PATH:/usr/sbin:/sbin" ss -ltn'
 READ_SUDO_NOTE = (
     "The rule for `grep` shows the lines that match its pattern, also of any file to which a user links {path}; "
     "in /tmp, the kernel setting fs.protected_symlinks=1 prevents that."
@@ -92,6 +93,15 @@ class Keepalived:
             self._cached = None
             return replace(view, reason=str(problem))
         return self._cached[2]
+
+    async def list_listeners(self, port: int) -> tuple[str, ...] | None:
+        try:
+            output = await self._commands.read(["sh", "-c", LIST_LISTENERS_SCRIPT])
+        except ReadError:
+            return None
+        # ss prints `10.0.0.9:443`, `[::]:443`, `0.0.0.0%eth0:443`, and `*:443` for both versions of IP.
+        hosts = re.findall(rf" \[?(?:::ffff:)?([\da-f.:*]+)\]?(?:%\S+)?:{port} ", output)
+        return parse_addresses([*hosts, "0.0.0.0", "::"] if "*" in hosts else hosts)
 
     async def turn(self, verb: api.Verb) -> None:
         await self._commands.with_deadline(STOP_TIMEOUT_S).change(self._change_argvs[verb])

@@ -2,7 +2,15 @@
 
 from .balancer import MemoryBalancer, MemoryHealth
 from .members import MEMBERS, SPARE_MEMBERS
-from .nodes import MemoryDisk, MemoryFailover, MemoryHostFacts, MemoryNodeResizer, MemoryService, MemoryShells
+from .nodes import (
+    MemoryDisk,
+    MemoryFailover,
+    MemoryHostFacts,
+    MemoryNodeResizer,
+    MemoryProbe,
+    MemoryService,
+    MemoryShells,
+)
 from .replica_set import MemoryReplicaSet
 from .world import APP_SERVER_NAMES, BALANCERS, SPARE_SERVERS, WORLDS_BY_NAME, World, world
 
@@ -38,4 +46,5 @@ PROVIDES = {
     "size": MemoryNodeResizer,
     "disk": MemoryDisk,
     "failover": MemoryFailover,
+    "probe": MemoryProbe,
 }

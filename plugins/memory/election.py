@@ -5,7 +5,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from console.api import VirtualRouter
+from console.api import ProbeReply, VirtualRouter
 
 VIRTUAL_ADDRESS = "192.0.2.100"
 DEFAULT_VIRTUAL_ROUTER = VirtualRouter(
@@ -24,6 +24,10 @@ class VrrpElection:
     is_partitioned: bool = False
     """The hosts do not receive each other's announcements."""
     master_host: str = "lb1"
+    replies: dict[tuple[str, str], ProbeReply] = field(default_factory=dict)
+    """What a client gets instead of a success, by load balancer and the address at which it is reached."""
+    listeners: dict[str, tuple[str, ...]] = field(default_factory=dict)
+    """The addresses of each load balancer that does not listen on all."""
 
     def configure(self, *names: str, **fields: Any) -> None:
         """Change the routers of these hosts, or of all."""

@@ -146,6 +146,26 @@ class MemoryFailover(MemoryPort):
     def command(self, verb: api.Verb) -> str:
         return f"{verb} failover"
 
+    async def list_listeners(self, port: int) -> tuple[str, ...]:
+        return self.world.vrrp_election.listeners.get(self.name, ("0.0.0.0",))
+
+
+class MemoryProbe(MemoryPort):
+    """A client of the virtual address."""
+
+    async def look(self) -> api.ProbeReply:
+        return await self.look_at(VIRTUAL_ADDRESS)
+
+    async def look_at(self, address: str) -> api.ProbeReply:
+        election = self.world.vrrp_election
+        hosts = election.elect_master_hosts() if address == VIRTUAL_ADDRESS else [address]
+        if not hosts or not self.world.is_up(hosts[0]):
+            return api.ProbeReply(failure=api.ProbeFailure.UNREACHED, reason="connection refused")
+        return election.replies.get((hosts[0], address), api.ProbeReply(status=200, latency_ms=1.0))
+
+    def get_port(self) -> int:
+        return 443
+
 
 class MemoryShell:
     """A host on which every command succeeds without effect."""

@@ -10,7 +10,7 @@ from console.change.model.events import Event, EventKind
 from console.cluster.fault_tolerance.simulation import simulate_node_stopped, simulate_server_in_maint
 from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import ServiceState, Snapshot
-from console.cluster.snapshot.failover import FailoverStatus
+from console.cluster.snapshot.failover import FailoverStatus, StandbyResult
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic
 from console.ports.plugins import Context
 from plugins.keepalived import Keepalived
@@ -35,6 +35,7 @@ def make_session(snapshot: Snapshot, stopped: str = "") -> StillSession:
         host = replace(
             host, addresses=(VIRTUAL_ADDRESS,), held_addresses=(VIRTUAL_ADDRESS,) * (name == "lb1"), routers=(router,)
         )
+        host = replace(host, standby_result=StandbyResult(node=name, age_s=0.5))
         snapshot = with_balancer(snapshot, name, failover=host, reason="connection refused" * (name == stopped))
     nodes = tuple(replace(node, has_service=True, service_state=ServiceState.RUNNING) for node in snapshot.nodes)
     inspection = Inspection(request=InspectionRequest(InspectionTopic.RELOAD, "lb1"), age_s=0.5)

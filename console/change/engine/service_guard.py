@@ -7,7 +7,7 @@ accepted that harm, or the remaining work restores service. `cluster/service/reg
 2. While the proof of a step is awaited, worse service fails the step, if it has a rollback. A step that returns a node
    to service fails only if that node has a fault itself.
 3. An announced interruption, such as an election, is tolerated until service has recovered, and at most for
-   RECOVERY_TIMEOUT_S.
+   RECOVERY_TIMEOUT_S. For a moved address, address_guard.py decides much sooner whether clients fail.
 4. A run that only has its node left to return does that, and reports the harm afterwards: the node may be the cure.
 5. A plan that was confirmed as an outage is never stopped.
 6. A repair of the replica set, or a harmless plan while no server is healthy, is stopped only if requests or writes
@@ -23,6 +23,7 @@ before it stops app2. The same errors right after the step-down of `restart db1`
 import time
 from math import inf
 
+from console.change.engine.address_guard import AddressGuard
 from console.change.engine.run import Run
 from console.change.model.operation import Operation
 from console.change.model.plan import Plan, Step
@@ -49,7 +50,8 @@ MAX_TRIAL_S = 15.0
 class ServiceGuard:
     """Compares the success of requests and writes with that before the first step."""
 
-    def __init__(self, run: Run, poller: Poller) -> None:
+    def __init__(self, run: Run, poller: Poller, addresses: AddressGuard) -> None:
+        self._addresses = addresses
         self._run = run
         self._poller = poller
         self._baseline = ServiceOutcomes(answers={}, faults={})
@@ -130,6 +132,7 @@ class ServiceGuard:
         steps = self._run.plan.steps
         op = steps[number - 1].op
         self.tolerate_announced_outage(op)
+        await self._addresses.wait_for_clients()
         if self._returned and op.new_admin_state is Admin.READY:
             await self._wait_for_requests(self._returned)
         if self._must_return_node(number) or self.describe_server_failure():
@@ -146,7 +149,7 @@ class ServiceGuard:
         def is_decided() -> bool:
             nonlocal harm
             snapshot = self._poller.snapshot()
-            harm = self.find_regression(snapshot)
+            harm = self._addresses.find_failure(snapshot) or self.find_regression(snapshot)
             return bool(harm or self._run.stopped_by or waits_next) or not self._must_wait(snapshot, began_s)
 
         await wait_until(is_decided, inf)

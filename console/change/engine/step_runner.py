@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from console.change.actions.nodes.failed_start import ServiceExitDetector, read_log_tail
 from console.change.actions.pools.servers import make_session_wait_step
+from console.change.engine.address_guard import AddressGuard
 from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.precondition import StepGate
@@ -52,7 +53,8 @@ class StepRunner:
         self._cluster = cluster
         self._lock = lock
         self._sender = StateKeeper(run, cluster, lock)
-        self._guard = ServiceGuard(run, cluster.poller)
+        self._addresses = AddressGuard(cluster.poller, self._sender)
+        self._guard = ServiceGuard(run, cluster.poller, self._addresses)
         self._gate = StepGate(run, cluster, lock, self._guard)
         self._forced_step = 0
         """The last step whose remaining sessions were ended."""
@@ -75,22 +77,16 @@ class StepRunner:
             problem = await self._gate.wait_before_step(number, first)
             if not problem and step.op.stopped_service and self._sender.has_restored_state:
                 problem = await self._finish_requests(number)
+            fault = "" if problem else await self._addresses.find_rejoin_problem(step.op)
             if run.stopped_by:
                 return await self._stop(number - 1)
             if problem:
                 return await self._fail(number, f"step {number} was not started: {problem}", last=number - 1)
-            began_s = time.monotonic()
-            try:
-                result = await self._run_step(number, step)
-            except LockLost as lost:
-                run.stop(str(lost))
-                result = None
-            except ServiceDegraded as error:
-                return self._stop_for_regression(number - 1, str(error))
-            if result is None:
-                return await self._stop(number - 1)
-            if ending := await self._judge_step(number, result, began_s):
-                return ending
+            if fault:
+                return await self._keep_balancer_out(number, f"step {number} was not started: {fault}")
+            async with self._addresses.watch_step(step):
+                if ending := await self._run_and_watch(number, step):
+                    return ending
         return Outcome.DONE, f"{run.plan.title}: {'done' if run.plan.steps else 'no change needed'}"
 
     async def roll_back(self, last: int) -> tuple[Outcome, str]:
@@ -102,6 +98,48 @@ class StepRunner:
         if any(is_step_down_before_stop(self._run.plan, step) for step in self._run.plan.steps[:last]):
             summary = "rolled back; the Primary was not moved back"
         return Outcome.DONE, f"{self._run.plan.title}: {summary}"
+
+    async def _run_and_watch(self, number: int, step: Step) -> tuple[Outcome, str] | None:
+        """How the run ends because of this step; None if it goes on."""
+        run = self._run
+        began_s = time.monotonic()
+        try:
+            result = await self._run_step(number, step)
+        except LockLost as lost:
+            run.stop(str(lost))
+            result = None
+        except ServiceDegraded as error:
+            return self._stop_for_regression(number - 1, str(error))
+        if result is None:
+            return await self._stop(number - 1)
+        return await self._judge_step(number, result, began_s)
+
+    async def _take_back_move(self, number: int) -> tuple[Outcome, str]:
+        """Clients fail after a step that has moved an address."""
+        step = self._run.plan.steps[number - 1]
+        reason = f"clients failed after step {number} ({self._addresses.failure})"
+        if step.op.interrupts_service or self._run.plan.effect.returns_to_service:
+            return await self._fail(number, reason, last=number)
+        return await self._keep_balancer_out(number, reason, step.undo)
+
+    async def _keep_balancer_out(self, number: int, reason: str, undo: Operation | None = None) -> tuple[Outcome, str]:
+        """A returning load balancer fails clients. The complete rollback of a restart would give it clients again."""
+        plan = self._run.plan
+        self.failure = reason
+        await self._run.emit(EventKind.FAILED, number, reason)
+        if undo and not (result := await self._roll_back_only(number, undo)).is_satisfied:
+            problem = f"{reason}; step {number} could not be rolled back: {result.message}"
+            return Outcome.UNKNOWN, join_sentences(problem, CHECK_CLUSTER_HINT)
+        self._run.stopped_by_guard = True
+        state = f"For now, {plan.target} takes no virtual address. After its repair, {self._recovery_hint}"
+        return Outcome.PARTIAL, join_sentences(reason, state)
+
+    async def _roll_back_only(self, number: int, undo: Operation) -> ProofResult:
+        """Roll back this step, and leave those before it in effect."""
+        try:
+            return await self._roll_back_step(number, self._run.plan.steps[number - 1], undo)
+        except LockLost as lost:
+            return ProofResult(False, f"stopped by {lost}")
 
     async def _stop(self, done: int) -> tuple[Outcome, str]:
         """The run ends between two steps."""
@@ -117,6 +155,8 @@ class StepRunner:
     async def _judge_step(self, number: int, result: ProofResult, began_s: float) -> tuple[Outcome, str] | None:
         """How the run ends after this result of a proof; None if it continues."""
         harm = await self._guard.watch_after_step(number, began_s) if result.is_satisfied else ""
+        if self._addresses.failure:
+            return await self._take_back_move(number)
         if failure := self._guard.describe_server_failure():
             return await self._take_server_out(number, failure)
         if not result.is_satisfied:
@@ -142,10 +182,7 @@ class StepRunner:
             return await self._fail(number, failure, last=number)
         self.failure = failure
         await self._run.emit(EventKind.FAILED, number, failure)
-        try:
-            result = await self._roll_back_step(number, step, step.undo)
-        except LockLost as lost:
-            result = ProofResult(False, f"stopped by {lost}")
+        result = await self._roll_back_only(number, step.undo)
         if not result.is_satisfied:
             problem = f"{failure}, and could not be taken out of service again: {result.message}"
             return Outcome.UNKNOWN, join_sentences(problem, CHECK_CLUSTER_HINT)
@@ -237,6 +274,8 @@ class StepRunner:
         async def evaluate() -> ProofResult:
             nonlocal reported
             result = await reader.evaluate(sessions_ended=bool(self._forced_step))
+            if failure := self._addresses.find_failure(reader.snapshot):
+                return ProofResult(False, failure, is_permanent_failure=True)
             is_open = not (result.is_satisfied or result.is_permanent_failure)
             if is_open and (harm := self._guard.find_reason_to_roll_back(step, reader.snapshot, answered_s)):
                 message = f"service got worse during step {number}: {harm}; {result.message}"
@@ -340,12 +379,16 @@ class StepRunner:
 
     async def _roll_back_step(self, number: int, step: Step, undo: Operation) -> ProofResult:
         """Roll back one step and verify it. Raises LockLost."""
+        if problem := await self._addresses.find_rejoin_problem(undo):
+            return ProofResult(False, problem)
         description = f"roll back: {step.description}"
         answer = await self._sender.send(number, undo, description, step.timeout_s, rolls_back=True)
         began_s = time.monotonic()
         result = ProofResult(answer.accepted, answer.message)
         await self._follow_service(number, undo, answer)
-        if step.undo_proof:  # also after a refusal: a node that refused the step itself is unchanged
+        if not answer.refused and (problem := await self._addresses.bring_addresses_back(number, undo)):
+            result = ProofResult(False, problem)
+        elif step.undo_proof:  # also after a refusal: a node that refused the step itself is unchanged
             exits = self._exits if undo.started_service else None
             reader = ProofEvaluator(step.undo_proof, self._cluster, began_s, step.timeout_s, exits)
 

@@ -5,6 +5,8 @@ from collections.abc import Iterator
 from msgspec import field
 
 from console.cluster.snapshot import Health, Snapshot, Traffic
+from console.cluster.snapshot.outcomes import add_up
+from console.cluster.text import pluralize
 from console.values.duration import format_short_duration
 from console.values.immutable import Immutable
 
@@ -18,6 +20,9 @@ class ServiceReading(Immutable, kw_only=True):
     primary: str = ""
     term: int | None = None
     primary_gap_s: float | None = field(default=None, name="gap_s")
+    probes_succeeded: int = 0
+    probes_failed: int = 0
+    """The requests of this console to the addresses of the whole site, since it started."""
 
 
 class PrimaryChange(Immutable, kw_only=True):
@@ -46,6 +51,8 @@ class ClientImpact(Immutable, kw_only=True):
     election: PrimaryChange | None = None
     write_gap_s: float | None = None
     """The longest time between two test writes; None without them."""
+    probes: Traffic = Traffic()
+    """The requests of this console. They also show failures that no load balancer counts, such as those of TLS."""
 
     @property
     def has_traffic(self) -> bool:
@@ -65,9 +72,12 @@ class ClientImpact(Immutable, kw_only=True):
         return "; ".join(self._list_parts())
 
     def _list_parts(self) -> Iterator[str]:
+        counted = ""
         if self.requests and self.has_traffic:
             waiting = self.requests.waiting
-            yield self.requests.describe() + (f", {waiting} still waiting" if waiting else "")
+            counted = self.requests.describe() + (f", {waiting} still waiting" if waiting else "")
+        if requests := add_probe_failures(counted, self.requests or Traffic(), self.probes):
+            yield requests
         if self.write_pause_s:
             bound = "" if self.write_gap_s else "at least "
             yield f"writes paused for {bound}{format_short_duration(self.write_pause_s)}"
@@ -77,10 +87,21 @@ class ClientImpact(Immutable, kw_only=True):
             yield f"requests not counted: {', '.join(self.missing_data_notes)}"
 
 
+def add_probe_failures(text: str, counted: Traffic, probes: Traffic) -> str:
+    """The text about the counted requests, with the failed probes. It never begins with "none failed" if some did."""
+    if not probes.failed:
+        return text
+    failures = f"{probes.failed} of {pluralize(probes.answered, 'test request')} to the site failed"
+    if counted.failed:
+        return f"{text}; {failures}"
+    return f"{failures}; counted by the load balancers: {text}" if counted.answered else failures
+
+
 def read_service(snapshot: Snapshot) -> ServiceReading:
     replica_set = snapshot.replica_set
     backends = (backend for balancer in snapshot.balancers for backend in balancer.facts.backends)
     is_counted = any(backend.has_response_counters for backend in backends)
+    probes = add_up([probe.outcomes for probe in snapshot.probes if not probe.balancer])
     return ServiceReading(
         totals=snapshot.availability.requests.totals if is_counted else None,
         missing_data_notes=tuple(
@@ -91,6 +112,8 @@ def read_service(snapshot: Snapshot) -> ServiceReading:
         primary=replica_set.primary.name if replica_set.primary else "",
         term=replica_set.term,
         primary_gap_s=replica_set.primary_gap_s,
+        probes_succeeded=probes.succeeded,
+        probes_failed=probes.failed,
     )
 
 
@@ -100,6 +123,10 @@ def compare_readings(before: ServiceReading, after: ServiceReading) -> ClientImp
         requests=after.totals - before.totals if before.totals and after.totals else None,
         missing_data_notes=tuple(sorted({*before.missing_data_notes, *after.missing_data_notes})),
         election=find_primary_change(before, after),
+        probes=Traffic(
+            succeeded=max(0, after.probes_succeeded - before.probes_succeeded),
+            failed=max(0, after.probes_failed - before.probes_failed),
+        ),
     )
 
 

@@ -6,7 +6,13 @@ from typing import Any
 
 import msgspec
 
-from console.change.model.client_impact import ClientImpact, ServiceReading, compare_readings, find_primary_change
+from console.change.model.client_impact import (
+    ClientImpact,
+    ServiceReading,
+    add_probe_failures,
+    compare_readings,
+    find_primary_change,
+)
 from console.cluster.snapshot import Traffic
 from console.cluster.text import clean, pluralize
 from console.values.duration import format_short_duration
@@ -52,10 +58,12 @@ def describe_requests(states: Iterable[ClusterState | None]) -> str:
     notes = ", ".join(sorted({note for impact in impacts for note in impact.missing_data_notes}))
     missing = f"not measured: {notes}" if notes else ""
     counts = [impact.requests for impact in impacts if impact.requests]
-    if not counts:
+    probes = sum((impact.probes for impact in impacts), Traffic())
+    if not counts and not probes.failed:
         return missing or "not measured"
     total = sum(counts, Traffic())
     figures = f"{total.failed} of {total.answered} requests failed" if total.answered else "no requests"
+    figures = add_probe_failures(figures, total, probes)
     return "; ".join(filter(None, (figures, f"{total.delayed} waited" if total.delayed else "", missing)))
 
 
@@ -65,7 +73,8 @@ def _compare_states(before: ClusterState | None, after: ClusterState | None) -> 
     parts = list(_subtract_counters(before, after))
     counts = [part for part in parts if isinstance(part, Traffic)]
     notes = tuple(part for part in parts if isinstance(part, str))
-    return ClientImpact(requests=sum(counts, Traffic()) if counts else None, missing_data_notes=notes)
+    probes = compare_readings(before, after).probes if before and after and not after.is_after_resume else Traffic()
+    return ClientImpact(requests=sum(counts, Traffic()) if counts else None, missing_data_notes=notes, probes=probes)
 
 
 def _subtract_counters(before: ClusterState | None, after: ClusterState | None) -> Iterator[Traffic | str]:

@@ -72,3 +72,15 @@ def is_balancer_out_of_vip_rotation(snapshot: Snapshot, name: str) -> bool:
     """No client of a virtual address reaches this load balancer."""
     failover = find_failover_status(snapshot, name)
     return failover is not None and failover.is_stopped_and_disabled
+
+
+def find_client_fault(snapshot: Snapshot, host: FailoverStatus) -> str:
+    """How clients fail or would fail on this host, but not on its peers. For a holder, the site's probe must agree."""
+    is_site_failing = any(probe.failure and probe.balancer in ("", host.node) for probe in snapshot.probes)
+    return host.standby_result.fault if host.standby_result and is_site_failing else host.standby_fault
+
+
+def is_faulty_standby(snapshot: Snapshot, name: str) -> bool:
+    """It would fail clients, but has none, because a peer that works holds the addresses."""
+    failover = find_failover_status(snapshot, name)
+    return failover is not None and bool(failover.standby_fault)

@@ -12,6 +12,7 @@ from console.cluster.fault_tolerance.serving import (
     is_serving,
     list_standby_backups,
 )
+from console.cluster.fault_tolerance.virtual_addresses import is_faulty_standby
 from console.cluster.findings.finding import (
     READ_ERRORS_STEP,
     DiagnosisScope,
@@ -271,7 +272,7 @@ def _find_backends_with(
 ) -> Iterator[tuple[BackendKey, Sequence[ServerEntry], tuple[str, ...]]]:
     """The backends in which so many servers are known to serve, with their entries and the names of their backups."""
     for key, count in count_serving_by_backend(snapshot).items():
-        if count == serving:
+        if count == serving and not is_faulty_standby(snapshot, key[0]):
             entries = group_by_backend(snapshot)[key]
             yield key, entries, tuple(server.name for server, _ in list_standby_backups(snapshot, key, entries))
 

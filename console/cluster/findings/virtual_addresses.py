@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from console.cluster.fault_tolerance.virtual_addresses import (
     VirtualAddress,
+    find_client_fault,
     list_holders_with_balancer_down,
     list_lost_addresses,
     list_virtual_addresses,
@@ -68,6 +69,43 @@ def detect_address_holder_down(snapshot: Snapshot) -> Iterator[Finding]:
         can_move = all(any(host.node in up for host in shared.list_candidates(name)) for shared in addresses)
         text = f"{name} holds {join_names(holder.held_addresses)}, but its load balancer is down."
         yield make_critical(name, text, f"move-address {name}" if can_move else f"start {name}")
+
+
+@register_diagnosis(
+    "address-holder-failing",
+    critical=FindingRank.OUTAGE,
+    layer=Layer.BALANCER,
+    step="correct {subject}, then reload it",
+    advice="`move-address BALANCER`; or correct its certificate or configuration, then `reload BALANCER`",
+)
+def detect_failing_holder(snapshot: Snapshot) -> Iterator[Finding]:
+    """The probes fail on the host that has a virtual address, but succeed on another load balancer."""
+    for host in (balancer.failover for balancer in snapshot.balancers if balancer.failover):
+        if host.held_addresses and (fault := find_client_fault(snapshot, host)):
+            name = host.node
+            others = [
+                other for shared in list_virtual_addresses(snapshot, name) for other in shared.list_candidates(name)
+            ]
+            text = f"Clients fail on {name}: {fault}."
+            if others and all(other.standby_result and other.standby_result.has_passed for other in others):
+                text += f" The same request works on {join_names(other.node for other in others)}."
+                yield make_critical(name, text, f"move-address {name}")
+            else:
+                yield make_critical(name, text)
+
+
+@register_diagnosis(
+    "standby-failing",
+    warning=FindingRank.REDUNDANCY - 1,  # before the advice to start it, which would be refused
+    layer=Layer.BALANCER,
+    step="correct {subject}, then reload it",
+    advice="correct its certificate or configuration, then `reload BALANCER` or `restart BALANCER`",
+)
+def detect_failing_standby(snapshot: Snapshot) -> Iterator[Finding]:
+    """Clients would fail on a standby load balancer: the probes fail there, but not on its peers."""
+    for balancer in snapshot.balancers:
+        if (host := balancer.failover) and host.standby_fault:
+            yield make_warning(host.node, f"Clients would fail on the standby {host.node}: {host.standby_fault}.")
 
 
 @register_diagnosis(

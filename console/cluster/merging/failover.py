@@ -6,8 +6,10 @@ from msgspec.structs import replace
 
 from console.cluster.layout import Layout
 from console.cluster.observed import Observation
-from console.cluster.snapshot import Balancer
-from console.cluster.snapshot.failover import FailoverStatus
+from console.cluster.service.requests import MIN_CLIENT_REQUESTS_PER_S
+from console.cluster.snapshot import Balancer, Health
+from console.cluster.snapshot.failover import FailoverStatus, StandbyResult
+from console.cluster.views import BalancerView, StandbysView
 from console.values.freshness import NOT_READ_YET_REASON
 
 
@@ -35,6 +37,37 @@ def add_failover_state(
         )
 
     return tuple(replace(b, failover=merge(b.name)) if b.name in programs else b for b in balancers)
+
+
+def add_standby_results(
+    balancers: tuple[Balancer, ...], seen: Observation[StandbysView] | None, now_s: float
+) -> tuple[Balancer, ...]:
+    """A result ends when its load balancer is no longer up, because the next process reads its files again."""
+    if seen is None:
+        return balancers
+    results = {result.node: result for result in seen.view.results}
+
+    def add_result(balancer: Balancer, host: FailoverStatus) -> Balancer:
+        result = results.get(host.node, StandbyResult(node=host.node, reason=seen.view.reason or NOT_READ_YET_REASON))
+        if balancer.health is not Health.UP:
+            result = StandbyResult(node=host.node, reason=f"it is {balancer.health}")
+        return replace(balancer, failover=replace(host, standby_result=replace(result, age_s=seen.get_age_s(now_s))))
+
+    return tuple(add_result(b, b.failover) if b.failover else b for b in balancers)
+
+
+def drop_faults_of_probes(view: BalancerView) -> BalancerView:
+    """For a standby with a fault: its few errors are those of the consoles that test it, and reach no client."""
+    facts = view.facts
+    if any((route.errors_s or 0.0) >= MIN_CLIENT_REQUESTS_PER_S for route in (*facts.frontends, *facts.backends)):
+        return view
+    facts = replace(
+        facts,
+        frontends=tuple(replace(route, fault=None) for route in facts.frontends),
+        backends=tuple(replace(route, fault=None) for route in facts.backends),
+        needs_more_readings=False,
+    )
+    return replace(view, facts=facts, servers=tuple(replace(entry, fault=None) for entry in view.servers))
 
 
 def _add(age_s: float | None, elapsed_s: float) -> float | None:

@@ -15,7 +15,12 @@ from console.cluster.identity.servers import match_pool_members
 from console.cluster.layout import Layout
 from console.cluster.merging.carry_over import carry_over
 from console.cluster.merging.elections import ElectionCounter, PrimaryGapTimer
-from console.cluster.merging.failover import add_address_change_age, add_failover_state
+from console.cluster.merging.failover import (
+    add_address_change_age,
+    add_failover_state,
+    add_standby_results,
+    drop_faults_of_probes,
+)
 from console.cluster.merging.members import (
     add_old_data,
     add_stopped_service_reasons,
@@ -65,6 +70,7 @@ from console.cluster.views import (
     ServiceView,
     SizeView,
     SpareView,
+    StandbysView,
     View,
 )
 from console.values.freshness import NOT_READ_YET_REASON, get_reason, is_not_read_yet
@@ -117,6 +123,8 @@ class ObservationStore:
         if isinstance(view, BalancerView):
             old_view = before.view if before and isinstance(before.view, BalancerView) else None
             view = self._pool_reads.merge(old_view, view, at_s)
+            if self._is_faulty_standby(view.balancer):
+                view = drop_faults_of_probes(view)
             self._request_failures.add_balancer_reading(view, at_s)
             if old_view:
                 reloaded = _was_reloaded(old_view, view)
@@ -202,10 +210,22 @@ class ObservationStore:
             unread = LeaseView(health=Health.UNKNOWN, reason=NOT_READ_YET_REASON)
             self._latest.put((LeaseView, ""), Observation(unread, 0.0, interval_s))
 
+    def expect_standby_results(self) -> None:
+        """Until their first read, the standbys are unknown, and not without a probe."""
+        if not self._latest.get_all(StandbysView):
+            self._latest.put((StandbysView, ""), Observation(StandbysView(), 0.0))
+
     def set_shared_state(self, view: LeaseView, at_s: float) -> None:
         """Keep a view that was read outside of its source."""
         if before := self._latest.get_all(LeaseView).get(""):
             self.put(view, at_s, before.interval_s)
+
+    def _is_faulty_standby(self, name: str) -> bool:
+        host = self._latest.get_all(FailoverStatus).get(name)
+        standbys = self._latest.get_all(StandbysView).get("")
+        if host is None or standbys is None or not host.view.is_known or host.view.held_addresses:
+            return False
+        return any(result.node == name and result.fault for result in standbys.view.results)
 
     def _forget_ended_holds(self, before: LeaseView, after: LeaseView, now_s: float) -> None:
         """A state that was lost in a reload is no longer wanted once any operator has ended its hold."""
@@ -237,13 +257,14 @@ class ObservationStore:
         hosts = self._nodes.merge(layout, get_all(HostView), get_all(ServiceView), get_all(SizeView), now_s)
         hosts = add_data_disk_usage(hosts, replica_set.members)
         balancers = merge_balancers(layout, reads, self._reloads, now_s)
+        balancers = add_failover_state(balancers, layout, get_all(FailoverStatus), now_s)
         problems = {**roster.identity_problems, **matched.identity_problems}
         snapshot = Snapshot(
             cluster=layout.cluster,
             environment=layout.environment,
             at=at,
             app_servers=tuple(server for server in servers if server.name not in unused),
-            balancers=add_failover_state(balancers, layout, get_all(FailoverStatus), now_s),
+            balancers=add_standby_results(balancers, get_all(StandbysView).get(""), now_s),
             replica_set=replace(
                 self._handovers.add_times(replica_set, now_s),
                 members=add_stopped_service_reasons(replica_set.members, hosts),
@@ -327,7 +348,9 @@ def _judge_service(snapshot: Snapshot) -> ServiceAvailability:
 def _merge_probe(observed: Observation[Probe], now_s: float, stale_after_s: float) -> Probe:
     probe = observed.view
     if observed.is_stale(now_s, stale_after_s):
-        probe = Probe(name=probe.name, balancer=probe.balancer, reason="its last result is too old")
+        probe = Probe(
+            name=probe.name, balancer=probe.balancer, outcomes=probe.outcomes, reason="its last result is too old"
+        )
     return replace(probe, age_s=observed.get_age_s(now_s))
 
 

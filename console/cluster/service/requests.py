@@ -21,6 +21,7 @@ from msgspec.structs import replace
 from console.cluster.fault_tolerance.serving import count_serving_by_backend, group_by_backend, group_by_state
 from console.cluster.fault_tolerance.virtual_addresses import (
     is_balancer_out_of_vip_rotation,
+    is_faulty_standby,
     list_holders_with_balancer_down,
     list_lost_addresses,
     list_virtual_addresses,
@@ -205,7 +206,7 @@ def _judge_states(snapshot: Snapshot) -> Iterator[Availability]:
     elif full:
         answer = _make_answer(SuccessState.PARTLY, f"new clients wait at {join_names(full)}", balancers)
         yield replace(answer, is_waiting=True)
-    counts = count_serving_by_backend(snapshot)
+    counts = {k: n for k, n in count_serving_by_backend(snapshot).items() if not is_faulty_standby(snapshot, k[0])}
     if empty := [key for key, serving in counts.items() if not serving and _has_no_server(snapshot, *key)]:
         everywhere = len(empty) == len(counts) and all(b.health is not Health.UNKNOWN for b in balancers)
         evidence = f"no server of {join_names(backend for _, backend in empty)} is in service"

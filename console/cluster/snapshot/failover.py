@@ -26,6 +26,24 @@ class VirtualRouter(Immutable, kw_only=True):
     """The time between two announcements of the holder."""
 
 
+class StandbyResult(Immutable, kw_only=True):
+    """Whether a load balancer would serve the clients of its virtual addresses, as far as probes can show."""
+
+    node: str
+    fault: str = ""
+    """What clients would get here, while another load balancer does better."""
+    reason: str = ""
+    """Why its certificate and its answer were not checked."""
+    age_s: Uncompared[float | None] = None
+
+    @property
+    def has_passed(self) -> bool:
+        return not (self.fault or self.reason)
+
+    def describe(self) -> str:
+        return f"not checked: {self.reason}" if self.reason else self.fault or "answered"
+
+
 class FailoverStatus(Immutable, kw_only=True):
     """The result of one read of one host's virtual addresses."""
 
@@ -48,6 +66,17 @@ class FailoverStatus(Immutable, kw_only=True):
     age_s: Uncompared[float | None] = None
     address_change_age_s: Uncompared[float | None] = field(name="change_age_s", default=None)
     """The age of the first read with these `held_addresses`; None if no read had others."""
+    standby_result: StandbyResult | None = None
+    """Set by the console; None if the cluster file has no probe for it."""
+
+    @property
+    def standby_fault(self) -> str:
+        """Why clients would fail if it took an address. A holder is judged by what its clients get instead."""
+        return self.standby_result.fault if self.standby_result and self.is_known and not self.held_addresses else ""
+
+    @property
+    def can_take_over(self) -> bool:
+        return all(map(self.can_hold_address, self.addresses)) and not self.standby_fault
 
     @property
     def is_known(self) -> bool:
@@ -83,7 +112,7 @@ class FailoverStatus(Immutable, kw_only=True):
             return str(self.state)
         if self.reason:
             return "unknown"
-        return "standby" if all(map(self.can_hold_address, self.addresses)) else "fault"
+        return "standby" if self.can_take_over else "fault"
 
     def describe(self) -> str:
         """`holds 10.0.0.9`, `standby`, or `unknown: REASON`."""

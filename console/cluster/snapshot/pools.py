@@ -358,9 +358,8 @@ class Balancer(Immutable, kw_only=True):
 
     @property
     def can_take_over(self) -> bool:
-        """It accepts clients, and its host has or would take their virtual addresses."""
-        host = self.failover
-        return self.accepts_clients and (host is None or all(map(host.can_hold_address, host.addresses)))
+        """It accepts clients, and its host has or would take their virtual addresses, and would serve them."""
+        return self.accepts_clients and (self.failover is None or self.failover.can_take_over)
 
     def find_backend(self, backend: str) -> Backend | None:
         return next((pool for pool in self.pools if pool.name == backend), None)

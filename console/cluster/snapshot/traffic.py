@@ -114,6 +114,8 @@ class Probe(Immutable, kw_only=True):
     """The result is not measured because this console did not run on time."""
     totals: Uncompared[Traffic] = Traffic()
     """Those of them that were answered or given up, which the load balancers have counted too."""
+    outcomes: Uncompared[Traffic] = Traffic()
+    """Successes and failures as a client sees them, since the address first answered."""
     age_s: Uncompared[float | None] = None
     slowdown: Slowdown | None = None
 

@@ -57,6 +57,18 @@ class ProbePort(Protocol):
         """Return the result of one request on a new connection, within a deadline. Calls may overlap. Never raises."""
 
 
+@register_capability("other address", "probe")
+@runtime_checkable
+class ProbesOtherAddress(Protocol):
+    """A probe that can test a standby load balancer."""
+
+    async def look_at(self, address: str) -> ProbeReply:
+        """Like `look`, but connect to this host. The names in the request and for the certificate stay the same."""
+
+    def get_port(self) -> int:
+        """Return the TCP port to which it connects."""
+
+
 @register_capability("application files", "health")
 @runtime_checkable
 class DescribesApplication(Protocol):

@@ -81,6 +81,15 @@ class FailoverPort(Protocol):
         """Return what `turn` would send, for the plan and the journal."""
 
 
+@register_capability("listeners", "failover")
+@runtime_checkable
+class ListsListeners(Protocol):
+    """Shows whether its host would accept connections to a virtual address."""
+
+    async def list_listeners(self, port: int) -> tuple[str, ...] | None:
+        """Return the IP addresses that listen on a TCP port (`0.0.0.0`, `::`: all); None if unknown. Never raises."""
+
+
 @register_capability("reload", "service")
 @runtime_checkable
 class ReloadsService(Protocol):

@@ -50,6 +50,11 @@ def step_down(session: Session) -> Run:
         ({"election": make_election(0.2), "write_gap_s": 0.5}, "writes paused for 500 ms"),
         ({"election": make_election(None)}, "the pause of writes was not measured"),
         ({"write_gap_s": 0.05}, ""),
+        ({"probes": Traffic(succeeded=5)}, ""),
+        (
+            {"requests": Traffic(succeeded=11), "probes": Traffic(succeeded=2, failed=9)},
+            "9 of 11 test requests to the site failed; counted by the load balancers: none of 11 requests failed",
+        ),
         ({"missing_data_notes": ("lb1 has no counters",)}, "requests not counted: lb1 has no counters"),
     ],
 )

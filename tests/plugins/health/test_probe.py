@@ -163,3 +163,23 @@ async def test_the_certificate_is_checked(tmp_path: Path, hours: int, host: str,
 def test_a_wrong_setting_is_named(settings: str, message: str) -> None:
     with pytest.raises(ClusterFileError, match=message):
         make_prober(settings)
+
+
+@pytest.mark.parametrize(("name", "failure"), [("shop.test", None), ("127.0.0.1", ProbeFailure.UNREACHED)])
+async def test_another_address_needs_the_name_of_the_site(
+    tmp_path: Path, name: str, failure: ProbeFailure | None
+) -> None:
+    authority = Authority(tmp_path)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(authority.server("site", name))
+    seen: list[bytes] = []
+
+    async def talk(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        await answer(b"", seen=seen)(reader, writer)
+        writer.close()
+
+    async with await asyncio.start_server(talk, "127.0.0.1", 0, ssl=context) as server:
+        url = f"https://shop.test:{server.sockets[0].getsockname()[1]}/"
+        reply = await make_prober(f'url = "{url}"\nca_file = "{authority.ca_file}"').send_to("127.0.0.1")
+        await asyncio.sleep(0.2)  # TLS connections close in the background
+    assert (reply.failure, b"Host: shop.test:" in b"".join(seen)) == (failure, failure is None)

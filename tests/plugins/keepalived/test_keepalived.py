@@ -1,6 +1,8 @@
 """The plugin's scripts in a real shell, on a file that keepalived 2.2.7 has written; systemctl and ip are replaced."""
 
 import os
+import shutil
+import socket
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -114,3 +116,31 @@ async def test_what_cannot_be_read_is_no_standby(tmp_path: Path, file: str, text
 def test_bad_settings_are_refused(tmp_path: Path, settings: dict[str, object]) -> None:
     with pytest.raises(ValueError, match="expected"):
         Host(tmp_path).make_plugin(**settings)
+
+
+@pytest.mark.skipif(not shutil.which("ss"), reason="needs ss")
+async def test_a_real_listener_is_found(tmp_path: Path) -> None:
+    with socket.create_server(("127.0.0.9", 0)) as server:
+        assert "127.0.0.9" in await Host(tmp_path).make_plugin().list_listeners(server.getsockname()[1])
+
+
+@pytest.mark.parametrize(
+    ("local", "expected"),
+    [
+        ("*:443", ("0.0.0.0", "::")),
+        ("0.0.0.0%eth0:443", ("0.0.0.0",)),
+        ("[2001:db8::1]:443", ("2001:db8::1",)),
+        ("[::ffff:192.0.2.100]:443", ("192.0.2.100",)),
+        ("0.0.0.0:4430", ()),
+    ],
+)
+async def test_the_forms_of_listeners(tmp_path: Path, local: str, expected: tuple[str, ...]) -> None:
+    host = Host(tmp_path)
+    host.write("ss", f"#!/bin/sh\necho 'LISTEN 0 4096 {local} 0.0.0.0:*'")
+    assert await host.make_plugin().list_listeners(443) == expected
+
+
+async def test_unread_listeners_are_unknown(tmp_path: Path) -> None:
+    host = Host(tmp_path)
+    host.write("ss", "#!/bin/sh\nexit 127")
+    assert await host.make_plugin().list_listeners(443) is None

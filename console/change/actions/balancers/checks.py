@@ -2,6 +2,8 @@
 
 from collections.abc import Iterator, Sequence
 
+from msgspec.structs import replace
+
 from console.change.actions.balancers.pool_state import (
     explain_balancer_not_ready,
     find_reenabled_server,
@@ -11,11 +13,17 @@ from console.change.actions.pools.fixes import RETRY_FIX, describe_access_fix, d
 from console.change.actions.pools.proofs import STATE_LABELS
 from console.change.model.plan import Check, PlanError
 from console.cluster.fault_tolerance.reachability import is_seen_up
-from console.cluster.fault_tolerance.virtual_addresses import VirtualAddress, list_virtual_addresses
+from console.cluster.fault_tolerance.virtual_addresses import (
+    VirtualAddress,
+    find_client_fault,
+    find_failover_status,
+    list_virtual_addresses,
+)
 from console.cluster.snapshot import Balancer, Health, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.text import join_names
-from console.values.freshness import describe_age, is_fresh
+from console.values.freshness import describe_age, is_fresh, is_not_read_yet
+from console.values.reason import Reason, ReasonCode
 
 MAX_FAILOVER_STATE_AGE_S = 15.0
 """Longer than for other sources, because one read is several commands on the host."""
@@ -42,6 +50,8 @@ def check_handover(snapshot: Snapshot, own: FailoverStatus) -> tuple[Check, ...]
         checks += _check_address(shared, own)
     for name in list_successor_balancers(snapshot, own.node):
         checks.append(check_successor_balancer(snapshot, name, own.node))
+        if own.held_addresses:
+            checks += check_standby(snapshot, name)
     if unlisted := {address for router in own.routers for address in router.addresses} - set(own.addresses):
         value = f"{join_names(unlisted)}; no other host was checked for them"
         checks.append(
@@ -80,6 +90,23 @@ def check_successor_balancer(snapshot: Snapshot, name: str, source: str, *, with
     return Check(name=f"{name} can serve the clients", ok=not problem, actual=value, expected="yes", fix=fix)
 
 
+def check_standby(snapshot: Snapshot, name: str) -> Iterator[Check]:
+    """Clients would be served there. A fault only warns if no holder serves them now, because nothing gets worse."""
+    host = find_failover_status(snapshot, name)
+    if host is None or (result := host.standby_result) is None or find_balancer(snapshot, name).health is not Health.UP:
+        return
+    title = f"test request to {name}"
+    check = Check(name=title, ok=result.has_passed, actual=result.describe(), expected="answered")
+    if is_not_read_yet(result):
+        yield Check.from_failed_read(title, result.reason)
+    elif result.fault and _has_serving_holder(snapshot, name):
+        yield replace(check, fix=f"correct that on {name}, then run `reload {name}` or `restart {name}`")
+    elif (result.age_s or 0.0) > MAX_FAILOVER_STATE_AGE_S:
+        yield Check.from_failed_read(title, Reason(describe_age(result.age_s), ReasonCode.OUTDATED))
+    else:
+        yield replace(check, is_warning_only=True, fix=f"check the certificate of {name} yourself")
+
+
 def check_balancer_writable(snapshot: Snapshot, name: str) -> Iterator[Check]:
     """Its pools can be restored; that is unknown while it does not answer."""
     balancer = find_balancer(snapshot, name)
@@ -91,6 +118,15 @@ def check_balancer_writable(snapshot: Snapshot, name: str) -> Iterator[Check]:
             expected="yes",
             fix=describe_access_fix(name),
         )
+
+
+def _has_serving_holder(snapshot: Snapshot, standby: str) -> bool:
+    hosts = (host for shared in list_virtual_addresses(snapshot, standby) for host in shared.hosts)
+    return any(
+        find_balancer(snapshot, host.node).health is not Health.DOWN and not find_client_fault(snapshot, host)
+        for host in hosts
+        if host.held_addresses and host.node != standby
+    )
 
 
 def _check_known(host: FailoverStatus) -> Check:

@@ -8,11 +8,18 @@ from console.change.actions.balancers.checks import (
     check_balancer_writable,
     check_failover_controllable,
     check_handover,
+    check_standby,
     find_balancer,
     list_successor_balancers,
 )
 from console.change.actions.balancers.operations import RestorePools, StartOrStopFailoverService
-from console.change.actions.balancers.pool_state import find_reenabled_server, list_disabled_servers
+from console.change.actions.balancers.pool_state import (
+    explain_balancer_not_ready,
+    find_reenabled_server,
+    list_disabled_servers,
+    list_restore_operations,
+    make_balancer_view,
+)
 from console.change.actions.balancers.proofs import (
     BalancerIdle,
     FailoverServiceInState,
@@ -20,7 +27,7 @@ from console.change.actions.balancers.proofs import (
     PoolsRestored,
 )
 from console.change.model.operation import Wait
-from console.change.model.plan import Plan, Step, make_wait_step
+from console.change.model.plan import Check, Plan, Step, make_wait_step
 from console.cluster.fault_tolerance.failed_nodes import is_balancer_useless
 from console.cluster.fault_tolerance.virtual_addresses import is_balancer_out_of_vip_rotation, list_virtual_addresses
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
@@ -91,6 +98,16 @@ def make_pool_restore_steps(restore: RestorePools) -> tuple[Step, ...]:
     return (step,)
 
 
+def check_rejoin(snapshot: Snapshot, name: str, restore: RestorePools | None) -> Iterator[Check]:
+    """It may take addresses again. While its pools are still to be restored, that may end a fault."""
+    if restore:
+        views = make_balancer_view(snapshot, name), make_balancer_view(snapshot, restore.source_balancer)
+        if explain_balancer_not_ready(*views) and list_restore_operations(*views, restore.disabled_servers):
+            return
+    if list_successor_balancers(snapshot, name):
+        yield from check_standby(snapshot, name)
+
+
 def make_rejoin_steps(snapshot: Snapshot, own: FailoverStatus, restore: RestorePools | None) -> tuple[Step, ...]:
     """Restore its pools, and only then let it take addresses again."""
     name = own.node
@@ -146,6 +163,10 @@ def list_plan_notes(own: FailoverStatus) -> Iterator[str]:
     if own.held_addresses:
         gap_s = max((1.0, *(router.advertisement_interval_s for router in own.routers)))
         yield f"All open connections to {join_names(own.held_addresses)} break. New ones fail for about {gap_s:g} s."
+        if own.standby_result:
+            yield f"If clients fail for longer, the address returns; that may restart {own.program} on the other hosts."
+        else:
+            yield "Without [[probes]] in the cluster file, no request tests the standby."
         if can_preempt_address(own):
             yield f"When {own.title} starts again, it takes the address back: connections break a second time."
     if own.is_running and not own.starts_at_boot:
@@ -174,6 +195,7 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
     is_host_off = not own.is_known and (node := snapshot.find_node(name)) is not None and node.health is not Health.UP
     if withdraws or is_host_off or (own.state is ServiceState.STOPPED and not own.forbidden):
         last_steps = make_rejoin_steps(snapshot, own, restore)
+        checks += check_rejoin(snapshot, name, restore)
         note = f"If {name} has the highest priority and preempts, it takes the address: requests in flight break."
         notes = [note] if list_successor_balancers(snapshot, name) else []
     else:

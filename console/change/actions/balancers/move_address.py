@@ -14,6 +14,7 @@ from console.change.actions.balancers.checks import (
 from console.change.actions.balancers.operations import StartOrStopFailoverService
 from console.change.model.action import Action, ParameterValue, ReverseAction
 from console.change.model.plan import Plan, PlanError, PlannedHold
+from console.cluster.fault_tolerance.virtual_addresses import find_client_fault
 from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 
@@ -32,7 +33,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         return replace(plan, checks=tuple(check_failover_controllable(own)))
     steps = handover.make_address_release_steps(snapshot, own, loses_pools=False)
     notes = tuple(handover.list_plan_notes(own))
-    if handover.can_preempt_address(own) or balancer.health is not Health.UP:
+    has_fault = bool(own.standby_result and own.standby_result.fault)
+    if handover.can_preempt_address(own) or balancer.health is not Health.UP or has_fault:
         notes += (f"{own.title} stays stopped until `start {target}`: until then, {target} is no standby.",)
         plan = replace(plan, hold=PlannedHold(admin_state=Admin.MAINT, service_stopped=True))
     else:
@@ -48,9 +50,11 @@ def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     return ReverseAction(action=plan.action, target=successors[0]) if plan.steps and len(successors) == 1 else None
 
 
-def _is_dead_holder(snapshot: Snapshot, target: str) -> bool:
+def _is_failing_holder(snapshot: Snapshot, target: str) -> bool:
     balancer = find_balancer(snapshot, target)
-    return bool(balancer.failover and balancer.failover.held_addresses) and balancer.health is Health.DOWN
+    if (own := balancer.failover) is None or not own.held_addresses:
+        return False
+    return balancer.health is Health.DOWN or bool(find_client_fault(snapshot, own))
 
 
 ACTION = Action(
@@ -62,5 +66,5 @@ ACTION = Action(
     find_reversal=_find_reversal,
     check_resume=lambda snapshot, plan: (),  # the step that moves it repeats all checks
     list_targets=lambda snapshot: tuple(balancer.name for balancer in snapshot.balancers if balancer.failover),
-    would_repair_target=_is_dead_holder,
+    would_repair_target=_is_failing_holder,
 )

@@ -1,6 +1,7 @@
 """Opens a new connection to the virtual address every 20 ms; the servers themselves say which one has answered."""
 
 import asyncio
+import ssl
 import threading
 import time
 from contextlib import ExitStack, suppress
@@ -9,6 +10,7 @@ from typing import Self
 
 from tests.live.hosts.site.clients import ANY_CERTIFICATE
 from tests.live.hosts.site.site import Site
+from tests.live.hosts.site.web_servers import HOST_NAME
 
 INTERVAL_S = 0.02
 CONNECT_TIMEOUT_S = 0.9
@@ -18,7 +20,9 @@ CONNECT_TIMEOUT_S = 0.9
 class Arrivals:
     """Runs in a thread during a `with` block."""
 
-    def __init__(self, site: Site) -> None:
+    def __init__(self, site: Site, interval_s: float = INTERVAL_S, tls: ssl.SSLContext = ANY_CERTIFICATE) -> None:
+        self._interval_s = interval_s
+        self._tls = tls
         self.answers: list[tuple[float, str]] = []
         """When each successful request began, and its server."""
         self.attempts = 0
@@ -47,7 +51,7 @@ class Arrivals:
         async with asyncio.TaskGroup() as group:
             while not self._stopping.is_set():
                 group.create_task(self._send())
-                await asyncio.sleep(INTERVAL_S)
+                await asyncio.sleep(self._interval_s)
 
     async def _send(self) -> None:
         self.attempts += 1
@@ -56,7 +60,7 @@ class Arrivals:
             reader, writer = await asyncio.wait_for(asyncio.open_connection(self._address, 443), CONNECT_TIMEOUT_S)
             with ExitStack() as stack:
                 stack.callback(writer.transport.abort)  # closing TLS would outlast the event loop
-                await writer.start_tls(ANY_CERTIFICATE, ssl_handshake_timeout=5)
+                await writer.start_tls(self._tls, server_hostname=HOST_NAME, ssl_handshake_timeout=5)
                 writer.write(b"GET /name HTTP/1.0\r\n\r\n")
                 answer = (await asyncio.wait_for(reader.read(), 5)).decode()
             if answer.startswith("HTTP/1.1 200"):

@@ -14,41 +14,15 @@ import pytest
 
 from tests.live.hosts.layout import HAPROXY_CONFIG
 from tests.live.hosts.site.arrivals import Arrivals
-from tests.live.hosts.site.clusterfile import make_cluster_file
 from tests.live.hosts.site.database import wait_until
+from tests.live.hosts.site.failover import BALANCERS, configure, list_holders, make_file
 from tests.live.hosts.site.maintenance_runs import kill_at_each_step
 from tests.live.hosts.site.operators import CLUSTER_FILE
 from tests.live.hosts.site.site import Site
 
 pytestmark = [pytest.mark.hosts, pytest.mark.timeout(900)]
 
-BALANCERS = ("lb1", "lb2")
-CONFIG = "/etc/keepalived/keepalived.conf"
 PROMPT = re.compile(r"(?:Type (\S+) to confirm, .*|\[y/N\]|(\[stop\])): $")
-
-
-def make_file(site: Site) -> str:
-    return f"""{make_cluster_file(site.layout, spare=False)}
-[roles.balancer]
-failover = {{ plugin = "keepalived", addresses = ["{site.virtual_address}"] }}
-size = {{ plugin = "systemd", unit = "haproxy.service", live = false }}
-"""
-
-
-def list_holders(site: Site) -> list[str]:
-    return [name for name in BALANCERS if f" {site.virtual_address}/" in site.lab.run(name, "ip", "address")]
-
-
-def configure(site: Site, lines: str, before: str = "") -> None:
-    """Add lines to the instance on both hosts, and make the file readable only for root."""
-    for name in BALANCERS:
-        site.lab.write(
-            name, CONFIG, before + site.lab.run(name, "cat", CONFIG).replace("advert_int", f"{lines}\nadvert_int")
-        )
-        site.lab.run(name, "sh", "-ec", f"chmod 600 {CONFIG}; systemctl stop keepalived")
-    for name in BALANCERS:
-        site.lab.run(name, "systemctl", "start", "keepalived")
-    wait_until("lb1 has the address", lambda: list_holders(site) == ["lb1"])
 
 
 async def patch_all(site: Site, patch: Callable[[str], Awaitable[None]]) -> str:

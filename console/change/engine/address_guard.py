@@ -1,0 +1,135 @@
+"""Keeps the virtual addresses on load balancers that serve clients, in every step and rollback.
+
+1. Right before a load balancer may take addresses again, it is tested: it may have loaded other files since the plan.
+2. A step that may move an address is watched (move_watch.py). If clients fail, it is rolled back at once.
+3. That rollback brings the address back, also if the former holder would not take it from a running host. The other
+   hosts then leave the election for a moment.
+
+Example: with `nopreempt`, clients fail after `stop lb1` has moved the address to lb2. The rollback starts the failover
+program on lb1. By rule 3, it also stops that on lb2, and starts it again once lb1 has the address.
+"""
+
+import time
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+
+from console.change.actions.balancers.handover import check_rejoin
+from console.change.actions.balancers.operations import StartOrStopFailoverService
+from console.change.actions.balancers.proofs import FailoverServiceInState
+from console.change.engine.move_watch import MoveWatch
+from console.change.engine.state_keeper import StateKeeper
+from console.change.model.evaluation import evaluate_checks
+from console.change.model.operation import Operation
+from console.change.model.plan import Step
+from console.change.model.proof import ProofResult, is_outdated
+from console.cluster.fault_tolerance.virtual_addresses import find_failover_status, list_virtual_addresses
+from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.failover import FailoverStatus
+from console.cluster.text import join_names
+from console.polling.polling import Poller
+from console.ports.protocols import Verb
+from console.system.waiting import wait_until
+
+RETURN_TIMEOUT_S = 20.0
+
+
+class AddressGuard:
+    """For one run. It does nothing for steps that move no address."""
+
+    def __init__(self, poller: Poller, sender: StateKeeper) -> None:
+        self._poller = poller
+        self._sender = sender
+        self._watch: MoveWatch | None = None
+
+    @property
+    def failure(self) -> str:
+        """How clients have failed after the present step; empty if that has not been found."""
+        return self._watch.failure if self._watch else ""
+
+    def find_failure(self, snapshot: Snapshot) -> str:
+        return self._watch.find_failure(snapshot) if self._watch else ""
+
+    async def find_rejoin_problem(self, op: Operation) -> str:
+        """Rule 1. While clients fail after a move, there is no time for it, and the former holder has just worked."""
+        if not isinstance(op, StartOrStopFailoverService) or op.verb != "start" or self.failure:
+            return ""
+        snapshot = await self._poller.read_standbys()
+        return evaluate_checks(check_rejoin(snapshot, op.node, op.pool_restore), success="").message
+
+    @asynccontextmanager
+    async def watch_step(self, step: Step) -> AsyncIterator[None]:
+        """Rule 2; the block includes the rollback."""
+        self._watch = self._make_watch(step)
+        if self._watch is None:
+            yield
+            return
+        async with self._watch.send_requests():
+            yield
+            if self.failure:
+                await self._watch.wait_for_recovery()
+                await self._poller.read_probes()  # the result of the run counts all their failures
+        self._watch = None
+
+    async def wait_for_clients(self) -> None:
+        """After the proof of a move: until it is known whether clients are served."""
+        if self._watch:
+            await self._watch.wait_for_decision()
+
+    async def bring_addresses_back(self, number: int, undo: Operation) -> str:
+        """Rule 3, after the rollback has been sent. Returns what is not as before the step. Raises LockLost."""
+        if not (self._watch and self.failure and isinstance(undo, StartOrStopFailoverService)):
+            return ""
+        own = find_failover_status(self._watch.before, undo.node)
+        if own is None or not own.held_addresses:
+            return ""
+        began_s = time.monotonic()
+        rivals = _list_rivals(self._watch.before, own)
+        for rival in rivals:
+            await self._send(number, rival, "stop", f"return the address to {own.node}: stop {rival.title}")
+        problems = []
+        if not await wait_until(lambda: self._holds_again(own, began_s), RETURN_TIMEOUT_S):
+            problems.append(f"{join_names(own.held_addresses)} did not return to {own.node}")
+        for rival in rivals:
+            if not (result := await self._start_again(number, rival)).is_satisfied:
+                problems.append(f"{result.message}; run `start {rival.node}`")
+        return "; ".join(problems)
+
+    def _make_watch(self, step: Step) -> MoveWatch | None:
+        if not isinstance(op := step.op, StartOrStopFailoverService) or step.undo is None:
+            return None
+        if op.verb == "start":
+            return MoveWatch(self._poller, joining_node=op.node)
+        own = find_failover_status(self._poller.snapshot(), op.node)
+        return MoveWatch(self._poller) if own and own.held_addresses else None
+
+    def _holds_again(self, before: FailoverStatus, began_s: float) -> bool:
+        now = find_failover_status(self._poller.snapshot(), before.node)
+        if now is None or is_outdated(now.age_s, time.monotonic() - began_s):
+            return False
+        return set(before.held_addresses) <= set(now.held_addresses)
+
+    async def _start_again(self, number: int, host: FailoverStatus) -> ProofResult:
+        await self._send(number, host, "start", f"start {host.title} again")
+        began_s = time.monotonic()
+        proof = FailoverServiceInState(host.node, is_failover_running=True)
+        return await wait_until(
+            lambda: proof.evaluate(self._poller.snapshot(), time.monotonic() - began_s),
+            RETURN_TIMEOUT_S,
+            holds=lambda result: result.is_satisfied,
+        )
+
+    async def _send(self, number: int, host: FailoverStatus, verb: Verb, description: str) -> None:
+        op = StartOrStopFailoverService(host.node, verb)
+        await self._sender.send(number, op, description, RETURN_TIMEOUT_S, rolls_back=True)
+
+
+def _list_rivals(snapshot: Snapshot, holder: FailoverStatus) -> list[FailoverStatus]:
+    """The hosts from which it would not take its addresses back by itself."""
+    rivals = {}
+    for shared in list_virtual_addresses(snapshot, holder.node):
+        own = holder.find_router(shared.address) if holder.node in shared.holders else None
+        for host in shared.list_candidates(without=holder.node):
+            other = host.find_router(shared.address)
+            if own and other and not (own.preempts and own.priority > other.priority):
+                rivals[host.node] = host
+    return list(rivals.values())

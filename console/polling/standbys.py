@@ -1,0 +1,62 @@
+"""Reads whether each load balancer would serve the clients of its virtual addresses."""
+
+import time
+from collections.abc import Callable
+
+from console.cluster.merging.observation_store import ObservationStore
+from console.cluster.snapshot import Balancer, Health, Snapshot
+from console.cluster.views import StandbysView
+from console.instances.plugin_instances import PluginInstances
+from console.instances.prober import count_answer
+from console.instances.standby_prober import StandbyProber
+from console.polling.pace import AdaptiveInterval
+from console.polling.source import PolledSource
+from console.ports.protocols import ProbeReply
+from console.system.waiting import wait_until
+from console.values.freshness import is_not_read_yet
+
+INTERVAL_FACTOR = 15.0
+"""Times the interval of the probes: each read is a request and a command for each load balancer."""
+ATTENTIVE_INTERVAL_FACTOR = 2.5
+MAX_ATTENTIVE_INTERVAL_S = 10.0
+"""While a change of a load balancer is planned or runs."""
+FIRST_READ_TIMEOUT_S = 6.0
+"""The longest wait for the virtual addresses, which decide which load balancers are compared."""
+
+
+class StandbySource(PolledSource):
+    """One source for all load balancers, because each is compared with its peers at the same moment."""
+
+    def __init__(
+        self, plugins: PluginInstances, store: ObservationStore, probes_s: float, get_snapshot: Callable[[], Snapshot]
+    ) -> None:
+        pace = AdaptiveInterval(probes_s * ATTENTIVE_INTERVAL_FACTOR, probes_s * INTERVAL_FACTOR)
+        super().__init__(self._probe, StandbysView(), pace, background=True)
+        addresses = {node.name: node.address for node in store.layout.nodes}
+        self.prober = StandbyProber(plugins, addresses, self._count_reply)
+        self._store = store
+        self._get_snapshot = get_snapshot
+        if self.prober.has_work:
+            store.expect_standby_results()
+
+    @property
+    def name(self) -> str:
+        return "the standbys"
+
+    def get_interval_s(self, *, is_needed_by_plan: bool) -> float:
+        """A fault is read more often too, so that its finding ends soon after the repair."""
+        if is_needed_by_plan:
+            return min(self.pace.min_interval_s, MAX_ATTENTIVE_INTERVAL_S)
+        return self.pace.min_interval_s if self.prober.faulty_nodes else self.pace.interval_s
+
+    async def _probe(self) -> StandbysView:
+        balancers = await wait_until(lambda: self._get_snapshot().balancers, FIRST_READ_TIMEOUT_S, holds=_are_read)
+        hosts = [b.failover for b in balancers if b.failover and b.health is Health.UP]
+        return StandbysView(results=tuple(await self.prober.probe(hosts)))
+
+    def _count_reply(self, balancer: str, reply: ProbeReply) -> None:
+        self._store.add_own_requests(balancer, count_answer(reply), time.monotonic())
+
+
+def _are_read(balancers: tuple[Balancer, ...]) -> bool:
+    return not any(is_not_read_yet(b) or is_not_read_yet(b.failover) for b in balancers if b.failover)

@@ -1,0 +1,188 @@
+"""A standby is tested before anything relies on it, and an address returns if clients fail after its move."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from pathlib import Path
+
+import pytest
+
+from console.change.model.plan import describe_blocking_checks
+from console.cluster.snapshot import ProbeFailure
+from console.cluster.verdict.next_step import suggest_next_step
+from console.ports.protocols import ProbeReply
+from console.session import Session
+from console.system.waiting import wait_until
+from console.values.outcome import Outcome
+from plugins.memory import World
+from plugins.memory.election import VIRTUAL_ADDRESS
+from tests.change.action_cases import start_confirmed
+from tests.change.actions.balancers.pair import make_plan, open_pair, run_action
+from tests.change.engine.test_service_guard import send_traffic
+from tests.change.memory_session import memory_session
+
+pytestmark = pytest.mark.virtual_time(step_s=0.25)
+
+EXPIRED = ProbeReply(failure=ProbeFailure.EXPIRED, reason="TLS: certificate has expired")
+NO_CHAIN = ProbeReply(failure=ProbeFailure.UNREACHED, reason="TLS: unable to get local issuer certificate")
+ERROR = ProbeReply(failure=ProbeFailure.ERROR, reason="HTTP 503", status=503)
+FORBIDDEN = ProbeReply(reason="HTTP 403", status=403, is_inconclusive=True)
+LIMITED = ProbeReply(failure=ProbeFailure.ERROR, reason="HTTP 429", status=429)
+SILENT = ProbeReply(failure=ProbeFailure.UNREACHED, reason="no answer within 3 s")
+REFUSED = ProbeReply(failure=ProbeFailure.UNREACHED, reason="connection refused")
+
+
+@asynccontextmanager
+async def open_site(folder: Path) -> AsyncIterator[tuple[Session, World]]:
+    probe = f'[[probes]]\nname = "site"\nplugin = "memory"\nworld = "{folder.name}"\n'
+    async with memory_session(folder, name=folder.name, more=probe, failover=True) as opened:
+        yield opened
+
+
+def damage(world: World, name: str, reply: ProbeReply) -> None:
+    world.vrrp_election.replies |= {(name, name): reply, (name, VIRTUAL_ADDRESS): reply}
+
+
+async def read_refusal(session: Session, action: str, target: str) -> str:
+    return describe_blocking_checks((await make_plan(session, action, target)).blocking_checks)
+
+
+async def run_to_end(session: Session, action: str) -> tuple[Outcome | None, str]:
+    run = start_confirmed(session, await make_plan(session, action, "lb1"))
+    return await run.wait(), f"{run.events[-1].message}. {run.client_impact.describe()}"
+
+
+async def test_an_ordinary_standby_passes(tmp_path: Path) -> None:
+    async with open_site(tmp_path) as (session, _):
+        checks = (await make_plan(session, "move-address", "lb1")).checks
+        assert "test request to lb2" in [check.name for check in checks]
+        assert all(check.ok for check in checks)
+        outcome, text = await run_to_end(session, "restart")
+        assert (outcome, "test request" in text) == (Outcome.DONE, False)
+
+
+@pytest.mark.parametrize("reply", [EXPIRED, NO_CHAIN, ERROR, FORBIDDEN], ids=lambda reply: reply.reason)
+async def test_a_fault_is_found_by_a_plan_and_refuses_it(tmp_path: Path, reply: ProbeReply) -> None:
+    async with open_site(tmp_path) as (session, world):
+        damage(world, "lb2", reply)
+        for action in ("move-address", "stop", "restart"):
+            refusal = await read_refusal(session, action, "lb1")
+            assert f"test request to lb2: {reply.reason}" in refusal
+        assert "`restart lb2`" in refusal
+        assert not await read_refusal(session, "restart", "lb2")
+        world.supports_live_resize = False
+        resize = await make_plan(session, "resize", "lb1", cpus=4)
+        assert reply.reason in describe_blocking_checks(resize.blocking_checks)
+
+
+@pytest.mark.thorough
+async def test_a_fault_is_a_finding_until_its_repair(tmp_path: Path) -> None:
+    async with open_site(tmp_path) as (session, world):
+        await asyncio.sleep(20)
+        damage(world, "lb2", EXPIRED)
+        await asyncio.sleep(40)
+        assert [finding.key for finding in session.snapshot.findings] == [("standby-failing", "lb2")]
+        assert session.snapshot.fault_tolerance.balancers == 0
+        world.vrrp_election.replies.clear()
+        await asyncio.sleep(8)
+        assert (session.snapshot.findings, session.snapshot.fault_tolerance.balancers) == ((), 1)
+
+
+async def test_a_fault_after_the_confirmation_refuses_the_run(tmp_path: Path) -> None:
+    async with open_site(tmp_path) as (session, world):
+        plan = await make_plan(session, "stop", "lb1")
+        damage(world, "lb2", EXPIRED)
+        assert (await start_confirmed(session, plan).wait(), world.command_log) == (Outcome.REFUSED, [])
+
+
+@pytest.mark.parametrize(
+    ("replies", "listeners", "result", "text"),
+    [
+        ({"lb2": REFUSED}, {"lb2": (VIRTUAL_ADDRESS,)}, "warning", "only on the virtual address"),
+        ({"lb2": NO_CHAIN}, {"lb2": (VIRTUAL_ADDRESS, "192.0.2.2")}, "warning", "only on the virtual address"),
+        ({"lb2": SILENT}, {}, "warning", "this console cannot reach"),
+        ({"lb2": LIMITED}, {}, "warning", "HTTP 429"),
+        ({"lb1": NO_CHAIN, "lb2": NO_CHAIN}, {}, "warning", "no other load balancer does better"),
+        ({"lb1": REFUSED, "lb2": EXPIRED}, {"lb1": (VIRTUAL_ADDRESS,)}, "failed", "expired"),
+        ({"lb2": REFUSED}, {"lb2": ()}, "failed", "nothing listens on port 443"),
+        ({}, {"lb2": ("192.0.2.2",)}, "failed", "nothing listens on port 443"),
+        ({"lb1": NO_CHAIN}, {}, "ok", "answered"),
+    ],
+)
+async def test_only_what_clients_would_meet_is_a_fault(
+    tmp_path: Path, replies: dict[str, ProbeReply], listeners: dict[str, tuple[str, ...]], result: str, text: str
+) -> None:
+    async with open_site(tmp_path) as (session, world):
+        world.vrrp_election.replies |= {(name, name): reply for name, reply in replies.items()}
+        world.vrrp_election.listeners |= listeners
+        [check] = (c for c in (await make_plan(session, "stop", "lb1")).checks if c.name == "test request to lb2")
+        assert (check.result, text in check.actual) == (result, True)
+        assert bool(session.poller.snapshot().findings) == (result == "failed")
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("preempts", [True, False])
+async def test_the_address_leaves_a_faulty_holder_until_its_repair(tmp_path: Path, preempts: bool) -> None:
+    async with open_site(tmp_path) as (session, world):
+        world.vrrp_election.configure(preempts=preempts)
+        damage(world, "lb1", EXPIRED)
+        await asyncio.sleep(6)
+        step = suggest_next_step(session.snapshot.findings[0], session.snapshot)
+        await run_action(session, step.action, step.target)
+        assert world.vrrp_election.elect_master_hosts() == ["lb2"]
+        assert "test request to lb1: TLS" in await read_refusal(session, "start", "lb1")
+        assert session.snapshot.findings[0].code == "standby-failing"
+        world.vrrp_election.replies.clear()
+        await run_action(session, "start", "lb1")
+
+
+@pytest.mark.parametrize(("action", "preempts", "reply"), [("stop", True, EXPIRED), ("move-address", False, SILENT)])
+async def test_the_address_returns_if_clients_fail(
+    tmp_path: Path, action: str, preempts: bool, reply: ProbeReply
+) -> None:
+    async with open_site(tmp_path) as (session, world):
+        election = world.vrrp_election
+        election.configure(preempts=preempts)
+        election.replies["lb2", VIRTUAL_ADDRESS] = reply
+        outcome, text = await run_to_end(session, action)
+        assert (outcome, election.elect_master_hosts(), election.stopped_hosts) == (Outcome.FAILED, ["lb1"], set())
+        assert f"clients failed after step 2 (site: {reply.reason})" in text
+        assert "test requests to the site failed" in text
+        assert ("lb2: stop failover" in world.command_log) != preempts
+        assert "lb1: systemctl stop lb1" not in world.command_log
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("address", "text"), [("lb1", "test request to lb1"), (VIRTUAL_ADDRESS, "clients failed")])
+async def test_a_load_balancer_that_restarts_with_a_fault_stays_out(tmp_path: Path, address: str, text: str) -> None:
+    async with open_site(tmp_path) as (session, world):
+        world.service_start_stop_delay_s = 1.0
+        running = asyncio.ensure_future(run_to_end(session, "restart"))
+        assert await wait_until(lambda: "lb1" in world.stopped_nodes, 60)
+        world.vrrp_election.replies["lb1", address] = EXPIRED
+        outcome, message = await running
+        assert (outcome, text in message) == (Outcome.PARTIAL, True)
+        assert (world.vrrp_election.elect_master_hosts(), world.stopped_nodes) == (["lb2"], set())
+        world.vrrp_election.replies.clear()
+        await run_action(session, "reload", "lb1")
+        await run_action(session, "start", "lb1")
+        assert world.vrrp_election.elect_master_hosts() == ["lb1"]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("reply", "outcome"), [(SILENT, Outcome.DONE), (NO_CHAIN, Outcome.FAILED)])
+async def test_served_clients_outweigh_only_a_missing_answer(
+    tmp_path: Path, reply: ProbeReply, outcome: Outcome
+) -> None:
+    async with open_site(tmp_path) as (session, world), send_traffic(session, world, lambda _: False):
+        world.vrrp_election.replies["lb2", VIRTUAL_ADDRESS] = reply
+        assert (await run_to_end(session, "move-address"))[0] is outcome
+
+
+@pytest.mark.thorough
+async def test_without_probes_counted_errors_return_the_address(tmp_path: Path) -> None:
+    async with open_pair(tmp_path) as (session, world):
+        election = world.vrrp_election
+        async with send_traffic(session, world, lambda _: election.master_host == "lb2"):
+            outcome, text = await run_to_end(session, "move-address")
+        assert (outcome, "the new holder counts errors" in text, election.master_host) == (Outcome.FAILED, True, "lb1")
