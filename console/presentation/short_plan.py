@@ -102,7 +102,7 @@ def _present_problems(checks: Iterable[Check], width: int) -> Iterator[Line]:
         yield from wrap(Span(f"{MARK_BY_LEVEL[level]} ", level), Span(_describe_problem(check)), width)
         if check.preparation:
             yield from present_preparation(check.preparation, width)
-        if check.fix:
+        elif check.fix:
             yield from wrap(Span("  fix: ", StatusLevel.QUIET), Span(abridge(check.fix)), width)
 
 

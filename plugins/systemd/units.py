@@ -53,6 +53,8 @@ async def read_properties(
     if properties.get("LoadState") in ("not-found", "masked", "error", "bad-setting"):
         state = properties["LoadState"].replace("-", " ")
         fix = "run `systemctl list-units --type=service` there for the names"
+        if state == "not found":
+            fix += ", and set `unit` in the cluster file"
         raise UnitNotLoadedError(f"unit {unit} on {commands.host_label}: {state}; {fix}", properties)
     if missing := [name for name in names if name not in properties]:
         raise ReadError(f"systemctl on {commands.host_label} did not report {', '.join(missing)} of {unit}")

@@ -37,6 +37,7 @@ async def test_a_unit_that_is_not_there_is_unknown_with_where_to_look() -> None:
     assert (
         view.reason
         == "unit mongo.service on db1: not found; run `systemctl list-units --type=service` there for the names"
+        ", and set `unit` in the cluster file"
     )
 
 

@@ -3,6 +3,9 @@
 from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
+from console.change.actions.members.fixes import (
+    suggest_more_members,
+)
 from console.change.model.plan import Check, PlanError
 from console.cluster.fault_tolerance.candidates import list_up_to_date_members
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
@@ -32,7 +35,13 @@ def check_inspection_succeeded(inspection: Inspection, found: str) -> Check:
     """Its facts were read, and may be changed."""
     name = f"{inspection.request.topic} of {inspection.request.member}"
     problem = inspection.problem
-    return Check(name=name, ok=not problem, actual=problem or found, expected="accessible")
+    return Check(
+        name=name,
+        ok=not problem,
+        actual=problem or found,
+        expected="accessible",
+        fix="correct this on its host or in the cluster file; `watchkeeper config test` tests the access",
+    )
 
 
 def check_machine_is_proved(snapshot: Snapshot, member: Member) -> tuple[Check, ...]:
@@ -72,7 +81,7 @@ def check_other_data_copies(snapshot: Snapshot, name: str) -> Check:
         ok=0 < majority <= len(copies),
         actual=join_names(copies) if copies else f"none: {name} may have the only current copy",
         expected=f"at least {majority}, a majority",
-        fix="start, repair or add other members first",
+        fix=suggest_more_members(snapshot.replica_set, name),
     )
 
 

@@ -3,11 +3,13 @@
 from collections.abc import Iterator
 
 from msgspec import field
-from msgspec.structs import replace
 
 from console.change.actions.maintenance.checks import check_other_data_copies, list_other_data_copies
 from console.change.actions.members import configuration as members
 from console.change.actions.members.candidate import check_oplog_covers_sync
+from console.change.actions.members.fixes import (
+    NETWORK_FIX,
+)
 from console.change.actions.members.stop_checks import check_stop_is_safe_for_data
 from console.change.actions.nodes.proofs import HasServiceState, MemberCaughtUp
 from console.change.model.evaluation import evaluate_checks, make_failed_inspection_result
@@ -36,15 +38,14 @@ def check_data_is_redundant(snapshot: Snapshot, name: str) -> Iterator[Check]:
         if after.replica_set.term != snapshot.replica_set.term or not check_other_data_copies(after, name).ok:
             value = f"the Primary needs {name} to reach a majority"
             limit = "no broken links"
-            yield Check(name="network between the members", ok=False, actual=value, expected=limit)
+            yield Check(name="network between the members", ok=False, actual=value, expected=limit, fix=NETWORK_FIX)
     yield members.check_primary(snapshot.replica_set)
     if is_primary:
         fix = "run `step-down` first"
         yield Check(name=f"role of {name}", ok=False, actual="Primary", expected="not Primary", fix=fix)
     yield from check_stop_is_safe_for_data(snapshot, name)
     if sources := list_other_data_copies(snapshot, name):
-        coverage = check_oplog_covers_sync(snapshot.replica_set, sources)
-        yield replace(coverage, fix="run `resize-oplog` for the others first")
+        yield check_oplog_covers_sync(snapshot.replica_set, sources)
 
 
 class DataIsRedundant(Immutable, Proof, tag="DataDispensable"):

@@ -86,7 +86,13 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 def _check_operation(operation: RunningOperation | None) -> Check:
     problem = operation.kill_refusal_reason if operation else "not found: it has ended, or the member was restarted"
     expected = "a running operation of a client"
-    return Check(name="operation", ok=not problem, actual=problem or "running", expected=expected)
+    return Check(
+        name="operation",
+        ok=not problem,
+        actual=problem or "running",
+        expected=expected,
+        fix="choose another of the running operations",
+    )
 
 
 def _add_id(request: InspectionRequest, parameters: Mapping[str, ParameterValue]) -> InspectionRequest | None:

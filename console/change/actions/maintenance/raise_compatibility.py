@@ -15,6 +15,10 @@ from console.change.actions.maintenance.versions import (
 )
 from console.change.actions.members import configuration as members
 from console.change.actions.members.configuration_proofs import was_seen_within
+from console.change.actions.members.fixes import (
+    PERMISSION_FIX,
+    suggest_set_fix,
+)
 from console.change.model.action import Action, ParameterValue
 from console.change.model.evaluation import evaluate_checks
 from console.change.model.plan import Check, Plan, Step
@@ -94,8 +98,20 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         plan,
         checks=(
             *plan.checks,
-            Check(name="compatibility version", ok=is_lower, actual=current or "unknown", expected=f"below {series}"),
-            Check(name="permission to change it", ok=not problem, actual=problem or "yes", expected="yes"),
+            Check(
+                name="compatibility version",
+                ok=is_lower,
+                actual=current or "unknown",
+                expected=f"below {series}",
+                fix="upgrade the members first" if current else suggest_set_fix(snapshot.replica_set),
+            ),
+            Check(
+                name="permission to change it",
+                ok=not problem,
+                actual=problem or "yes",
+                expected="yes",
+                fix=PERMISSION_FIX if primary else suggest_set_fix(snapshot.replica_set),
+            ),
         ),
         steps=(step,),
         impact=assess_no_downtime_change(snapshot, f"versions before {series} will no longer start on this data"),
@@ -107,7 +123,8 @@ def _check_members(snapshot: Snapshot, series: str) -> Iterator[Check]:
     for member in list_configured_members(snapshot):
         fix = "it would be cut off: finish the runbook `upgrade-mongodb` first"
         is_older = to_release_series(member.version) not in ("", series)
-        yield replace(check_member_version(snapshot, member.name, series), fix=fix if is_older else "")
+        check = check_member_version(snapshot, member.name, series)
+        yield replace(check, fix=fix) if is_older else check
         yield from members.check_backup_lock(member)
 
 

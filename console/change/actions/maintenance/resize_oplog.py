@@ -8,6 +8,9 @@ from msgspec import field
 from console.change.actions.maintenance import checks
 from console.change.actions.maintenance.operations import ResizeOplog, SaveOplogRetention
 from console.change.actions.members import configuration as members
+from console.change.actions.members.fixes import (
+    UNREAD_FIX,
+)
 from console.change.model.action import (
     Action,
     CurrentParameterValue,
@@ -150,6 +153,7 @@ def _check_config(name: str, oplog: OplogInfo, required: bool) -> Check:
         ok=not oplog.config_problem,
         actual=oplog.config_problem or oplog.config_path,
         expected="writable, as a restart would forget the hours",
+        fix="correct this, or use --size, which needs no file" if required else "",
         is_warning_only=not required,
     )
 
@@ -161,7 +165,13 @@ def _check_disk(member: Member, oplog: OplogInfo, size_bytes: int, hours: float)
     name = f"free disk space of {member.name}"
     rate = _estimate_bytes_per_s(member, oplog)
     if member.disk_bytes is None or member.disk_used_bytes is None or rate is None:
-        yield Check(name=name, ok=False, actual="the disk or the rate of writes is not measured", expected="known")
+        yield Check(
+            name=name,
+            ok=False,
+            actual="the disk or the rate of writes is not measured",
+            expected="known",
+            fix=UNREAD_FIX,
+        )
         return
     growth_bytes = max(0, max(size_bytes, int(rate * hours * 3600)) - oplog.used_bytes)
     free_bytes = member.disk_bytes - member.disk_used_bytes
@@ -181,13 +191,25 @@ def _check_shrinking(
     """No member may lose the entries that it has yet to copy."""
     copies = [other for other in snapshot.replica_set.members if other.configured and other.data_bearing]
     absent = [m.name for m in copies if m.lag_s is None or not members.check_member_state(m, checks.SERVING_STATES).ok]
-    yield Check(name="members that do not replicate", ok=not absent, actual=join_names(absent), expected="none")
+    yield Check(
+        name="members that do not replicate",
+        ok=not absent,
+        actual=join_names(absent),
+        expected="none",
+        fix=f"keep the size until {join_names(absent)} can replicate again",
+    )
     rate = _estimate_bytes_per_s(member, oplog)
     window_s = max(hours * 3600, size_bytes / rate if rate else 0.0)
     needed_s = max(MIN_WINDOW_S, *(WINDOW_SAFETY_FACTOR * max(other.lag_s or 0.0, other.delay_s) for other in copies))
     value = format_rounded_duration(window_s) if window_s else "unknown"
     limit = f"at least {format_rounded_duration(needed_s)}"
-    yield Check(name="oplog window afterwards", ok=window_s >= needed_s, actual=value, expected=limit)
+    yield Check(
+        name="oplog window afterwards",
+        ok=window_s >= needed_s,
+        actual=value,
+        expected=limit,
+        fix="choose a larger --size, or more --hours",
+    )
 
 
 def _make_steps(name: str, oplog: OplogInfo, size_bytes: int, hours: float, stores: bool) -> Iterator[Step]:

@@ -28,6 +28,9 @@ from console.change.actions.maintenance.data_proofs import (
 from console.change.actions.maintenance.operations import MoveDataFilesAside
 from console.change.actions.members import configuration as members
 from console.change.actions.members.candidate import describe_sync_duration
+from console.change.actions.members.fixes import (
+    UNREAD_FIX,
+)
 from console.change.actions.nodes.checks import check_service, check_service_permission
 from console.change.actions.nodes.operations import StartOrStopService
 from console.change.actions.nodes.proofs import HasServiceState
@@ -104,6 +107,8 @@ def _check_node(node: Node) -> Iterator[Check]:
 def _check_directory(name: str, data: DataDirectoryInfo) -> Iterator[Check]:
     if data.old_data_state is not OldDataState.NONE:
         fix = f"run `delete-old-data {name}` first"
+        if data.old_data_state is OldDataState.PARTLY_MOVED:
+            fix = "resume or roll back the unfinished resync"
         yield Check(
             name="data of an earlier resync", ok=False, actual=data.old_data_state.value, expected="none", fix=fix
         )
@@ -114,7 +119,13 @@ def _check_free_space(name: str, data: DataDirectoryInfo) -> Check:
     label = f"free disk space of {name}"
     free = format_bytes(data.free_bytes)
     if data.primary_data_bytes is None:
-        return Check(name=label, ok=False, actual=free, expected="the size of the Primary's data, which is unknown")
+        return Check(
+            name=label,
+            ok=False,
+            actual=free,
+            expected="the size of the Primary's data, which is unknown",
+            fix=UNREAD_FIX,
+        )
     needed_bytes = int(data.primary_data_bytes * DISK_SAFETY_FACTOR) + PREALLOCATED_JOURNAL_BYTES
     limit = f"at least {format_bytes(needed_bytes)}, as the old data stays"
     return Check(
@@ -186,7 +197,13 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     result = proof.evaluate(snapshot, inf)
     data = snapshot.get_inspection(proof.inspection_request).data_directory
     name = f"data directory of {plan.target}"
-    directory = Check(name=name, ok=not result.is_data_missing, actual=result.message, expected="that of the plan")
+    directory = Check(
+        name=name,
+        ok=not result.is_data_missing,
+        actual=result.message,
+        expected="that of the plan",
+        fix="check `ssh` of its node, and that its data disk is mounted; or else close this run",
+    )
     node = find_node(snapshot, plan.target)
     has_started = result.is_satisfied and node.service_state is ServiceState.RUNNING
     # Without a Primary the size is unknown, and the member must be able to start: its vote may be needed.

@@ -49,7 +49,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     plan = Plan(
         title=f"Rotate the certificates of {target}",
         checks=(
-            replace(state, fix=fix if member.certificate_expired else ""),
+            replace(state, fix=fix) if member.certificate_expired else state,
             checks.check_inspection_succeeded(inspection, _describe(facts.in_use) if facts else ""),
         ),
         impact=checks.assess_no_downtime_change(snapshot),

@@ -4,6 +4,11 @@ import re
 from collections.abc import Iterator
 
 from console.change.actions.members import configuration as members
+from console.change.actions.members.fixes import (
+    UNREAD_FIX,
+    suggest_member_fix,
+    suggest_set_fix,
+)
 from console.change.model.plan import Check
 from console.cluster.fault_tolerance.candidates import is_caught_up
 from console.cluster.snapshot import Member, Snapshot
@@ -46,6 +51,7 @@ def check_member_version(snapshot: Snapshot, name: str, version: str) -> Check:
         ok=_runs_version(member, version) and not fault,
         actual=", ".join(filter(None, (member.version or "unknown", fault))),
         expected=f"{version or 'known'}, up and caught up",
+        fix=suggest_member_fix(member) if fault else f"install that version on {name}, and restart it",
     )
 
 
@@ -53,7 +59,7 @@ def check_all_versions(snapshot: Snapshot, version: str) -> Check:
     """The first member that does not run this version, if there is one."""
     results = [check_member_version(snapshot, member.name, version) for member in list_configured_members(snapshot)]
     found = join_names(result.actual for result in results)
-    summary = Check(name="version of every member", ok=bool(results), actual=found, expected=version)
+    summary = Check(name="version of every member", ok=bool(results), actual=found, expected=version, fix=UNREAD_FIX)
     return next((result for result in results if not result.ok), summary)
 
 
@@ -62,7 +68,11 @@ def check_upgrade_path(snapshot: Snapshot, version: str) -> Check:
     problem = next(_list_obstacles(snapshot, version), "")
     running = join_names(member.version for member in list_configured_members(snapshot))
     return Check(
-        name=f"upgrade to {version}", ok=not problem, actual=problem or f"from {running}", expected="supported"
+        name=f"upgrade to {version}",
+        ok=not problem,
+        actual=problem or f"from {running}",
+        expected="supported",
+        fix=suggest_set_fix(snapshot.replica_set, otherwise="upgrade one series at a time"),
     )
 
 

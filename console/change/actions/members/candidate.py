@@ -2,6 +2,10 @@
 
 from collections.abc import Iterator
 
+from console.change.actions.members.fixes import (
+    UNREAD_FIX,
+    suggest_set_fix,
+)
 from console.change.model.abridged import Abridged
 from console.change.model.listing import format_sizes
 from console.change.model.plan import Check
@@ -76,6 +80,7 @@ def _check_active_votes(members: list[Member]) -> Check:
         ok=not joining,
         actual=f"not active yet: {join_names(joining)}" if joining else "all active",
         expected="all active, as MongoDB adds one voting member at a time",
+        fix=f"wait until {join_names(joining)} has copied all data",
     )
 
 
@@ -85,7 +90,7 @@ def _check_health(spare: SpareMember) -> Check:
         ok=spare.health is Health.UP and spare.age_s is not None and spare.age_s <= MAX_CANDIDATE_STATE_AGE_S,
         actual=describe_last_observation(spare.health, spare.age_s, spare.reason),
         expected=f"up, seen within {MAX_CANDIDATE_STATE_AGE_S:g} s",
-        fix="" if spare.health is Health.UP else START_FIX,
+        fix=UNREAD_FIX if spare.health is Health.UP else START_FIX,
     )
 
 
@@ -96,6 +101,7 @@ def _check_set_name(spare: SpareMember) -> Check:
         ok=spare.awaits_config is True and not spare.set_name,
         actual=spare.set_name or labels[spare.awaits_config],
         expected="none, and started with --replSet",
+        fix="choose a host that is in no replica set" if spare.set_name else START_FIX,
     )
 
 
@@ -111,7 +117,7 @@ def _check_data(spare: SpareMember) -> Check:
         ok=spare.empty is True or spare.former is True,
         actual=value,
         expected="none or this one",
-        fix="otherwise empty its data directory and restart it" if spare.empty is False else "",
+        fix="otherwise empty its data directory and restart it" if spare.empty is False else UNREAD_FIX,
     )
 
 
@@ -162,6 +168,7 @@ def _check_identity(members: list[Member], spare: SpareMember) -> Check:
         ok=not same and not unknown and bool(spare.process_id),
         actual=value,
         expected="not a member yet, under any hostname",
+        fix="choose another host" if same else UNREAD_FIX,
     )
 
 
@@ -175,6 +182,7 @@ def _check_connections(members: list[Member], spare: SpareMember) -> Check:
         ok=bool(results) and not failures,
         actual="; ".join(failures) or f"{join_names(results)} can connect",
         expected="all can connect, tested through their [shell]",
+        fix="correct DNS, the firewall or its bindIp" if False in results.values() else UNREAD_FIX,
     )
 
 
@@ -186,6 +194,7 @@ def _check_loopback(members: list[Member], spare: SpareMember) -> Check:
         ok=len(local) == (len(members) if is_local else 0),
         actual=f"{len(local)} of {len(members)}; {spare.address} is {'one' if is_local else 'not one'}",
         expected="all or none, as MongoDB refuses a mixture",
+        fix=f"correct `address` of {spare.name} in the cluster file",
     )
 
 
@@ -196,6 +205,7 @@ def check_version(primary: Member | None, spare: SpareMember) -> Check:
         ok=bool(required) and _to_release_series(spare.version) == required,
         actual=spare.version or "unknown",
         expected=f"{required}, like the Primary" if required else "unknown, there is no Primary",
+        fix=f"install version {required} on {spare.name}" if required and spare.version else UNREAD_FIX,
     )
 
 
@@ -206,6 +216,7 @@ def _check_compatibility(primary: Member | None, spare: SpareMember) -> Check:
         ok=bool(required and spare.compatibility) and _parse_version(required) <= _parse_version(spare.compatibility),
         actual=spare.compatibility or "unknown",
         expected=f"{required} or later" if required else "unknown for the Primary",
+        fix="install the version of the Primary there" if required and spare.compatibility else UNREAD_FIX,
     )
 
 
@@ -216,6 +227,7 @@ def _check_clock(spare: SpareMember) -> Check:
         ok=skew_s is not None and abs(skew_s) <= MAX_CLOCK_SKEW_S,
         actual="unknown" if skew_s is None else f"{abs(skew_s):.1f} s {'ahead' if skew_s > 0 else 'behind'}",
         expected=f"at most {MAX_CLOCK_SKEW_S:g} s",
+        fix=UNREAD_FIX if skew_s is None else "synchronise the clocks of both hosts with NTP",
     )
 
 
@@ -225,7 +237,13 @@ def check_oplog_covers_sync(replica_set: ReplicaSet, sources: list[Member]) -> C
     estimate_s = _estimate_sync_duration_s(replica_set)
     window_s = oplog.find_min_window_s(sources)
     if estimate_s is None:
-        return Check(name=label, ok=False, actual="the size of the data is unknown", expected="known")
+        return Check(
+            name=label,
+            ok=False,
+            actual="the size of the data is unknown",
+            expected="known",
+            fix=suggest_set_fix(replica_set),
+        )
     size = format_data_size(max(m.data_bytes or 0 for m in replica_set.members))
     return Check(
         name=label,
@@ -233,6 +251,7 @@ def check_oplog_covers_sync(replica_set: ReplicaSet, sources: list[Member]) -> C
         actual="unknown for a member" if window_s is None else f"{format_rounded_duration(window_s)} with a full oplog",
         expected=f"at least {format_rounded_duration(oplog.WINDOW_SAFETY_FACTOR * estimate_s)}, "
         f"twice the time for {size} at {SYNC_BYTES_PER_S // 2**20} MiB/s",
+        fix=suggest_set_fix(replica_set) if window_s is None else "run `resize-oplog` for the other members first",
     )
 
 
@@ -249,7 +268,7 @@ def _check_set_size(members: list[Member], replica_set: ReplicaSet, votes: int) 
         ok=len(members) < MAX_MEMBERS and voters <= MAX_VOTERS,
         actual=f"{len(members) + 1} members, {voters} with a vote",
         expected=f"at most {MAX_MEMBERS} members, {MAX_VOTERS} with a vote",
-        fix="use --votes 0 for more",
+        fix="use --votes 0 for more" if len(members) < MAX_MEMBERS else "remove a member first",
     )
 
 

@@ -5,6 +5,11 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from console.change.actions.members.configuration_proofs import HasReplicaSetConfig
+from console.change.actions.members.fixes import (
+    PERMISSION_FIX,
+    suggest_member_fix,
+    suggest_set_fix,
+)
 from console.change.actions.members.operations import Reconfigure
 from console.change.model.abridged import Abridged
 from console.change.model.plan import Check, PlanError, Step
@@ -187,6 +192,7 @@ def check_operator_privileges(replica_set: ReplicaSet) -> Check:
         ok=replica_set.has_operator_privileges is True,
         actual=labels[replica_set.has_operator_privileges] + (", access control is off" if no_auth else ""),
         expected="yes" if no_auth else "yes, through a [replica_set.operator] user as `config roles` prints it",
+        fix=PERMISSION_FIX if replica_set.has_operator_privileges is False else suggest_set_fix(replica_set),
     )
 
 
@@ -194,8 +200,9 @@ def check_reconfig_permission(replica_set: ReplicaSet) -> tuple[Check, ...]:
     """A failed check if the operator's user may change the state of members, but not the configuration."""
     if replica_set.can_reconfigure or not replica_set.has_operator_privileges:
         return ()
-    fix = "`watchkeeper config roles --use administrator` prints the missing permissions"
-    return (Check(name="permission to change the configuration", ok=False, actual="no", expected="yes", fix=fix),)
+    return (
+        Check(name="permission to change the configuration", ok=False, actual="no", expected="yes", fix=PERMISSION_FIX),
+    )
 
 
 def check_member_state(member: Member, states: Sequence[MemberState]) -> Check:
@@ -207,6 +214,7 @@ def check_member_state(member: Member, states: Sequence[MemberState]) -> Check:
         ok=is_seen_up(member) and member.state in states,
         actual=describe_last_observation(state, member.age_s, member.reason),
         expected=f"{wanted}, seen within {MAX_OBSERVATION_AGE_S:g} s",
+        fix=suggest_member_fix(member),
     )
 
 
@@ -248,12 +256,14 @@ def check_primary(replica_set: ReplicaSet, target: str = "") -> Check:
         value = f"unknown, {explain_unknown_primary(replica_set)}"
     else:
         value = f"{join_names(writable)}, {describe_age(primary.age_s)}"
-    matches = primary is not None and target in ("", primary.name, primary.address) and is_fresh(primary.age_s)
+    is_other = primary is not None and target not in ("", primary.name, primary.address)
+    matches = primary is not None and not is_other and is_fresh(primary.age_s)
     return Check(
         name="Primary",
         ok=matches and len(writable) == 1,
         actual=value,
         expected=f"{target or 'one member'}, seen within {MAX_OBSERVATION_AGE_S:g} s",
+        fix=f"choose {primary.name}, the Primary" if primary and is_other else suggest_set_fix(replica_set),
     )
 
 
@@ -265,6 +275,7 @@ def check_quorum(replica_set: ReplicaSet) -> Check:
         ok=replica_set.majority > 0 and votes >= replica_set.majority,
         actual=f"{votes} of {replica_set.votes}, seen within {MAX_OBSERVATION_AGE_S:g} s",
         expected=f"at least {replica_set.majority}",
+        fix=suggest_set_fix(replica_set),
     )
 
 
@@ -277,4 +288,5 @@ def check_config_versions(replica_set: ReplicaSet) -> Check:
         actual=", ".join(f"{version} on {name}" for name, version in outdated.items())
         or f"{replica_set.config_version} on {pluralize(len(versions), 'member')}",
         expected=f"{replica_set.config_version} on every member that answers",
+        fix=suggest_set_fix(replica_set, otherwise="wait until every member has the new configuration"),
     )

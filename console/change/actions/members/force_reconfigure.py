@@ -7,6 +7,9 @@ from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
 from console.change.actions.members.configuration_proofs import HasReplicaSetConfig
+from console.change.actions.members.fixes import (
+    UNREAD_FIX,
+)
 from console.change.actions.members.operations import ForceReconfigure
 from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import Check, Plan, Step
@@ -86,21 +89,28 @@ def _check_lost_members(snapshot: Snapshot, lost: list[Member]) -> tuple[Check, 
             ok=votes < replica_set.majority and bool(lost),
             actual=f"{votes} of {replica_set.votes}",
             expected=f"fewer than {replica_set.majority}",
-            fix="with a majority no force is needed",
+            fix="with a majority no force is needed: use `remove-member`",
         ),
-        Check(name="Primary", ok=not writable, actual=join_names(writable), expected="none"),
+        Check(
+            name="Primary",
+            ok=not writable,
+            actual=join_names(writable),
+            expected="none",
+            fix="use `remove-member`, or wait until the Primary has stepped down",
+        ),
         Check(
             name="lost members",
             ok=not outdated,
             actual="; ".join(f"{m.name}: {m.reason or m.health}, {describe_age(m.age_s)}" for m in lost) or "none",
             expected=f"no answer, checked within {MAX_OBSERVATION_AGE_S:g} s",
+            fix=UNREAD_FIX,
         ),
         Check(
             name="lost members that other members can reach",
             ok=not reached_by,
             actual="; ".join(f"{name}, reached by {peers}" for name, peers in reached_by.items()) or "none",
             expected="none",
-            fix="otherwise only this console has lost the connection",
+            fix="only this console has lost the connection; `watchkeeper config test` shows why",
         ),
         Check(
             name="lost members that may still be running",
@@ -120,6 +130,7 @@ def _check_electable(after: MemberConfigs) -> Check:
         ok=bool(electable),
         actual=join_names(electable),
         expected="at least 1, with a vote and a priority above 0",
+        fix="start a lost member that can become Primary",
     )
 
 

@@ -4,6 +4,10 @@ from collections.abc import Mapping
 
 from console.change.actions.members import configuration as members
 from console.change.actions.members.configuration_proofs import MemberRemoved
+from console.change.actions.members.fixes import (
+    suggest_more_members,
+    suggest_set_fix,
+)
 from console.change.model.action import Action, ParameterValue, make_reversal_finder
 from console.change.model.plan import Check, Plan
 from console.cluster.fault_tolerance.candidates import can_become_primary, list_electable_members
@@ -64,12 +68,14 @@ def _check_remaining(after: Snapshot, member: Member, primary: Member | None) ->
             ok=remaining.votes_up >= remaining.majority,
             actual=f"{remaining.votes_up} of {after.replica_set.votes}",
             expected=f"at least {remaining.majority}",
+            fix=suggest_more_members(after.replica_set),
         ),
         Check(
             name=f"voting members with data up without {member.name}",
             ok=remaining.data_voters_up >= remaining.write_majority,
             actual=str(remaining.data_voters_up),
             expected=f"at least {remaining.write_majority}",
+            fix=suggest_more_members(after.replica_set),
         ),
         *members.check_writes_without_member(member, after.replica_set),
         *members.check_election_possible(after.replica_set),
@@ -78,6 +84,7 @@ def _check_remaining(after: Snapshot, member: Member, primary: Member | None) ->
             ok=bool(others) or not can_become_primary(member),
             actual=", ".join(others) or "none",
             expected=f"at least 1, unless {member.name} cannot become Primary either",
+            fix=suggest_set_fix(after.replica_set, otherwise="add a member, or give another one a priority above 0"),
         ),
     )
 

@@ -90,7 +90,7 @@ def _check_priority(snapshot: Snapshot, member: Member, priority: float) -> tupl
             ok=priority == 0 or not special,
             actual=", ".join(special) or "full member with a vote",
             expected="full member with a vote",
-            fix="any other must have priority 0",
+            fix="any other must have priority 0: choose another member",
         ),
         Check(
             name="priority of the Primary afterwards",

@@ -6,6 +6,10 @@ from console.change.actions.members import configuration as members
 from console.change.actions.members import step_down_to
 from console.change.actions.members.election_proofs import HasNewPrimary, PrimaryCanStepDown
 from console.change.actions.members.elections import KEEP_AWAY_PARAMETER, plan_elections
+from console.change.actions.members.fixes import (
+    suggest_more_members,
+    suggest_set_fix,
+)
 from console.change.actions.members.operations import StepDown
 from console.change.model.abridged import Abridged
 from console.change.model.action import (
@@ -85,7 +89,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             members.check_quorum(replica_set),
             *(members.check_backup_lock(primary) or [_check_majority(replica_set, later.replica_set)]),
             *(() if chosen or not successors else _check_cut_off(replica_set, successors[0])),
-            _check_eligible(candidates, ready_soon),
+            _check_eligible(replica_set, candidates, ready_soon),
             *(_check_candidate(candidate) for candidate in candidates),
         ),
         steps=(_make_step(replica_set, primary, chosen, successors, parameters),) if primary else (),
@@ -150,6 +154,7 @@ def _check_majority(replica_set: ReplicaSet, later: ReplicaSet) -> Check:
         ok=len(current) >= needed,
         actual=join_names(m.name for m in current),
         expected=f"at least {needed}, at most {MAX_CAUGHT_UP_LAG_S:g} s behind",
+        fix=suggest_more_members(replica_set),
         is_warning_only=len(current) < needed <= len(list_up_to_date_members(later)),
     )
 
@@ -167,7 +172,7 @@ def _check_cut_off(replica_set: ReplicaSet, successor: str) -> tuple[Check, ...]
     return (Check(name="possible successors that are cut off", ok=False, actual=value, expected="none", fix=fix),)
 
 
-def _check_eligible(candidates: list[Candidate], ready_soon: list[str]) -> Check:
+def _check_eligible(replica_set: ReplicaSet, candidates: list[Candidate], ready_soon: list[str]) -> Check:
     eligible = [candidate.member for candidate in candidates if candidate.is_eligible]
     reasons = "; ".join(f"{c.member}: {c.rejection_reason}" for c in candidates)
     none = Abridged(f"none ({reasons})", "none") if reasons else "none (there is no other member)"
@@ -176,6 +181,7 @@ def _check_eligible(candidates: list[Candidate], ready_soon: list[str]) -> Check
         ok=bool(eligible),
         actual=join_names(eligible) if eligible else none,
         expected="at least 1",
+        fix=suggest_set_fix(replica_set, otherwise="unfreeze a secondary, give one a priority above 0, or add one"),
         is_warning_only=not eligible and bool(ready_soon),
     )
 

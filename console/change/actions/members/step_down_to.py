@@ -89,6 +89,7 @@ def _check_eligible(candidates: list[Candidate], chosen: str, soon: list[str]) -
         ok=match.is_eligible,
         actual=match.rejection_reason or "can take over",
         expected="can take over",
+        fix="choose another member with --to, or leave that option out",
         is_warning_only=not match.is_eligible and chosen in soon,
     )
 
@@ -110,6 +111,7 @@ def _check_priority_limit(highest: float) -> Check:
         ok=highest + 1 <= MAX_PRIORITY,
         actual=f"{highest:g}",
         expected=f"at most {MAX_PRIORITY - 1:g}",
+        fix="lower that priority with `set-priority`, or leave out --to",
     )
 
 
@@ -120,6 +122,7 @@ def _check_election_timeout(timeout_s: float) -> Check:
         ok=timeout_s >= HANDOVER_DURATION_S,
         actual=f"{timeout_s:g} s",
         expected=f"at least {HANDOVER_DURATION_S:g} s, the time for the handover",
+        fix="leave out --to",
     )
 
 

@@ -1,6 +1,7 @@
 """The checks before a member of the replica set is stopped for some minutes."""
 
 from console.change.actions.members import configuration as members
+from console.change.actions.members.fixes import suggest_more_members
 from console.change.model.plan import Check
 from console.cluster.fault_tolerance.candidates import ignore_transient_lag, list_other_voters, list_unready_voters
 from console.cluster.fault_tolerance.reachability import describe_broken_links, is_unreachable_by_all
@@ -26,6 +27,7 @@ def check_member_can_stop(snapshot: Snapshot, member: Member, absence_s: float) 
             ok=not behind and bool(voters),
             actual=f"down or behind: {', '.join(behind)}" if behind else f"{len(voters)} up and caught up",
             expected="all up and caught up",
+            fix=suggest_more_members(snapshot.replica_set, member.name),
             is_warning_only=bool(behind) and not list_unready_voters(later, member.name),
         ),
         Check(
@@ -33,6 +35,7 @@ def check_member_can_stop(snapshot: Snapshot, member: Member, absence_s: float) 
             ok=after.is_majority_met,
             actual="; ".join((quorum, *_list_obstacles(snapshot))),
             expected=f"at least {_format_quorum(after.majority, after.write_majority, 1)}",
+            fix=suggest_more_members(snapshot.replica_set, member.name),
             is_warning_only=not after.is_majority_met
             and measure_redundancy(simulate_member_down(later, member.name)).is_majority_met,
         ),
@@ -48,6 +51,7 @@ def check_state_allows_stop(member: Member) -> Check:
         ok=state.ok or is_unreachable_by_all(member),
         actual=state.actual,
         expected="PRIMARY, SECONDARY or ARBITER, or no answer to any other member",
+        fix=state.fix,
     )
 
 
@@ -103,5 +107,6 @@ def _check_oplog(snapshot: Snapshot, member: Member, absence_s: float) -> Check:
         ok=coverage.ok,
         actual=coverage.value,
         expected=coverage.limit if suffices and not coverage.ok else f"{coverage.limit}, twice the absence",
+        fix="give a shorter --absence, or run `resize-oplog` for the other members first",
         is_warning_only=suffices and not coverage.ok,
     )

@@ -7,6 +7,7 @@ from msgspec.structs import replace
 from console.change.actions.balancers.checks import check_balancer_writable, check_handover
 from console.change.actions.members import stop_checks
 from console.change.actions.members.access_checks import check_database_access, make_access_query
+from console.change.actions.members.fixes import UNREAD_FIX
 from console.change.actions.nodes.service import NodeComponents, find_node_components, is_down, plan_step_down
 from console.change.actions.pools.checks import check_backends, check_capacity
 from console.change.actions.pools.down_balancers import find_skipped_balancers
@@ -26,6 +27,8 @@ from console.cluster.snapshot.inspection import (
 )
 from console.cluster.text import join_names
 from console.values.freshness import NOT_READ_YET_REASON, describe_age
+
+HOST_FIX = "correct this on its host first"
 
 
 def check_stop(
@@ -64,7 +67,7 @@ def _check_roles(snapshot: Snapshot, roles: NodeComponents) -> Iterator[Check]:
     name = roles.node.name
     if "member" in roles.node.roles and roles.member is None and not snapshot.replica_set.is_known:
         value = "unknown, its configuration has not been read"
-        yield Check(name=f"{name} in the replica set", ok=False, actual=value, expected="known")
+        yield Check(name=f"{name} in the replica set", ok=False, actual=value, expected="known", fix=UNREAD_FIX)
     if "app" in roles.node.roles and roles.app_server is None:
         yield from _check_unread_balancers(snapshot, name)
     if roles.app_server:
@@ -89,12 +92,14 @@ def _check_unread_balancers(snapshot: Snapshot, name: str) -> Iterator[Check]:
     skipped = find_skipped_balancers(snapshot)
     if never_read := [balancer.name for balancer in snapshot.balancers if balancer.age_s is None]:
         value = f"unknown, never read from {join_names(never_read)}"
-        yield Check(name=f"{name} in the backends", ok=False, actual=value, expected="known")
+        yield Check(name=f"{name} in the backends", ok=False, actual=value, expected="known", fix=UNREAD_FIX)
     for balancer in snapshot.balancers:
         if balancer.name in (*skipped, *never_read) or is_seen_up(balancer):
             continue
         value = f"unknown: {balancer.reason or describe_age(balancer.age_s)}"
-        yield Check(name=f"{name} in the backends of {balancer.name}", ok=False, actual=value, expected="known")
+        yield Check(
+            name=f"{name} in the backends of {balancer.name}", ok=False, actual=value, expected="known", fix=UNREAD_FIX
+        )
 
 
 def _check_balancer(snapshot: Snapshot, roles: NodeComponents) -> tuple[Check, ...]:
@@ -138,7 +143,15 @@ def check_service_permission(node: Node) -> tuple[Check, ...]:
     if not node.start_stop_denial_reason:
         return ()
     name = f"permission to start and stop the service of {node.name}"
-    return (Check(name=name, ok=False, actual=node.start_stop_denial_reason, expected="yes"),)
+    return (
+        Check(
+            name=name,
+            ok=False,
+            actual=node.start_stop_denial_reason,
+            expected="yes",
+            fix="correct this on its host, or start and stop the service there by hand",
+        ),
+    )
 
 
 def check_hosts(snapshot: Snapshot, steps: Sequence[Step]) -> Iterator[Check]:
@@ -221,6 +234,6 @@ def _check_verification(name: str, result: Verification, expected: str) -> Check
         ok=is_ok,
         actual=f"not checked: {result.detail}" if is_unchecked else result.detail,
         expected=Abridged(expected) if is_unchecked else expected,
-        fix=result.fix,
+        fix=result.fix or (HOST_FIX if result.is_passed is False else ""),
         is_warning_only=not is_ok and result.is_passed is not False,
     )

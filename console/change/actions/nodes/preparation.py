@@ -121,6 +121,7 @@ def _make_check(snapshot: Snapshot, node: Node, role: str, found: Preparation, s
         ok=False,
         actual=Abridged("; ".join(differences), f"{pluralize(len(differences), 'difference')} from {peers}"),
         expected=Abridged(f"like {peers}"),
+        fix="prepare the host as the plan shows, then try again",
         is_warning_only=not found.differences,
         preparation=Preparation(differences=tuple(differences), instructions=_join_instructions(instructions)),
     )

@@ -123,7 +123,13 @@ def _check_reload(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
 def _check_configuration(snapshot: Snapshot, name: str) -> Check:
     inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.RELOAD, name))
     problem = inspection.problem
-    check = Check(name=f"configuration of {name}", ok=not problem, actual=problem or "valid", expected="can be loaded")
+    check = Check(
+        name=f"configuration of {name}",
+        ok=not problem,
+        actual=problem or "valid",
+        expected="can be loaded",
+        fix=f"correct this on {name} first",
+    )
     if not problem and inspection.stop and (unchecked := inspection.stop.configuration):
         return replace(
             check, ok=False, actual=f"not checked: {unchecked.detail}", fix=unchecked.fix, is_warning_only=True

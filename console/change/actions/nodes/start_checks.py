@@ -60,7 +60,7 @@ def check_start(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
         yield Check(name=f"host of {node.name}", ok=up, actual=value, expected="up", is_warning_only=True)
     yield check_service(node)
     yield from check_service_permission(node)
-    if node.service_state not in (ServiceState.RUNNING, ServiceState.PARTIAL) and not node.is_in_restart_loop:
+    if node.service_state is ServiceState.STOPPED:
         yield from _check_other_process(snapshot, roles)
     if not roles.is_running:
         yield from _check_data_disk(node)
@@ -109,5 +109,8 @@ def _check_other_process(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Che
                 ok=health is Health.DOWN,
                 actual=f"{answers} ({reason})" if reason else answers,
                 expected="no",
+                fix=f"end that process, or correct `service` of {name} in the cluster file"
+                if health is Health.UP
+                else "",
                 is_warning_only=health is Health.UNKNOWN,
             )

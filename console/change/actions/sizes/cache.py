@@ -86,12 +86,14 @@ def _plan_without_access(
         return CacheChange(old_bytes=old_bytes, new_bytes=new_bytes, freed_bytes=freed_bytes, checks=(check,))
     largest_bytes = max(old_bytes or 0, (facts and facts.configured_bytes) or 0)
     fits = memory >= old_memory or (member.health is Health.UP and largest_bytes <= compute_max_cache_bytes(memory))
+    is_harmless = fits and wanted.cache_bytes in (None, old_bytes)
     check = Check(
         name=f"cache of {node.name}",
         ok=False,
         actual=f"cannot be changed{f' from {format_exact_bytes(old_bytes)}' if old_bytes else ''}: {problem}",
         expected="changeable",
-        is_warning_only=fits and wanted.cache_bytes in (None, old_bytes),
+        fix="" if is_harmless else "correct this, or choose memory that fits the present cache and leave out --cache",
+        is_warning_only=is_harmless,
     )
     return CacheChange(old_bytes=old_bytes, checks=(check,))
 

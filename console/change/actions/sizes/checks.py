@@ -4,6 +4,9 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
+from console.change.actions.members.fixes import (
+    UNREAD_FIX,
+)
 from console.change.actions.nodes.proofs import format_size
 from console.change.actions.sizes.cache import CacheChange
 from console.change.model.plan import Check
@@ -25,7 +28,15 @@ def check_resize_allowed(node: Node, wanted: Size, cache: CacheChange | None = N
     if node.size is None:
         return tuple(checks)
     if denial := node.resize_denial_reason:
-        checks.append(Check(name=f"permission to resize {node.name}", ok=False, actual=denial, expected="yes"))
+        checks.append(
+            Check(
+                name=f"permission to resize {node.name}",
+                ok=False,
+                actual=denial,
+                expected="yes",
+                fix="correct this, or change the size by hand",
+            )
+        )
     return (*checks, *_check_limits(node, node.size, wanted), *_check_memory(node, node.size, wanted, cache))
 
 
@@ -41,7 +52,7 @@ def check_memory_in_use(node: Node, memory_bytes: int, freed_bytes: int = 0) -> 
         ok=used is not None and memory_bytes >= used,
         actual=value,
         expected=f"at most {format_bytes(memory_bytes)}, the new size",
-        fix="choose more, or restart it first" if used and "member" in node.roles else "",
+        fix=UNREAD_FIX if used is None else "choose more, or restart it first",
     )
 
 
@@ -49,13 +60,14 @@ def _check_size_known(node: Node) -> Check:
     name = f"size of {node.name}"
     if not node.has_size_config:
         expected = "configured with `size` in its [[nodes]] table"
-        return Check(name=name, ok=False, actual="not configured", expected=expected)
+        return Check(name=name, ok=False, actual="not configured", expected=expected, fix="add it to the cluster file")
     reason = f": {node.size_read_error}" if node.size_read_error else ""
     return Check(
         name=name,
         ok=node.size is not None and not is_outdated(node.size_reading_age_s, MAX_SIZE_READING_AGE_S),
         actual=format_size(node.size) if node.size else f"unknown{reason}",
         expected=f"read within {MAX_SIZE_READING_AGE_S:g} s",
+        fix=f"check the host of {node.name}, and its `size` in the cluster file",
     )
 
 
@@ -66,13 +78,20 @@ def _check_limits(node: Node, current: Size, wanted: Size) -> Iterator[Check]:
         maximum = getattr(node.max_size, name)
         option = f"--{name.removesuffix('_bytes')}"
         if value is not None and getattr(current, name) is None:
-            yield Check(name=f"{option} for {node.name}", ok=False, actual="not supported", expected="supported")
+            yield Check(
+                name=f"{option} for {node.name}",
+                ok=False,
+                actual="not supported",
+                expected="supported",
+                fix=f"leave out {option}",
+            )
         elif value is not None and maximum is not None:
             yield Check(
                 name=f"{option} for {node.name}",
                 ok=value <= maximum,
                 actual=format_size(Size(**{name: value})),
                 expected=f"at most {format_size(Size(**{name: maximum}))}",
+                fix="choose less",
             )
 
 
@@ -99,6 +118,7 @@ def _check_memory(node: Node, current: Size, wanted: Size, own_cache: CacheChang
             actual=format_bytes(memory),
             expected=f"at least {format_bytes(needed)}: "
             f"{format_bytes(cache)} of cache and {format_bytes(MONGOD_OVERHEAD_BYTES)} for the rest",
+            fix="choose more --memory, or less --cache",
             is_warning_only=is_improvement or is_smallest,
         )
     if wanted.cache_bytes is not None:
@@ -107,4 +127,5 @@ def _check_memory(node: Node, current: Size, wanted: Size, own_cache: CacheChang
             ok=wanted.cache_bytes >= MIN_CACHE_BYTES,
             actual=format_bytes(wanted.cache_bytes),
             expected=f"at least {format_bytes(MIN_CACHE_BYTES)}",
+            fix="choose a larger --cache",
         )

@@ -41,7 +41,17 @@ def plan_disk_resize(snapshot: Snapshot, node: Node, size_bytes: int) -> DiskCha
         return DiskChange()
     if not node.has_disk_config:
         limit = "configured with `disk` in its [[nodes]] table"
-        return DiskChange((Check(name=f"disk of {node.name}", ok=False, actual="not configured", expected=limit),))
+        return DiskChange(
+            (
+                Check(
+                    name=f"disk of {node.name}",
+                    ok=False,
+                    actual="not configured",
+                    expected=limit,
+                    fix="add it to the cluster file",
+                ),
+            )
+        )
     inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.DISK, node.name))
     if (facts := inspection.disk) is None:
         return DiskChange((check_inspection_succeeded(inspection, ""),))
@@ -92,7 +102,9 @@ def _check_size(sized: LayerSize, size_bytes: int) -> Iterator[Check]:
     current = sized.size_bytes
     is_smaller = _round_up(size_bytes, max(MIB, sized.extent_bytes)) < current
     limit = f"at least {format_exact_bytes(current)}, its current size"
-    yield Check(name=name, ok=not is_smaller, actual=value, expected=limit, fix="a disk is never made smaller")
+    yield Check(
+        name=name, ok=not is_smaller, actual=value, expected=limit, fix="a disk is never made smaller: choose more"
+    )
     if size_bytes > GROWTH_WARNING_FACTOR * current:
         limit = f"at most {GROWTH_WARNING_FACTOR} times its current size"
         yield Check(name=name, ok=False, actual=value, expected=limit, fix="check the unit", is_warning_only=True)
@@ -126,7 +138,11 @@ def _check_limits(growing: TargetLayerSizes) -> Iterator[Check]:
             name = f"room for {found.layer}"
             limit = f"at least {format_bytes(needed)}"
             yield Check(
-                name=name, ok=False, actual=format_bytes(found.max_bytes), expected=limit, fix=found.limit_reason
+                name=name,
+                ok=False,
+                actual=format_bytes(found.max_bytes),
+                expected=limit,
+                fix=found.limit_reason or "choose less",
             )
 
 
