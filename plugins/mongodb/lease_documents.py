@@ -116,7 +116,9 @@ def parse_freeze(document: Document) -> api.Bar:
 
 
 def _parse_priority_hold(document: Document) -> api.PriorityHold:
-    return api.PriorityHold(**{name: document["priority_hold"][name] for name in PRIORITY_HOLD_FIELDS})
+    stored = document["priority_hold"]
+    required = {name: stored[name] for name in PRIORITY_HOLD_FIELDS}
+    return api.PriorityHold(**required, earlier_lowered_priority=stored.get("earlier_lowered_priority"))
 
 
 def parse_hold(document: Document) -> api.Hold:

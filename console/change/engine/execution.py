@@ -8,7 +8,7 @@ from typing import Any
 from console.change.actions.maintenance.resync import suggest_after_failed_start
 from console.change.engine.client_meter import measure_clients
 from console.change.engine.cluster_lock import ClusterLock
-from console.change.engine.holds import record_maintenance_holds
+from console.change.engine.holds import record_maintenance_holds, withdraw_holds
 from console.change.engine.interrupted import prepare_recovery
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.new_node import clear_spare_flag, save_new_node
@@ -59,6 +59,8 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
                     outcome, message = await runner.roll_back(step)
                 else:
                     outcome, message = await runner.run(step)
+                if outcome is Outcome.FAILED or (outcome is Outcome.DONE and mode is RunMode.ROLL_BACK):
+                    message += await withdraw_holds(run, cluster, lock)
                 if outcome is Outcome.DONE:
                     message += await record_maintenance_holds(run, cluster, lock, rolled_back=mode is RunMode.ROLL_BACK)
                     if mode is not RunMode.ROLL_BACK:

@@ -6,9 +6,10 @@ from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
+from console.change.actions.members.elections import is_keep_away_requested
 from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
-from console.change.engine.priority_holds import end_priority_hold
+from console.change.engine.priority_holds import end_priority_hold, roll_back_priority_hold
 from console.change.engine.run import Run
 from console.change.journal import events
 from console.change.journal.record import format_user_at_host
@@ -41,6 +42,16 @@ async def record_maintenance_holds(run: Run, cluster: LiveCluster, lock: Cluster
     if store:  # the next plan depends on them
         await _read_holds(cluster, store)
     return message + await _record_election_blocks(run, lock, store, rolled_back)
+
+
+async def withdraw_holds(run: Run, cluster: LiveCluster, lock: ClusterLock) -> str:
+    """After a complete rollback, delete what was recorded before the first step; return what to add to the outcome."""
+    if cluster.lease_store is None or not is_keep_away_requested(run.plan.parameters):
+        return ""
+    await _wait_for_holds(cluster, cluster.lease_store)
+    message = await roll_back_priority_hold(run, cluster, lock)
+    await _read_holds(cluster, cluster.lease_store)
+    return message
 
 
 async def refresh_maintenance_holds(cluster: LiveCluster, lock: ClusterLock) -> None:

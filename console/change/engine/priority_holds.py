@@ -1,9 +1,10 @@
 """Records for all consoles which priority a member had before `--keep-away` lowered it.
 
-The record is written before the priority changes, and counts only while the priority is lowered. So no interruption
-loses the original priority, and no rollback leaves a hold.
+The record is written before the priority changes, and counts only while the member has the lowered priority. So no
+interruption loses the original priority, and a change by another program ends the hold. A rollback deletes the record.
 """
 
+from collections.abc import Iterable
 from datetime import UTC, datetime
 
 from console.change.actions.members.elections import is_keep_away_requested
@@ -35,6 +36,7 @@ async def begin_priority_hold(run: Run, cluster: LiveCluster) -> None:
             owner=format_user_at_host(),
             reason=run.confirmation.reason,
             since=datetime.now(UTC),
+            earlier_lowered_priority=before if earlier else None,
         )
         try:
             await store.write_priority_hold(hold)
@@ -48,11 +50,26 @@ async def end_priority_hold(run: Run, cluster: LiveCluster, lock: ClusterLock) -
     store = cluster.lease_store
     if not changes or is_keep_away_requested(run.plan.parameters) or not supports(store, PriorityHoldStore):
         return ""
+    holds = cluster.poller.snapshot().priority_holds
+    return await _delete_holds(store, lock, (hold for hold in holds if hold.address in changes))
+
+
+async def roll_back_priority_hold(run: Run, cluster: LiveCluster, lock: ClusterLock) -> str:
+    """After a complete rollback; the record stays if an earlier hold needs it. Return what to add to the outcome."""
+    store = cluster.lease_store
+    if not supports(store, PriorityHoldStore):
+        return ""
+    changes = _find_priority_changes(run.plan)
+    holds = cluster.poller.snapshot().priority_holds
+    own = (hold for hold in holds if changes.get(hold.address) == (hold.original_priority, hold.lowered_priority))
+    return await _delete_holds(store, lock, own)
+
+
+async def _delete_holds(store: PriorityHoldStore, lock: ClusterLock, holds: Iterable[PriorityHold]) -> str:
     try:
-        for hold in cluster.poller.snapshot().priority_holds:
-            if hold.address in changes:
-                await lock.check_held()
-                await store.delete_priority_hold(hold.address)
+        for hold in holds:
+            await lock.check_held()
+            await store.delete_priority_hold(hold.address)
     except (Refused, Unclear, LockLost) as problem:
         return f"; the record of the earlier priority could not be deleted: {problem}"
     return ""

@@ -145,6 +145,12 @@ class PriorityHold(Immutable, kw_only=True):
     owner: str
     reason: str
     since: datetime
+    earlier_lowered_priority: float | None = None
+    """That of the hold which this one replaces. The member keeps it if the run ends early, or is rolled back."""
+
+    def explains(self, priority: float) -> bool:
+        """Whether a console has set this priority. Any other value is a later decision of the site."""
+        return priority in (self.lowered_priority, self.earlier_lowered_priority)
 
     def describe(self, now: datetime | None = None) -> str:
         """`priority lowered from 2 by ann@bastion1 at 02:00 UTC: kernel`; `now` as in `format_time`."""
@@ -269,7 +275,7 @@ class Snapshot(Immutable, kw_only=True):
         if member is None:
             return None
         own = (hold for hold in self.priority_holds if hold.address == member.address)
-        return next((hold for hold in own if hold.lowered_priority <= member.priority < hold.original_priority), None)
+        return next((hold for hold in own if hold.explains(member.priority)), None)
 
     def find_hold(self, name: str) -> Hold | None:
         return next((hold for hold in self.holds if hold.target == name), None)

@@ -159,7 +159,31 @@ async def test_a_failure_leaves_the_priority_and_no_hold(
         run = start(session, "step-down", "db1", keep_away="yes")
         assert await finished(run) is outcome, last(run)
         assert (world.primary, world.config[0].priority) == ("db1", PRIORITY)
-        assert (await session.refresh()).find_priority_hold("db1") is None
+        assert (await session.refresh()).priority_holds == ()
+
+
+async def test_a_priority_that_the_site_has_set_later_is_the_one_to_restore(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        await prefer_db1(session, world, 10)
+        await run_on_db1(session, "step-down", keep_away="yes")
+        await prefer_db1(session, world, 2)
+        assert session.snapshot.find_priority_hold("db1") is None
+        await run_on_db1(session, "restart", keep_away="yes")
+        await run_on_db1(session, "unfreeze")
+        assert world.config[0].priority == 2
+
+
+async def test_the_rollback_of_a_second_hold_leaves_the_first(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        await prefer_db1(session, world, 5)
+        address = world.config[0].address
+        first = PriorityHold(
+            address=address, original_priority=10, lowered_priority=5, owner="bob", reason="disk", since=calm().at
+        )
+        world.lease_store.priority_holds[address] = first
+        monkeypatch.setattr(MemoryReplicaSet, "step_down", refuse)
+        assert await finished(start(session, "step-down", "db1", keep_away="yes")) is Outcome.FAILED
+        assert (await session.refresh()).find_priority_hold("db1").original_priority == 10
 
 
 @pytest.mark.parametrize(
