@@ -31,12 +31,16 @@ async def find_address_defects(
 
 
 async def choose_bind_ip(host: MemberHost, address: str) -> str:
-    """Loopback and the address of the member; behind NAT, the IPv4 addresses of its host. Raises Refused."""
+    """Loopback and the address of the member; behind NAT, the IPv4 addresses of its host. Raises Refused.
+
+    mongod finds itself in the replica set by its name, which Debian resolves to 127.0.1.1 on the host itself.
+    """
     name = api.split(address)[0]
     resolved = parse_addresses((await host.run(("sh", "-c", RESOLVE_SCRIPT, "sh", name))).stdout)
     own = {ip for ip in resolved.get(OWN_ADDRESSES, ()) if ip.version == 4 and not ip.is_loopback}
     chosen = own & resolved.get(name, set()) or own
-    return ",".join(["127.0.0.1", *(sorted(map(str, chosen)) or [name])])
+    loopback = {"127.0.0.1", *(str(ip) for ip in resolved.get(name, ()) if ip.version == 4 and ip.is_loopback)}
+    return ",".join([*sorted(loopback), *(sorted(map(str, chosen)) or [name])])
 
 
 def parse_addresses(output: str) -> dict[str, Addresses]:
@@ -70,6 +74,8 @@ def list_address_defects(
     reachable = needed & bound if needed else public | (named & bound)
     if name and not reachable:
         yield f"{setting}, but the other members connect to {membership.address}"
+    elif named and named.isdisjoint(bound) and all(address.is_loopback for address in named):
+        yield f"{setting}, but {name} is {min(map(str, named))} on its own host, where mongod must reach itself"
 
 
 def _list_names(settings: Settings) -> list[str]:

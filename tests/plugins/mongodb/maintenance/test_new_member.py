@@ -118,3 +118,10 @@ async def test_no_line_is_shown_cut_or_escaped(new: NewHost, name: str) -> None:
     found = await new.compare(name)
     assert "by hand" in found.instructions[-1].text
     assert "mongod.conf" not in " ".join(list_lines(found))
+
+
+async def test_the_lines_bind_the_loopback_address_at_which_mongod_looks_for_itself(new: NewHost) -> None:
+    peer = Peer(name="db2", settings=flatten_options({}), address="127.0.0.1:27017")
+    membership = Membership(set_name="rs0", address="127.0.1.1:27018", peers=(peer,))
+    new.run(*list_lines(await comparison.compare_with_members(new.host, new.unit, membership)))
+    assert "127.0.0.1,127.0.1.1," in new.config.read_text()

@@ -87,7 +87,8 @@ def test_a_stopped_member_is_compared_with_the_set(own: Settings, other: Setting
     ("bind_ip", "resolved", "reason"),
     [
         ("127.0.0.1,10.0.0.3", "10.0.0.3", ""),
-        ("10.0.0.3", "127.0.1.1", ""),
+        ("127.0.1.1,10.0.0.3", "127.0.1.1", ""),
+        ("127.0.0.1,10.0.0.3", "127.0.1.1", "db3 is 127.0.1.1 on its own host, where mongod must reach itself"),
         ("10.0.0.3", "198.51.100.3", ""),
         ("127.0.0.1", "127.0.1.1", "the other members connect to db3:27017"),
         ("10.9.0.3", "10.0.0.3", "the other members connect to db3:27017"),
