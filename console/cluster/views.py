@@ -187,6 +187,8 @@ class SizeView(Immutable, kw_only=True):
     """Why the user may not change it; empty if it may, or if that is unknown."""
     notes: tuple[str, ...] = ()
     """Sentences for the plan of a resize: what limits the size, or would end a new one."""
+    irremovable_limits: tuple[str, ...] = ()
+    """The fields of `size` that have no limit now, if a limit can later be changed but not removed."""
 
 
 class SpareView(Immutable, kw_only=True):

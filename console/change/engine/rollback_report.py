@@ -16,6 +16,7 @@ class RollbackReport:
         self._problems: list[str] = []
         self._rolled_back: list[int] = []
         self._remaining: list[int] = []
+        self.leftovers: list[str] = []
         self._advice = ""
 
     @property
@@ -28,6 +29,8 @@ class RollbackReport:
             self._problems.append(f"step {number} could not be rolled back: {result.message}")
         elif (undo := self._plan.steps[number - 1].undo) and not undo.is_wait:
             self._rolled_back.append(number)
+            if leftover := self._plan.steps[number - 1].undo_leftover:
+                self.leftovers.append(leftover)
 
     def add_final_step(self, number: int) -> None:
         """Add a step that may be in effect, and has no rollback."""
@@ -41,10 +44,16 @@ class RollbackReport:
         if problem:
             self._problems.append(problem)
 
+    def describe_leftovers(self) -> str:
+        """What the steps that were rolled back have left."""
+        return "; ".join(self.leftovers) or "no changes remain"
+
     def describe(self) -> str:
         sentences = ["; ".join(self._problems)]
         if self._rolled_back:
             sentences.append(f"Rolled back: {_list_steps(self._plan, self._rolled_back)}")
+        if self.leftovers:
+            sentences.append(self.describe_leftovers())
         if self._remaining:
             sentences.append(f"Not rolled back: {_list_steps(self._plan, self._remaining)}")
         if self._advice:

@@ -94,9 +94,9 @@ class StepRunner:
         report = await self._roll_back(last, unapplied=range(1, last + 1), is_requested=True)
         if report.has_problems:
             return Outcome.UNKNOWN, join_sentences(report.describe(), CHECK_CLUSTER_HINT)
-        summary = "rolled back; no changes remain" if report.has_attempts else "nothing to roll back"
+        summary = f"rolled back; {report.describe_leftovers()}" if report.has_attempts else "nothing to roll back"
         if any(is_step_down_before_stop(self._run.plan, step) for step in self._run.plan.steps[:last]):
-            summary = "rolled back; the Primary was not moved back"
+            summary = "; ".join(["rolled back", "the Primary was not moved back", *report.leftovers])
         return Outcome.DONE, f"{self._run.plan.title}: {summary}"
 
     async def _run_and_watch(self, number: int, step: Step) -> tuple[Outcome, str] | None:
@@ -209,7 +209,7 @@ class StepRunner:
         report = await self._roll_back(last, unapplied)
         if report.has_problems:
             return Outcome.UNKNOWN, join_sentences(f"{reason}; {report.describe()}", CHECK_CLUSTER_HINT)
-        summary = "Rolled back; no changes remain" if report.has_attempts else "No changes were made"
+        summary = f"Rolled back; {report.describe_leftovers()}" if report.has_attempts else "No changes were made"
         return Outcome.FAILED, join_sentences(reason, summary)
 
     async def _run_step(self, number: int, step: Step) -> ProofResult | None:

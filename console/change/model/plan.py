@@ -129,6 +129,8 @@ class Step(Immutable, kw_only=True):
     """Must hold after the rollback."""
     undo_note: str = field(name="undo_says", default="")
     """Without `undo`: why there is no rollback. With `undo`: what the rollback does."""
+    undo_leftover: str = ""
+    """What stays changed after the rollback, as a clause; empty if the rollback is exact."""
     timeout_s: float = field(name="patience_s", default=15.0)
     """Timeout for the proof."""
     stable_for_s: float = field(name="steady_s", default=0.0)

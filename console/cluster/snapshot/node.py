@@ -90,6 +90,8 @@ class Node(Immutable, kw_only=True):
     """A new size takes effect at once; otherwise at the next start of the service."""
     max_size: Size = Size()
     resize_notes: tuple[str, ...] = ()
+    irremovable_limits: tuple[str, ...] = ()
+    """The fields of `size` that have no limit now, if a limit can later be changed but not removed."""
     service_memory_bytes: Uncompared[int | None] = None
     age_s: Uncompared[float | None] = None
 

@@ -1,6 +1,7 @@
 """A container as the service of a node, through the command line that docker and podman share."""
 
 import re
+import time
 from collections.abc import Mapping
 from typing import Any
 
@@ -21,6 +22,8 @@ SERVICE_STATES = {
     "dead": api.ServiceState.STOPPED,
 }
 """The states for State.Status; `restarting` and `removing` are unknown."""
+PODMAN_RESTART_STATUSES = ("stopped", "initialized")
+"""What Podman reports between two automatic starts. A container that stays stopped is `exited`."""
 NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]*")
 SYSTEMD_UNIT_LABEL = "PODMAN_SYSTEMD_UNIT"
 """The label of a container that a systemd unit creates, as Quadlet does; podman-compose sets it for all containers."""
@@ -69,6 +72,7 @@ class ContainerService:
         self._commands = make_node_runner(context, settings.deadline_s, sudo=settings.sudo)
         self._stop_s = settings.stop_s
         self._uses_legacy_rule = False
+        self._has_restarted = False
 
     @property
     def container_name(self) -> str:
@@ -85,7 +89,10 @@ class ContainerService:
                 container = await inspect_container(self._commands, self.engine_command, self._name)
                 own_stop_s = (container.get("Config") or {}).get("StopTimeout") or 0
                 self._stop_s = max(self._settings.stop_s, own_stop_s)
+                self._has_restarted = bool(container.get("RestartCount"))
                 status = str(container["State"].get("Status", ""))
+                if self._has_restarted and status in PODMAN_RESTART_STATUSES:
+                    status = "restarting"
                 reason = _describe_state(status, container["State"])
                 forbidden = _check_auto_remove(container) or await self._check_sudo()
         except ReadError as problem:
@@ -100,12 +107,11 @@ class ContainerService:
         )
 
     async def turn(self, verb: api.Verb) -> None:
-        if verb == "start" and (await self.look()).restarting:
-            await self.turn("stop")  # the engine ignores a start while it waits for its own next attempt
-        commands = self._commands
-        if verb == "stop":
-            commands = commands.with_deadline(max(self._settings.deadline_s, self._stop_s + TIMEOUT_MARGIN_S))
-        await commands.change(self._make_allowed_argv(verb))
+        """A start first ends a restart loop: Docker ignores it while it waits for its own next attempt."""
+        if verb == "stop" or (self._has_restarted and (await self.look()).restarting):
+            await self._stop()
+        if verb == "start":
+            await self._commands.change(self._make_argv("start"))
 
     def command(self, verb: api.Verb) -> str:
         return self._commands.format_command(self._make_allowed_argv(verb))
@@ -133,6 +139,18 @@ class ContainerService:
         reads = [SudoCommand(inspect, note=INSPECT_SUDO_NOTE), log]
         verbs: tuple[api.Verb, ...] = () if use is api.Use.READ_ONLY else ("stop", "start")
         return await self._commands.list_permissions([*reads, *(SudoCommand(self._make_argv(verb)) for verb in verbs)])
+
+    async def _stop(self) -> None:
+        """Podman 4.3 confirms a stop between two automatic starts, but ignores it. Such a stop is repeated."""
+        timeout_s = max(self._settings.deadline_s, self._stop_s + TIMEOUT_MARGIN_S)
+        end_s = time.monotonic() + timeout_s
+        while time.monotonic() < end_s:
+            await self._commands.with_deadline(timeout_s).change(self._make_allowed_argv("stop"))
+            if not self._has_restarted:
+                return
+            view = await self.look()
+            if not view.restarting and view.state is not api.ServiceState.RUNNING:
+                return
 
     async def _check_sudo(self) -> str:
         """Choose the form of `stop` that sudo allows; return the missing rule, if any. Raises ReadError."""

@@ -69,13 +69,15 @@ class ContainerResizer:
                 usage = CgroupUsage(_parse_limits(self._limits), used_memory_bytes=0)
             notes = _list_notes(self._name, (container.get("Config") or {}).get("Labels") or {})
             size = get_effective_size(usage.limits, host_size)
+            unlimited = tuple(name for name in size.known if name not in _parse_limits(self._limits).known)
             forbidden = await self._check_engine() or await self._commands.find_sudo_problem([self._make_argv(size)])
         except ReadError as problem:
             return SizeView(node=node, size=None, reason=str(problem), live=live)
         except MALFORMED as problem:
             reason = f"unexpected output of {self.engine_command} inspect: {problem}"
             return SizeView(node=node, size=None, reason=reason, live=live)
-        return replace(usage.to_view(node, host_size, live=live, forbidden=forbidden), notes=notes)
+        view = usage.to_view(node, host_size, live=live, forbidden=forbidden)
+        return replace(view, notes=notes, irremovable_limits=unlimited)  # for `update`, 0 means "unchanged"
 
     async def resize(self, size: Size) -> None:
         try:

@@ -33,6 +33,8 @@ class Docker(ReplayHost):
             case ["inspect", "--type", "container", "--format", "{{json .}}", _]:
                 self._apply()
                 return said(json.dumps(self._document()) + "\n")
+            case ["start", _] if self.status == "restarting":
+                pass  # the daemon counts it as running
             case ["start", _]:
                 self.status, self.exit_code, self.killed = "running", 0, False
             case ["stop", *_]:
@@ -70,6 +72,7 @@ class Docker(ReplayHost):
         return {
             "Id": "4c01db0b339c",
             "Name": f"/{NAME}",
+            "RestartCount": int(self.status == "restarting"),
             "State": {
                 "Status": self.status,
                 "Running": running,

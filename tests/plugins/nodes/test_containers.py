@@ -6,8 +6,9 @@ import pytest
 
 from console.cluster.snapshot import ServiceState, Size
 from console.ports.protocols import Refused
+from console.system.waiting import wait_until
 from tests.contract.nodes import made
-from tests.contract.podman import podman
+from tests.contract.podman import LIMITS, podman
 from tests.contract.replay.docker import NAME, Docker
 from tests.contract.replay.host import GIB
 
@@ -166,3 +167,29 @@ async def test_a_size_that_would_be_lost_has_a_note(labels: dict[str, str], note
     host = Docker()
     host.labels = labels
     assert list((await of(host, "size").look()).notes) == [f"The new size is lost when {note}" for note in notes]
+
+
+async def test_a_start_does_not_wait_for_the_next_attempt_of_docker() -> None:
+    host = Docker()
+    host.status = "restarting"
+    service = of(host, "service")
+    assert (await service.look()).restarting
+    await service.turn("start")
+    assert host.status == "running"
+
+
+@pytest.mark.live
+async def test_the_restart_loop_of_a_real_podman_is_stopped() -> None:
+    with podman() as (host, _):
+        options = ("--detach", "--replace", f"--name={NAME}", "--network=none", "--restart=always", *LIMITS)
+        await host.run(["podman", "run", *options, "wk-image", "/bin/sleep", "0.05"], timeout_s=60)
+        service = made("podman", "service", {"container": NAME}, host)
+        assert (await wait_until(service.look, 60, holds=lambda view: view.restarting)).restarting
+        await service.turn("stop")
+        assert {(await service.look()).state for _ in range(3)} == {ServiceState.STOPPED}
+
+
+async def test_the_limits_that_a_rollback_could_not_remove_are_reported() -> None:
+    host = Docker()
+    host.limits = {"Memory": GIB}
+    assert (await of(host, "size").look()).irremovable_limits == ("cpus",)

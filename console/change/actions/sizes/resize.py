@@ -120,6 +120,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     # Before a value is entered, the checks of a restart are shown only if every change would need one.
     restart = not is_live and (wanted != Size() or not (disk_bytes or node.has_disk_config or cache))
     sizes = (_format_title_size(title_size, parameters), disk_bytes and f"{format_exact_bytes(disk_bytes)} of disk")
+    leftover = _describe_leftover(node, wanted)
     return Plan(
         title=f"Resize {target}" + (f" to {', '.join(str(size) for size in sizes if size)}" if any(sizes) else ""),
         checks=(
@@ -134,6 +135,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *(service.list_plan_notes(snapshot, roles) if restart else ()),
             *_list_notes(wanted, needs_release),
             *(node.resize_notes if wanted.memory_bytes or wanted.cpus else ()),
+            *([f"After a rollback, {leftover}."] if leftover else ()),
         ),
     )
 
@@ -271,6 +273,7 @@ def _make_steps(
         proof=NodeHasSize(name, wanted),
         undo=Resize(name, before),
         undo_note=f"resize {name} back to {format_size(before)}",
+        undo_leftover=_describe_leftover(roles.node, wanted),
         undo_proof=NodeHasSize(name, before),
         timeout_s=60.0,
     )
@@ -283,6 +286,15 @@ def _make_steps(
         verify.append(make_wait_step(f"read the cache of {name}", fits, 60.0))
     steps = service.make_restart_steps(snapshot, roles, parameters, (resize,), tuple(verify)) if restart else (resize,)
     return (*cache.steps, *steps) if shrinks else (*steps, *cache.steps)
+
+
+def _describe_leftover(node: Node, wanted: Size) -> str:
+    """A rollback cannot remove the first limit of a container, and sets it to the size of the host instead."""
+    before = (node.size or Size()).only(wanted).known
+    limit = format_size(Size(**{name: before[name] for name in node.irremovable_limits if name in before}))
+    if not limit:
+        return ""
+    return f"{node.name} keeps a limit of {limit}, the size of its host, until it is created again; it had none before"
 
 
 def _list_notes(wanted: Size, needs_release: bool) -> tuple[str, ...]:

@@ -17,10 +17,13 @@ from plugins.mongodb.maintenance.data_directory import (
     KEPT_FILES_DIR_NAME,
     OLD_DATA_DIR_NAME,
     inspect_data_directory,
+    inspect_unused_directory,
     run_directory_operation,
 )
 from plugins.mongodb.maintenance.host import MemberHost
+from plugins.mongodb.maintenance.next_start.membership import Membership
 from plugins.mongodb.maintenance.process import MongodProcess
+from plugins.mongodb.maintenance.stopped_member import find_next_data_path
 
 pytestmark = [pytest.mark.thorough, pytest.mark.real_time]
 
@@ -215,3 +218,16 @@ async def test_the_paths_of_a_process_that_is_not_on_the_host_are_not_used(host:
     for attempt in (host.find_data_path(process), host.open_config(process)):
         with pytest.raises(Refused, match="container"):
             await attempt
+
+
+async def test_the_directory_of_a_stopped_member_must_be_unused(host: MemberHost, folder: Path) -> None:
+    assert (await inspect_unused_directory(host, str(folder))).directory == await identify(host, folder)
+    with hold_lock(folder), pytest.raises(Refused, match="a running mongod uses"):
+        await inspect_unused_directory(host, str(folder))
+
+
+async def test_the_directory_of_a_stopped_member_without_a_unit_is_not_guessed(host: MemberHost) -> None:
+    with pytest.raises(Refused, match="set `data_path`"):
+        await find_next_data_path(host, Membership())
+    host.data_path = "/srv/mongo"
+    assert await find_next_data_path(host, Membership()) == "/srv/mongo"
