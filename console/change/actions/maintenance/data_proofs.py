@@ -7,9 +7,7 @@ from msgspec import field
 from console.change.actions.maintenance.checks import check_other_data_copies, list_other_data_copies
 from console.change.actions.members import configuration as members
 from console.change.actions.members.candidate import check_oplog_covers_sync
-from console.change.actions.members.fixes import (
-    NETWORK_FIX,
-)
+from console.change.actions.members.fixes import NETWORK_FIX
 from console.change.actions.members.stop_checks import check_stop_is_safe_for_data
 from console.change.actions.nodes.proofs import HasServiceState, MemberCaughtUp
 from console.change.model.evaluation import evaluate_checks, make_failed_inspection_result

@@ -15,10 +15,7 @@ from console.change.actions.maintenance.versions import (
 )
 from console.change.actions.members import configuration as members
 from console.change.actions.members.configuration_proofs import was_seen_within
-from console.change.actions.members.fixes import (
-    PERMISSION_FIX,
-    suggest_set_fix,
-)
+from console.change.actions.members.fixes import PERMISSION_FIX, suggest_set_fix
 from console.change.model.action import Action, ParameterValue
 from console.change.model.evaluation import evaluate_checks
 from console.change.model.plan import Check, Plan, Step

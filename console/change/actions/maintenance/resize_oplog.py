@@ -8,9 +8,7 @@ from msgspec import field
 from console.change.actions.maintenance import checks
 from console.change.actions.maintenance.operations import ResizeOplog, SaveOplogRetention
 from console.change.actions.members import configuration as members
-from console.change.actions.members.fixes import (
-    UNREAD_FIX,
-)
+from console.change.actions.members.fixes import UNREAD_FIX
 from console.change.model.action import (
     Action,
     CurrentParameterValue,

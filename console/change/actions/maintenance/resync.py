@@ -28,9 +28,7 @@ from console.change.actions.maintenance.data_proofs import (
 from console.change.actions.maintenance.operations import MoveDataFilesAside
 from console.change.actions.members import configuration as members
 from console.change.actions.members.candidate import describe_sync_duration
-from console.change.actions.members.fixes import (
-    UNREAD_FIX,
-)
+from console.change.actions.members.fixes import UNREAD_FIX
 from console.change.actions.nodes.checks import check_service, check_service_permission
 from console.change.actions.nodes.operations import StartOrStopService
 from console.change.actions.nodes.proofs import HasServiceState

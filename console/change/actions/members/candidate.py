@@ -2,10 +2,7 @@
 
 from collections.abc import Iterator
 
-from console.change.actions.members.fixes import (
-    UNREAD_FIX,
-    suggest_set_fix,
-)
+from console.change.actions.members.fixes import UNREAD_FIX, suggest_set_fix
 from console.change.model.abridged import Abridged
 from console.change.model.listing import format_sizes
 from console.change.model.plan import Check

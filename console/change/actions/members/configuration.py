@@ -5,11 +5,7 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from console.change.actions.members.configuration_proofs import HasReplicaSetConfig
-from console.change.actions.members.fixes import (
-    PERMISSION_FIX,
-    suggest_member_fix,
-    suggest_set_fix,
-)
+from console.change.actions.members.fixes import PERMISSION_FIX, suggest_member_fix, suggest_set_fix
 from console.change.actions.members.operations import Reconfigure
 from console.change.model.abridged import Abridged
 from console.change.model.plan import Check, PlanError, Step

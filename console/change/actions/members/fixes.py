@@ -1,5 +1,6 @@
 """The step that a refusal names when members are not in the state that its plan needs."""
 
+from console.change.actions.pools.fixes import describe_connection_fix
 from console.cluster.fault_tolerance.candidates import list_up_to_date_members
 from console.cluster.fault_tolerance.reachability import find_broken_links, is_seen_up, is_unreachable_by_all
 from console.cluster.findings.members import is_syncing
@@ -18,7 +19,7 @@ def suggest_member_fix(member: Member) -> str:
     if _is_down(member):
         return f"run `start {name}` if its service is stopped; otherwise check its host"
     if not is_seen_up(member):
-        return f"restore the connection to {name}; `watchkeeper config test` shows what fails"
+        return describe_connection_fix(name)
     if member.backup_lock:
         return f"wait for the end of the backup, or run `release-backup-lock {name}`"
     if member.too_stale:

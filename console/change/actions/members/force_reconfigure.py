@@ -7,9 +7,7 @@ from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
 from console.change.actions.members.configuration_proofs import HasReplicaSetConfig
-from console.change.actions.members.fixes import (
-    UNREAD_FIX,
-)
+from console.change.actions.members.fixes import UNREAD_FIX
 from console.change.actions.members.operations import ForceReconfigure
 from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import Check, Plan, Step

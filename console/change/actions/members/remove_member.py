@@ -4,10 +4,7 @@ from collections.abc import Mapping
 
 from console.change.actions.members import configuration as members
 from console.change.actions.members.configuration_proofs import MemberRemoved
-from console.change.actions.members.fixes import (
-    suggest_more_members,
-    suggest_set_fix,
-)
+from console.change.actions.members.fixes import suggest_more_members, suggest_set_fix
 from console.change.model.action import Action, ParameterValue, make_reversal_finder
 from console.change.model.plan import Check, Plan
 from console.cluster.fault_tolerance.candidates import can_become_primary, list_electable_members

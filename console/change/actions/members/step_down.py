@@ -6,10 +6,7 @@ from console.change.actions.members import configuration as members
 from console.change.actions.members import step_down_to
 from console.change.actions.members.election_proofs import HasNewPrimary, PrimaryCanStepDown
 from console.change.actions.members.elections import KEEP_AWAY_PARAMETER, plan_elections
-from console.change.actions.members.fixes import (
-    suggest_more_members,
-    suggest_set_fix,
-)
+from console.change.actions.members.fixes import suggest_more_members, suggest_set_fix
 from console.change.actions.members.operations import StepDown
 from console.change.model.abridged import Abridged
 from console.change.model.action import (

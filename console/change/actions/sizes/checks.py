@@ -4,9 +4,7 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from console.change.actions.members.fixes import (
-    UNREAD_FIX,
-)
+from console.change.actions.members.fixes import UNREAD_FIX
 from console.change.actions.nodes.proofs import format_size
 from console.change.actions.sizes.cache import CacheChange
 from console.change.model.plan import Check
