@@ -27,6 +27,7 @@ from console.change.journal import Journal, RunState, events, find_run
 from console.change.journal.record import format_user_at_host
 from console.change.model.events import EventKind
 from console.change.model.plan import Plan, PlanError, describe_blocking_checks
+from console.change.planning.data_wait import MAX_HOST_WAIT_S, has_unread_balancer
 from console.change.planning.host_checks import list_host_inspections
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.planning.registry import find_action
@@ -69,6 +70,8 @@ async def read_for_proofs(poller: Poller, plan: Plan, *further: InspectionReques
 
 async def read_for_recovery(poller: Poller, plan: Plan) -> Snapshot:
     """Read everything that the proofs of a plan need, and the checks of its steps and of their rollbacks."""
+    if poller.snapshot().find_app_server(plan.target):
+        await wait_until(lambda: not has_unread_balancer(poller.snapshot()), MAX_HOST_WAIT_S)
     if plan.target in poller.plugins.installation_readers:
         await poller.read_installations()
     check_requests = (

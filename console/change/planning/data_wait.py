@@ -46,7 +46,7 @@ class FreshDataWaiter:
             return False
         self._since_s = self._since_s or time.monotonic()
         is_inspecting = list_unread_host_inspections(plan, snapshot) or find_pending_inspection(plan, snapshot)
-        limit_s = MAX_HOST_WAIT_S if is_inspecting else MAX_WAIT_S
+        limit_s = MAX_HOST_WAIT_S if is_inspecting or has_unread_balancer(snapshot) else MAX_WAIT_S
         return time.monotonic() - self._since_s < limit_s
 
     async def wait_for_plan(self, make_plan: Callable[[], Plan], get_snapshot: Callable[[], Snapshot]) -> Plan:
@@ -57,6 +57,11 @@ class FreshDataWaiter:
             holds=lambda plan: not self.is_waiting(plan, get_snapshot()),
             interval_s=WAIT_INTERVAL_S,
         )
+
+
+def has_unread_balancer(snapshot: Snapshot) -> bool:
+    """A load balancer can be left out only after a read has failed, which takes long if its host is off."""
+    return any(map(is_not_read_yet, snapshot.balancers))
 
 
 def depends_on_age(plan: Plan, snapshot: Snapshot, planner: PlanFactory) -> bool:

@@ -12,10 +12,11 @@ from console.change.planning.plan_storage import decode_plan, encode_plan
 from console.change.runbook.batch import make_batch_runbook
 from console.change.runbook.execution import RunbookRun
 from console.cluster.snapshot import Admin
+from console.cluster.views import BalancerView
 from console.presentation.plans import present_result
 from console.session import Session
 from console.values.outcome import Outcome
-from plugins.memory import World
+from plugins.memory import MemoryBalancer, World
 from tests.change.action_cases import complete, read_all, start_confirmed
 from tests.change.engine.runs import finish, reach
 from tests.change.memory_session import memory_session
@@ -190,6 +191,28 @@ async def test_a_resume_stops_no_server_that_may_have_its_clients(tmp_path: Path
         await finish(run, Outcome.PARTIAL)
         world.pause("lb1")
         assert "lb1 may still serve clients" in refusal(await session.read_recovery_plan(run.id, roll_back=False))
+
+
+@pytest.mark.parametrize("is_resume", [False, True])
+async def test_a_new_console_waits_for_a_first_read_that_fails_late(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_resume: bool
+) -> None:
+    async def look_slowly(balancer: MemoryBalancer) -> BalancerView:
+        await asyncio.sleep(60 if balancer.name == "lb1" else 0)
+        return await look(balancer)
+
+    async with memory_session(tmp_path) as (first, world):
+        run = start_confirmed(first, first.make_plan("maint", "app2"))
+        world.balancers["lb2"].before_command_hook = lambda _: run.stop("SIGHUP")
+        await finish(run, Outcome.PARTIAL)
+    look = MemoryBalancer.look
+    monkeypatch.setattr(MemoryBalancer, "look", look_slowly)
+    async with memory_session(tmp_path, name=first.cluster) as (session, _):
+        if is_resume:
+            plan = await session.read_recovery_plan(run.id, roll_back=False)
+        else:
+            plan = await session.wait_for_plan("ready", "app2", {})
+    assert (plan.unreachable_balancers, plan.blocking_checks) == (("lb1",), ())
 
 
 async def test_a_runbook_leaves_it_out_in_each_stage(tmp_path: Path) -> None:
