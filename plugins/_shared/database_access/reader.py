@@ -6,7 +6,7 @@ from pathlib import Path
 
 from console import api
 from plugins._shared.containers.service import ContainerService
-from plugins._shared.host.connection_filter import SED_PROGRAM
+from plugins._shared.host.connection_filter import FORMER_SED_PROGRAM, SED_PROGRAM
 from plugins._shared.host.file_owners import FIND_OWNER_FUNCTION
 from plugins._shared.host.installation import LinuxInstallation
 from plugins._shared.host.node_commands import CommandRunner, ReadError
@@ -40,14 +40,13 @@ async def read_access(
     elif is_outside_container and all(path.is_broken for path in paths):  # they may be in a network of the engine
         problem = "the test cannot run in the container, and its host reaches no member"
         paths = ()
-    denied = next((line.removeprefix("denied|") for line in lines if line.startswith("denied|")), "")
     return api.DatabaseAccess(
         server=node,
         paths=paths,
         paths_problem=problem,
         is_outside_container=is_outside_container,
         strings=tuple(dict.fromkeys(_parse_strings(result.stdout, uses_php="php" in lines))),
-        strings_problem=denied and f"permission denied for {denied}; `watchkeeper config roles` prints the sudo rule",
+        strings_problem=_find_strings_problem(lines),
     )
 
 
@@ -62,6 +61,7 @@ def _make_script(
         "tests": " ".join(tests),
         "default_port": str(DEFAULT_PORT),
         "filter": SED_PROGRAM,
+        "former_filter": FORMER_SED_PROGRAM,
         "paths_script": PATHS_SCRIPT,
         "directory": installation.directory if installation else "",
         "files": " ".join(installation.connection_files) if installation else "",
@@ -71,6 +71,16 @@ def _make_script(
     }
     assignments = "".join(f"{name}={shlex.quote(value)}\n" for name, value in variables.items())
     return assignments + FIND_OWNER_FUNCTION + REPORT_SCRIPT
+
+
+def _find_strings_problem(lines: Sequence[str]) -> str:
+    for line in lines:
+        match line.split("|"):
+            case ["denied", path]:
+                return f"permission denied for {path}; `watchkeeper config roles` prints the sudo rule"
+            case ["outdated", path]:
+                return f"the sudo rule for {path} is outdated; `watchkeeper config roles` prints the new one"
+    return ""
 
 
 def _parse_paths(lines: Sequence[str]) -> Iterator[api.DatabasePath]:

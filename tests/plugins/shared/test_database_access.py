@@ -54,6 +54,14 @@ async def read_php_application(folder: Path, text: str) -> DatabaseAccess:
         ("A=mongodb://a,${OTHERS}", ""),
         ("  # A=mongodb://a", ""),
         ("TOKEN=secret", ""),
+        ("'db' => ['uri' => 'mongodb://db1:27017,db2:27017', 'username' => 'app', 'password' => 'P@ssw0rd-a'],", ""),
+        ("Environment=MONGODB_URL=mongodb://db1:27017 MONGODB_PASSWORD=Winter@Example7", ""),
+        ('{"url":"mongodb://db1:27017","password":"x@Example7"}', ""),
+        ("A=mongodb://user:secret@a;password=se@cret", ""),
+        ("A=mongodb://a:1?password=@secret", ""),
+        ("connect('mongodb://a','user','se@cret')", ""),
+        ("A=mongodb://user:12 se@cret@a", ""),
+        ("A=mongodb://user:12'*%40!&^@a", "hosts=a"),
     ],
 )
 def test_only_hosts_and_fixed_words_leave_the_host(line: str, expected: str) -> None:
