@@ -14,6 +14,7 @@ from msgspec.structs import asdict, replace
 from console.cluster.text import make_printable
 from console.ports.secrets import hide_secrets, list_secret_values
 from console.recording.database import Database, RecordingError
+from console.recording.masking import mask_document
 from console.values.bytesize import format_bytes
 
 if sys.version_info >= (3, 14):
@@ -50,6 +51,7 @@ def encode(value: object) -> bytes:
 
 def decode(document: bytes, kind: type[DecodedT]) -> DecodedT | None:
     """The value, with texts that are safe to show; None if the document is invalid."""
+    document = mask_document(document)
     try:
         value = msgspec.json.decode(document, type=kind, strict=False)
         text = document.decode()
@@ -66,6 +68,11 @@ def pack(value: object) -> bytes:
 def unpack(database: Database, data: bytes, kind: type[DecodedT]) -> DecodedT | None:
     """Raises RecordingError if it expands too much."""
     return decode(next(decompress_stream(database, [data], MAX_VALUE_EXPANSION), b""), kind)
+
+
+def mask_packed(database: Database, data: bytes) -> bytes:
+    """The same packed value, masked again. Raises RecordingError if it expands too much."""
+    return zstd.compress(mask_document(next(decompress_stream(database, [data], MAX_VALUE_EXPANSION), b"")))
 
 
 class StreamCompressor:

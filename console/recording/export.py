@@ -11,16 +11,11 @@ from tempfile import TemporaryDirectory
 from msgspec.structs import replace
 
 from console.cluster.events.timeline_entry import TimelineEntry
-from console.recording.codec import StreamCompressor, pack
+from console.recording.codec import StreamCompressor, mask_packed, pack
 from console.recording.database import Database, RecordingError, Row, Table
+from console.recording.masking import mask_document
 from console.recording.reader import Recording
-from console.recording.segments import (
-    STREAM_COMPRESSED_TABLES,
-    Segment,
-    list_segments,
-    read_compressed_blocks,
-    read_documents,
-)
+from console.recording.segments import STREAM_COMPRESSED_TABLES, Segment, list_segments, read_documents
 from console.values.times import format_time
 
 
@@ -42,7 +37,7 @@ def export_period(
             partial.touch(mode=0o600)
             with closing(Database(partial, "mode=rw")) as copy, copy.connection:
                 copy.create_tables(pack(info))
-                copy.put(Table.ACTIONS, action_rows)
+                copy.put(Table.ACTIONS, _mask_rows(source, action_rows))
                 _copy_period(source, copy, start.timestamp(), end.timestamp())
                 if not list_segments(copy):
                     raise RecordingError(
@@ -57,7 +52,7 @@ def export_period(
 def _copy_period(source: Database, copy: Database, start_s: float, end_s: float) -> None:
     """The small tables come first, so that a file that is cut off later loses only its newest snapshots."""
     for table in (Table.INCIDENTS, Table.EVENTS, Table.SUMMARIES):
-        copy.put(table, source.read(table, start_s=start_s, end_s=end_s))
+        copy.put(table, _mask_rows(source, source.read(table, start_s=start_s, end_s=end_s)))
     follows_loss = False
     for segment in list_segments(source):
         if segment.end_s < start_s or segment.start_s > end_s:
@@ -72,13 +67,15 @@ def _copy_period(source: Database, copy: Database, start_s: float, end_s: float)
         follows_loss = not snapshots or snapshots[-1].end_s < segment.end_s
 
 
+def _mask_rows(source: Database, rows: Iterable[Row]) -> Iterable[Row]:
+    return (row._replace(data=mask_packed(source, row.data)) for row in rows)
+
+
 def _cut_stream(source: Database, table: Table, segment: Segment, start_s: float, end_s: float) -> list[Row]:
-    """The rows within the period; a stream that loses its beginning must be compressed again."""
-    if segment.start_s >= start_s:
-        return [row for row in read_compressed_blocks(source, table, segment) if row.end_s <= end_s]
+    """The rows within the period, masked and compressed again."""
     compressor = StreamCompressor()
     rows = (row for row in read_documents(source, table, segment) if start_s <= row.start_s <= end_s)
     return [
-        row._replace(id=number, data=compressor.compress(row.data))
+        row._replace(id=number, data=compressor.compress(mask_document(row.data)))
         for number, row in zip(segment.frame_ids, rows, strict=False)
     ]

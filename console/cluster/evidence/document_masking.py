@@ -8,6 +8,8 @@ QUOTE = r"""(?:\\x22|&quot;|\\*+["'])"""
 """Also as nginx and HTML escape it."""
 START_PATTERN = re.compile(rf"\{{\s*+(?:{QUOTE}|[\w$.-]++ ?[:=])|\[\s*+{QUOTE}|(?:Array|array|Object)\s++\(")
 """JSON, also escaped or without quotes, and the dumps of arrays and objects."""
+SYMBOL_PATTERN = re.compile(r"""(?<= )(["'])[][{},]\1(?=,? |[.\n]|$)""")
+"""A parser quotes one character: `Unclosed '{' on line 12`."""
 TOKEN_PATTERN = re.compile(r"""\\.|"(?>(?:\\.|[^"])*)"?|'(?>(?:\\.|[^'])*)'?|[][{}()]""")
 SHAPE_PATTERN = re.compile(r"(?>(?:[\w$.?]++: |[][?{}, ])+)")
 """A query whose values have been removed already: `{login: ?}`."""
@@ -20,13 +22,22 @@ def mask_documents(text: str) -> str:
     parts = []
     position = 0
     while start := START_PATTERN.search(text, position):
+        if start.start() and SYMBOL_PATTERN.match(text, start.start() - 1):
+            parts.append(text[position : start.end()])
+            position = start.end()
+            continue
         end = _find_end(text, start.start())
         document = text[start.start() : end]
         is_shape = "?" in document and SHAPE_PATTERN.fullmatch(document)
         parts += [text[position : start.start()], document if is_shape else f"{{{SECRET_MASK}}}"]
         position = end
     text = "".join(parts) + text[position:]
-    return REST_PATTERN.sub(SECRET_MASK, text) if '":' in text or '","' in text or '"}' in text else text
+    return REST_PATTERN.sub(_mask_rest, text) if '":' in text or '","' in text or '"}' in text else text
+
+
+def _mask_rest(found: re.Match[str]) -> str:
+    line = found.group()
+    return SECRET_MASK if REST_PATTERN.match(SYMBOL_PATTERN.sub("", line)) else line
 
 
 def _find_end(text: str, start: int) -> int:

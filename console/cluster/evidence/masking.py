@@ -11,8 +11,10 @@ from urllib.parse import quote, quote_plus
 
 from msgspec.structs import replace
 
+from console.cluster.evidence.credential_masking import mask_after_groups, mask_credentials, remove_colours
 from console.cluster.evidence.document_masking import mask_documents
 from console.cluster.evidence.log_entries import LogEntry
+from console.cluster.evidence.name_masking import PASSWORD_NAMES, TOKEN_NAMES
 from console.cluster.text import make_printable
 from console.values.masking import SECRET_MASK
 
@@ -29,32 +31,12 @@ INVALID_BYTES = {0xDC00 + byte: f"\\x{byte:02x}" for byte in range(0x80, 0x100)}
 ARGUMENTS_PATTERN = re.compile(r"((?:\(\d++\)|\[internal function\]): [^\s(]++|PHP ++\d++\. [^\s(]++)\((?!\)).*")
 CUT_ARGUMENTS_PATTERN = re.compile(r"\A[^'(\n]*+'(?:, .*)?\)$", re.MULTILINE)
 DUPLICATE_KEY_PATTERN = re.compile(r"(?m)(dup key: |Duplicate entry |Key \([^()]*+\)=).*?(?= in [^\s:]++:\d++$|$)")
-CREDENTIALS_PATTERN = re.compile(
-    r"""(?x)(:\\?/\\?/) (?:
-        ((?!unix:)[^\s/:@\[]*+:) (?: \S{1,512}(?=@) | (?!\d{1,5}(?!\w))[^\s"']++ )
-        | [^\s/:@]++(?=@)
-    )"""
-)
 ENCODED_URL_PATTERN = re.compile(r"""(?i)(%3A%2F%2F)[^\s"']++""")
 QUERY_PATTERN = re.compile(r"\?(?<=\S\?)\S++|#(?<=[a-z/]#)(?=[A-Za-z/])\S++")
 """Also the fragment of a URL."""
 CLOSING_PUNCTUATION = "\"'`)]},;:"
 HEADER_PATTERN = re.compile(r"""(?i)((?:authorization|cookie)["'\]]? ?(?:=>|[:=]) ?).+|(bearer )[\w.~+/=-]{8,}""")
-SECRET_NAMES = (
-    *("password", "passwd", "passphrase", "pwd", "secret", "token", "apikey", "_key", "-key"),
-    *("secretkey", "masterkey", "privatekey", "accesskey", "encryptionkey", "_pass", ";pass"),
-    *("sessid", "sessionid", "session_id", "session id", "_session"),
-)
-VALUE = r"""(?:"(?>(?:\\.|[^"\n])*)"?|'(?>(?:\\.|[^'\n])*)'?|\S++)"""
-NAMED_VALUE_PATTERN = re.compile(
-    rf"((?i:{'|'.join(SECRET_NAMES)})"
-    r"(?:\w{1,20}+(?==))?"  # `passwordHash=`, but not `TokenException:`
-    r"""\\?["'\]]?[ ]*+(?:=>|=|:(?!:))[ ]*+)"""
-    r"(?!(?<=: )[A-Z][a-z/-]++ [a-z])"  # a sentence is no value: `/etc/app/secret: Permission denied`
-    rf"{VALUE}"
-)
-OPTION_VALUE_PATTERN = re.compile(rf"""(?i)(--[\w-]{{0,30}}(?:password|passphrase|secret|token)["']? )(?!--){VALUE}""")
-"""Libraries quote the whole command line of a program that has failed."""
+SECRET_NAMES = (*PASSWORD_NAMES, *TOKEN_NAMES, "-key")
 ELEMENT_VALUE_PATTERN = re.compile(rf"(?i)(<[\w:-]{{0,30}}(?:{'|'.join(SECRET_NAMES)})>)(?:<!\[CDATA\[.*|[^<]++)")
 SESSION_FILE_PATTERN = re.compile(r"(sess_)\w[\w-]*+(?>(?:,[\w-]++)*)")
 WEB_TOKEN_PATTERN = re.compile(r"eyJ[\w.-]{8,}")
@@ -63,6 +45,9 @@ LONG_WORD_PATTERN = re.compile(r"\b[A-Za-z0-9]{24,}+", re.ASCII)
 DIGIT_BEFORE_LETTER_PATTERN = re.compile(r"\d[A-Za-z]")
 SHORT_SYLLABLE_PATTERN = re.compile(r"[a-z][A-Z](?![a-z]{2})")
 UNBROKEN_PATTERN = re.compile(r"(?=[A-Za-z]{0,11}\d)[A-Za-z0-9]{12}")
+
+Rule = tuple[tuple[str, ...], re.Pattern[str], str | Callable[[re.Match[str]], str]]
+"""Marks, pattern and replacement. To save time, a pattern is only tried on a text that has one of its marks."""
 
 
 def mask_entry(entry: LogEntry, secrets: Collection[str] = ()) -> LogEntry:
@@ -81,19 +66,29 @@ def mask_entry(entry: LogEntry, secrets: Collection[str] = ()) -> LogEntry:
 
 def mask_log_text(text: str, secrets: Collection[str] = ()) -> str:
     """A program's text, printable and with `***` for these secrets, queries, tokens, arguments and documents."""
-    text = _shorten(text, MAX_TEXT_LENGTH)
+    text = remove_colours(_shorten(text, MAX_TEXT_LENGTH))
     for secret in _list_encoded_forms(tuple(secrets)):
         text = _mask_secret(text, secret)
     if not (text.isascii() and text.replace("\n", "").isprintable()):
         text = make_printable(text.translate(INVALID_BYTES).replace("\t", "    "))
-    text = mask_documents(text)
+    text = _apply(LINE_RULES, mask_documents(text))
+    text = _apply(WORD_RULES, mask_credentials(text))
+    return _shorten(LONG_WORD_PATTERN.sub(_mask_long_word, text), MAX_TEXT_LENGTH)
+
+
+def mask_recorded_text(text: str) -> str:
+    """A quote, or a sentence of the console with a quote, that an earlier version has masked with fewer rules."""
+    return mask_credentials(remove_colours(_shorten(text, MAX_TEXT_LENGTH)))
+
+
+def _apply(rules: tuple[Rule, ...], text: str) -> str:
     lowered = text.lower()
-    for marks, pattern, replacement in RULES:
+    for marks, pattern, replacement in rules:
         for mark in marks:
             if mark in lowered:
                 text = pattern.sub(replacement, text)
                 break
-    return _shorten(LONG_WORD_PATTERN.sub(_mask_long_word, text), MAX_TEXT_LENGTH)
+    return text
 
 
 def _mask_field(text: str, secrets: tuple[str, ...], limit: int = MAX_FIELD_LENGTH) -> str:
@@ -132,10 +127,6 @@ def _mask_secret(text: str, secret: str) -> str:
     return text
 
 
-def _mask_after_groups(found: re.Match[str]) -> str:
-    return "".join(found.groups("")) + SECRET_MASK
-
-
 def _mask_query(found: re.Match[str]) -> str:
     word = found.group()
     query = word.rstrip(CLOSING_PUNCTUATION)
@@ -158,19 +149,18 @@ def _looks_random(word: str) -> bool:
     return len(DIGIT_BEFORE_LETTER_PATTERN.findall(word)) >= 2 or len(SHORT_SYLLABLE_PATTERN.findall(word)) >= 3
 
 
-RULES: tuple[tuple[tuple[str, ...], re.Pattern[str], str | Callable[[re.Match[str]], str]], ...] = (
+LINE_RULES: tuple[Rule, ...] = (
     (("): ", "function]: ", "php  "), ARGUMENTS_PATTERN, rf"\1({SECRET_MASK})"),
     (("'",), CUT_ARGUMENTS_PATTERN, SECRET_MASK),
-    (("dup", "key ("), DUPLICATE_KEY_PATTERN, _mask_after_groups),
-    (("://", ":\\/"), CREDENTIALS_PATTERN, _mask_after_groups),
-    (("%3a%2f%2f",), ENCODED_URL_PATTERN, _mask_after_groups),
+    (("dup", "key ("), DUPLICATE_KEY_PATTERN, mask_after_groups),
+    (("authorization", "cookie", "bearer"), HEADER_PATTERN, mask_after_groups),
+)
+"""They come first, because another rule could mask the word by which they find a secret."""
+WORD_RULES: tuple[Rule, ...] = (
+    (("%3a%2f%2f",), ENCODED_URL_PATTERN, mask_after_groups),
     (("?", "://"), QUERY_PATTERN, _mask_query),
-    (("authorization", "cookie", "bearer"), HEADER_PATTERN, _mask_after_groups),
-    (SECRET_NAMES, NAMED_VALUE_PATTERN, _mask_after_groups),
-    (("--",), OPTION_VALUE_PATTERN, _mask_after_groups),
-    (("<",), ELEMENT_VALUE_PATTERN, _mask_after_groups),
-    (("sess_",), SESSION_FILE_PATTERN, _mask_after_groups),
+    (("<",), ELEMENT_VALUE_PATTERN, mask_after_groups),
+    (("sess_",), SESSION_FILE_PATTERN, mask_after_groups),
     (("eyj",), WEB_TOKEN_PATTERN, SECRET_MASK),
     (("/",), PATH_SEGMENT_PATTERN, _mask_path_segment),
 )
-"""Marks, pattern and replacement. To save time, a pattern is only tried on a text that has one of its marks."""
