@@ -13,8 +13,9 @@ from console.config.clusterfile import ClusterFile, ClusterFileError
 from console.config.editing import NewNode, append_node
 from console.inspection.new_node import draft_node_table, find_configured_node, resolve_host
 from console.instances.plugin_instances import PluginInstances
+from console.instances.sudo_password import HostQuestion, admit_listed_hosts, admit_new_host, offer_sudo_password
 from console.polling.polling import Poller
-from console.ports.secrets import describe_error, hide_secrets
+from console.ports.secrets import Secret, describe_error, hide_secrets
 from console.system.tasks import TaskOwner
 
 CHECK_INTERVAL_S = 5.0
@@ -83,10 +84,11 @@ class FileReloader:
                 problem = hide_secrets(str(error)) if isinstance(error, ClusterFileError) else describe_error(error)
                 self.findings = tuple(report_cluster_file_invalid(cluster, problem))
 
-    async def propose_node(self, role: str, host: str, domain: str = "") -> str:
+    async def propose_node(self, role: str, host: str, domain: str = "", ask: HostQuestion | None = None) -> str:
         """Watch an unlisted host as a spare node, and return its name; an unknown name is returned as it is.
 
-        The file is only changed by a confirmed plan. Raises ClusterFileError.
+        The file is only changed by a confirmed plan. Without `ask`, the host gets no sudo password.
+        Raises ClusterFileError.
         """
         await self.reload()
         async with self._lock:
@@ -102,6 +104,7 @@ class FileReloader:
             if is_outdated and self.findings:
                 raise ClusterFileError(self.findings[0].message)
             node = draft_node_table(file, role, resolved, domain)
+            await admit_new_host(self._stored, node, ask)
             self.new_nodes[node.name] = node
             try:
                 if not await self._apply(self._stored):
@@ -110,6 +113,15 @@ class FileReloader:
                 self.discard_proposed_node(node.name)
                 raise
             return node.name
+
+    async def use_sudo_password(self, password: Secret) -> str:
+        """Return where it works. New plugins are made, because the old ones remember refusals. Raises OperatorError."""
+        session = self._session
+        async with self._lock:
+            result = await offer_sudo_password(session.file, session.plugins.shells, password)
+            if not session.is_busy:
+                await self._switch(session.file)
+        return result
 
     def get_saved_file(self) -> ClusterFile:
         """The version in use, without proposed hosts until a run has written them to the file."""
@@ -132,6 +144,7 @@ class FileReloader:
             return True
         if errors := sorted({*find_address_errors(stored.table)} - {*find_address_errors(self._stored.table)}):
             raise ClusterFileError(f"{stored.path}: {errors[0]}")
+        admit_listed_hosts(stored)
         listed = {node.name for node in stored.table.nodes}
         nodes = {name: node for name, node in self.new_nodes.items() if name not in listed}
         file = stored

@@ -51,6 +51,7 @@ from console.config.node_names import AmbiguousNameError, complete_node_name
 from console.connections.row import ConnectionTestResult
 from console.connections.run import run_connection_test
 from console.instances.plugin_instances import PluginInstances
+from console.instances.sudo_password import HostQuestion
 from console.monitor import Monitor, create_plugins, start_polling
 from console.polling.polling import Poller
 from console.recording.growth import list_disk_growth_notes
@@ -179,12 +180,18 @@ class Session(Monitor):
         return run_connection_test(self.file.path, self.file.plugins, self._state_dir, check_journal)
 
     async def resolve_and_refresh_target(
-        self, action: Action, target: str, domain: str = "", parameters: Mapping[str, ParameterValue] | None = None
+        self,
+        action: Action,
+        target: str,
+        domain: str = "",
+        parameters: Mapping[str, ParameterValue] | None = None,
+        *,
+        ask: HostQuestion | None = None,
     ) -> str:
         """Read what a plan needs, and return the name of its target, which may be a new host. Raises OperatorError."""
         target = self.complete_target(action.name, target)
         if action.new_node_role and target:
-            target = await self.reloader.propose_node(action.new_node_role, target, domain)
+            target = await self.reloader.propose_node(action.new_node_role, target, domain, ask)
         await self.refresh_for_plan(action.name, target, parameters)
         return target
 

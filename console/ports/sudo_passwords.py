@@ -19,9 +19,11 @@ class SudoPasswords:
     is_needed: bool = False
     """sudo asks for a password on at least one host."""
     may_ask: bool = True
+    withheld_hosts: set[str] = field(default_factory=set)
+    """They get none, because they are not known to be in the cluster."""
 
     def get(self, host: str) -> Secret | None:
-        return self.accepted.get(host, self.latest)
+        return None if host in self.withheld_hosts else self.accepted.get(host, self.latest)
 
     def reject(self, host: str, password: Secret) -> None:
         """No further host gets a rejected password, because hosts can share an account that locks after failures.

@@ -56,6 +56,8 @@ def parse_command(text: str, faults: Sequence[str] = ()) -> Command | tuple[str,
     verb, _, rest = text.partition(" ")
     if verb in REPLAY_VERBS or (verb in OPENING_VERBS and rest):
         return verb, rest.strip()
+    if verb == "sudo":
+        return verb, ""
     actions = [action.name for action in ACTIONS]
     verbs = (*actions, PROMOTE_ACTION_NAME, "theme", "cluster", *faults)
     matches = [name for name in verbs if name.startswith(verb)] if rest else []

@@ -24,6 +24,7 @@ from console.cluster.text import join_names
 from console.cluster.verdict.next_step import find_row_for_finding, suggest_next_step
 from console.config.clusterfile import ClusterFile
 from console.config.node_names import complete_node_name
+from console.instances.sudo_password import require_sudo_passwords
 from console.presentation import search
 from console.presentation.search import Entry
 from console.system.error import OperatorError
@@ -51,6 +52,7 @@ from console.tui.screens.plan.screen import PlanScreen
 from console.tui.screens.runbooks.library import RunbooksScreen
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 from console.tui.screens.runbooks.run import RunbookRunScreen
+from console.tui.screens.sudo_password import SudoPasswordDialog
 from console.tui.screens.text import TextScreen
 from console.tui.screens.themes import ThemesScreen
 from console.tui.screens.topology.screen import TopologyScreen
@@ -301,6 +303,8 @@ class Navigator(ReplayNavigator):
         yield from (entry for command, entry in commands.items() if not command.opens_view)
         if snapshot and app.feed.connected:
             yield from search.list_page_entries(snapshot)
+            if app.feed.session.file.asks_sudo_password:
+                yield Entry("sudo", "Enter your sudo password again", "command")
         yield from (Entry(f"theme {t.name}", "Use this theme", "theme", verb="theme") for t in app.theme_library.themes)
 
     @property
@@ -330,6 +334,9 @@ class Navigator(ReplayNavigator):
             app.run_worker(self._cause_fault(verb, target))
         elif verb == "cluster":
             await self.go_to_cluster(target)
+        elif verb == "sudo":
+            require_sudo_passwords(app.feed.session.file)
+            app.push_screen(SudoPasswordDialog(app.feed.session))
         elif verb == "theme":
             app.theme = app.theme_library.find(target).name
         elif verb == "runbook":

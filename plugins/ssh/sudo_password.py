@@ -9,6 +9,7 @@ import shlex
 import time
 from collections import defaultdict
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from functools import cache
 from itertools import takewhile
 from math import inf
@@ -18,16 +19,22 @@ from msgspec.structs import replace
 
 from console.api import Completed, Secret, Shell, ShellError, SudoPasswords, wait_for_shared
 from plugins._shared.host import sudo
+from plugins._shared.host.output import describe_failure
 from plugins._shared.tasks import start_shared_task
 
 VERIFIED_PERIOD_S = 10.0
 """After this time, one command tests the password before many use it at once: it may have been changed."""
 VERIFY_TIMEOUT_S = 15.0
+NOT_INSTALLED_STATUS = 127
 REQUEST_PATTERN = re.compile(r"(password|authentication) is required")
 REJECTION_PATTERN = re.compile(r"^sudo(-rs)?: .*(incorrect password|Authentication failed)", re.MULTILINE)
 NO_RULES_PATTERN = re.compile(r"may not run sudo|not in the sudoers file|not allowed to run sudo|I'm afraid")
 READ_SETUP_SCRIPT = 'IFS= read -r sudo_setup; eval "$sudo_setup"; '
 """`read` takes exactly one line, and leaves the rest of the input to the command."""
+
+
+class UnclearTestError(ShellError):
+    """The host has answered, but sudo has neither accepted nor rejected the password."""
 
 
 class SudoAccess:
@@ -39,6 +46,8 @@ class SudoAccess:
         self._needs_password: dict[str, bool] = {}
         self._verified_s: defaultdict[str, float] = defaultdict(lambda: -inf)
         self._verifications: dict[str, asyncio.Task[bool]] = {}
+        self._sick_hosts: set[str] = set()
+        """Their last test of the password had no result."""
         self._attempt_lock = asyncio.Lock()
 
     async def needs_password(self, host: str) -> bool:
@@ -47,6 +56,8 @@ class SudoAccess:
             result = await self._call_function(host, ["ask_without_password", "-l", "-l"])
             if not result.status and sudo.needs_password(sudo.ANY_PROGRAM, result.stdout):
                 result = await self._call_function(host, ["ask_without_password", "-v"])
+            if not _is_answer_of_sudo(result):
+                return False  # it is asked again at the next use
             self._needs_password[host] = REQUEST_PATTERN.search(result.stderr) is not None
             self._passwords.is_needed |= self._needs_password[host]
         return self._needs_password[host]
@@ -76,8 +87,9 @@ class SudoAccess:
         result = await shell.run(argv, timeout_s=timeout_s, stdin=setup + stdin)
         if password and REJECTION_PATTERN.search(result.stderr):
             self._passwords.reject(host, password)
-        if (rejecting_host := self._passwords.rejecting_host) and REQUEST_PATTERN.search(result.stderr):
-            return replace(result, stderr=f"sudo: {rejecting_host} {sudo.REJECTED_PASSWORD_PROBLEM}\n")
+            password = None
+        if is_needed and not password and self._needs_password.get(host, True) and _is_rejection(result):
+            return replace(result, stderr=f"sudo: {self._describe_missing_password(host)}\n")
         return result
 
     def close(self) -> None:
@@ -89,28 +101,53 @@ class SudoAccess:
         return await self._get_shell(host).run(argv, timeout_s=VERIFY_TIMEOUT_S, stdin=setup)
 
     async def _find_password(self, host: str) -> Secret | None:
-        return self._passwords.accepted.get(host) if await self.verify(host) else None
+        with suppress(UnclearTestError):  # the parts of a script that need no password still work
+            if await self.verify(host):
+                return self._passwords.accepted.get(host)
+        return None
+
+    def _describe_missing_password(self, host: str) -> str:
+        if host in self._passwords.withheld_hosts:
+            return "this new host has not got your password; name it again, and agree to send the password"
+        rejecting_host = self._passwords.rejecting_host
+        if host in self._sick_hosts or rejecting_host in self._sick_hosts:
+            return f"the password could not be tested; {sudo.ENTER_PASSWORD_FIX}"
+        problem = f"{rejecting_host} did not accept the password" if rejecting_host else "no password was entered"
+        return f"{problem}; {sudo.ENTER_PASSWORD_FIX}"
 
     async def _verify(self, host: str) -> bool:
-        """Attempts that may fail are made one at a time, so that the first failure prevents the others."""
-        is_known = host in self._passwords.accepted
-        if not is_known and not await self.needs_password(host):
+        """Attempts that may fail are made one at a time, so that the first failure prevents the others.
+
+        A sick host does not make the others wait while it tests a password that has worked before.
+        """
+        if host not in self._passwords.accepted and not await self.needs_password(host):
             return False
         await self._get_shell(host).run(["true"])  # a host that is down must not hold the lock
-        async with self._attempt_lock:
-            if not is_known or not any(map(_is_recent, self._verified_s.values())):
-                return await self._try_password(host)
+        if self._must_take_turns(host):
+            async with self._attempt_lock:
+                if self._must_take_turns(host):
+                    return await self._try_password(host)
         return await self._try_password(host)
 
+    def _must_take_turns(self, host: str) -> bool:
+        if host in self._sick_hosts:
+            return self._passwords.get(host) not in self._passwords.accepted.values()
+        return host not in self._passwords.accepted or not any(map(_is_recent, self._verified_s.values()))
+
     async def _try_password(self, host: str) -> bool:
+        """A password that has worked is forgotten only if sudo rejects it."""
         if (password := self._passwords.get(host)) is None:
             return False
         try:
             result = await self._call_function(host, ["verify_password"], password)
+            if result.status and not _is_rejection(result) and not NO_RULES_PATTERN.search(result.stderr):
+                raise UnclearTestError(f"{host}: {describe_failure(result)}")
         except ShellError:
+            self._sick_hosts.add(host)
             if password not in self._passwords.accepted.values():  # it may be wrong, and the attempt may have counted
                 self._passwords.reject(host, password)
             raise
+        self._sick_hosts.discard(host)
         if not result.status:
             self._passwords.accepted[host] = password
             self._verified_s[host] = time.monotonic()
@@ -120,6 +157,16 @@ class SudoAccess:
         else:
             self._passwords.reject(host, password)
         return not result.status
+
+
+def _is_rejection(result: Completed) -> bool:
+    return any(pattern.search(result.stderr) for pattern in (REJECTION_PATTERN, REQUEST_PATTERN))
+
+
+def _is_answer_of_sudo(result: Completed) -> bool:
+    """False if the host has failed, for example because it shuts down or cannot start a process."""
+    is_unusable = NO_RULES_PATTERN.search(result.stdout + result.stderr) or sudo.TERMINAL_ERROR in result.stderr
+    return result.status in (0, NOT_INSTALLED_STATUS) or bool(is_unusable) or _is_rejection(result)
 
 
 def _is_recent(time_s: float) -> bool:

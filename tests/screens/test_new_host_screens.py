@@ -4,9 +4,12 @@ from pathlib import Path
 
 import pytest
 
+from console.api import Secret, SudoPasswords
 from console.config.clusterfile import ClusterFile
+from console.ports.sudo_passwords import keep_sudo_passwords
 from console.tui.screens.new_host import AdoptMemberDialog
 from console.tui.screens.plan.screen import PlanScreen
+from console.tui.screens.text import QuestionDialog
 from tests.change.new_nodes import TEXT
 from tests.cluster.pictures import calm, with_spare
 from tests.screens.approved import Gallery
@@ -15,7 +18,7 @@ from tests.tui.fakes import StillSession, console_on
 
 pytestmark = pytest.mark.thorough
 
-SCREENS = ("host-form", "host-invalid", "host-plan", "host-adoption")
+SCREENS = ("host-form", "host-invalid", "host-plan", "host-adoption", "host-sudo")
 
 
 def make_session(monkeypatch: pytest.MonkeyPatch) -> StillSession:
@@ -33,6 +36,8 @@ async def test_screen(as_approved: Gallery, name: str, tmp_path: Path, monkeypat
     monkeypatch.chdir(tmp_path)
     session = make_session(monkeypatch)
     app = console_on(session)
+    if name == "host-sudo":
+        keep_sudo_passwords(session.file.path, SudoPasswords(latest=Secret("right-password")))
 
     async def open_screen(pilot: Driver) -> None:
         if name == "host-adoption":
@@ -46,5 +51,7 @@ async def test_screen(as_approved: Gallery, name: str, tmp_path: Path, monkeypat
             await pilot.press("enter", "enter", "enter")
         if name == "host-plan":
             await pilot.until(lambda: isinstance(app.screen, PlanScreen))
+        if name == "host-sudo":
+            await pilot.until(lambda: isinstance(app.screen, QuestionDialog))
 
     await as_approved(app, name, open_screen)

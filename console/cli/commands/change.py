@@ -33,7 +33,7 @@ from console.cli.common.settings import (
     get_settings,
     with_common_options,
 )
-from console.cli.common.sudo_prompt import ask_for_sudo_password
+from console.cli.common.sudo_prompt import ask_for_sudo_password, confirm_new_host
 from console.cli.output.plan_text import (
     list_warnings,
     print_event,
@@ -253,7 +253,8 @@ def _make_run_command(action: Action) -> click.Command:
             return replace(add_overrides(answer, without_lease, again), plan_hash=plan_hash or answer.plan_hash)
 
         file = get_settings().read_cluster_file()
-        work = _run(file, action, target, _collect_values(rest), ask, as_json, details, watch_after)
+        is_confirmed = yes or confirm is not None
+        work = _run(file, action, target, _collect_values(rest), ask, as_json, details, watch_after, is_confirmed)
         raise click.exceptions.Exit(run_blocking(work))
 
     options = [
@@ -316,12 +317,16 @@ async def _make_plan(file: ClusterFile, action: Action, target: str, parameters:
 
 @contextlib.asynccontextmanager
 async def _prepare_plan(
-    session: Session, action: Action, target: str, values: dict[str, ParameterValue]
+    session: Session, action: Action, target: str, values: dict[str, ParameterValue], *, is_confirmed: bool = False
 ) -> AsyncIterator[Plan]:
     """The plan on fresh data. A new host is only watched afterwards if a run was started."""
+
+    async def accept_host(question: str) -> bool:
+        return is_confirmed or await confirm_new_host(question)
+
     domain = str(values.pop("domain", "")) if action.new_node_role else ""
     try:
-        name = await session.resolve_and_refresh_target(action, target, domain, values)
+        name = await session.resolve_and_refresh_target(action, target, domain, values, ask=accept_host)
         yield await session.wait_for_plan(action.name, name, values)
     finally:
         session.discard_unused_hosts()
@@ -336,10 +341,11 @@ async def _run(
     as_json: bool,
     details: bool,
     watch_after_s: float,
+    is_confirmed: bool,
 ) -> int:
     async with (
         open_session(file, read_only=get_settings().read_only) as session,
-        _prepare_plan(session, action, target, parameters) as plan,
+        _prepare_plan(session, action, target, parameters, is_confirmed=is_confirmed) as plan,
     ):
         for interrupted in session.list_unfinished_runs():
             echo(f"interrupted: {clean(interrupted.summary, limit=1000)}", err=True)

@@ -20,6 +20,7 @@ from console.cli.commands.topology import print_topology
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo
 from console.cli.common.settings import UsageError
+from console.cli.common.sudo_prompt import read_password
 from console.cli.output.charts import print_charts
 from console.cli.output.plan_text import print_post_change_report
 from console.cli.output.tables import print_findings, print_labelled_values, print_sections, print_tier
@@ -30,6 +31,7 @@ from console.cluster.history.series import NODE_LABEL_BY_TIER, make_node_series
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import clean, format_name_suggestion
 from console.config.node_names import complete_node_name
+from console.instances.sudo_password import require_sudo_passwords
 from console.presentation.nodes import list_components, present_node
 from console.presentation.records import summarize_change
 from console.replay.archive import Archive
@@ -150,6 +152,13 @@ def _whoami(context: PromptContext, args: list[str]) -> None:
     print_lines([f"watchkeeper {console.__version__}, cluster file {session.file.path}, state in {context.state_dir}"])
 
 
+def _enter_sudo_password(context: PromptContext, args: list[str]) -> None:
+    session = context.session
+    require_sudo_passwords(session.file)
+    if password := read_password(clean(session.cluster)):
+        print_lines([run_blocking(session.reloader.use_sudo_password(password))])
+
+
 def _reverse(context: PromptContext, args: list[str]) -> list[str] | None:
     result = context.session.assess_last_change()
     if result is None:
@@ -220,6 +229,7 @@ PLAIN_COMMANDS = (
     ),
     PlainCommand("connections", "", "Test every connection in the cluster file", cli_equivalent="config test"),
     PlainCommand("hosts", "[trust NODE]", "Show SSH access to each host, or trust a host key", cli_equivalent="hosts"),
+    PlainCommand("sudo", "", "Enter your sudo password again", _enter_sudo_password),
     PlainCommand("whoami", "", "Show your user name, the cluster, and whether changes are allowed", _whoami),
     PlainCommand("help", "", "List all commands"),
     PlainCommand("quit", "", "Close this console"),

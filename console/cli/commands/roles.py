@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_OPTION, UsageError, get_settings, with_common_options
-from console.cli.common.sudo_prompt import prepare_sudo
+from console.cli.common.sudo_prompt import confirm_new_host, prepare_sudo
 from console.cli.role_scripts.folder import ScriptFolder
 from console.cli.role_scripts.host_script import OPT_IN_PREFIX
 from console.cluster.identity.shell_names import strip_jump_hosts
@@ -22,6 +22,7 @@ from console.config.editing import append_node
 from console.config.node_names import complete_node_name
 from console.inspection.new_node import draft_node_table, guess_role, resolve_host
 from console.instances.plugin_instances import PluginInstances
+from console.instances.sudo_password import admit_new_host
 from console.ports.protocols import Permission, Use
 
 UNIX_GROUP_PATTERN = re.compile(r"\w[\w.-]*", re.ASCII)
@@ -114,6 +115,7 @@ async def _include_new_host(file: ClusterFile, host: str, role: str) -> tuple[Cl
     if not resolved:
         return file, name
     node = draft_node_table(file, role, resolved, "")
+    await admit_new_host(file, node, confirm_new_host)
     return ClusterFile.decode(append_node(file.text, node.toml_text_as_spare), file.path, file.plugins), node.name
 
 

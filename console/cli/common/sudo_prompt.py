@@ -1,30 +1,29 @@
 """Asks for the sudo password before a cluster is opened, so that no read or change waits for the operator."""
 
-import asyncio
 import signal
 import sys
 import threading
-from collections.abc import Iterable
-from contextlib import suppress
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from functools import partial
 
 import click
 
 from console.cli.common.echo import echo
+from console.cli.common.settings import get_settings
 from console.cluster.identity.shell_names import strip_jump_hosts
 from console.cluster.text import clean
 from console.config.clusterfile import ClusterFile
 from console.instances.plugin_instances import PluginFactory
+from console.instances.sudo_password import list_hosts_with_password
 from console.ports.protocols import ShellError, Shells, UsesSudoPassword
 from console.ports.secrets import Secret
 from console.ports.sudo_passwords import SudoPasswords, get_sudo_passwords, keep_sudo_passwords
 from console.system.event_loop import run_in_new_loop
 from console.system.resolver import Resolver
-from console.system.tasks import TaskOwner
 
 MAX_ATTEMPTS = 2
 """Many sites lock an account after three failures."""
-SLOW_HOST_WAIT_S = 2.0
-"""How long other hosts may delay the question. A slower one gets the password when it is first used."""
 
 
 def prepare_sudo(file: ClusterFile) -> None:
@@ -51,13 +50,29 @@ async def unlock_sudo(shells: Shells, hosts: Iterable[str], passwords: SudoPassw
     """Ask for each password that these hosts need and `passwords` does not have. Raises click.Abort."""
     if not isinstance(shells, UsesSudoPassword):
         return
-    for host in await _list_hosts_with_password(shells, hosts):
+    for host in await list_hosts_with_password(shells, hosts):
         passwords.is_needed = True
         if _can_ask():
             try:
                 await _unlock_host(shells, host, passwords)
             except ShellError as problem:
                 echo(clean(f"The sudo password was not tested: {problem}", limit=400), err=True)
+
+
+async def confirm_new_host(question: str) -> bool:
+    """Raises click.Abort."""
+    confirm = partial(click.confirm, question, default=False, err=True)
+    if background := get_settings().background_loop:
+        return await background.ask(confirm)
+    with _allow_interrupt():
+        return confirm()
+
+
+def read_password(place: str) -> Secret | None:
+    """Raises click.Abort."""
+    question = f"sudo password on {place} (not stored; Enter skips it)"
+    answer = click.prompt(question, default="", show_default=False, hide_input=True, err=True)
+    return Secret(answer) if answer else None
 
 
 def _should_ask(file: ClusterFile) -> bool:
@@ -69,29 +84,12 @@ def _can_ask() -> bool:
     return is_terminal and threading.current_thread() is threading.main_thread()
 
 
-async def _list_hosts_with_password(shells: UsesSudoPassword, hosts: Iterable[str]) -> list[str]:
-    names = list(dict.fromkeys(hosts))
-    found = set[str]()
-
-    async def check(host: str) -> None:
-        with suppress(ShellError):  # whatever reads this host later reports it
-            if await shells.needs_sudo_password(host):
-                found.add(host)
-
-    async with TaskOwner() as tasks:
-        pending = {tasks.start(f"asking sudo on {host}", check(host)) for host in names}
-        while pending and not found:
-            _, pending = await asyncio.wait(pending, return_when=asyncio.FIRST_COMPLETED)
-        if pending:
-            await asyncio.wait(pending, timeout=SLOW_HOST_WAIT_S)
-    return [host for host in names if host in found]
-
-
 async def _unlock_host(shells: UsesSudoPassword, host: str, passwords: SudoPasswords) -> None:
     name = clean(strip_jump_hosts(host))
     for _ in range(MAX_ATTEMPTS):
         if passwords.get(host) is None and passwords.may_ask:
-            passwords.latest = _read_password(name)
+            with _allow_interrupt():
+                passwords.latest = read_password(name)
         if passwords.get(host) is None:
             break
         if await shells.verify_sudo_password(host):
@@ -101,16 +99,15 @@ async def _unlock_host(shells: UsesSudoPassword, host: str, passwords: SudoPassw
             return
         echo(f"sudo on {name} did not accept the password.", err=True)
     if passwords.may_ask:
-        echo("Continuing without it: what needs it stays unknown. To enter it, start Watchkeeper again.", err=True)
+        echo("Continuing without it: what needs it stays unknown. In the console, `:sudo` asks again.", err=True)
     passwords.may_ask = False
 
 
-def _read_password(host: str) -> Secret | None:
-    """The handler of asyncio is put aside, because with it the first Ctrl-C would not end the question."""
+@contextmanager
+def _allow_interrupt() -> Iterator[None]:
+    """The handler of asyncio is put aside, because with it the first Ctrl-C would not end a question."""
     handler = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
-        question = f"sudo password on {host} (not stored; Enter skips it)"
-        answer = click.prompt(question, default="", show_default=False, hide_input=True, err=True)
+        yield
     finally:
         signal.signal(signal.SIGINT, handler)
-    return Secret(answer) if answer else None

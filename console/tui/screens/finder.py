@@ -96,7 +96,7 @@ class Finder(ModalScreen[None]):
             listed = (entry for entry in self._entries if entry.command == typed.id)
             return next(listed, Entry(typed.title, typed.help, "", typed.id))
         name = " ".join(typed).strip()
-        if self._matches and not EXACT_ARGUMENTS_PATTERN.fullmatch(typed[1]) and typed[0] != "replay":
+        if self._matches and not EXACT_ARGUMENTS_PATTERN.fullmatch(typed[1]) and typed[0] not in ("replay", "sudo"):
             return self._matches[0]
         return next((e for e in self._matches if e.name == name and not e.command), Entry(name, "Run this command", ""))
 

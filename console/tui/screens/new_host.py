@@ -15,7 +15,7 @@ from console.config.editing import NewNode, save_node
 from console.inspection.new_node import draft_node_table
 from console.session import Session
 from console.system.error import OperatorError
-from console.tui.screens.text import Dialog
+from console.tui.screens.text import Dialog, QuestionDialog
 from console.tui.widgets import styles
 from console.tui.widgets.common import TextBlock, make_label, redraw_text_blocks
 from console.tui.widgets.fields import TextField
@@ -98,10 +98,13 @@ class NewHostDialog(HostDialog):
 
     async def _submit(self) -> str:
         name = await self._session.resolve_and_refresh_target(
-            self._action, self._values["host"], self._values["domain"]
+            self._action, self._values["host"], self._values["domain"], ask=self._ask
         )
         self._session.make_plan(self._action.name, name)  # a wrong host is reported while it can be corrected
         return name
+
+    async def _ask(self, question: str) -> bool:
+        return bool(await self.app.push_screen_wait(QuestionDialog(question, "Send it", "Plan without it")))
 
 
 class AdoptMemberDialog(HostDialog):

@@ -131,7 +131,7 @@ class LinuxInstallation:
             owner = self._commands.as_user(command.run_as)
             if await owner.is_allowed_by_sudo(argv):
                 return await self._run_in_c_locale(owner.make_full_argv(argv))
-        raise ReadError("permission denied; `watchkeeper config roles` prints the sudo rule")
+        raise ReadError("permission denied; `watchkeeper config roles` prints the sudo rule, or type `:sudo`")
 
     async def _list_sudo_commands(self, argv: list[str]) -> list[SudoCommand]:
         path = next(argument for argument in argv if argument.startswith("/"))

@@ -203,7 +203,7 @@ class CommandRunner:
             return ""
         argv, result = denied
         if result is None:
-            return await self._describe_denial(argv, " (its rule asks for a password)", pattern)
+            return await self._describe_denial(argv, " (its rule asks for a password), or type `:sudo`", pattern)
         if result.stderr.strip() and not sudo.DENIAL_PATTERN.search(result.stderr):
             return await self._describe_failure([*SUDO_PREFIX, *argv], result)
         return await self._describe_denial(argv, pattern=pattern)

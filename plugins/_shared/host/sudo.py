@@ -21,8 +21,8 @@ LIST_RULES_COMMAND = (*SUDO_PREFIX, "-l", "-l")
 NO_PASSWORD_OPTION = "!authenticate"
 PASSWORD_MARK = "The password of this user is available"
 """The first line of the list of rules if the shell gives sudo a password."""
-PASSWORD_FIX = "if it needs a password, turn on `ask_sudo_password` in [shell] and enter it"
-REJECTED_PASSWORD_PROBLEM = "did not accept the password, so it is not sent again; restart Watchkeeper to enter it"
+PASSWORD_FIX = "if it needs a password, turn on `ask_sudo_password` in [shell] and enter it with `:sudo`"
+ENTER_PASSWORD_FIX = "to enter it, type `:sudo` in the console, or repeat the command"
 ANY_PROGRAM = "/any-program"
 """Only the rule `ALL` matches a program that does not exist."""
 DENIAL_PATTERN = re.compile(

@@ -90,7 +90,7 @@ async def test_a_rule_that_asks_for_a_password_is_known_before_anything_is_run()
     assert view.state is ServiceState.RUNNING
     assert view.forbidden == (
         "sudo does not allow this command without a password; add to sudoers for this user: "
-        "`NOPASSWD: systemctl stop mongod.service` (its rule asks for a password)"
+        "`NOPASSWD: systemctl stop mongod.service` (its rule asks for a password), or type `:sudo`"
     )
     assert not [argv for argv in host.ran if argv[:3] == ["sudo", "-n", "systemctl"]]
 

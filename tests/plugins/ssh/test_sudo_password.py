@@ -1,6 +1,7 @@
 """A sudo password, with the real sshd, sudo and PAM."""
 
 import asyncio
+import hashlib
 import shutil
 from collections.abc import Iterator
 
@@ -8,8 +9,10 @@ import pytest
 
 from console.api import Context
 from plugins._shared.database_access.reader import read_access
+from plugins._shared.host.connection_filter import FORMER_SED_PROGRAM, SED_PROGRAM
 from plugins._shared.host.installation import LinuxInstallation
 from plugins._shared.host.node_commands import CommandRunner
+from plugins._shared.host.sudo import make_sudoers_line
 from plugins._shared.host.textfile import TextFile
 from plugins._shared.logs.host import LogHost
 from plugins._shared.logs.jobs import Job
@@ -114,7 +117,7 @@ async def test_a_wrong_password_is_tried_once_and_rules_without_one_still_work(s
     shells = sudo_host.connect("a wrong password")
     assert await run_everywhere(shells) == {1}
     assert sudo_host.count_failures() == 1
-    assert "restart Watchkeeper" in (await shells.on("lb1").run(["sudo", "-n", "true"])).stderr
+    assert "`:sudo`" in (await shells.on("lb1").run(["sudo", "-n", "true"])).stderr
     sudo_host.install(f"{FULL_SUDO}\n{CAT_RULE}")
     assert (await shells.on("lb1").run(["sudo", "-n", "cat"], stdin=b"text")).stdout == "text"
 
@@ -126,3 +129,29 @@ async def test_a_changed_password_is_tried_once(sudo_host: SudoHost, monkeypatch
     monkeypatch.setattr(sudo_password, "VERIFIED_PERIOD_S", 0)
     assert await run_everywhere(shells) == {1}
     assert sudo_host.count_failures() == 1
+
+
+def test_the_former_filter_is_the_one_in_released_rules() -> None:
+    assert hashlib.sha256(FORMER_SED_PROGRAM.encode()).hexdigest().startswith("bd5b3b47f83bd93c")
+
+
+@pytest.mark.parametrize("program", [SED_PROGRAM, FORMER_SED_PROGRAM], ids=["current", "former"])
+async def test_the_rule_for_either_filter_gives_hosts_and_no_part_of_a_password(
+    sudo_host: SudoHost, program: str
+) -> None:
+    path = sudo_host.write("config", "", 0o400)
+    shutil.chown(path, "nobody")
+    shells = sudo_host.connect("")
+    shell = shells.on("app1")
+    sudo_host.install(await make_sudoers_line(shell.run, ["sed", "-nE", program, str(path)], run_as="nobody"))
+    settings = LinuxInstallation.Settings(connection_files=(str(path),))
+    plugins = [LinuxInstallation(settings, Context(name="app1", shells=shells))]
+    for address in ("localhost:2", "127.0.0.1:2", "[::1]:1"):
+        path.write_text(f"A=mongodb://app:secret@{address}/?serverSelectionTryOnce=false")
+        [string] = (await read_access(shell, "app1", {"localhost:1": False}, plugins)).strings
+        assert (string.addresses, string.waits_for_primary) == ((address,), True)
+
+    path.write_text("URL=mongodb://localhost:1 PASSWORD=Winter@Exam..ple7")  # invalid in DNS, so no server is asked
+    access = await read_access(shell, "app1", {"localhost:1": False}, plugins)
+    assert (access.strings, [tested.address for tested in access.paths]) == ((), ["localhost:1"])
+    assert ("is outdated" in access.strings_problem) is (program == FORMER_SED_PROGRAM)

@@ -16,6 +16,7 @@ from console.cluster.identity.address import is_ip, normalize_host
 from console.cluster.text import join_names
 from console.config.init_template import InitTemplate
 from console.ports.protocols.written import WrittenApplication, WrittenServer
+from console.ports.sudo_passwords import SudoPasswords
 
 Applications = Mapping[str, WrittenApplication]
 """By the name of the node."""
@@ -25,7 +26,8 @@ def find_servers(site: Site, template: InitTemplate, answers: Answers) -> tuple[
     """The template with only the application's backends, and with the names of their nodes. Raises UsageError."""
     template = run_blocking(_unify_addresses(site, replace(template, chosen_backends=answers.backends)))
     template = leave_out_other_backends(template)
-    if is_choice_unclear(template):
+    has_sudo_password = site.passwords and (site.passwords.latest or site.passwords.accepted)
+    if is_choice_unclear(template) and not has_sudo_password:  # a search without it could miss the right backend
         say(f"Looking for the application in the backends {join_names(template.servers_by_backend)}")
         template = _keep_backends_with_application(site, template)
     if is_choice_unclear(template):
@@ -103,8 +105,9 @@ async def _read_servers(site: Site, template: InitTemplate, *, asks: bool) -> Ap
 def _keep_backends_with_application(site: Site, template: InitTemplate) -> InitTemplate:
     """A known application decides. A connection string decides only if every host was read.
 
-    Some of these hosts are not the cluster's, so the operator is not asked to trust their keys.
+    Some of these hosts are not the cluster's, so the operator is asked neither for their keys nor for a password.
     """
+    site = replace(site, passwords=SudoPasswords(may_ask=False))
     applications = run_blocking(_read_servers(site, template, asks=False))
     hosts = site.list_hosts("app")
     found = {host.address for host in hosts if site.inventories[host.name].application_settings}

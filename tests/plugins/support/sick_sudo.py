@@ -1,0 +1,30 @@
+"""A simulated host with sudo, for the faults that the real one in sudo_host.py cannot have on request."""
+
+import asyncio
+from collections.abc import Sequence
+
+from console.api import Completed, ShellError
+
+PASSWORD = "right-password"
+
+
+class SimulatedSudoHost:
+    """Its sudo needs the password."""
+
+    def __init__(self) -> None:
+        self.failure: Completed | None = None
+        self.is_hanging = False
+        self.has_got_password = False
+
+    async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
+        has_password = PASSWORD.encode() in stdin
+        self.has_got_password |= has_password
+        uses_sudo = "sudo" in " ".join(argv)
+        if uses_sudo and self.is_hanging:
+            await asyncio.sleep(timeout_s)
+            raise ShellError("no answer")
+        if self.failure:
+            return self.failure
+        if uses_sudo and not has_password:
+            return Completed(status=1, stdout="", stderr="sudo: a password is required\n")
+        return Completed(status=0, stdout="", stderr="")
