@@ -39,7 +39,7 @@ SHORT_OPTION_PATTERN = re.compile(
 )
 """The letters that programs use for a password. They have other meanings too, as in `mkdir -p cache`."""
 PATH_PATTERN = re.compile(r"""((?:GET|HEAD|POST|PUT|PATCH|DELETE) |://[^\s/]*+)?(/[^\s"']++)""")
-SHORT_SEGMENT_PATTERN = re.compile(r"(?<=/)[A-Za-z0-9]{8,15}+(?![\w-]|\.\w)")
+SHORT_SEGMENT_PATTERN = re.compile(r"/([A-Za-z0-9]{8,15}+)(?![\w-]|\.\w)")
 SYLLABLE_PATTERN = re.compile(r"[A-Z]?[a-z]{3,}|[a-z]+|[A-Z]+?(?=[A-Z][a-z]{3}|[^A-Z]|$)|\d+")
 MIN_MEAN_SYLLABLE_LENGTH = 2.6
 """`OAuth2Client` has 3.0, and `Xk3fQ9bTz2` has 1.0."""
@@ -86,8 +86,8 @@ def _mask_short_tokens(found: re.Match[str]) -> str:
     link, path = found.groups("")
 
     def mask(segment: re.Match[str]) -> str:
-        word = segment.group()
+        word = segment[1]
         is_random = len(word) / len(SYLLABLE_PATTERN.findall(word)) < MIN_MEAN_SYLLABLE_LENGTH
-        return SECRET_MASK if is_random and (link or not word.islower()) else word
+        return f"/{SECRET_MASK}" if is_random and (link or not word.islower()) else segment[0]
 
     return link + SHORT_SEGMENT_PATTERN.sub(mask, path)

@@ -7,6 +7,7 @@ the operating system are no values: `cannot read the password: Permission denied
 import errno
 import os
 import re
+from collections.abc import Iterator
 from enum import Enum, auto
 from functools import lru_cache
 
@@ -18,8 +19,13 @@ TOKEN_NAMES = (
     *("sessid", "sessionid", "session_id", "_session"),
 )
 AMBIGUOUS_NAME_PATTERN = re.compile(r"(?:(?<!by)pass|pw|credentials?|(?<![a-z])(?:pin|t?otp|psk|auth|signature))$")
-NAME_MARKS = ("pass", "pw", "secret", "token", "key", "hash", "sess", "cred", "pin", "otp", "psk", "auth", "signature")
+NAME_MARKS = (
+    *("pass", "pw", "secret", "token", "key", "api", "master", "sess"),
+    *("cred", "pin", "otp", "psk", "auth", "signature"),
+)
 """Each of the names above has one of them."""
+MARK_PATTERN = re.compile(rf"(?:{'|'.join(NAME_MARKS)})[\w./-]*+")
+NAME_PART_PATTERN = re.compile(r"[\w./-]++")
 QUALIFIER_PATTERN = re.compile(r"_?(?:confirm|confirmation|repeat|repeated|again|hash|new|old|plain|value|base|\d)$")
 """`password_confirmation` is a password, but `PasswordException` is none."""
 PLACE_NAMES = ("file", "path", "dir")
@@ -28,8 +34,8 @@ WORD_BORDER_PATTERN = re.compile(r"(?<=[a-z])(?=Pass|Hash)|[ -]")
 
 QUOTE = r"""(?:\\x22|&quot;|%22|\\{0,7}["'])"""
 NAME_PATTERN = re.compile(
-    rf"""(?ix)
-    (?<![\w./-]) (?P<name> (?:api|access|master|private|secret)[ ]key | session[ ]id | [\w./-]++ )
+    rf"""(?aix)
+    (?P<name> [\w./-]++ (?: [ ] (?: (?<=api[ ])key | (?<=secret[ ]|master[ ])key | (?<=session[ ])id )\b )? )
     {QUOTE}? (?:\]|%5D)? (?:\[[a-z]++\])?
     (?P<separator> [ ]*+ (?: => | = | %3D | %3A | :(?!:) ) [ ]*+ | [ ] (?:(?:is|was):?[ ])? )
     """
@@ -60,17 +66,25 @@ class NameKind(Enum):
 
 
 def mask_named_values(text: str) -> str:
-    lowered = text.lower()
-    if not any(mark in lowered for mark in NAME_MARKS):
-        return text
     parts = []
     position = 0
-    for name in NAME_PATTERN.finditer(text):
+    for name in _find_names(text):
         if name.start() >= position and (value := _find_value(name)):
             opening, closing = value.groups("") or ("", "")
             parts += [text[position : value.start()], opening, SECRET_MASK, closing]
             position = value.end()
     return "".join(parts) + text[position:]
+
+
+def _find_names(text: str) -> Iterator[re.Match[str]]:
+    """To save time, only the words with a mark are examined."""
+    lowered = text.encode("ascii", "replace").decode().lower()  # `lower` alone can change the length
+    if any(mark in lowered for mark in NAME_MARKS):
+        backwards = lowered[::-1]
+        for mark in MARK_PATTERN.finditer(lowered):
+            beginning = NAME_PART_PATTERN.match(backwards, len(text) - mark.start())
+            if name := NAME_PATTERN.match(text, len(text) - beginning.end() if beginning else mark.start()):
+                yield name
 
 
 def _find_value(name: re.Match[str]) -> re.Match[str] | None:
@@ -95,9 +109,9 @@ def _has_value(name: re.Match[str], kind: NameKind) -> bool:
         return not name.string.startswith("--", name.end())
     is_path = "/" in name["name"]
     if separator.endswith((":", "%3A")):
-        if kind is NameKind.AMBIGUOUS or is_path:
+        if kind is NameKind.AMBIGUOUS:
             return is_followed_by(UNUSUAL_WORD_PATTERN)
-        return kind is NameKind.PASSWORD or not is_followed_by(SENTENCE_PATTERN)
+        return (kind is NameKind.PASSWORD and not is_path) or not is_followed_by(SENTENCE_PATTERN)
     if kind is NameKind.AMBIGUOUS or is_path:
         return False
     return is_followed_by(UNUSUAL_WORD_PATTERN) or (kind is NameKind.PASSWORD and is_followed_by(QUOTED_PATTERN))

@@ -82,7 +82,7 @@ def test_a_cause_stays(text: str) -> None:
     "line",
     [
         "login failed, master_password: «Correct horse battery staple»",
-        "SMTP login failed: user=usera pass=«hunter22»",
+        "SMTP login failed: user=ann pass=«hunter22»",
         "invalid body: password%3D«hunter22%26user%3Dann»",
         "password_confirmation: «hunter22»",
         "[Failed to resolve '«ssw0rd-example»@db1'] in /var/www/index.php:4",
