@@ -8,6 +8,7 @@ from console.cluster.identity.shell_names import strip_jump_hosts
 from console.cluster.text import join_names
 from console.config.clusterfile import ClusterFile
 from console.config.editing import NewNode, append_node
+from console.ports.capabilities import supports
 from console.ports.protocols import ShellError, Shells, UsesSudoPassword
 from console.ports.secrets import Secret
 from console.ports.sudo_passwords import SudoPasswords, get_sudo_passwords
@@ -55,7 +56,7 @@ async def offer_sudo_password(file: ClusterFile, shells: Shells | None, password
     Raises OperatorError if a host has refused it and none has accepted it.
     """
     passwords = require_sudo_passwords(file)
-    if not isinstance(shells, UsesSudoPassword):
+    if not supports(shells, UsesSudoPassword):
         raise OperatorError("This shell plugin cannot use a sudo password: use the plugin `ssh` in [shell]")
     hosts = await list_hosts_with_password(shells, file.shell_hosts_by_node.values())
     hosts.sort(key=lambda host: host == passwords.rejecting_host)  # it must not keep the password from the others

@@ -38,7 +38,7 @@ def test_init_gives_the_sudo_password_only_to_hosts_of_the_cluster(
             )
 
         async def route(self, host: str) -> object:
-            return SimpleNamespace(address=ips[host], jumps=(), user="usera", port=22)
+            return SimpleNamespace(address=ips[host], jumps=(), user="ann", port=22)
 
         async def read_machine(self, host: str, names: object) -> Machine:
             return Machine(hostname=host, instance_id=host, ips=frozenset([ips[host]]))

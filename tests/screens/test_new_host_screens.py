@@ -13,7 +13,7 @@ from console.tui.screens.text import QuestionDialog
 from tests.change.new_nodes import TEXT
 from tests.cluster.pictures import calm, with_spare
 from tests.screens.approved import Gallery
-from tests.tui.driver import Driver
+from tests.tui.driver import Driver, drive
 from tests.tui.fakes import StillSession, console_on
 
 pytestmark = pytest.mark.thorough
@@ -55,3 +55,21 @@ async def test_screen(as_approved: Gallery, name: str, tmp_path: Path, monkeypat
             await pilot.until(lambda: isinstance(app.screen, QuestionDialog))
 
     await as_approved(app, name, open_screen)
+
+
+@pytest.mark.parametrize(("keys", "is_sent"), [(["enter"], False), (["escape"], False), (["tab", "enter"], True)])
+async def test_the_answer_decides_whether_the_host_gets_the_sudo_password(
+    keys: list[str], is_sent: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    session = make_session(monkeypatch)
+    passwords = SudoPasswords(latest=Secret("right-password"))
+    keep_sudo_passwords(session.file.path, passwords)
+    async with drive(console_on(session), (80, 24)) as pilot:
+        pilot.app.navigator.open_plan("add-secondary", "db4=10.0.2.14")
+        await pilot.pause()
+        await pilot.press("enter", "enter", "enter")
+        await pilot.until(lambda: isinstance(pilot.app.screen, QuestionDialog))
+        await pilot.press(*keys)
+        await pilot.until(lambda: isinstance(pilot.app.screen, PlanScreen))
+    assert (passwords.get("db4") is not None) is is_sent

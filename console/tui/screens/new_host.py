@@ -104,7 +104,11 @@ class NewHostDialog(HostDialog):
         return name
 
     async def _ask(self, question: str) -> bool:
-        return bool(await self.app.push_screen_wait(QuestionDialog(question, "Send it", "Plan without it")))
+        box = self.query_one("#box")
+        box.display = False  # its buttons would show below those of the question
+        answer = await self.app.push_screen_wait(QuestionDialog(question, "Send it", "Plan without it"))
+        box.display = True
+        return bool(answer)
 
 
 class AdoptMemberDialog(HostDialog):
