@@ -5,6 +5,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
+from console.change.actions.pools.servers import to_backend_server
 from console.change.journal import Record
 from console.change.model.plan import Plan
 from console.cluster.snapshot import Admin, Snapshot
@@ -54,6 +55,8 @@ class Judge:
 
     async def look_at(self, plan: Plan, began_s: float) -> None:
         """Judge a change that has taken effect; faults that were known when it began count."""
+        if self._known_to_fail(plan.target, began_s):  # nothing is lost with it
+            return
         snapshot = await self.observer.poller.refresh(background=False)
         if snapshot.find_app_server(plan.target) and plan.action in TAKES_OUT:
             self._servers(snapshot, plan, began_s)
@@ -72,7 +75,8 @@ class Judge:
                 and entry.admin is Admin.READY
                 and not self._known_to_fail(entry.server, began_s)
             ]
-            if not others:
+            was_ready = dict(plan.state_fingerprint).get(str(to_backend_server(out)), "ready").startswith("ready")
+            if was_ready and not others:
                 self.unsafe.append(f"{plan.title}: no other server was left in {out.backend} on {out.balancer}")
 
     def _votes(self, snapshot: Snapshot, plan: Plan, began_s: float) -> None:

@@ -118,7 +118,7 @@ class ClusterLock:
         journal = self._cluster.journal
         if run.plan.blocking_checks:  # without a Primary there is no lease: show the cause
             problem = f"{describe_blocking_checks(run.plan.blocking_checks)}; {problem}"
-        if find_action(run.plan.action).needs_lease:
+        if find_action(run.plan.action).needs_lease(run.plan):
             raise RunRefused(join_sentences(problem, NO_LEASE_EXPLANATION))
         if not run.confirmation.without_lease:
             option = f"`--confirm {shlex.quote(journal.cluster)}`"

@@ -9,8 +9,8 @@ asks for a name that it did not ask for.
 1. A confirmation with a hash covers only the plan with that hash.
 2. A run without the lease needs the name of the cluster.
 3. A person must read a worse plan again, whatever they have typed.
-4. A script must give the name that the plan asks for now. The name for the earlier plan is enough if the plan has not
-   become worse, or if it is the name of the cluster.
+4. A script must give the name that the plan asks for now, or that of the cluster. The name for the earlier plan is
+   enough if the plan has not become worse.
 5. A script that resumes or rolls back a run needs a further name only if the operations do new harm, or leave out an
    unreachable load balancer.
 
@@ -24,7 +24,6 @@ from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.run import Run, RunRefused
 from console.change.model.plan import Plan
 from console.change.planning.judgement import Judgement
-from console.change.planning.registry import find_action
 from console.cluster.text import join_names
 
 
@@ -48,7 +47,7 @@ def check_confirmation(run: Run, lock: ClusterLock, current: Plan) -> None:
         problem = f"the confirmed plan {given.plan_hash} is out of date: the current plan is {run.plan.hash}"
         raise RunRefused(f"{problem}. Read the plan again")
     check_typed_cluster_name(run, lock)
-    if risk := describe_unconfirmed_risk(run, lock, current):
+    if risk := describe_unconfirmed_risk(run, current):
         if given.interactive and describe_worsening(run.confirmed_plan, current):
             raise RunRefused(f"{risk}. Read the plan again")
         raise _ask_for_name(risk, current)
@@ -79,16 +78,16 @@ def _ask_for_name(risk: str, plan: Plan) -> RunRefused:
     return RunRefused(f"{risk}. Type {plan.text_to_type} to confirm (`{plan.cli_confirm_option}`)")
 
 
-def describe_unconfirmed_risk(run: Run, lock: ClusterLock, current: Plan) -> str:
+def describe_unconfirmed_risk(run: Run, current: Plan) -> str:
     """Rules 3 and 4: why the confirmation does not cover the current plan, as a clause; empty if it does."""
     given = run.confirmation
     confirmed = run.confirmed_plan
     worsening = describe_worsening(confirmed, current)
     if worsening and given.interactive:
         return worsening
-    if _is_named(current, run, lock):
+    if _is_named(current, run):
         return ""
-    if _is_named(confirmed, run, lock) and (not worsening or given.typed_text == current.cluster):
+    if _is_named(confirmed, run) and not worsening:
         return ""
     return worsening or f"this plan {current.risk_description}"
 
@@ -101,13 +100,7 @@ def check_typed_cluster_name(run: Run, lock: ClusterLock) -> None:
         raise RunRefused(f"without the lease, other consoles can make changes at the same time. {hint}")
 
 
-def _is_named(plan: Plan, run: Run, lock: ClusterLock) -> bool:
-    """Whether the typed text is the one that this plan asks for."""
+def _is_named(plan: Plan, run: Run) -> bool:
+    """Whether the typed text is enough for this plan."""
     given = run.confirmation
-    if plan.is_confirmed_by(given.typed_text, is_script=given.is_script):
-        return True
-    if lock.without_lease or given.covers_any_impact:  # both need the name of the cluster
-        return True
-    # A repair may have made the lease available before it was interrupted: the same options must resume it.
-    is_repair = find_action(plan.action).repairs_replica_set and not plan.overridden_hold_owner
-    return is_repair and given.without_lease and given.typed_text == plan.cluster
+    return plan.is_confirmed_by(given.typed_text, is_script=given.is_script)

@@ -6,7 +6,6 @@ from msgspec.structs import replace
 
 from console.change.actions.members.operations import Freeze
 from console.change.actions.nodes.checks import check_hosts, list_step_inspections
-from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.confirmation import describe_unconfirmed_risk, describe_worsening
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.recovery_plan import list_rollback_steps
@@ -29,10 +28,9 @@ PRECONDITION_TIMEOUT_S = 15.0
 class StepGate:
     """Judges a run again between its steps. Its methods return why the step must not start; empty if it may."""
 
-    def __init__(self, run: Run, cluster: LiveCluster, lock: ClusterLock, guard: ServiceGuard) -> None:
+    def __init__(self, run: Run, cluster: LiveCluster, guard: ServiceGuard) -> None:
         self._run = run
         self._cluster = cluster
-        self._lock = lock
         self._guard = guard
 
     async def wait_before_step(self, number: int, first: int) -> str:
@@ -87,7 +85,7 @@ class StepGate:
             current = replace(run.plan, impact=judged.impact)
             if current.impact.grade is SafetyGrade.UNSAFE:  # the checks would refuse such a plan, whatever is typed
                 return describe_worsening(run.plan, current)
-            if risk := describe_unconfirmed_risk(run, self._lock, current):
+            if risk := describe_unconfirmed_risk(run, current):
                 return risk
         if judged.blocking_checks and len(steps) > 1:  # what refuses a later step may be gone by then
             return self._judge(steps[:1], snapshot, is_rollback)

@@ -43,8 +43,6 @@ class Confirmation(Immutable):
     """Measure the effect of the change on clients."""
     is_script: bool = False
     """Given by options, without a terminal: a safe plan then needs no name, whatever it warns of."""
-    covers_any_impact: bool = False
-    """Given in advance for all plans of a runbook, with the name of the cluster."""
 
 
 class RunRefused(Exception):

@@ -55,7 +55,7 @@ class StepRunner:
         self._sender = StateKeeper(run, cluster, lock)
         self._addresses = AddressGuard(cluster.poller, self._sender)
         self._guard = ServiceGuard(run, cluster.poller, self._addresses)
-        self._gate = StepGate(run, cluster, lock, self._guard)
+        self._gate = StepGate(run, cluster, self._guard)
         self._forced_step = 0
         """The last step whose remaining sessions were ended."""
         self._exits: ServiceExitDetector | None = None

@@ -189,9 +189,13 @@ class Action(Immutable, kw_only=True):
     check_resume: Callable[[Snapshot, Plan], tuple[Check, ...]] | None = None
     """Checks before an interrupted plan is resumed; None: those of a new plan."""
 
-    @property
-    def needs_lease(self) -> bool:
-        """Whether it is refused without the lease, whatever is confirmed."""
+    def needs_lease(self, plan: Plan) -> bool:
+        """Whether this plan is refused without the lease, whatever is confirmed.
+
+        The restart of a node that has already failed may be what brings the lease back.
+        """
+        if self.effect in (Effect.STOP, Effect.RESTART) and plan.impact.is_harmless:
+            return False
         return self.tier not in ("app", "balancer") and not self.repairs_replica_set
 
     @property

@@ -17,6 +17,7 @@ from console.change.planning.host_checks import add_host_checks
 from console.change.planning.registry import find_action
 from console.change.planning.unread import check_unread_data
 from console.cluster.fault_tolerance.serving import group_by_backend
+from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.identity.servers import find_servers_on_same_host
 from console.cluster.snapshot import Admin, Hold, Lease, Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -124,7 +125,7 @@ def _warn_of_neighbours(snapshot: Snapshot, plan: Plan) -> Plan:
 
 def _warn_of_last_server(snapshot: Snapshot, plan: Plan) -> Plan:
     """A backend without a ready server stays out after its fault has ended, such as an outage of the database."""
-    if not (plan.impact.is_harmless and plan.effect.takes_out_of_service):
+    if plan.impact.grade is not SafetyGrade.SAFE or not (plan.steps and plan.effect.takes_out_of_service):
         return plan
     for (_, backend), pool in group_by_backend(snapshot).items():
         if {server.name for server, entry in pool if entry.admin is Admin.READY and not entry.backup} == {plan.target}:

@@ -63,7 +63,7 @@ def find_required_confirmation(
 ) -> RequiredConfirmation:
     """`own_run` is the interrupted run that continues: its own lease and change are no obstacle."""
     if uses_lease and (problem := describe_blocking_locks(snapshot.replica_set) or snapshot.lease_error):
-        if find_action(plan.action).needs_lease:
+        if find_action(plan.action).needs_lease(plan):
             refusal = f"Not possible without the lease: {problem}"
             return RequiredConfirmation(plan=plan, text_to_type=plan.text_to_type, refusal=refusal)
         warning = f"The lease is not available: {problem}. Make sure that no other change is running."

@@ -81,7 +81,7 @@ class TerminalOperator:
                 if warning not in self._printed_warnings:
                     self._printed_warnings.add(warning)
                     echo(warning, err=True)
-            confirmation = Confirmation(self._reason, required.plan.cluster, skip_cooldown=True, covers_any_impact=True)
+            confirmation = Confirmation(self._reason, required.plan.cluster, skip_cooldown=True)
             return Answer(choice=CONTINUE_CHOICE, confirmation=confirmation)
         print_plan_to_confirm(required)
         expected = required.text_to_type or "yes"

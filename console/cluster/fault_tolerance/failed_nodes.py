@@ -7,8 +7,19 @@ Example: app1 fails all its requests, and app2 fails half of them. Neither can r
 nothing from clients, whereas that of app2 does.
 """
 
-from console.cluster.fault_tolerance.reachability import is_unreachable_by_all
-from console.cluster.snapshot import Admin, AppServer, Balancer, Fault, Health, Member, PoolMember, Snapshot
+from console.cluster.fault_tolerance.reachability import is_seen_up, is_unreachable_by_all
+from console.cluster.snapshot import (
+    Admin,
+    AppServer,
+    Balancer,
+    Fault,
+    Health,
+    Member,
+    PoolMember,
+    ServiceState,
+    Snapshot,
+    Traffic,
+)
 from console.cluster.snapshot.outcomes import add_up
 from console.values.freshness import is_fresh
 from console.values.reason import ReasonCode, classify
@@ -35,18 +46,33 @@ def is_server_useless(server: AppServer) -> bool:
 def fails_every_request(server: AppServer, entry: PoolMember) -> bool:
     """The load balancers see a fault at this address of the server, and count no success there.
 
-    Requests that only wait may still succeed, unless the server fails its own health check too. An idle load balancer
-    would get the same error pages as a busy one, but its connections need not break like those of the other.
+    Requests that only wait may still succeed, unless the server fails its own health check too.
     """
-    same_address = [other for other in server.known_pool_entries if other.address == entry.address]
-    faults = {other.fault for other in same_address if other.fault}
+    faults, total = _observe_address(server, entry.address)
     if not faults or not (entry.fault or entry.traffic):  # without counters, its successes would not be seen
         return False
-    total = add_up([other.traffic for other in same_address if other.traffic])
     if _fails_health_check(server):
         return not total.succeeded_per_s
-    failures = total.failed + total.retried if entry.fault else total.failed - total.broken
-    return Fault.ERRORS in faults and failures >= MIN_FAILED_REQUESTS and not (total.served or total.redirected)
+    if entry.fault is Fault.ERRORS:
+        return _has_only_failures(total, total.failed + total.retried)
+    return answers_only_errors(server, entry.address)
+
+
+def answers_only_errors(server: AppServer, address: str) -> bool:
+    """The server itself sends the errors at this address, so every load balancer would get them."""
+    faults, total = _observe_address(server, address)
+    return Fault.ERRORS in faults and _has_only_failures(total, total.failed - total.broken)
+
+
+def _observe_address(server: AppServer, address: str) -> tuple[set[Fault], Traffic]:
+    """The faults and the traffic of all entries that lead to this address."""
+    entries = [entry for entry in server.known_pool_entries if entry.address == address]
+    return {entry.fault for entry in entries if entry.fault}, add_up([e.traffic for e in entries if e.traffic])
+
+
+def _has_only_failures(traffic: Traffic, failure_count: int) -> bool:
+    """A 4xx answer is no success: the web server in front of a broken application still sends it to scanners."""
+    return failure_count >= MIN_FAILED_REQUESTS and not (traffic.served or traffic.redirected)
 
 
 def _fails_health_check(server: AppServer) -> bool:
@@ -54,10 +80,18 @@ def _fails_health_check(server: AppServer) -> bool:
     return server.health is Health.DOWN or is_silent
 
 
-def is_member_lost(member: Member) -> bool:
-    """No other member reaches it, or it refuses connections and no member reports otherwise."""
-    is_seen_by_peer = any(view.health is Health.UP for _, view in member.seen_by)
-    return is_unreachable_by_all(member) or (member.health is Health.DOWN and not is_seen_by_peer)
+def is_member_lost(snapshot: Snapshot, member: Member) -> bool:
+    """It does not answer, and either its service does not run, or the members around a Primary do not reach it.
+
+    Without a Primary in sight, members that are silent may form a majority behind a broken link.
+    """
+    if member.health is Health.UP or any(view.health is Health.UP for _, view in member.seen_by):
+        return False
+    node = snapshot.find_node(member.name)
+    if node and (node.is_in_restart_loop or node.service_state is ServiceState.STOPPED):
+        return True
+    primary = snapshot.replica_set.primary
+    return primary is not None and is_seen_up(primary) and is_unreachable_by_all(member)
 
 
 def is_balancer_useless(snapshot: Snapshot, balancer: Balancer) -> bool:

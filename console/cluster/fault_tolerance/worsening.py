@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from console.cluster.fault_tolerance.failed_nodes import fails_every_request, is_member_lost, may_answer_clients
 from console.cluster.fault_tolerance.serving import BackendKey, group_by_backend, is_serving
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact, describe_domain_risks
-from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot import Member, Snapshot
 from console.cluster.text import pluralize
 
 
@@ -41,7 +41,8 @@ def assess_member_change(before: Snapshot, after: Snapshot, absence_s: float = 0
     impact = assess_impact(before, after, "replica_set", absence_s)
     keeps_writes = impact.after.can_write or not impact.before.can_write
     keeps_quorum = keeps_writes and impact.after.tolerated_losses >= impact.before.tolerated_losses
-    if before.replica_set.is_known and keeps_quorum and _list_member_roles(before) <= _list_member_roles(after):
+    keeps_members = all(is_member_lost(before, m) or _keeps_role(m, after) for m in before.replica_set.members)
+    if before.replica_set.is_known and keeps_quorum and keeps_members:
         return mark_harmless(impact, impact.summary if impact.after.can_write else "too few members work already")
     return impact
 
@@ -68,7 +69,7 @@ def _count_working_servers(snapshot: Snapshot, backend: BackendKey) -> int:
     return sum(is_serving(*pair) and not fails_every_request(*pair) for pair in pool)
 
 
-def _list_member_roles(snapshot: Snapshot) -> set[tuple[str, str]]:
-    """What each member may be doing for the replica set."""
-    members = [member for member in snapshot.replica_set.members if not is_member_lost(member)]
-    return {(m.address, "member") for m in members} | {(m.address, "candidate") for m in members if m.priority}
+def _keeps_role(member: Member, after: Snapshot) -> bool:
+    """It is neither stopped nor removed, and can still be elected if it could before."""
+    later = after.find_member(member.name)
+    return later is not None and later.health is member.health and bool(later.priority or not member.priority)

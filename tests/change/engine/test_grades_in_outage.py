@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -13,7 +14,7 @@ from console.cluster.snapshot import Admin, Health
 from console.session import Session
 from console.values.outcome import Outcome
 from plugins.memory import World
-from tests.change.engine.runs import YES, finish, interrupt, reach
+from tests.change.engine.runs import YES, finish, interrupt, reach, start_as_person
 from tests.change.memory_session import memory_session
 
 pytestmark = pytest.mark.virtual_time
@@ -50,21 +51,42 @@ async def run_safe_plan(session: Session, action: str, target: str, typed_text: 
     await finish(session.start(plan, Confirmation("a test", typed_text)))
 
 
+def has_old_code(world: World, name: str) -> bool:
+    return f"{name}: systemctl start {name}" not in world.command_log
+
+
 def drain_by_hand(world: World, *names: str) -> None:
     for balancer in world.balancers.values():
         balancer.admin_states |= {entry: Admin.DRAIN for entry in balancer.admin_states if entry[1] in names}
 
 
 async def test_servers_that_all_fail_are_restarted_in_turn(tmp_path: Path) -> None:
-    def has_old_code(name: str) -> bool:
-        return not any(line.startswith(f"{name}: ") and "start" in line for line in world.command_log)
-
-    async with memory_session(tmp_path) as (session, world), send_requests(world, has_old_code):
+    async with memory_session(tmp_path) as (session, world), send_requests(world, partial(has_old_code, world)):
         assert session.snapshot.availability.requests.is_failing
         for name in SERVERS:
             await run_safe_plan(session, "restart", name)
-        assert not any(map(has_old_code, SERVERS))
+        assert not any(has_old_code(world, name) for name in SERVERS)
         assert all(world.get_admin_states(name) == {Admin.READY} for name in SERVERS)
+
+
+async def test_a_failing_server_is_restarted_beside_an_unreachable_load_balancer(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        world.pause("lb2")
+        async with send_requests(world, partial(has_old_code, world)):
+            await finish(await start_as_person(session, "restart", "app1"))
+        assert not has_old_code(world, "app1")
+
+
+@pytest.mark.parametrize("action", ["restart", "start"])
+async def test_members_in_restart_loops_are_repaired_without_a_majority(tmp_path: Path, action: str) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        for name in ("db2", "db3"):
+            world.stopped_nodes.add(name)
+            world.restarting_nodes.add(name)
+            world.kill(name)
+        await asyncio.sleep(15)
+        await finish(await start_as_person(session, action, "db2"))
+        assert world.primary
 
 
 async def test_the_last_ready_server_needs_its_name_to_stay_out(tmp_path: Path) -> None:

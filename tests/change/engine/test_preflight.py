@@ -70,9 +70,9 @@ async def test_a_person_must_have_seen_whose_hold_the_plan_ends(
     [
         ("start", "", True, True, Outcome.DONE),
         ("start", "", True, False, Outcome.REFUSED),
-        ("start", "", False, True, Outcome.REFUSED),
-        ("start", "bob", True, True, Outcome.REFUSED),
-        ("drain", "", True, True, Outcome.REFUSED),
+        ("start", "", False, True, Outcome.DONE),
+        ("start", "bob", True, True, Outcome.DONE),
+        ("drain", "", True, True, Outcome.DONE),
     ],
 )
 async def test_the_options_for_a_repair_without_the_lease_stay_valid_when_the_lease_is_back(

@@ -4,6 +4,7 @@ from console.change.actions.members import configuration as members
 from console.change.actions.members.fixes import suggest_more_members
 from console.change.model.plan import Check
 from console.cluster.fault_tolerance.candidates import ignore_transient_lag, list_other_voters, list_unready_voters
+from console.cluster.fault_tolerance.failed_nodes import is_member_lost
 from console.cluster.fault_tolerance.reachability import describe_broken_links, is_unreachable_by_all
 from console.cluster.fault_tolerance.redundancy import measure_quorum, measure_redundancy
 from console.cluster.fault_tolerance.simulation import simulate_member_down
@@ -13,7 +14,12 @@ from console.cluster.text import join_names, pluralize
 
 
 def check_member_can_stop(snapshot: Snapshot, member: Member, absence_s: float) -> list[Check]:
-    """The other members are up, can accept writes without it, and keep enough oplog for it to catch up."""
+    """The other members are up, can accept writes without it, and keep enough oplog for it to catch up.
+
+    A member that is already lost needs none of that. Otherwise two such members would block each other's restart.
+    """
+    if is_member_lost(snapshot, member):
+        return [Check(name=f"state of {member.name}", ok=True, actual="no answer", expected="not in use")]
     voters = list_other_voters(snapshot, member.name)
     behind = list_unready_voters(snapshot, member.name)
     after = measure_redundancy(simulate_member_down(snapshot, member.name))
@@ -60,7 +66,7 @@ def check_stop_is_safe_for_data(snapshot: Snapshot, name: str) -> tuple[Check, .
     member = snapshot.find_member(name)
     if member is None:
         return ()
-    if not member.configured:
+    if not member.configured or is_member_lost(snapshot, member):
         return members.check_backup_lock(member)
     # If recent data alone shows no majority, only the older data shows whether the default needs this member.
     recent = simulate_member_down(members.mark_outdated_members_unknown(snapshot), name).replica_set

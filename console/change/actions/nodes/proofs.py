@@ -5,6 +5,7 @@ from console.change.actions.members.stop_checks import check_stop_is_safe_for_da
 from console.change.model.evaluation import evaluate_checks, evaluate_health
 from console.change.model.proof import Proof, ProofResult, is_outdated, make_no_data_result
 from console.cluster.fault_tolerance.candidates import MAX_CAUGHT_UP_LAG_S, list_unready_voters
+from console.cluster.fault_tolerance.failed_nodes import is_member_lost
 from console.cluster.fault_tolerance.reachability import is_unreachable_by_all
 from console.cluster.fault_tolerance.redundancy import measure_redundancy
 from console.cluster.fault_tolerance.simulation import simulate_member_down
@@ -155,6 +156,8 @@ class MemberCanStop(Immutable, Proof, tag="Spared"):
         member = snapshot.find_member(self.member)
         if member is None or (member.votes and not _is_state_known(snapshot, member, since_s)):
             return ProofResult(False, f"no data from {self.member} for {since_s:g} s", is_data_missing=True)
+        if is_member_lost(snapshot, member):
+            return ProofResult(True, f"{self.member} is already lost")
         if member.writable:
             return ProofResult(False, f"{self.member} is Primary")
         result = evaluate_checks(check_stop_is_safe_for_data(snapshot, self.member), self.description)

@@ -60,7 +60,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 
 def _make_start_steps(roles: NodeToStart, deadline_s: float) -> Iterator[Step]:
     name = roles.node.name
-    stopped = None if roles.node.service_state is ServiceState.PARTIAL else HasServiceState(name, ServiceState.STOPPED)
+    is_between = roles.node.service_state is ServiceState.PARTIAL or roles.node.is_in_restart_loop
+    stopped = None if is_between else HasServiceState(name, ServiceState.STOPPED)
     yield make_start_step(name, HasServiceState(name, ServiceState.RUNNING), deadline_s, precondition=stopped)
     if proof := _make_health_proof(roles):
         description = f"wait until {proof.description}"

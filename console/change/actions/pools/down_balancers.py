@@ -1,5 +1,6 @@
-"""Pool changes while a load balancer is down or unreachable: they skip it, and need a typed confirmation.
+"""Pool changes while a load balancer is down or unreachable: they skip it.
 
+That needs a typed confirmation, unless the load balancer is proved down and the change takes nothing away.
 An unreachable one may still serve clients, so it has further rules in unreachable_balancers.py.
 """
 
@@ -111,9 +112,11 @@ def _mark_skipped(plan: Plan, down: tuple[str, ...], unreachable: tuple[str, ...
 
 def _describe_skipped(plan: Plan, names: tuple[str, ...], state: str, note: str) -> Plan:
     fact = f"{join_names(names)} {inflect(len(names), 'is', 'are')} {state} and will not be changed"
+    summary = f"{plan.impact.summary}; {fact}"
+    keeps_grade = state == "down" and plan.impact.is_harmless
     return replace(
         plan,
-        impact=plan.impact.degrade(f"{plan.impact.summary}; {fact}"),
+        impact=replace(plan.impact, summary=summary) if keeps_grade else plan.impact.degrade(summary),
         state_fingerprint=(*plan.state_fingerprint, *((f"{name} health", state) for name in names)),
         notes=(note, *plan.notes),
     )

@@ -12,6 +12,7 @@ lb2. If a firewall only keeps the console from lb1, which still holds the addres
 from console.change.actions.pools.fixes import describe_connection_fix
 from console.change.model.abridged import Abridged
 from console.change.model.plan import Check
+from console.cluster.fault_tolerance.failed_nodes import answers_only_errors
 from console.cluster.fault_tolerance.reachability import is_seen_up
 from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addresses
 from console.cluster.snapshot import AppServer, Balancer, Health, Snapshot
@@ -63,7 +64,9 @@ def _describe_other_holders(snapshot: Snapshot, balancer: Balancer) -> str:
 
 
 def _describe_failure(server: AppServer) -> str:
-    """Empty unless it is down, and serves no client. A silent server may be cut off from the console only."""
+    """Empty unless it answers only errors, or is down and serves no client. Silence may be the console's fault."""
+    if server.entries and all(answers_only_errors(server, entry.address) for entry in server.entries):
+        return f"none that succeed, {server.name} answers only with errors"
     serves_clients = any(entry.serving and not entry.fault for entry in server.entries)
     is_down = server.health is Health.DOWN and is_fresh(server.age_s)
     return f"none that succeed, {server.name} is down" if is_down and not serves_clients else ""

@@ -53,7 +53,8 @@ async def test_a_change_needs_a_typed_confirmation_and_the_difference_is_reporte
         await session.refresh(target)
         plan = session.make_plan(action, target, parameters)
         assert decode_plan(encode_plan(plan)) == plan
-        assert "lb2 is down and will not be changed" in await finish(session.start(plan, UNTYPED), Outcome.REFUSED)
+        assert "lb2 is down and will not be changed" in plan.impact.summary
+        assert plan.text_to_type == (None if action == "add-server" else target)
         await finish(session.start(plan, Confirmation("a test", typed_text=target)))
         assert not [command for command in world.command_log if command.startswith("lb2")]
         start_again(world)
