@@ -1,4 +1,4 @@
-"""`make test-long SUITE=model`: plans, their steps and their rollbacks against the reference model."""
+"""`make test-long SUITE=model`: plans, their steps, their rollbacks and repairs against the reference model."""
 
 import argparse
 import random
@@ -9,7 +9,17 @@ from collections.abc import Iterable
 from tests.model.balancers import list_sites
 from tests.model.drive import Tallies, examine_in_parallel, merge
 from tests.model.questions import COLUMNS, QUESTIONS
-from tests.model.states import State, constrained_sets, drawn, impaired_pools, odd_sets, pools, sets
+from tests.model.states import (
+    State,
+    broken_pools,
+    broken_sets,
+    constrained_sets,
+    drawn,
+    impaired_pools,
+    odd_sets,
+    pools,
+    sets,
+)
 
 RANDOM_CLUSTERS = 10_000
 
@@ -44,6 +54,8 @@ def choose_states(limit: int | None, seed: int) -> dict[str, list[State]]:
         "sets with locks and broken links": list(constrained_sets(4)),
         "pools of 1 to 3 servers": list(pools(3)),
         "pools with a lost load balancer": list(impaired_pools(2)),
+        "pools that need a repair": list(broken_pools()),
+        "sets that need a repair": list(broken_sets()),
         "sites with a virtual address": [*list_sites(2), *list_sites(3)],
     }
     remainder = RANDOM_CLUSTERS

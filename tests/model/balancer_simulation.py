@@ -1,5 +1,7 @@
 """Applies a plan for a load balancer, and the rollback from each point, and checks what clients get in every state."""
 
+from functools import reduce
+
 from msgspec.structs import replace
 
 from console.change.actions.balancers.operations import ReloadBalancer, RestorePools, StartOrStopFailoverService
@@ -9,7 +11,7 @@ from console.change.model.plan import Plan
 from console.change.model.proof import Proof
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import ServiceState, Snapshot
-from console.cluster.snapshot.failover import FailoverStatus
+from console.cluster.snapshot.failover import FailoverStatus, StandbyResult
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic
 from plugins.memory.election import DEFAULT_VIRTUAL_ROUTER, VIRTUAL_ADDRESS
 from tests.model.balancers import Site, hand_over, list_holders, to_pools
@@ -37,6 +39,8 @@ def make_snapshot(site: Site) -> Snapshot:
             routers=(router,) * (state is ServiceState.RUNNING),
             age_s=NOW_S,
         )
+        if host.expired:
+            failover = replace(failover, standby_result=StandbyResult(node=name, fault="expired", age_s=NOW_S))
         service = ServiceState.RUNNING if host.up else ServiceState.STOPPED
         size = replace(node.size, cpus=dict(site.cpus).get(name, USUAL_CPUS))
         balancers.append(replace(balancer, failover=failover, process_id=host.process))
@@ -56,7 +60,7 @@ class BalancerSimulation:
         self.steps = self.rollback_steps = 0
         self._initial, self._plan, self._target = initial, plan, parse_number(plan.target)
         holders = list_holders(initial)
-        self._served = len(holders) == 1 and holders[0].up
+        self._served = len(holders) == 1 and holders[0].serves
         self._closed = self._served and holders[0].closed
 
     def find_violation(self) -> str:
@@ -73,8 +77,14 @@ class BalancerSimulation:
                 return f"step {number} ({step.description}) or its rollback: {violation}"
         return ""
 
+    def apply_steps(self) -> Site:
+        """The site after the plan. Raises Violation."""
+        return reduce(self._apply, (step.op for step in self._plan.steps), self._initial)
+
     def _prove(self, proof: Proof | None, site: Site) -> None:
-        if proof and self._served:  # the start of one host does not repair every outage
+        """The start of one host does not repair every outage, and a host with a lasting fault need not return."""
+        own = site.hosts[self._target]
+        if proof and self._served and not (own.banned or own.expired):
             result = proof.evaluate(make_snapshot(site), OLD_S)
             require(result.is_satisfied, f"its proof or precondition cannot hold: {result.message}")
 
@@ -113,6 +123,6 @@ class BalancerSimulation:
         winner = min(able, key=lambda number: site.preempts or hosts[number].vrrp != "holder", default=None)
         for number in able:
             hosts[number] = replace(hosts[number], vrrp="holder" if number == winner else "standby")
-        require(not self._served or (able and hosts[winner].up), "outage: no running load balancer has the address")
+        require(not self._served or (able and hosts[winner].serves), "outage: no working load balancer has the address")
         require(not self._closed or hosts[winner].closed, "a server in maintenance gets clients")
         return replace(site, hosts=tuple(hosts))

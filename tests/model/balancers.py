@@ -24,7 +24,15 @@ class Host(Struct, frozen=True, kw_only=True, repr_omit_defaults=True):
     """It has the second server in maintenance."""
     valid: bool = True
     """Its configuration can be loaded."""
+    banned: bool = False
+    """The servers refuse its connections."""
+    expired: bool = False
+    """Clients would reject its certificate."""
     process: int = 1
+
+    @property
+    def serves(self) -> bool:
+        return self.up and not (self.banned or self.expired)
 
 
 class Site(State, frozen=True, kw_only=True):
@@ -36,6 +44,7 @@ def list_sites(count: int) -> Iterator[Site]:
     """Every site with this number of hosts in which the election has ended."""
     variants = ({}, {"closed": True}, {"up": False}, {"valid": False})
     kinds = [Host(vrrp=vrrp, **more) for vrrp in ("holder", "standby", "fault", "off", "unknown") for more in variants]
+    kinds += [Host(vrrp="holder", banned=True), Host(vrrp="standby", banned=True), Host(vrrp="standby", expired=True)]
     for hosts, preempts in product(product(kinds, repeat=count), (True, False)):
         able = [host.vrrp for host in hosts if host.vrrp in ("holder", "standby")]
         if not able or "holder" in (able[:1] if preempts else able):
@@ -45,7 +54,8 @@ def list_sites(count: int) -> Iterator[Site]:
 def to_pools(site: Site) -> State:
     def list_places(closes: bool) -> Iterator[Place]:
         for number, host in enumerate(site.hosts, 1):
-            yield Place(balancer=f"lb{number}", backend="app", admin="maint" if closes and host.closed else "ready")
+            admin = "maint" if closes and host.closed else "ready"
+            yield Place(balancer=f"lb{number}", backend="app", admin=admin, check="down" if host.banned else "up")
 
     servers = tuple(S(places=tuple(list_places(closes))) for closes in (False, True))
     return State(servers=servers, balancers=tuple(B(up=host.up) for host in site.hosts))
@@ -63,11 +73,21 @@ def hand_over(site: Site, target: int) -> str:
         holders = [host for host in site.hosts if host.vrrp in ("standby", "unknown")]
     if not holders or not all(host.up and host.vrrp != "unknown" for host in holders):
         return "the address may end on no host, or on one that does not serve"
+    if not own.banned and any(host.banned for host in holders):
+        return "the address may end on a host that reaches no server"
+    if own.up and any(host.expired for host in holders):
+        return "clients would reject the next holder"
     return "a server in maintenance gets clients" if any(own.closed and not host.closed for host in holders) else YES
 
 
 def move_address(site: Site, target: int) -> str:
     return hand_over(site, target) if site.hosts[target].vrrp in ("holder", "unknown") else YES
+
+
+def grade_of_move(site: Site, target: int) -> str:
+    """Connections break, which is no loss if the holder serves nobody and its successor does."""
+    is_repair = not site.hosts[target].serves and not any(h.banned for h in site.hosts if h.vrrp == "standby")
+    return "safe" if is_repair else "degraded"
 
 
 def restart(site: Site, target: int) -> str:

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 
 from tests.model.pictures import picture
 from tests.model.questions import QUESTIONS, Tally
+from tests.model.repair import check_repair
 from tests.model.states import State
 
 Tallies = dict[str, Tally]
@@ -25,6 +26,7 @@ def examine(states: Iterable[State]) -> Tallies:
             targets = question.list_targets(state)
             for number, name in [generator.choice(targets)] if generator and targets else targets:
                 question.ask(state, snapshot, number, name, tallies[question.name])
+        check_repair(state, tallies["repair"])
     return tallies
 
 

@@ -14,8 +14,10 @@ from tests.model.states import State
 
 def resync(state: State, target: int) -> str:
     member = state.members[target]
-    if not (member.up and member.lately) or member.locked or target in state.primaries:
-        return "it is not a running secondary, or is locked"
+    if member.up and (not member.lately or member.locked or target in state.primaries):
+        return "it is not known to be a secondary, or is locked"
+    if not member.up and (not member.missed or member.stuck == "hung"):
+        return "it may still use its files"
     if not _has_one_primary(state):
         return "there is no single Primary"
     if not reference.keeps_primary(state, {target}):
@@ -25,8 +27,13 @@ def resync(state: State, target: int) -> str:
     return YES if reference.has_other_majority(state, target, {target}) else "no majority of others has the data"
 
 
+def grade_of_resync(state: State, target: int) -> str:
+    """Never safe, also for a member that is down: it may have writes that no other member has."""
+    return "unsafe" if reference.grade_of_lost_member(state, target) == "unsafe" else "degraded"
+
+
 def delete_old_data(state: State, target: int) -> str:
-    if not state.members[target].up:
+    if not (state.members[target].up or state.members[target].missed):
         return "its directory cannot be identified"
     return YES if reference.has_other_majority(state, target, set()) else "no majority of others has the data"
 

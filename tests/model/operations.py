@@ -101,16 +101,24 @@ def _delete_servers(state: State, operation: DeleteServers, _: State) -> State:
 def _turn_service(state: State, operation: StartOrStopService, _: State) -> State:
     """A start succeeds: the node becomes healthy and catches up."""
     number, starts = parse_number(operation.node), operation.verb == "start"
-    if starts == _is_running(state, operation.node):
+    if starts == _is_running(state, operation.node) and not _is_looping(state, operation.node):
         return state
     if operation.node.startswith("app"):
-        return _change_server(state, number, running=starts, says="up" if starts else "down")
+        return _change_server(
+            state, number, running=starts, says="up" if starts else "down", looping=False, failing=False
+        )
     require(number not in state.primaries, "the Primary is stopped without a step-down")
     if state.members[number].data == "aside":
-        return _change_member(state, number, up=True, recovering=True, data="old and new")
+        return _change_member(state, number, up=True, recovering=True, data="old and new", damaged=False)
     faults = dict.fromkeys(("recovering", "stale", "locked", "silent"), False)
     return _change_member(
-        state, number, up=starts, newest=starts, cache_bytes=state.members[number].stored_cache_bytes, **faults
+        state,
+        number,
+        stuck="",
+        up=starts,
+        newest=starts,
+        cache_bytes=state.members[number].stored_cache_bytes,
+        **faults,
     )
 
 
@@ -145,7 +153,7 @@ def _grow_layer(state: State, operation: GrowStorageLayer, _: State) -> State:
 
 def _move_data(state: State, operation: MoveDataFilesAside, _: State) -> State:
     number = parse_number(operation.member)
-    require(not state.members[number].up, "the files of a running member are moved")
+    require(not _is_running(state, operation.member), "the files of a running member are moved")
     require(state.members[number].data != "old and new", "data is overwritten")
     require(operation.is_restore or reference.has_other_majority(state, number, set()), "no majority keeps the data")
     return _change_member(state, number, data="own" if operation.is_restore else "aside")
@@ -225,7 +233,14 @@ def finish_sync(state: State, name: str) -> State:
 
 def _is_running(state: State, node: str) -> bool:
     number = parse_number(node)
-    return _get_server(state, number).running if node.startswith("app") else state.members[number].up
+    if node.startswith("app"):
+        return _get_server(state, number).running
+    return state.members[number].up or bool(state.members[number].stuck)
+
+
+def _is_looping(state: State, node: str) -> bool:
+    number = parse_number(node)
+    return _get_server(state, number).looping if node.startswith("app") else state.members[number].stuck == "loop"
 
 
 def _get_server(state: State, number: int) -> S:

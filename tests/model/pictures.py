@@ -10,6 +10,7 @@ from console.cluster.snapshot import (
     AppServer,
     Backend,
     Balancer,
+    Fault,
     Health,
     Member,
     MemberState,
@@ -21,9 +22,12 @@ from console.cluster.snapshot import (
     Size,
     Snapshot,
     SpareMember,
+    Traffic,
     WriteConcern,
 )
+from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic, OldDataState
+from plugins.memory.election import DEFAULT_VIRTUAL_ROUTER, VIRTUAL_ADDRESS
 from plugins.memory.member_files import (
     DEFAULT_CACHE,
     DEFAULT_DATA_DIRECTORY,
@@ -32,6 +36,7 @@ from plugins.memory.member_files import (
     RENEWED_CERTIFICATE,
 )
 from tests.cluster.running import SLOW_QUERY
+from tests.model.reference import gets_clients
 from tests.model.states import B, M, Place, S, State
 
 AT = datetime(2026, 11, 23, 3, 0, tzinfo=UTC)
@@ -59,10 +64,13 @@ def picture(state: State) -> Snapshot:
     answering = frozenset(f"lb{number + 1}" for number, balancer in enumerate(state.balancers) if balancer.up)
     nodes = (
         *(
-            (member_name(number), "member", member.up, member.memory_bytes, member.resizes_live)
+            (member_name(number), "member", _find_service_state(member), member.memory_bytes, member.resizes_live)
             for number, member in enumerate(state.members)
         ),
-        *((server_name(number), "app", server.running) for number, server in enumerate((*state.servers, S()))),
+        *(
+            (server_name(number), "app", _find_service_state(server))
+            for number, server in enumerate((*state.servers, S()))
+        ),
     )
     return Snapshot(
         cluster="model",
@@ -117,14 +125,11 @@ def _inspect(name: str, m: M, operable: bool | None) -> tuple[Inspection, ...]:
         ),
         "backup_lock_id": "a backup" if m.locked else "",
     }
-    topics = (
-        []
-        if not m.up
-        else [InspectionTopic.DATA, InspectionTopic.OPLOG, InspectionTopic.CACHE, InspectionTopic.CERTIFICATE]
-        if operable
-        else [InspectionTopic.DATA]
-    )
-    topics.append(InspectionTopic.DISK)
+    topics = [InspectionTopic.DISK]
+    if m.up or m.missed:
+        topics.append(InspectionTopic.DATA)
+    if m.up and operable:
+        topics += [InspectionTopic.OPLOG, InspectionTopic.CACHE, InspectionTopic.CERTIFICATE]
     requests = [
         InspectionRequest(InspectionTopic.DATA, name, DEFAULT_DATA_DIRECTORY.directory.path),
         *(InspectionRequest(t, name) for t in topics),
@@ -158,15 +163,29 @@ def _spare_member(members: int) -> SpareMember:
     )
 
 
+def _find_service_state(node: M | S) -> ServiceState:
+    """UNKNOWN stands for a restart loop."""
+    if isinstance(node, M):
+        is_looping, is_running = node.stuck == "loop", node.up or node.stuck == "hung"
+    else:
+        is_looping, is_running = node.looping, node.running
+    if is_looping:
+        return ServiceState.UNKNOWN
+    return ServiceState.RUNNING if is_running else ServiceState.STOPPED
+
+
 @cache
-def _node(name: str, role: str, running: bool, cpus: float, memory_bytes: int = 2**33, live: bool = False) -> Node:
+def _node(
+    name: str, role: str, service: ServiceState, cpus: float, memory_bytes: int = 2**33, live: bool = False
+) -> Node:
     return Node(
         name=name,
         address=name,
         roles=(role,),
         health=Health.UP,
         has_service=True,
-        service_state=ServiceState.RUNNING if running else ServiceState.STOPPED,
+        service_state=service,
+        service_restarting=service is ServiceState.UNKNOWN,
         service_state_age_s=NOW_S,
         has_size_config=True,
         size=Size(cpus=cpus, memory_bytes=memory_bytes),
@@ -183,6 +202,7 @@ def _member(number: int, m: M, state: State) -> Member:
     common = {"name": name, "address": f"{name}:27017", "domain": m.domain, "hidden": m.hidden, "arbiter": m.arbiter}
     config = {"votes": int(m.votes), "priority": float(m.priority), "newly_added": m.newly_added}
     delay_s = DELAY_S if m.delayed else 0
+    seen_by = tuple((member_name(peer), _seen(name, m, state.members[peer])) for peer in _peers(number, state))
     if not m.up:
         return Member(
             **common,  # type: ignore[arg-type]
@@ -190,6 +210,7 @@ def _member(number: int, m: M, state: State) -> Member:
             state=MemberState.UNKNOWN if m.silent else MemberState.DOWN,
             health=Health.UNKNOWN if m.silent else Health.DOWN,
             reason="no answer",
+            seen_by=seen_by if m.missed else (),
             delay_s=delay_s,
             age_s=NOW_S,
         )
@@ -217,7 +238,7 @@ def _member(number: int, m: M, state: State) -> Member:
         oplog_window_s=172_800.0,
         term=state.term - (state.primaries.index(number) if leads else 0),
         believes_primary=f"{member_name(state.primaries[0])}:27017" if state.primaries else None,
-        seen_by=tuple((member_name(peer), _seen(name, m, state.members[peer])) for peer in _peers(number, state)),
+        seen_by=seen_by,
         age_s=NOW_S if m.lately else OLD_S,
     )
 
@@ -230,7 +251,7 @@ def _peers(number: int, state: State) -> list[int]:
 
 
 def _seen(name: str, m: M, peer: M) -> PeerView:
-    if m.cuts & peer.cuts:
+    if not m.up or m.cuts & peer.cuts:
         return PeerView(address=f"{name}:27017", state=MemberState.DOWN, health=Health.DOWN, heartbeat_age_s=60.0)
     return PeerView(
         address=f"{name}:27017",
@@ -248,7 +269,21 @@ def _balancer(number: int, b: B) -> Balancer:
         health=Health.UP if b.up else Health.UNKNOWN if b.silent else Health.DOWN,
         writable=b.writable if b.up else None,
         pools=(Backend(name="app"), Backend(name="web")) if b.up else (),
+        failover=_failover(f"lb{number + 1}", b) if b.vrrp else None,
         age_s=NOW_S if b.lately else OLD_S,
+    )
+
+
+def _failover(name: str, b: B) -> FailoverStatus:
+    if b.silent:
+        return FailoverStatus(node=name, state=ServiceState.UNKNOWN, addresses=(VIRTUAL_ADDRESS,), reason="no answer")
+    return FailoverStatus(
+        node=name,
+        state=ServiceState.RUNNING,
+        addresses=(VIRTUAL_ADDRESS,),
+        held_addresses=(VIRTUAL_ADDRESS,) if b.vrrp == "holder" else (),
+        routers=(DEFAULT_VIRTUAL_ROUTER,),
+        age_s=NOW_S,
     )
 
 
@@ -261,11 +296,12 @@ def _server(number: int, s: S, answering: frozenset[str]) -> AppServer:
         domain=s.domain,
         health=Health(s.says),
         age_s=NOW_S if s.lately else OLD_S,
-        entries=tuple(_pool(name, place, known=place.balancer in answering) for place in s.places),
+        entries=tuple(_pool(name, place, known=place.balancer in answering, failing=s.failing) for place in s.places),
     )
 
 
-def _pool(name: str, place: Place, *, known: bool) -> PoolMember:
+def _pool(name: str, place: Place, *, known: bool, failing: bool) -> PoolMember:
+    has_errors = known and failing and gets_clients(place)
     return PoolMember(
         balancer=place.balancer,
         backend=place.backend,
@@ -280,5 +316,7 @@ def _pool(name: str, place: Place, *, known: bool) -> PoolMember:
         sticky=place.sticky,
         stopping=place.stopping,
         backup=place.backup,
+        fault=Fault.ERRORS if has_errors else None,
+        traffic=Traffic(failed=20, window_s=5.0) if has_errors else None,
         known=known,
     )

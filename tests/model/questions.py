@@ -35,7 +35,9 @@ Target = Literal["set", "member", "successor", "server", "spare member", "spare 
 Rule = Callable[[State, int], str]
 GRADES = ("safe", "degraded", "unsafe")
 UNSAFE, NEEDLESS, VIOLATION = "unsafe allowed", "safe refused", "violations"
-COLUMNS = ("asked", "allowed", "simulated", "steps", "rollback steps", "announced outages", UNSAFE, NEEDLESS, VIOLATION)
+REPAIRED, DEAD_END = "repaired", "dead ends"
+PROBLEMS = (UNSAFE, NEEDLESS, VIOLATION, DEAD_END)
+COLUMNS = ("asked", "allowed", "simulated", "steps", "rollback steps", "announced outages", REPAIRED, *PROBLEMS)
 
 
 @dataclass(slots=True)
@@ -51,6 +53,11 @@ class Tally:
         self.counts[kind] += 1
         self.examples.setdefault(kind, f"{description}: {state}")
 
+    def compare_grades(self, target: str, found: str, expected: str, state: State) -> None:
+        if found != expected:
+            kind = UNSAFE if GRADES.index(found) < GRADES.index(expected) else NEEDLESS
+            self.add_problem(kind, f"{target}: graded {found}, expected {expected}", state)
+
     def merge(self, other: "Tally") -> None:
         self.counts.update(other.counts)
         self.examples = other.examples | self.examples
@@ -65,6 +72,8 @@ class Question:
     rule: Rule | None = None
     """None: only the steps of the allowed plans are checked."""
     parameters: Mapping[str, ParameterValue] = field(default_factory=dict)
+    grade: Rule | None = None
+    """The grade of an allowed plan; None: it must only fit the steps."""
 
     @property
     def name(self) -> str:
@@ -98,6 +107,8 @@ class Question:
             )
         tally.counts["allowed"] += not plan.blocking_checks
         if not plan.blocking_checks and plan.steps:
+            if self.grade:
+                tally.compare_grades(target, plan.impact.grade, self.grade(state, number), state)
             simulation = (BalancerSimulation if self.about == "balancer" else Simulation)(state, plan)
             if violation := simulation.find_violation():
                 tally.add_problem(VIOLATION, violation, state)
@@ -154,9 +165,7 @@ class WhatIf(Question):
         tier = "app" if self.about == "server" else "replica_set"
         found, expected = assess_impact(snapshot, self.assume(snapshot, target), tier).grade, self.rule(state, number)
         tally.counts["asked"] += 1
-        if found != expected:
-            kind = UNSAFE if GRADES.index(found) < GRADES.index(expected) else NEEDLESS
-            tally.add_problem(kind, f"{target}: graded {found}, expected {expected}", state)
+        tally.compare_grades(target, found, expected, state)
 
 
 @cache
@@ -181,22 +190,24 @@ def _make_plugins() -> PluginInstances:
 TABLE = (
     Question("step-down", "set", reference.step_down),
     Question("step-down", "successor"),
-    Question("drain", "server", reference.drain),
-    Question("maint", "server", reference.maint),
-    Question("ready", "server", reference.ready),
-    Question("remove-server", "server", reference.maint),
+    Question("drain", "server", reference.drain, grade=reference.grade_of_withdrawn_server),
+    Question("maint", "server", reference.maint, grade=reference.grade_of_withdrawn_server),
+    Question("ready", "server", reference.ready, grade=reference.grade_of_returned_server),
+    Question("remove-server", "server", reference.maint, grade=reference.grade_of_withdrawn_server),
     Question("set-weight", "server", reference.drain, {"weight": 0}),
     Question("remove-member", "member", reference.remove_member),
     Question("set-priority", "member", reference.never_primary, {"priority": 0}),
     Question("freeze", "member", reference.freeze),
     Question("unfreeze", "member", reference.freeze),
     Question("add-secondary", "spare member", reference.add_secondary),
-    Question("force-reconfigure", "member", reference.force_reconfigure),
-    Question("add-server", "spare server", reference.add_server, {"weight": 10}),
-    Question("restart", "member", reference.turn_member),
-    Question("restart", "server", reference.turn_server),
-    Question("stop", "member", reference.stop_member),
-    Question("stop", "server", reference.stop_server),
+    Question("force-reconfigure", "member", reference.force_reconfigure, grade=lambda *_: "unsafe"),
+    Question(
+        "add-server", "spare server", reference.add_server, {"weight": 10}, grade=reference.grade_of_returned_server
+    ),
+    Question("restart", "member", reference.turn_member, grade=reference.grade_of_stopped_member),
+    Question("restart", "server", reference.turn_server, grade=reference.grade_of_restarted_server),
+    Question("stop", "member", reference.stop_member, grade=reference.grade_of_stopped_member),
+    Question("stop", "server", reference.stop_server, grade=reference.grade_of_withdrawn_server),
     Question("start", "member", reference.start_member),
     Question("start", "server", reference.start_server),
     Question("resize", "member", reference.turn_member, {"cpus": 2}),
@@ -211,7 +222,7 @@ TABLE = (
         {"memory": "32GiB", "disk": "200GiB"},
         properties={"resizes_live": True},
     ),
-    Maintenance("resync", "member", maintenance.resync),
+    Maintenance("resync", "member", maintenance.resync, grade=maintenance.grade_of_resync),
     Maintenance("delete-old-data", "member", maintenance.delete_old_data, properties={"data": "old and new"}),
     Maintenance("resize-oplog", "member", maintenance.enlarge_oplog, {"size": "4GiB", "hours": 72}),
     Maintenance("rotate-certificates", "member", maintenance.rotate_certificates),
@@ -224,7 +235,7 @@ TABLE = (
     ),
     Maintenance("release-backup-lock", "member", maintenance.release_backup_lock, properties={"locked": True}),
     Question("raise-compatibility", "set", maintenance.raise_compatibility),
-    BalancerQuestion("move-address", "balancer", balancers.move_address),
+    BalancerQuestion("move-address", "balancer", balancers.move_address, grade=balancers.grade_of_move),
     BalancerQuestion("reload", "balancer", balancers.reload),
     BalancerQuestion("stop", "balancer", balancers.stop),
     BalancerQuestion("start", "balancer", balancers.start),

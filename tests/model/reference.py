@@ -32,6 +32,10 @@ It imports nothing of the program that it checks, and uses abstract states only.
 - A member that is locked for a backup writes nothing: no oplog entry, no vote, no configuration. A stop would end the
   backup. (MongoDB manual, fsync)
 - A load balancer that refuses connections serves nobody, so pools may be changed on the others.
+- A load balancer that does not answer may be left out too. It may still send clients to any server, unless another one
+  holds the virtual address. So only a server that is seen to fail may be stopped then.
+- A change is judged against the present state. A server that gets no clients or fails them all is no loss, and neither
+  is a member that is proved to be lost. A faulty last server may be restarted.
 - A node in unknown state may be down, or may be the one that serves: it never counts as remaining capacity, and its
   loss always counts. A state that was read too long ago is unknown.
 """
@@ -117,7 +121,7 @@ def turn_member(state: State, target: int) -> str:
     members = state.members
     away = members[target]
     if not away.up:
-        return "it is already down"
+        return YES if away.stuck and is_proved_lost(state, target) else "it is stopped, or may work unseen"
     if away.locked:
         return "it is locked for a backup"
     if is_needed_for_default(state, target):
@@ -138,6 +142,12 @@ def turn_member(state: State, target: int) -> str:
     return YES if _left(state, {target}).takes_majority_writes else "writes would stop"
 
 
+def is_proved_lost(state: State, target: int) -> bool:
+    """Whether a member is down, and that cannot be an effect of a broken link."""
+    member = state.members[target]
+    return not member.up and (member.stuck != "hung" or len(state.primaries) == 1)
+
+
 def is_needed_for_default(state: State, target: int) -> bool:
     member = state.members[target]
     return any(_breaks_default(member, _left(state, {target} | gone)) for gone in (_find_outdated(state), set()))
@@ -156,7 +166,7 @@ def has_other_majority(state: State, target: int, gone: Set[int]) -> bool:
 
 def stop_member(state: State, target: int) -> str:
     """Can the member safely be stopped? A stopped one is left as it is."""
-    return turn_member(state, target) if state.members[target].up else YES
+    return turn_member(state, target) if state.members[target].up or state.members[target].stuck else YES
 
 
 def start_member(state: State, target: int) -> str:
@@ -247,11 +257,31 @@ def add_server(state: State, _: int) -> str:
 
 def turn_server(state: State, target: int) -> str:
     """Can the server safely be out of every pool while it restarts?"""
-    if not state.servers[target].running:
+    server = state.servers[target]
+    if not server.running:
         return "it is already stopped"
+    if may_serve_unseen_clients(state, target):
+        return "an unreachable load balancer may send it clients"
     if _list_places(state, target):
-        return maint(state, target)
+        is_faulty = server.says == "down" or server.failing
+        return _balancers(state, target) if is_faulty else maint(state, target)
     return YES if all(b.up and b.lately for b in _find_needed(state).values()) else "it may be in an unread pool"
+
+
+def may_serve_unseen_clients(state: State, target: int) -> bool:
+    """Whether, by what the console can know, the server may answer the clients of an unreachable load balancer."""
+    if all(b.up or not b.silent for b in state.balancers) or any(b.up and b.vrrp == "holder" for b in state.balancers):
+        return False
+    server, places = state.servers[target], _list_places(state, target)
+    if server.failing and any(map(gets_clients, places)):
+        return False
+    return server.says != "down" or not server.lately or any(map(_takes_new, places))
+
+
+def find_working_balancers(state: State) -> set[str]:
+    """The load balancers that answer the console, and those that really have clients although they do not."""
+    balancers = enumerate(state.balancers, 1)
+    return {f"lb{number}" for number, b in balancers if b.up or (b.silent and not b.off and b.vrrp != "standby")}
 
 
 def stop_server(state: State, target: int) -> str:
@@ -264,6 +294,12 @@ def start_server(state: State, target: int) -> str:
     if {place.admin for place in _list_places(state, target)} != {"maint"}:
         return YES
     return ready(state, target) if state.servers[target].running else _balancers(state, target)
+
+
+def elect(state: State) -> tuple[int, ...]:
+    """The winner of an election, if there is one."""
+    left = _left(state, set())
+    return tuple(_list_candidates(state, _find_running(state))[:1]) if left.votes >= left.majority else ()
 
 
 def list_successors(state: State) -> list[int]:
@@ -290,10 +326,10 @@ def reconfigure(state: State, members: tuple[M, ...]) -> str:
 def count_fatal_losses(state: State) -> dict[str, int]:
     """For writes and for each backend, how many lost nodes stop it: 0 if it has stopped, and at most 2."""
     losses: Counter[str] = Counter()
-    answering = {f"lb{number + 1}" for number, balancer in enumerate(state.balancers) if balancer.up}
+    working = find_working_balancers(state)
     for server in state.servers:
         for place in server.places:
-            if place.balancer in answering and _serves(server, place.balancer, place.backend):
+            if place.balancer in working and _serves(server, place.balancer, place.backend):
                 losses[f"service of {place.backend} on {place.balancer}"] += 1
     left = _left(state, set())
     if left.takes_majority_writes and not any(state.members[primary].locked for primary in state.primaries[:1]):
@@ -308,6 +344,10 @@ def grade_of_lost_member(state: State, target: int) -> str:
     return _grade_of_set(state, lambda gone: _left(state, {target} | gone))
 
 
+def grade_of_stopped_member(state: State, target: int) -> str:
+    return "safe" if is_proved_lost(state, target) else grade_of_lost_member(state, target)
+
+
 def grade_of_removed_member(state: State, target: int) -> str:
     """`safe`, `degraded` or `unsafe`: the member leaves the configuration."""
     return _grade_of_set(state, lambda gone: _left(_remove(state, target), gone))
@@ -320,12 +360,51 @@ def grade_of_lost_server(state: State, target: int) -> str:
         return "unsafe"
     if not all(_served(state, frozenset({target, other})) for other in servers):
         return "degraded"
+    return "degraded" if _exposes_domain(state, target) else "safe"
+
+
+def grade_of_returned_server(state: State, _: int) -> str:
+    """Nothing is taken away; only what an unreachable load balancer does is unknown."""
+    return "degraded" if any(b.silent and not b.up for b in state.balancers) else "safe"
+
+
+def grade_of_restarted_server(state: State, target: int) -> str:
+    """By the backends in which it may answer clients now."""
+    others = [server for number, server in enumerate(state.servers) if number != target]
+    used = [place for place in _list_places(state, target) if gets_clients(place)]
+    if state.servers[target].failing or not used:
+        return grade_of_returned_server(state, target)
+    left = min(sum(_serves(other, place.balancer, place.backend) for other in others) for place in used)
+    if not left:
+        return "unsafe"
+    return (
+        "safe" if left > 1 and all(b.up for b in state.balancers) and not _exposes_domain(state, target) else "degraded"
+    )
+
+
+def grade_of_withdrawn_server(state: State, target: int) -> str:
+    """As for a restart; but a backend that is left without a ready server cannot recover by itself."""
+    ready_in = [
+        {
+            (place.balancer, place.backend)
+            for place in _list_places(state, n)
+            if place.admin == "ready" and not place.backup
+        }
+        for n in range(len(state.servers))
+    ]
+    is_last = ready_in.pop(target).difference(*ready_in)
+    grade = grade_of_restarted_server(state, target)
+    return "degraded" if grade == "safe" and is_last else grade
+
+
+def _exposes_domain(state: State, target: int) -> bool:
+    """Whether the loss of a failure domain stops the service only without this server."""
     for domain in _domains(state):
-        gone = frozenset(number for number in servers if state.servers[number].domain == domain)
+        gone = frozenset(number for number, server in enumerate(state.servers) if server.domain == domain)
         dead = frozenset(f"lb{n + 1}" for n, b in enumerate(state.balancers) if b.domain == domain)
         if _served(state, gone, dead) and not _served(state, gone | {target}, dead):
-            return "degraded"
-    return "safe"
+            return True
+    return False
 
 
 def _grade_of_set(state: State, left: Callable[[frozenset[int]], Left]) -> str:
@@ -483,11 +562,11 @@ def _changeable(state: State) -> bool:
 
 
 def _find_needed(state: State) -> dict[str, B]:
-    """The load balancers by name; without those that are proved down, if another one is proved up."""
+    """The load balancers by name; without those that are silent or proved down, if another one is proved up."""
     balancers = {f"lb{number + 1}": b for number, b in enumerate(state.balancers)}
     if not any(b.up and b.lately for b in state.balancers):
         return balancers
-    return {name: b for name, b in balancers.items() if b.up or b.silent or not b.lately}
+    return {name: b for name, b in balancers.items() if b.up or not (b.silent or b.lately)}
 
 
 def _list_places(state: State, target: int) -> list[Place]:
@@ -499,10 +578,17 @@ def _others_left(state: State, target: int, concerned) -> str:  # type: ignore[n
     for place in _list_places(state, target):
         if not concerned(place):
             continue
-        others = (other for number, other in enumerate(state.servers) if number != target)
+        others = [other for number, other in enumerate(state.servers) if number != target]
+        if _fails_new_clients(state.servers[target], place) and any(_fails_new_clients(s, place) for s in others):
+            continue  # of several that fail, one must be the first to be repaired
         if not any(_serves(other, place.balancer, place.backend) and other.lately for other in others):
             return f"no other server serves {place.backend} on {place.balancer}"
     return YES
+
+
+def _fails_new_clients(server: S, place: Place) -> bool:
+    here = (own for own in server.places if (own.balancer, own.backend) == (place.balancer, place.backend))
+    return server.failing and any(map(_takes_new, here))
 
 
 def _takes_new(place: Place) -> bool:
@@ -517,7 +603,7 @@ def gets_clients(place: Place) -> bool:
 
 def _serves(server: S, balancer: str, backend: str) -> bool:
     here = (place for place in server.places if (place.balancer, place.backend) == (balancer, backend))
-    return server.says == "up" and any(_takes_new(place) and not place.backup for place in here)
+    return server.says == "up" and not server.failing and any(_takes_new(place) and not place.backup for place in here)
 
 
 def _served(state: State, gone: frozenset[int], dead: frozenset[str] = frozenset()) -> bool:

@@ -51,7 +51,7 @@ class Simulation:
             return
         step = self._plan.steps[number - 1]
         self._position = f"step {number} ({step.description})"
-        outcomes = _take_step(self._initial, before, step)
+        outcomes = take_step(self._initial, before, step)
         for after in outcomes:
             self.steps += 1
             self._check_service(after)
@@ -75,7 +75,8 @@ class Simulation:
                 state = _undo_step(self._initial, state, step)
                 self._check_service(state)
         self._position = f"rollback after step {last}"
-        require(_list_settings(state) == _list_settings(self._initial), "the previous settings are not restored")
+        is_restored = _list_settings(state) == _list_settings(self._initial) and _has_services_of(self._initial, state)
+        require(is_restored, "the previous settings are not restored")
 
     def _check_service(self, state: State) -> None:
         """What worked still works; in a plan that is graded safe, it also still tolerates a loss."""
@@ -94,7 +95,7 @@ class Simulation:
 
 
 @lru_cache(maxsize=256)  # the plans for one target share many steps
-def _take_step(initial: State, before: State, step: Step) -> tuple[State, ...]:
+def take_step(initial: State, before: State, step: Step) -> tuple[State, ...]:
     """Each state in which the step can end."""
     if type(step.op) not in EFFECTS:  # tests/change/test_actions.py checks that it changes nothing that is modelled
         return (before,)
@@ -132,11 +133,15 @@ def _check_proof(proof: Proof | None, state: State) -> None:
 
 def _check_clients(initial: State, before: State, after: State, *, rolls_back: bool) -> None:
     """No request is cut off or sent to a dead server. In a rollback the engine waits for requests, not the plan."""
-    reachable = {f"lb{number + 1}" for number, balancer in enumerate(after.balancers) if balancer.up or balancer.silent}
+    reachable = {f"lb{number + 1}" for number, balancer in enumerate(after.balancers) if balancer.up}
+    unseen = reference.find_working_balancers(after) - reachable
     for number, (first, old, new) in enumerate(zip(initial.servers, before.servers, after.servers, strict=False)):
-        if old is new or (rolls_back and not first.running):
+        if old is new or (rolls_back and (first.looping or not first.running)):
             continue
         name, entries = server_name(number), {(entry.balancer, entry.backend): entry for entry in new.places}
+        if old.running and not new.running and first.says != "down" and not first.failing:
+            has_clients = any(entry.balancer in unseen and reference.gets_clients(entry) for entry in old.places)
+            require(not has_clients, f"{name} is stopped, but serves the clients of an unreachable load balancer")
         for previous in (entry for entry in old.places if entry.balancer in reachable):
             entry = entries.get((previous.balancer, previous.backend))
             if entry is None or (old.running and not new.running):
@@ -156,6 +161,14 @@ def _list_used_entries(state: State) -> frozenset[tuple[str, str, str]]:
     )
 
 
+def _has_services_of(initial: State, state: State) -> bool:
+    """The same services run; a rollback need not bring a restart loop or a hang back."""
+    servers = zip(initial.servers, state.servers, strict=False)
+    members = zip(initial.members, state.members, strict=False)
+    has_servers = all(old.looping or old.running == new.running for old, new in servers)
+    return has_servers and all(old.stuck or old.up == new.up for old, new in members)
+
+
 @lru_cache(maxsize=256)
 def _list_settings(state: State) -> tuple[object, ...]:
     """What a rollback must restore; it does not move the Primary back."""
@@ -166,8 +179,7 @@ def _list_settings(state: State) -> tuple[object, ...]:
             for n, server in servers
             for entry in server.places
         },
-        {number for number, server in servers if not server.running},
-        [(member.up, member.votes, member.priority, member.frozen) for member in state.members if not member.removed],
+        [(member.votes, member.priority, member.frozen) for member in state.members if not member.removed],
         [(m.data == "aside", m.oplog_bytes, m.retention_hours, m.stored_hours) for m in state.members if not m.removed],
         [(m.memory_bytes, m.cache_bytes, m.stored_cache_bytes) for m in state.members if not m.removed],
         state.cpus,

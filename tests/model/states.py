@@ -32,6 +32,12 @@ class M(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=T
     """Has a configured delay."""
     silent: bool = False
     """If it is down: does not answer, instead of refusing connections."""
+    missed: bool = False
+    """If it is down: the other members report that."""
+    stuck: Literal["", "hung", "loop"] = ""
+    """It is down, but its service is not stopped: it hangs, or is in a restart loop."""
+    damaged: bool = False
+    """It cannot start with its data, which the console cannot see."""
     lately: bool = True
     """Its state was read recently enough for a change."""
     heard: bool = True
@@ -87,6 +93,10 @@ class S(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=T
     """The answer of its health endpoint."""
     lately: bool = True
     running: bool = True
+    looping: bool = False
+    """Its service is in a restart loop."""
+    failing: bool = False
+    """It answers every request with an error until it is restarted."""
     places: tuple[Place, ...] = ()
     domain: str = ""
 
@@ -97,6 +107,10 @@ class B(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=T
     up: bool = True
     silent: bool = False
     """If it is not up: does not answer, instead of refusing connections."""
+    off: bool = False
+    """If it is silent: it has no power. Otherwise it works, and only the console cannot reach it."""
+    vrrp: Literal["", "holder", "standby"] = ""
+    """Empty: clients use its own address."""
     lately: bool = True
     writable: bool | None = True
     domain: str = ""
@@ -236,6 +250,55 @@ def impaired_pools(most: int) -> Iterator[State]:
     pairs = ((B(), down), (down, B()), (B(), B(up=False, lately=False)), (B(), B(up=False, silent=True)), (down, down))
     for state, balancers in product(pools(most), pairs):
         yield replace(state, balancers=balancers)
+
+
+def broken_pools() -> Iterator[State]:
+    """Pools of 1 to 3 servers that may all need a repair, also behind an unreachable load balancer."""
+
+    def make_places(admin: Admin, check: Seen, admin_on_lb2: Admin = "ready") -> tuple[Place, ...]:
+        first = Place(balancer="lb1", backend="app", admin=admin, check=check)
+        return first, replace(first, balancer="lb2", admin=admin_on_lb2)
+
+    kinds = (
+        S(places=make_places("ready", "up")),
+        S(places=make_places("drain", "up", "drain")),
+        S(places=make_places("maint", "unknown")),
+        S(places=make_places("ready", "up"), failing=True),
+        S(places=make_places("ready", "unknown"), says="down"),
+        S(places=make_places("ready", "down"), says="down", looping=True),
+        S(places=make_places("maint", "unknown", "maint"), says="down", running=False),
+    )
+    silent = B(up=False, silent=True)
+    pairs = (
+        (B(), B()),
+        (B(), B(up=False)),
+        (B(), silent),
+        (B(), replace(silent, off=True)),
+        (B(vrrp="holder"), replace(silent, vrrp="standby", off=True)),
+        (B(vrrp="holder"), replace(silent, vrrp="standby")),
+        (B(vrrp="standby"), replace(silent, vrrp="holder")),
+    )
+    for count in (1, 2, 3):
+        for servers, balancers in product(combinations_with_replacement(kinds, count), pairs):
+            yield State(servers=servers, balancers=balancers)
+
+
+STOPPED = replace(FULL, up=False, newest=False, missed=True)
+BROKEN = (
+    STOPPED,
+    replace(STOPPED, damaged=True),
+    replace(STOPPED, stuck="loop"),
+    replace(STOPPED, stuck="loop", damaged=True),
+    replace(STOPPED, stuck="hung", silent=True),
+    replace(FULL, newest=False, recovering=True, stale=True),
+)
+
+
+def broken_sets() -> Iterator[State]:
+    """Sets of 3 and 5 members of which up to three need a repair; they have a Primary if a majority is healthy."""
+    for size, count in product((3, 5), (1, 2, 3)):
+        for broken in combinations_with_replacement(BROKEN, count):
+            yield State(members=(FULL,) * (size - count) + broken, primaries=(0,) if 2 * count < size else ())
 
 
 def drawn(dice: random.Random) -> State:

@@ -22,6 +22,8 @@ from tests.model.states import (
     Place,
     S,
     State,
+    broken_pools,
+    broken_sets,
     constrained_sets,
     drawn,
     impaired_pools,
@@ -70,6 +72,10 @@ def test_a_change_without_one_load_balancer_needs_a_typed_confirmation(name: str
         None,
         "app1",
     ]
+
+
+def test_a_part_of_the_clusters_that_need_a_repair() -> None:
+    assert_agreement([*islice(broken_pools(), 0, None, 41), *islice(broken_sets(), 0, None, 17)])
 
 
 def test_random_larger_clusters() -> None:
