@@ -22,7 +22,7 @@ from console.change.model.evaluation import evaluate_checks
 from console.change.model.operation import Operation
 from console.change.model.plan import Step
 from console.change.model.proof import ProofResult, is_outdated
-from console.cluster.fault_tolerance.virtual_addresses import find_failover_status, list_virtual_addresses
+from console.cluster.fault_tolerance.virtual_addresses import find_failover_status, list_rivals
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.text import join_names
@@ -83,7 +83,7 @@ class AddressGuard:
         if own is None or not own.held_addresses:
             return ""
         began_s = time.monotonic()
-        rivals = _list_rivals(self._watch.before, own)
+        rivals = list_rivals(self._watch.before, own)
         for rival in rivals:
             await self._send(number, rival, "stop", f"return the address to {own.node}: stop {rival.title}")
         problems = []
@@ -121,15 +121,3 @@ class AddressGuard:
     async def _send(self, number: int, host: FailoverStatus, verb: Verb, description: str) -> None:
         op = StartOrStopFailoverService(host.node, verb)
         await self._sender.send(number, op, description, RETURN_TIMEOUT_S, rolls_back=True)
-
-
-def _list_rivals(snapshot: Snapshot, holder: FailoverStatus) -> list[FailoverStatus]:
-    """The hosts from which it would not take its addresses back by itself."""
-    rivals = {}
-    for shared in list_virtual_addresses(snapshot, holder.node):
-        own = holder.find_router(shared.address) if holder.node in shared.holders else None
-        for host in shared.list_candidates(without=holder.node):
-            other = host.find_router(shared.address)
-            if own and other and not (own.preempts and own.priority > other.priority):
-                rivals[host.node] = host
-    return list(rivals.values())

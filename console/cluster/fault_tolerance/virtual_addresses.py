@@ -84,3 +84,15 @@ def is_faulty_standby(snapshot: Snapshot, name: str) -> bool:
     """It would fail clients, but has none, because a peer that works holds the addresses."""
     failover = find_failover_status(snapshot, name)
     return failover is not None and bool(failover.standby_fault)
+
+
+def list_rivals(snapshot: Snapshot, holder: FailoverStatus) -> list[FailoverStatus]:
+    """The hosts from which it would not take its addresses back by itself."""
+    rivals = {}
+    for shared in list_virtual_addresses(snapshot, holder.node):
+        own = holder.find_router(shared.address) if holder.node in shared.holders else None
+        for host in shared.list_candidates(without=holder.node):
+            other = host.find_router(shared.address)
+            if own and other and not (own.preempts and own.priority > other.priority):
+                rivals[host.node] = host
+    return list(rivals.values())

@@ -29,7 +29,11 @@ from console.change.actions.balancers.proofs import (
 from console.change.model.operation import Wait
 from console.change.model.plan import Check, Plan, Step, make_wait_step
 from console.cluster.fault_tolerance.failed_nodes import is_balancer_useless
-from console.cluster.fault_tolerance.virtual_addresses import is_balancer_out_of_vip_rotation, list_virtual_addresses
+from console.cluster.fault_tolerance.virtual_addresses import (
+    is_balancer_out_of_vip_rotation,
+    list_rivals,
+    list_virtual_addresses,
+)
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
 from console.cluster.fault_tolerance.worsening import mark_harmless
 from console.cluster.snapshot import Health, ServiceState, Snapshot
@@ -159,14 +163,16 @@ def assess_balancer_downtime(snapshot: Snapshot, own: FailoverStatus) -> Impact:
     return impact
 
 
-def list_plan_notes(own: FailoverStatus) -> Iterator[str]:
+def list_plan_notes(snapshot: Snapshot, own: FailoverStatus) -> Iterator[str]:
     if own.held_addresses:
         gap_s = max((1.0, *(router.advertisement_interval_s for router in own.routers)))
         yield f"All open connections to {join_names(own.held_addresses)} break. New ones fail for about {gap_s:g} s."
-        if own.standby_result:
-            yield f"If clients fail for longer, the address returns; that may restart {own.program} on the other hosts."
-        else:
+        if own.standby_result is None:
             yield "Without [[probes]] in the cluster file, no request tests the standby."
+        if not snapshot.availability.requests.is_failing:
+            rivals = [rival.node for rival in list_rivals(snapshot, own)]
+            means = f" For that, {own.program} is restarted on {join_names(rivals)}." if rivals else ""
+            yield f"If clients fail for longer, the address returns to {own.node}.{means}"
         if can_preempt_address(own):
             yield f"When {own.title} starts again, it takes the address back: connections break a second time."
     if own.is_running and not own.starts_at_boot:

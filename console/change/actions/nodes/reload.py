@@ -83,7 +83,7 @@ def _protect_closed_servers(snapshot: Snapshot, plan: Plan, restore: RestorePool
             state_fingerprint=handover.make_state_fingerprint(snapshot, name),
             notes=(
                 f"The address moves so that no request reaches {servers}. To avoid the move, {fix}.",
-                *handover.list_plan_notes(own),
+                *handover.list_plan_notes(snapshot, own),
             ),
         )
     summary = f"requests can reach {servers} for a moment after the reload"

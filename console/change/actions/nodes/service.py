@@ -156,7 +156,7 @@ def make_stop_steps(
 def list_plan_notes(snapshot: Snapshot, roles: NodeComponents) -> tuple[str, ...]:
     """Notes on sticky sessions, on the next Primary, and on virtual addresses."""
     if roles.failover:
-        return tuple(addresses.list_plan_notes(roles.failover))
+        return tuple(addresses.list_plan_notes(snapshot, roles.failover))
     handover = plan_step_down(snapshot, roles)
     notes = handover.notes if handover else ()
     return (*pool.list_maint_notes(snapshot, roles.app_server), *notes) if roles.app_server else notes
