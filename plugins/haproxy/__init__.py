@@ -142,8 +142,9 @@ class HAProxy(ServerCommands):
         except CommandNotSentError as problem:
             cause = await self._stop_detector.explain_failure(problem)
             reason = str(cause)
-            if cause.health is api.Health.DOWN and (hint := await self._explain_failed_start()):
-                reason = f"{reason}; {hint}"
+            if cause.health is api.Health.DOWN:
+                await self._refresh_files()
+                reason = f"{reason}; {hint}" if (hint := self._state_files.explain_failed_start()) else reason
             return api.BalancerView(balancer=self._name, health=cause.health, reason=reason)
         except NoAnswerError as problem:
             reason = str(problem)
@@ -154,6 +155,17 @@ class HAProxy(ServerCommands):
     async def check_configuration(self) -> None:
         self._mark_files_outdated()
         await self._file.check()
+
+    async def find_saved_servers(self, entries: Sequence[api.PoolMember]) -> Sequence[tuple[str, str]]:
+        self._mark_files_outdated()
+        await self._refresh_files()
+        if problem := await self._state_files.explain_unknown_file():
+            raise api.Refused(problem)
+        return self._state_files.find_saved_servers(entries)
+
+    async def remove_saved_states(self, servers: Sequence[tuple[str, str]]) -> None:
+        if problem := await self._state_files.remove_lines(servers):
+            raise api.Unclear(problem)
 
     async def describe_process(self, node: str) -> api.NodeProcess:
         return api.NodeProcess(node=node, pid=(await self._read_info()).process_id, program_pattern=PROCESS_PATTERN)
@@ -238,10 +250,9 @@ class HAProxy(ServerCommands):
         view = await self.look()
         return "" if view.health is api.Health.UP else f"the running states could not be read: {view.reason}"
 
-    async def _explain_failed_start(self) -> str:
+    async def _refresh_files(self) -> None:
         await self._refresh_config()
         await self._state_files.refresh()
-        return self._state_files.explain_failed_start()
 
     def _mark_files_outdated(self) -> None:
         self._config_due_s = float("-inf")

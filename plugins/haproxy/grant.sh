@@ -104,11 +104,16 @@ list_loaded_files() {
     done
 }
 
-# With the program, the files, the directory and the variables of the running service.
+# With the program, the files, the directory and the variables of the running service. A new state file does not exist
+# yet, which is an error with `zero-warning`, so an empty one takes its place.
 test_new_config() (
+    echo 1 >"$work/servers.state"
+    cp "$work/new.cfg" "$work/tested.cfg"
+    [ -d "$state_folder" ] ||
+        sed -i "s|server-state-file .* $STATE_MARK\$|server-state-file $work/servers.state|" "$work/tested.cfg"
     set -- "$(readlink "/proc/$master/exe" | sed 's/ (deleted)$//')" -c -W
     while read -r file; do
-        [ "$file" != "$config" ] || file=$work/new.cfg
+        [ "$file" != "$config" ] || file=$work/tested.cfg
         set -- "$@" -f "$file"
     done <"$work/files"
     tr '\0' '\n' <"/proc/$master/environ" | grep -E '^[A-Z_][A-Z_0-9]*=' | grep -v ^HAPROXY_MWORKER >"$work/variables"

@@ -92,8 +92,8 @@ class StateFiles:
 
     async def save(self, backend: str, server: str, admin: Admin) -> str:
         """Write the running states with this change, as far as the rules allow; return why that has failed."""
-        if self.config_problem and not self.config:
-            return await self._explain_unknown_file()
+        if problem := await self.explain_unknown_file():
+            return problem
         path = self.find_own_path(backend)
         return await self._write(path, self._make_rules(path).make_lines((backend, server), admin)) if path else ""
 
@@ -105,12 +105,26 @@ class StateFiles:
                 return problem
         return ""
 
-    def list_saved_servers(self) -> list[ServerKey]:
-        """Raises Refused if a file could not be read."""
+    async def explain_unknown_file(self) -> str:
+        """Why it is unknown whether there is a state file; empty if that is known.
+
+        An account that may never read haproxy.cfg is warned only if the file of the set-up is there.
+        """
+        if self.config or not self.config_problem:
+            return ""
+        is_closed = api.classify(self.config_problem).code is api.ReasonCode.PERMISSION_DENIED
+        if is_closed and (await self.read(self.standard_path)).lines is None:
+            return ""
+        return f"its state file is unknown, because haproxy.cfg cannot be read: {self.config_problem}"
+
+    def find_saved_servers(self, entries: Collection[api.PoolMember]) -> list[ServerKey]:
+        """The lines for these entries of other load balancers. Raises Refused if a file could not be read."""
+        listed: list[ServerKey] = []
         for content in self._own_files.values():
             if content.lines is None:
                 raise api.Refused(content.problem)
-        return [key for content in self._own_files.values() for key in content.lines or ()]
+            listed += content.lines
+        return [key for key in listed if any(self._is_same_server(*key, entry) for entry in entries)]
 
     def find_own_path(self, backend: str) -> str:
         """The file in which this console saves the states of a backend; empty if there is none."""
@@ -142,12 +156,14 @@ class StateFiles:
         finally:
             self.mark_outdated()
 
-    async def _explain_unknown_file(self) -> str:
-        """An account that may never read haproxy.cfg is warned only if the file of the set-up is there."""
-        is_closed = api.classify(self.config_problem).code is api.ReasonCode.PERMISSION_DENIED
-        if is_closed and (await self.read(self.standard_path)).lines is None:
-            return ""
-        return f"its state file is unknown, because haproxy.cfg cannot be read: {self.config_problem}"
+    def _is_same_server(self, backend: str, server: str, entry: api.PoolMember) -> bool:
+        """By its address, or by its name if no line of haproxy.cfg has that address."""
+        if backend != entry.backend or backend not in self.config:
+            return False
+        host, port = api.split(entry.address)
+        wanted = {(host, port), (entry.host_name, port)}
+        names = [name for name, address in self.config[backend].addresses.items() if split_address(address) in wanted]
+        return server in (names or [entry.server])
 
     def _make_rules(self, path: str) -> StateRules:
         backends = {name: backend for name, backend in self.config.items() if backend.state_file == path}

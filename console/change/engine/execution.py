@@ -15,6 +15,7 @@ from console.change.engine.new_node import clear_spare_flag, save_new_node
 from console.change.engine.preflight import check_new_run
 from console.change.engine.priority_holds import begin_priority_hold
 from console.change.engine.run import Run, RunRefused
+from console.change.engine.saved_states import settle_state_files
 from console.change.engine.step_runner import CHECK_CLUSTER_HINT, StepRunner
 from console.change.journal import JournalError, events
 from console.change.model.events import join_sentences
@@ -63,6 +64,7 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
                     message += await withdraw_holds(run, cluster, lock)
                 if outcome is Outcome.DONE:
                     message += await record_maintenance_holds(run, cluster, lock, rolled_back=mode is RunMode.ROLL_BACK)
+                    message += await settle_state_files(run, cluster, lock)
                     if mode is not RunMode.ROLL_BACK:
                         message += await clear_spare_flag(run)
                 elif runner.failure and (advice := suggest_after_failed_start(cluster.poller.snapshot(), run.plan)):

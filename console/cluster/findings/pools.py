@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Literal
 
 from console.cluster.fault_tolerance.virtual_addresses import is_balancer_out_of_vip_rotation
+from console.cluster.findings.decisions import find_decided_state
 from console.cluster.findings.finding import (
     DiagnosisScope,
     FindingRank,
@@ -13,7 +14,7 @@ from console.cluster.findings.finding import (
     make_warning,
     register_diagnosis,
 )
-from console.cluster.snapshot import Admin, AppServer, Finding, Health, PoolMember, Snapshot
+from console.cluster.snapshot import Admin, AppServer, Finding, Health, PoolMember, SavedState, Snapshot
 from console.cluster.text import format_grouped_by_value, inflect, join_names
 
 DOCS_SECTION_TITLE = "Application servers and backends"
@@ -50,6 +51,7 @@ def detect_drain_lost_on_reload(snapshot: Snapshot) -> Iterator[Finding]:
 @register_diagnosis(
     "state-file-differs",
     title="The saved state of {subject} differs from the running one",
+    critical=FindingRank.FUTURE_RISK + 45,
     warning=FindingRank.FUTURE_RISK + 45,
     info=FindingRank.NOTICE + 75,
     step="save the running state in the load balancer's state file",
@@ -58,7 +60,7 @@ def detect_drain_lost_on_reload(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_outdated_state_file(snapshot: Snapshot) -> Iterator[Finding]:
     """The next reload would change the server's state, because the load balancer's state file has another one.
 
-    Info if that file is written by your own tools.
+    Critical if that takes out all serving servers of a backend. Info if that file is written by your own tools.
     """
     if snapshot.lease:  # a change writes the file a moment before it sets the state
         return
@@ -71,12 +73,37 @@ def detect_outdated_state_file(snapshot: Snapshot) -> Iterator[Finding]:
         text = f"{server.name} has the state {admin} in {backends}, but {saved.admin} in {saved.path}"
         if saved.is_foreign:
             yield make_info(server.name, f"{text}. A reload or restart loads that, unless the site saves it first.")
-        elif saved.problem:
-            yield make_warning(server.name, f"{text}, and cannot be saved: {saved.problem}.")
+            continue
+        advice, command = _advise_on_saved_state(snapshot, server, entries[0], saved)
+        if emptied := [entry for entry in entries if _is_emptied_by_state_file(snapshot, entry)]:
+            harm = f"A reload would take out all servers that are in service in {join_backend_names(emptied)}."
+            yield make_critical(server.name, f"{text}, {advice} {harm}", command)
         else:
-            command = f"{admin} {server.name}"
-            text = f"{text}, which the next reload loads. Run `{command}` to save the running state."
-            yield make_warning(server.name, text, command)
+            yield make_warning(server.name, f"{text}, {advice}", command)
+
+
+@register_diagnosis(
+    "state-file-blocks-start",
+    title="{subject} cannot start with its state file",
+    critical=FindingRank.FUTURE_RISK + 44,
+    step="correct the state file of {subject}",
+    advice="run `ready` for a server that is in service, which writes the file again",
+)
+def detect_state_file_that_blocks_start(snapshot: Snapshot) -> Iterator[Finding]:
+    """The load balancer would not start or reload, because it treats a warning about its state file as an error."""
+    blocked: dict[str, list[tuple[AppServer, SavedState]]] = {}
+    for server in snapshot.app_servers:
+        for entry in server.entries:
+            if entry.saved and entry.saved.start_problem and entry.known:
+                blocked.setdefault(entry.balancer, []).append((server, entry.saved))
+    for balancer, listed in blocked.items():
+        server, saved = min(listed, key=lambda pair: _rank_for_repeating(snapshot, pair[0]))
+        text = f"{balancer} would not start or reload: {saved.start_problem}."
+        if saved.problem:
+            yield make_critical(balancer, f"{text} This console cannot write the file: remove that line on the host.")
+        else:
+            command = f"{server.entries[0].admin} {server.name}"
+            yield make_critical(balancer, f"{text} Run `{command}` to write the file again.", command)
 
 
 @register_diagnosis(
@@ -88,7 +115,7 @@ def detect_outdated_state_file(snapshot: Snapshot) -> Iterator[Finding]:
     scope=DiagnosisScope.SERVER,
 )
 def detect_overridden_configuration(snapshot: Snapshot) -> Iterator[Finding]:
-    """The server's port was edited while it was out of service, and a state file keeps the old port."""
+    """The server's port was edited while it was out of service, and the load balancer still uses the old port."""
     for server in snapshot.app_servers:
         if conflicts := describe_state_file_conflicts(server):
             yield make_warning(server.name, f"{conflicts}.")
@@ -223,6 +250,32 @@ def explain_disabled_entries(entries: Sequence[PoolMember]) -> str:
         return f"the backend is unpublished ({join_backend_names(unpublished)})"
     sources = join_names(f"{entry.state_source} on {entry.balancer}" for entry in entries)
     return f"it follows the state of {sources}, which is out of service"
+
+
+def _advise_on_saved_state(
+    snapshot: Snapshot, server: AppServer, entry: PoolMember, saved: SavedState
+) -> tuple[str, str]:
+    """The end of the message, and the action. A running state counts as chosen only if all load balancers have it."""
+    if not entry.needs_saving:
+        return f"and cannot be saved: {saved.explain_refusal(entry.admin)}.", ""
+    admin = find_decided_state(snapshot, server) if find_differing_values(server, "admin") else entry.admin
+    if admin is None:
+        return "which the next reload loads.", ""
+    command = f"{admin} {server.name}"
+    purpose = "save the running state" if admin is entry.admin else "restore the state that was chosen last"
+    return f"which the next reload loads. Run `{command}` to {purpose}.", command
+
+
+def _rank_for_repeating(snapshot: Snapshot, server: AppServer) -> tuple[bool, ...]:
+    """Any change writes the whole state file. It is best to repeat one that changes no state and no hold."""
+    return server.admin_states != {Admin.READY}, not server.is_serving, snapshot.find_hold(server.name) is not None
+
+
+def _is_emptied_by_state_file(snapshot: Snapshot, entry: PoolMember) -> bool:
+    """Whether it is in service, and the file takes out all such servers of its backend."""
+    entries = (other for server in snapshot.app_servers for other in server.entries if other.serving)
+    peers = (other for other in entries if (other.balancer, other.backend) == (entry.balancer, entry.backend))
+    return entry.serving and all(other.is_saved_out_of_service for other in peers)
 
 
 def _format_config_line(snapshot: Snapshot, entry: PoolMember) -> str:

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Protocol, runtime_checkable
 
-from console.cluster.snapshot import Admin
+from console.cluster.snapshot import Admin, PoolMember
 from console.cluster.views import BalancerView
 from console.ports.protocols.declaration import register_capability
 from console.values.immutable import Immutable
@@ -150,6 +150,17 @@ class Persists(Protocol):
 
     def write_lines_command(self, changes: Sequence[LineChange]) -> str:
         """Return what `write_lines` would send, for the plan and the journal. Raises Refused if it cannot be sent."""
+
+
+@runtime_checkable
+class SavesStates(Protocol):
+    """A load balancer that loads the states of servers from a file, which can be changed while it is stopped."""
+
+    async def find_saved_servers(self, entries: Sequence[PoolMember]) -> Sequence[tuple[str, str]]:
+        """Return backend and name of those entries of other load balancers that the file lists. Raises Refused."""
+
+    async def remove_saved_states(self, servers: Sequence[tuple[str, str]]) -> None:
+        """Let the servers that were just found start in their configured state. Raises Unclear."""
 
 
 @runtime_checkable

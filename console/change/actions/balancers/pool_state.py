@@ -75,10 +75,7 @@ def list_restore_operations(
         if source and source.health is Health.UP and any(pool.name == backend.name for pool in source.pools):
             changes += _copy_backend(target.balancer, backend, index, source)
             continue
-        for wanted in closed:
-            if wanted.backend in ("", backend.name) and (entry := _find_counterpart(index, wanted)):
-                weight = 0 if wanted.admin_state is Admin.READY else entry.weight
-                changes += _change_entry(entry, backend, wanted.admin_state, weight)
+        changes += _close_servers(backend, index, closed)
     return changes
 
 
@@ -123,7 +120,9 @@ def find_reenabled_server(
 def _copy_backend(
     name: str, backend: Backend, index: dict[str, PoolMember], source: BalancerView
 ) -> Iterator[Operation]:
-    for other in (entry for entry in source.servers if entry.backend == backend.name):
+    """Servers are made ready first, because an old state file may have taken out those that serve on the source."""
+    others = (entry for entry in source.servers if entry.backend == backend.name)
+    for other in sorted(others, key=lambda entry: entry.admin is not Admin.READY):
         entry = _find_counterpart(index, other)
         if entry is None and other.dynamic is not False and not other.backup and not backend.refuses_servers:
             added = ServerSpec(
@@ -143,6 +142,22 @@ def _copy_backend(
         yield from _change_entry(entry, backend, Admin.MAINT, entry.weight)
         if not backend.refuses_servers and not entry.refuses_deletion:
             yield DeleteServers((to_backend_server(entry),))
+
+
+def _close_servers(
+    backend: Backend, index: dict[str, PoolMember], closed: tuple[DisabledServer, ...]
+) -> Iterator[Operation]:
+    """If no other server is in service, those that only an old state file has taken out are made ready first."""
+    wanted = (server for server in closed if server.backend in ("", backend.name))
+    closing = [(entry, server.admin_state) for server in wanted if (entry := _find_counterpart(index, server))]
+    closed_names = {entry.server for entry, _ in closing}
+    others = {entry.server: entry for entry in index.values() if entry.server not in closed_names}
+    if not any(entry.serving for entry in others.values()):
+        for entry in others.values():
+            if entry.is_saved_out_of_service:
+                yield from _change_entry(entry, backend, Admin.READY, entry.weight)
+    for entry, admin in closing:
+        yield from _change_entry(entry, backend, admin, 0 if admin is Admin.READY else entry.weight)
 
 
 def _change_entry(entry: PoolMember, backend: Backend, admin: Admin, weight: int) -> Iterator[Operation]:

@@ -44,11 +44,13 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     impact = assess_impact(snapshot, snapshot, tier="app")
     plan = Plan(
         title=f"Reload {target}",
-        checks=(*_check_reload(snapshot, target), *_check_resets(view)),
+        checks=(*_check_reload(snapshot, target), *_check_resets(view), *_check_state_file(view)),
         steps=(step, *handover.make_pool_restore_steps(restore)),
         impact=replace(impact, grade=SafetyGrade.SAFE, summary="no connection is closed", considerations=()),
     )
     plan = _protect_closed_servers(snapshot, plan, restore)
+    if taken_out := [entry.server for entry in view.servers if entry.serving and entry.is_saved_out_of_service]:
+        plan = replace(plan, impact=plan.impact.degrade(f"its state file takes {join_names(taken_out)} out of service"))
     state = (
         (f"{target} out of service", join_names(map(str, restore.disabled_servers))),
         ("impact", str(plan.impact.grade)),  # without it, the hashes of released versions would not match
@@ -151,7 +153,7 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
         expected="as when it was planned",
         fix="roll this run back, and reload again",
     )
-    return *_check_reload(snapshot, plan.target), unchanged
+    return *_check_reload(snapshot, plan.target), *_check_state_file(view), unchanged
 
 
 def _check_resets(view: BalancerView) -> Iterator[Check]:
@@ -176,6 +178,24 @@ def _check_resets(view: BalancerView) -> Iterator[Check]:
         value = f"the configuration {join_names(changes)}"
         name = f"changes of the backends of {view.balancer}"
         yield Check(name=name, ok=False, actual=value, expected="none", is_warning_only=True)
+
+
+def _check_state_file(view: BalancerView) -> Iterator[Check]:
+    """A reload must not take a server out because of an old saved state. The site may still save its own file."""
+    outdated = [entry for entry in view.servers if entry.serving and entry.differs_from_saved]
+    if not outdated:
+        return
+    is_own = any(entry.is_saved_out_of_service for entry in outdated)
+    kept = {e.backend for e in view.servers if e.serving and not e.dynamic and not e.is_saved_out_of_service}
+    servers = join_names(entry.server for entry in outdated)
+    yield Check(
+        name=f"state file of {view.balancer}",
+        ok=False,
+        actual=f"takes {servers} out of service",
+        expected="has the running states",
+        fix=f"run `ready` for {servers} first" if is_own else "save the running states in it first",
+        is_warning_only=all(entry.backend in kept for entry in outdated),
+    )
 
 
 def _list_targets(snapshot: Snapshot) -> tuple[str, ...]:

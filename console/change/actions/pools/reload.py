@@ -16,7 +16,7 @@ def list_admin_state_reset_notes(
     snapshot: Snapshot, server: AppServer, admin: Admin, parameters: Mapping[str, ParameterValue]
 ) -> tuple[str, ...]:
     """The load balancers whose next reload ends this state of a server."""
-    unsaved = _list_state_file_notes(server, admin)
+    unsaved = _list_state_file_notes(server, admin) + _list_corrected_state_notes(snapshot, server)
     if persist.is_persist_requested(parameters):
         return unsaved if admin is Admin.READY else ()
     reverted: dict[Admin, list[PoolMember]] = {}
@@ -63,6 +63,19 @@ def _list_state_file_notes(server: AppServer, admin: Admin) -> tuple[str, ...]:
         f"The next reload of {join_names(balancers)} can end this state of {server.name}: {reason}."
         for reason, balancers in balancers_by_reason.items()
     )
+
+
+def _list_corrected_state_notes(snapshot: Snapshot, server: AppServer) -> tuple[str, ...]:
+    """A change writes all running states, also those that were set by hand."""
+    written = {entry.balancer for entry in server.entries if entry.saves_state}
+    others = [
+        other.name
+        for other in (snapshot.app_servers if written else ())
+        for entry in other.known_pool_entries
+        if other.name != server.name and entry.balancer in written and entry.differs_from_saved and entry.needs_saving
+    ]
+    note = f"The state file is outdated for {join_names(others)}. Every change saves all running states."
+    return (note,) if others else ()
 
 
 def _list_volatile_entries(snapshot: Snapshot, server: AppServer) -> list[PoolMember]:
