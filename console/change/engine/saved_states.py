@@ -1,13 +1,12 @@
 """The state files of the load balancers at the end of a change of a server."""
 
 
-from console.change.actions.pools.down_balancers import find_down_balancers
 from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run
 from console.change.engine.sender import OperationSender
 from console.change.model.operation import Operation
-from console.cluster.snapshot import PoolMember, Snapshot
+from console.cluster.snapshot import Health, PoolMember, Snapshot
 from console.cluster.text import join_names
 from console.instances.plugin_instances import PluginInstances
 from console.ports.protocols import Refused, SavesStates
@@ -40,7 +39,7 @@ async def settle_state_files(run: Run, cluster: LiveCluster, lock: ClusterLock) 
     if not snapshot.find_app_server(target) or not any(step.op.changed_balancers for step in run.plan.steps):
         return ""
     message = ""
-    for name in find_down_balancers(snapshot):
+    for name in (balancer.name for balancer in snapshot.balancers if balancer.health is Health.DOWN):
         if problem := await _release_serving_servers(name, cluster, OperationSender(run, cluster, lock)):
             message += f"; the state file of {name} was not updated: {problem}"
     if _describe_unsaved_state(snapshot, target):  # the last read may have begun before the write

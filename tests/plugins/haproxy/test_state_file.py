@@ -45,6 +45,10 @@ async def test_a_port_that_the_file_overrides_is_reported_with_a_command_that_se
     await balancer.restart()
     entry = await balancer.read("app1")
     assert entry.address == f"127.0.0.1:{balancer.port}"
+    assert f"keeps port {balancer.port}" in entry.saved.conflict
+    await balancer.set_admin("app1", Admin.READY)
+    entry = await balancer.read("app1")
+    assert f"still uses port {balancer.port}" in entry.saved.conflict
     await balancer.runtime.send(entry.saved.conflict.split("`")[1])
     entry = await balancer.read("app1")
     assert (entry.address, entry.saved.conflict) == ("127.0.0.1:81", "")
