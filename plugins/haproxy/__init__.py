@@ -106,6 +106,7 @@ class HAProxy(ServerCommands):
         return view
 
     async def _read_view(self) -> api.BalancerView:
+        began_s = time.monotonic()
         try:
             process, rows, states = await self._read()
             self._stop_detector.record_response()
@@ -119,9 +120,10 @@ class HAProxy(ServerCommands):
             managed = tuple(self._settings.backends) or present
             found = tuple(name for name in managed if name in present)
             facts = read_balancer_traffic(rows, managed, self._config, process.free_connections)
-            self._state_files.process = RunningProcess(
+            running = RunningProcess(
                 pid=process.process_id, version=process.version, servers=servers, states=states, managed_backends=found
             )
+            self._state_files.record_process(running, began_s)
             await self._state_files.refresh()
             servers = self._state_files.add_saved_states(tuple(entry for entry in servers if entry.backend in managed))
             return api.BalancerView(

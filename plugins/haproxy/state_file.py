@@ -41,9 +41,10 @@ class StateFiles:
         self.config: Mapping[str, ProxyConfig] = {}
         self.config_problem = ""
         """Why the last read of haproxy.cfg has failed; `config` is then outdated or empty."""
-        self.process = RunningProcess()
         self.standard_path = dirname(config_path) + OWN_FILE_SUFFIX
         self._access = access
+        self._process = RunningProcess()
+        self._process_read_s = -inf
         self._warning_reader = WarningPolicyReader(access.commands, config_path) if access else None
         self._warnings = WarningPolicy.from_failed_read("not read yet")
         self._contents: dict[str, FileContent] = {}
@@ -57,17 +58,23 @@ class StateFiles:
     def mark_outdated(self) -> None:
         self._due_s = -inf
 
+    def record_process(self, process: RunningProcess, began_s: float) -> None:
+        """Reads overlap, and one that began before the last change must not decide what is saved next."""
+        if began_s >= self._process_read_s:
+            self._process = process
+            self._process_read_s = began_s
+
     async def refresh(self) -> None:
         """The files are read again when a running state has changed, because any console may have written them."""
         paths = {backend.state_file for backend in self.config.values()} - {""}
-        states = [entry.admin for entry in self.process.servers] if paths else []
+        states = [entry.admin for entry in self._process.servers] if paths else []
         if paths == self._contents.keys() and states == self._compared_states and time.monotonic() < self._due_s:
             return
         self._due_s = time.monotonic() + POLL_INTERVAL_S
         self._compared_states = []  # a read that overlaps this one must not use the old contents
         self._contents = {path: await self.read(path) for path in paths}
         if self._warning_reader and self._own_files:
-            self._warnings = await self._warning_reader.read(self.process.pid)
+            self._warnings = await self._warning_reader.read(self._process.pid)
         self._compared_states = states
 
     async def read(self, path: str) -> FileContent:
@@ -173,7 +180,7 @@ class StateFiles:
         elif self.config_problem and not warnings.is_fatal:
             warnings = WarningPolicy.from_failed_read(self.config_problem)
         lines = self._contents[path].lines or {}
-        return StateRules(backends=backends, process=self.process, lines=lines, warnings=warnings)
+        return StateRules(backends=backends, process=self._process, lines=lines, warnings=warnings)
 
     def _find_start_problem(self, path: str) -> str:
         rules = self._make_rules(path)
@@ -210,7 +217,7 @@ class StateFiles:
 
     def _describe_old_port(self, entry: api.PoolMember, *, is_listed: bool) -> str:
         """The process keeps the port that it has loaded, also after `ready` has removed the line."""
-        running = self.process.states[entry.backend, entry.server]
+        running = self._process.states[entry.backend, entry.server]
         _, port = split_address(self.config[entry.backend].addresses[entry.server])
         if not running.address or port in (None, running.port):
             return ""

@@ -68,6 +68,16 @@ DRIFT: list[tuple[Snapshot, Found]] = [
         ("state-file-overrides", "warning", "app2", "lb1 keeps port 80 for app2.", ""),
     ),
     (
+        with_saved(SavedState(path="/state", admin=Admin.READY, start_problem="it warns of a line")),
+        (
+            "state-file-blocks-start",
+            "critical",
+            "lb1",
+            "lb1 would not start or reload: it warns of a line. Run `ready app2` to write the file again.",
+            "ready app2",
+        ),
+    ),
+    (
         without("lb2", "web"),
         ("pool-membership", "warning", "app2", "app2 is in web on lb1, but not on lb2.", "add-server app2"),
     ),

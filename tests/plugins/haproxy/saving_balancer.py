@@ -54,6 +54,21 @@ class Balancer:
         self._process = await asyncio.create_subprocess_exec(*argv)
         assert await wait_until(lambda: is_listening(self.socket), 60, interval_s=0.02)
 
+    async def forbid_warnings(self, place: str) -> None:
+        self.edit("global\n", "global\nmaxconn 100\n")
+        self.edit("backend app\n", f"frontend site\nbind {self.socket}.site\ndefault_backend app\nbackend app\n")
+        if place == "haproxy.cfg":
+            self.edit("global\n", "global\nzero-warning\n")
+        elif place == "conf.d":
+            folder = self.config.with_name("conf.d")
+            folder.mkdir()
+            (folder / "strict.cfg").write_text("global\n  zero-warning\n")
+            self.arguments = ["-f", str(folder)]
+        else:
+            self.arguments = ["-dW"]
+        await self.restart()
+
+
     def can_start(self) -> bool:
         argv = [programs.find_haproxy(), "-c", "-f", self.config, *self.arguments]
         return subprocess.run(argv, check=False).returncode == 0

@@ -13,24 +13,9 @@ from tests.plugins.haproxy.saving_balancer import Balancer
 pytestmark = pytest.mark.live
 
 
-async def forbid_warnings(balancer: Balancer, place: str) -> None:
-    balancer.edit("global\n", "global\nmaxconn 100\n")
-    balancer.edit("backend app\n", f"frontend site\nbind {balancer.socket}.site\ndefault_backend app\nbackend app\n")
-    if place == "haproxy.cfg":
-        balancer.edit("global\n", "global\nzero-warning\n")
-    elif place == "conf.d":
-        folder = balancer.config.with_name("conf.d")
-        folder.mkdir()
-        (folder / "strict.cfg").write_text("global\n  zero-warning\n")
-        balancer.arguments = ["-f", str(folder)]
-    else:
-        balancer.arguments = ["-dW"]
-    await balancer.restart()
-
-
 @pytest.mark.parametrize("place", ["haproxy.cfg", "conf.d", "command line"])
 async def test_a_state_is_saved_only_if_haproxy_starts_with_it(balancer: Balancer, place: str) -> None:
-    await forbid_warnings(balancer, place)
+    await balancer.forbid_warnings(place)
     plugin = await balancer.connect()
     saves_drains = not (await plugin.look()).version.startswith("2.")
     assert ("# saved in" in plugin.admin_command("app", "app2", Admin.DRAIN)) is saves_drains
@@ -43,7 +28,7 @@ async def test_a_state_is_saved_only_if_haproxy_starts_with_it(balancer: Balance
 
 
 async def test_a_setting_that_was_added_after_the_plan_counts(balancer: Balancer) -> None:
-    await forbid_warnings(balancer, "haproxy.cfg")
+    await balancer.forbid_warnings("haproxy.cfg")
     balancer.edit("zero-warning", "# strict")
     plugin = await balancer.connect()
     balancer.edit("# strict", "zero-warning")
@@ -54,7 +39,7 @@ async def test_a_setting_that_was_added_after_the_plan_counts(balancer: Balancer
 async def test_a_local_file_gets_no_line_that_warns_after_its_server_is_removed(balancer: Balancer) -> None:
     balancer.edit("from-file global", "from-file local")
     balancer.edit("backend app\n", f"backend app\nserver-state-file-name {balancer.state_file}\n")
-    await forbid_warnings(balancer, "haproxy.cfg")
+    await balancer.forbid_warnings("haproxy.cfg")
     await balancer.set_admin("app2", Admin.MAINT)
     assert "use a global one" in (await balancer.read("app2")).saved.refuses_maint
     balancer.edit("server app2", "#")
@@ -62,7 +47,7 @@ async def test_a_local_file_gets_no_line_that_warns_after_its_server_is_removed(
 
 
 async def test_a_haproxy_that_a_file_of_0_4_0_keeps_down_is_shown_with_the_fix(balancer: Balancer) -> None:
-    await forbid_warnings(balancer, "haproxy.cfg")
+    await balancer.forbid_warnings("haproxy.cfg")
     await balancer.stop()
     balancer.state_file.write_text(f"{balancer.state_file.read_text()}0 app 0 app2 - 0 1 1 1 0 1 0 0 0 2 0 0 - 80 -\n")
     assert not balancer.can_start()

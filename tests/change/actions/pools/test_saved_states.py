@@ -4,6 +4,8 @@ from typing import Any
 
 import pytest
 
+from console.change.actions.balancers.operations import RestorePools
+from console.change.actions.balancers.pool_state import DisabledServer
 from console.change.model.plan import Plan
 from console.change.planning.registry import find_action
 from console.cluster.snapshot import Admin, SavedState, Snapshot
@@ -47,6 +49,25 @@ def test_a_drain_offers_to_move_sticky_clients(is_sticky: bool) -> None:
     expected = make_plan(snapshot, "maint" if is_sticky else "drain")
     assert (moving.steps, moving.hold) == (expected.steps, expected.hold)
     assert "sticky" not in make_plan(snapshot, "drain").parameters
+
+
+def test_a_state_that_the_file_refuses_is_noted_and_not_repeated() -> None:
+    before = with_file(Admin.READY, Admin.READY, refuses_drain="it would not start")
+    assert "reload" not in " ".join(make_plan(before, "maint").notes)
+    assert "can end this state of app2: it would not start." in " ".join(make_plan(before, "drain").notes)
+    after = with_file(Admin.DRAIN, Admin.READY, refuses_drain="it would not start")
+    assert not make_plan(after, "drain").steps
+    [finding] = [finding for finding in after.findings if finding.code == "state-file-differs"]
+    assert finding.message.endswith("cannot be saved: it would not start.")
+
+
+@pytest.mark.parametrize(("closed", "serving"), [(["app1"], ["app3"]), (["app1", "app3"], ["app2"])])
+def test_a_restart_without_a_peer_ends_an_old_saved_state_only_to_keep_the_service(
+    closed: list[str], serving: list[str]
+) -> None:
+    servers = tuple(DisabledServer(server=name, address="", admin_state=Admin.MAINT) for name in closed)
+    after = RestorePools("lb1", "", servers).predict_snapshot(with_file(Admin.DRAIN, Admin.DRAIN))
+    assert [s.name for s in after.app_servers if any(e.serving and e.balancer == "lb1" for e in s.entries)] == serving
 
 
 def test_ready_warns_of_a_setting_that_the_file_overrides() -> None:
