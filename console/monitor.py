@@ -13,6 +13,7 @@ from console.cluster.events.changes import ChangeTracker
 from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.evidence.clues import ClueKind
 from console.cluster.findings.console_state import report_recording_failure
+from console.cluster.findings.decisions import correct_advice
 from console.cluster.findings.finding import sort_findings
 from console.cluster.findings.unfinished_runs import UnfinishedChange, report_unfinished_changes
 from console.cluster.history.samples import Sample, make_sample
@@ -288,6 +289,7 @@ class Monitor:
             snapshot = replace(snapshot, lease=None)  # the next change takes it over at once
         if snapshot.expired_lease and (self.lease_store is None or self._is_run_dead(snapshot.expired_lease.run)):
             snapshot = replace(snapshot, expired_lease=None)
+        snapshot = correct_advice(snapshot, self.team.was_removed, stores_holds=self.lease_store is not None)
         findings = tuple(self._list_own_findings())
         return replace(snapshot, findings=sort_findings((*snapshot.findings, *findings))) if findings else snapshot
 

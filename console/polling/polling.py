@@ -366,7 +366,8 @@ class Poller:
     def _read_planned_nodes(self) -> None:
         """Services, sizes and files are read rarely, so a console that has been open for long has old ones."""
         for source in self._sources:
-            if (node := source.node or source.installation_reader_node) and self._activity.is_planning(node):
+            node = source.node or source.installation_reader_node
+            if (node and self._activity.is_planning(node)) or source.has_old_balancer_configuration:
                 source.request_read()
         if self._failover.is_needed_by_plan:
             self._standbys.request_read()

@@ -46,6 +46,7 @@ HEALTH_BACKOFF_FACTOR = 2.5
 MAX_CHECKS_PER_S = 50.0
 """Each health check takes up to 1 ms of CPU time."""
 CONFIG_POLL_INTERVAL_S = 30.0
+MAX_CONFIG_AGE_FOR_PLAN_S = 2.0
 """How often it is checked whether the configuration of a load balancer can be written."""
 OLD_DATA_POLL_INTERVAL_S = 5.0
 MIN_SPARE_POLL_INTERVAL_S = 2.0
@@ -102,6 +103,12 @@ class PolledSource:
     @property
     def provides_balancer_counters(self) -> bool:
         return isinstance(self._unknown, BalancerView) and not self.background
+
+    @property
+    def has_old_balancer_configuration(self) -> bool:
+        """Too old for a new plan: the operator may have edited the file just before."""
+        is_configuration = isinstance(self._unknown, BalancerView) and self.background
+        return is_configuration and time.monotonic() - self.last_read_s >= MAX_CONFIG_AGE_FOR_PLAN_S
 
     @property
     def is_used_by_plans(self) -> bool:

@@ -128,6 +128,12 @@ class TeamBoard:
         work = self.find_run(run)
         return work if work and work.journal_id != self.journal_id else None
 
+    def was_removed(self, node: str) -> bool:
+        """Whether a completed run has removed it, and none has added it since."""
+        changes = (change for run in self.list_runs() for change in run.all_changes if change.target == node)
+        effects = [c.effect for c in changes if c.outcome == Outcome.DONE and c.effect in (Effect.ADD, Effect.REMOVE)]
+        return effects[-1:] == [Effect.REMOVE]
+
     def list_unfinished_runs(self) -> list[SharedRun]:
         """The running and interrupted runs of other journals."""
         return [work for work in self.list_runs_of_others() if work.is_unfinished and not self._is_superseded(work)]

@@ -1,6 +1,5 @@
 """The state files of the load balancers at the end of a change of a server."""
 
-
 from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run

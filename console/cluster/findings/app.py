@@ -13,6 +13,7 @@ from console.cluster.fault_tolerance.serving import (
     list_standby_backups,
 )
 from console.cluster.fault_tolerance.virtual_addresses import is_faulty_standby
+from console.cluster.findings.decisions import find_decided_state
 from console.cluster.findings.finding import (
     READ_ERRORS_STEP,
     DiagnosisScope,
@@ -175,17 +176,18 @@ def detect_inherited_state(snapshot: Snapshot) -> Iterator[Finding]:
 @register_diagnosis(
     "pool-split",
     warning=FindingRank.FUTURE_RISK + 50,
-    advice="repeat the last action: `drain`, `maint` or `ready`",
-    scope=DiagnosisScope.SERVER,
+    step="repeat the last `drain`, `maint` or `ready` of {subject}",
+    advice="repeat the last action: `drain` or `maint` if the server has a hold, otherwise `ready`",
 )
 def detect_admin_state_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """The server has different states on different load balancers."""
-    for server in snapshot.app_servers:
+    groups = (group for group in group_by_state(snapshot.app_servers) if len(group[0].admin_states) > 1)
+    for server in chain.from_iterable(groups):
         for backend, admins in find_differing_values(server, "admin").items():
             states = format_grouped_by_value(admins)
             text = f"The state of {server.name} in {backend} differs between load balancers: {states}."
-            taken_out = Admin.MAINT if Admin.MAINT in admins.values() else Admin.DRAIN
-            yield make_warning(server.name, text, f"{taken_out} {server.name}")
+            decided = find_decided_state(snapshot, server)
+            yield make_warning(server.name, text, f"{decided} {server.name}" if decided else "")
 
 
 @register_diagnosis(

@@ -122,7 +122,10 @@ def detect_overridden_configuration(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 @register_diagnosis(
-    "pool-membership", warning=FindingRank.FUTURE_RISK + 40, advice="`add-server SERVER`", scope=DiagnosisScope.SERVER
+    "pool-membership",
+    warning=FindingRank.FUTURE_RISK + 40,
+    advice="repeat the last `add-server` or `remove-server`",
+    scope=DiagnosisScope.SERVER,
 )
 def detect_membership_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """The server is in a backend on one load balancer, but not on another."""

@@ -41,7 +41,7 @@ def test_an_unreadable_configuration_is_no_drift() -> None:
 
 def test_a_finding_names_the_action_that_fixes_it() -> None:
     mends: dict[str, Any] = {
-        "pool-split": (with_pools(calm(), "app2", balancer="lb1", admin=Admin.DRAIN), "drain app2"),
+        "pool-split": (with_pools(calm(), "app2", balancer="lb1", admin=Admin.DRAIN), "ready app2"),
         "server-drained": (with_pools(calm(), "app2", admin=Admin.MAINT), "ready app2"),
         "server-not-in-pool": (with_server(calm(), "app2", entries=()), "add-server app2"),
     }

@@ -160,7 +160,9 @@ def _make_cluster_file(world: str, balancers: list[LoadBalancer], servers: list[
     memory = f'{{ plugin = "memory", world = "{world}" }}'
     tables = [f'name = "pair"\nenvironment = "test"\nreplica_set = {memory}\n[health]\nplugin = "http"\ndeadline_s = 9']
     tables += [f'[[nodes]]\nname = "{name}"\naddress = "{name}"\nroles = ["member"]' for name in MEMBERS]
-    tables += [f'[[nodes]]\nname = "{s.name}"\naddress = "127.0.0.1"\nport = {s.port}\nroles = ["app"]' for s in servers]
+    tables += [
+        f'[[nodes]]\nname = "{s.name}"\naddress = "127.0.0.1"\nport = {s.port}\nroles = ["app"]' for s in servers
+    ]
     for balancer in balancers:
         tables.append(f"""
             [[nodes]]

@@ -1,7 +1,10 @@
 """What the console shows and does when a state file does not have the running states; a client is the judge."""
 
+import asyncio
+
 import pytest
 
+from console.polling.source import MAX_CONFIG_AGE_FOR_PLAN_S
 from console.system.waiting import wait_until
 from tests.live.state_file.pair import open_pair
 

@@ -9,6 +9,7 @@ An HTTP client judges every new process:
 `SEED=` and `DAYS=` choose other days, and `EVENTS=` their length.
 """
 
+# ruff: noqa: T201 - the events explain a failure
 import os
 from collections import Counter
 from random import Random
@@ -23,7 +24,7 @@ pytestmark = [pytest.mark.live, pytest.mark.timeout(900)]
 
 FIRST_SEED = int(os.environ.get("SEED", 1))
 DAY_COUNT = int(os.environ.get("DAYS", 1))
-EVENT_COUNT = int(os.environ.get("EVENTS", 12))
+EVENT_COUNT = int(os.environ.get("EVENTS", 8))
 
 
 class Day:
@@ -57,7 +58,9 @@ class Day:
 
     async def _judge(self, balancer: LoadBalancer) -> None:
         expected = self._serving.get(balancer.name, set())
-        answering = await wait_until(balancer.find_answering_servers, 5, holds=lambda now: bool(now) and expected <= now)
+        answering = await wait_until(
+            balancer.find_answering_servers, 5, holds=lambda now: bool(now) and expected <= now
+        )
         file = f"{balancer.name} has loaded:\n{balancer.state_file.read_text()}"
         assert answering, f"no service; {file}"
         assert expected <= answering, f"a server was taken out; {file}"

@@ -68,7 +68,6 @@ class Balancer:
             self.arguments = ["-dW"]
         await self.restart()
 
-
     def can_start(self) -> bool:
         argv = [programs.find_haproxy(), "-c", "-f", self.config, *self.arguments]
         return subprocess.run(argv, check=False).returncode == 0
