@@ -4,6 +4,7 @@ VENV := .venv
 BIN := $(VENV)/bin
 READY := $(VENV)/.ready
 TOOLS := $(VENV)/supply-chain
+SITE_TOOLS := $(VENV)/site
 PROGRAMS := .programs
 NGINX_PREFIX := $(CURDIR)/$(PROGRAMS)/nginx
 MONGOSH := $(PROGRAMS)/mongosh/node_modules/.bin/mongosh
@@ -14,7 +15,7 @@ export PATH := $(PATH):$(NGINX_PREFIX)/bin:$(CURDIR)/$(dir $(MONGOSH))
 unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: help demo test check lint test-thorough test-live test-day test-hosts test-outages test-long bench snapshots \
-	documents animation programs dist lock install-locked sbom audit clean
+	documents site animation programs dist lock install-locked sbom audit clean
 
 help:  ## list these targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -83,6 +84,15 @@ snapshots: $(READY)  ## approve the screens as they are now; look at each of the
 
 documents: $(READY)  ## write the generated parts of docs/
 	$(BIN)/python -m tests.documents
+
+$(SITE_TOOLS)/.ready: .ci/site/requirements.txt
+	$(PYTHON) -m venv $(SITE_TOOLS)
+	$(SITE_TOOLS)/bin/python -m pip install --quiet --requirement $<
+	@touch $@
+
+site: $(SITE_TOOLS)/.ready  ## build/site: the manual as a website with a search; fails on a broken link
+	rm -rf build/site build/site-cache
+	$(SITE_TOOLS)/bin/sphinx-build --quiet --fail-on-warning --conf-dir .ci/site --doctree-dir build/site-cache . build/site
 
 animation: programs  ## record the animation of the README from the demo; needs a quiet machine
 	$(BIN)/python -m tests.animation

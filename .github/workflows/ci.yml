@@ -43,7 +43,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        parts: [check, working-day, workflow old-sqlite model kill archive clone]
+        parts: [check, working-day, workflow old-sqlite site model kill archive clone]
     steps:
       - uses: actions/checkout@v5
       - uses: mamba-org/setup-micromamba@v2
