@@ -15,6 +15,7 @@ COMMAND_MODULES_BY_TASK = {
     "Find out what happened": {"timeline": "timeline", "report": "report", "replay": "replay", "journal": "journal"},
     "Run it as a service": {"record": "record", "serve": "serve"},
     "About this installation": {
+        "help": "manual",
         "info": "config",
         "keys": "keys",
         "plugins": "plugins",

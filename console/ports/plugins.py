@@ -82,7 +82,7 @@ class Context:
 
 
 def find_bundled_dir(kind: str) -> Path:
-    """The folder of bundled `plugins` or `themes`: inside an installed wheel, or in the checkout."""
+    """The folder of bundled `plugins`, `themes` or `docs`: inside an installed wheel, or in the checkout."""
     package = Path(__file__).resolve().parent.parent
     installed = package / "bundled" / kind
     return installed if installed.is_dir() else package.parent / kind

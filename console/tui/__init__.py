@@ -168,6 +168,12 @@ def open_archive(file: ClusterFile, state_dir: Path) -> "Archive":
     return Archive.from_cluster(file, state_dir)
 
 
+def create_manual_screen(feed: "SnapshotFeed", topic: str) -> "View[None]":
+    from console.tui.screens.manual import ManualScreen
+
+    return ManualScreen(feed, topic)
+
+
 def create_navigator(app: "Console") -> "Navigation":
     with _IMPORT_LOCK:
         from console.tui.navigation import Navigator

@@ -65,6 +65,8 @@ SCREEN_TITLES = {
     "reading": "Runbook, before it starts",
     "guided": "Running runbook",
     "text": "Headroom, events, help",
+    "manual": "Manual",
+    "topics": "Manual: links, search results",
     "question": "Question",
 }
 
@@ -265,6 +267,10 @@ COMMANDS = (
     Command("replay.live", "B", "back to live", "End the replay", "app.replay_end"),
     Command("text.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
     Command("text.back", "escape", "back", GO_BACK_HELP, "screen.back"),
+    Command("manual.links", "enter", "links", "List the topics that this page links to", "screen.list_links"),
+    Command("manual.back", "escape", "back", GO_BACK_HELP, "screen.back"),
+    Command("topics.open", "enter", "read", "Read the selected topic", "screen.detail"),
+    Command("topics.back", "escape", "back", GO_BACK_HELP, "screen.back"),
     Command("finder.choose", "enter", "open", "Open the row; an action only shows its plan", "screen.open_match"),
     Command("finder.complete", "tab", "complete", "Complete the text, to add options", "screen.complete"),
     Command("finder.up", "up", "up", "Go to the row above", "screen.move(-1)", False),
@@ -286,6 +292,7 @@ COMMANDS = (
     Command("page.up", "k", "up", "Scroll up one line; also with Up", "app.scroll_page(-1)", False),
     Command("page.down", "j", "down", "Scroll down one line; also with Down", "app.scroll_page(1)", False),
     Command("everywhere.help", "question_mark,f1", "help", "Show and search all keys", "navigator.help"),
+    Command("everywhere.manual", "f3", "manual", "Read about the finding or plan on screen", "navigator.manual", False),
     Command("everywhere.palette", "ctrl+p", "find", FIND_HELP, "navigator.open_finder", False),
     Command("everywhere.redraw", "ctrl+l", "redraw", "Redraw the screen", "app.redraw", False),
     Command("everywhere.tour", "f2", "tour", "Show or hide the tour (only in the demo)", "app.tour", False),

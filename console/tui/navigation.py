@@ -28,7 +28,7 @@ from console.instances.sudo_password import require_sudo_passwords
 from console.presentation import search
 from console.presentation.search import Entry
 from console.system.error import OperatorError
-from console.tui import quitting
+from console.tui import create_manual_screen, quitting
 from console.tui.app import Console
 from console.tui.commandline import NODE_VERBS, REPLAY_VERBS, parse_arguments, parse_command
 from console.tui.commands import COMMANDS_BY_ID, Command
@@ -180,6 +180,11 @@ class Navigator(ReplayNavigator):
     def action_help(self) -> None:
         if not isinstance(self._app.screen, HelpScreen):
             self._app.push_screen(HelpScreen(self._app.keymap, self._app.feed, self._app.key_scopes))
+
+    def action_manual(self) -> None:
+        """Show the `manual_topic` of the current screen; without one, the contents."""
+        if "manual" not in self._app.key_scopes:
+            self._app.push_screen(create_manual_screen(self._app.feed, getattr(self._app.screen, "manual_topic", "")))
 
     def open_next_step(self, finding: Finding) -> None:
         if self._app.check_connected():

@@ -120,6 +120,9 @@ PLAIN = {
     "report.replay": "replay --at 03:10",
     "replay.live": "status",
     "everywhere.help": "help",
+    "everywhere.manual": "help drain",
+    "manual.links": "help drain",
+    "topics.open": "help drain",
     "everywhere.quit": "quit",
 }
 """Each function of the console, and the equivalent line; `run` and `follow` ask the questions of a running change."""

@@ -231,7 +231,7 @@ PLAIN_COMMANDS = (
     PlainCommand("hosts", "[trust NODE]", "Show SSH access to each host, or trust a host key", cli_equivalent="hosts"),
     PlainCommand("sudo", "", "Enter your sudo password again", _enter_sudo_password),
     PlainCommand("whoami", "", "Show your user name, the cluster, and whether changes are allowed", _whoami),
-    PlainCommand("help", "", "List all commands"),
+    PlainCommand("help", "[TOPIC]", "List all commands; with a topic or with words, read or search the manual"),
     PlainCommand("quit", "", "Close this console"),
 )
 COMMAND_ALIASES = {"exit": "quit", "q": "quit", "?": "help", "advice": "headroom", "mend": "findings", "ls": "status"}

@@ -71,6 +71,10 @@ class FindingsScreen(ListView[Finding]):
         return {"findings.mend": "details"} if step and not step.can_be_opened else {}
 
     @property
+    def manual_topic(self) -> str:
+        return self.selected_item.code if self.selected_item else "findings"
+
+    @property
     def clipboard_text(self) -> str:
         """The complete message."""
         return self.selected_item.message if self.selected_item else ""

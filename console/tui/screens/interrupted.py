@@ -67,6 +67,7 @@ class InterruptedRunsScreen(ListView[UnfinishedRun]):
     """The one list of unfinished work."""
 
     key_scope = "unfinished"
+    manual_topic = "resume-a-run"
     open_action = "recover('resume')"
 
     def __init__(self, feed: SnapshotFeed, driver: RunbookDriver, config_dir: Path) -> None:

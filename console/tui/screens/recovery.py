@@ -24,6 +24,8 @@ class ReviewDialog(ConfirmDialog):
     AUTO_FOCUS = "#why"
     _draw_review: Callable[[int], list[Content]]
 
+    manual_topic = "resume-a-run"
+
     def on_mount(self) -> None:
         review = TextBlock(self._draw_review, id="review")
         self.query_one("#box").mount(VerticalScroll(review, id="page"), after="#asks")

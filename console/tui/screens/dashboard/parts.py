@@ -10,7 +10,7 @@ from textual.widget import Widget
 
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.text import pluralize
-from console.presentation.card import Card, count_tips, present_card
+from console.presentation.card import Card, count_tips, list_causes, present_card
 from console.presentation.rows import StatusLevel
 from console.tui.commands import COMMANDS_BY_ID
 from console.tui.feed import SnapshotFeed
@@ -129,6 +129,13 @@ class DashboardParts:
         screen.query_one("#incident", TextBlock).show(lambda _: draw_recent_incident(feed, width, history_key))
         screen.query_one("#findings", TextBlock).show(lambda _: card_lines)
         self._fill_panels(snapshot, heights)
+
+    @property
+    def card_code(self) -> str:
+        """The code of the finding on the card; empty without a card."""
+        snapshot = self._feed.newest_snapshot or self._feed.snapshot
+        causes = list_causes(snapshot) if snapshot else []
+        return causes[0].code if causes else ""
 
     def _list_card_keys(self, card: Card, snapshot: Snapshot) -> list[Cell]:
         related = f", {pluralize(card.consequence_count, 'consequence')}" if card.consequence_count else ""

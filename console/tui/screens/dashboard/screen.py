@@ -116,6 +116,10 @@ class Dashboard(NodesView):
         return self._parts.key_titles if self._is_built else {}
 
     @property
+    def manual_topic(self) -> str:
+        return self._parts.card_code if self._is_built else ""
+
+    @property
     def selected_time(self) -> datetime | None:
         return next((event.at for event in self._feed.events), None)
 

@@ -63,6 +63,10 @@ class RunScreen(Screen[None]):
         self._show()
         self.run_worker(self._follow(), exclusive=True)
 
+    @property
+    def manual_topic(self) -> str:
+        return self._run.plan.action
+
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Enable only the choices that the run offers now."""
         return action != "decide" or (bool(parameters) and parameters[0] in self._choices)

@@ -136,6 +136,10 @@ class PlanScreen(Form[Run | None]):
         return self._shown.plan
 
     @property
+    def manual_topic(self) -> str:
+        return self.plan.action
+
+    @property
     def clipboard_text(self) -> str:
         """The command that runs this plan; for an unprepared host, the lines that prepare it."""
         return format_lines_to_copy(self._shown.latest) or self._run_command

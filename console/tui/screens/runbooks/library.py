@@ -67,6 +67,10 @@ class RunbooksScreen(View[None]):
     def on_resize(self) -> None:
         self._show()
 
+    @property
+    def manual_topic(self) -> str:
+        return self._selected.name if isinstance(self._selected, Runbook) else "runbooks"
+
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Approvals can be answered, runbooks can be opened."""
         is_approval = isinstance(self._selected, Approval)

@@ -10,6 +10,7 @@ from textual.widgets import Button, Input
 
 from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook, RunbookError
+from console.change.runbook.batch import is_batch_runbook
 from console.change.runbook.context import describe_running_runbook
 from console.change.runbook.dry_run import DryRunStage, dry_run
 from console.change.runbook.parameters import ParameterError, ParameterTable
@@ -114,6 +115,11 @@ class RunbookPreviewScreen(Form[None]):
         elif event.value != str(self._values.get(name, "")):
             self._values[name] = event.value
             self.action_reload()
+
+    @property
+    def manual_topic(self) -> str:
+        """For one action on several targets, that action."""
+        return self._runbook.table.stages[0].action if is_batch_runbook(self._runbook) else self._runbook.name
 
     @property
     def clipboard_text(self) -> str:

@@ -110,6 +110,10 @@ class RunbookRunScreen(Screen[None]):
         self.set_class(self.size.width >= WIDE_LAYOUT_MIN_WIDTH, "wide")
         self._show()
 
+    @property
+    def manual_topic(self) -> str:
+        return self._driver.plan.action if self._driver.plan else "runbooks"
+
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Enable the actions that are possible now; letters that are typed into a field are no commands."""
         is_typing = isinstance(self.focused, Input) and (self.focused.value or parameters != ("stop",))

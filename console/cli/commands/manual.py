@@ -1,0 +1,34 @@
+"""The command `help`: the manual in the terminal."""
+
+import click
+
+from console.cli.command_list import COMMAND_MODULES
+from console.cli.common.echo import echo
+from console.cli.common.settings import UsageError, with_common_options
+
+
+@click.command()
+@click.argument("words", metavar="[TOPIC]...", nargs=-1)
+@with_common_options
+def help(words: tuple[str, ...]) -> None:
+    """Read or search the manual.
+
+    TOPIC is an action, a runbook, the code of a finding, a page, or words to search for. Without it, the contents are
+    shown.
+    """
+    from console.cli.output.manual import print_matches, print_topic  # here, because `--help` loads every command
+    from console.manual.manual import CONTENTS, load_manual
+
+    manual = load_manual()
+    query = " ".join(words).strip() or CONTENTS
+    if topic := manual.find(query):
+        print_topic(topic)
+    elif matches := manual.search(query):
+        print_matches(matches)
+    else:
+        nearest = ", ".join(manual.list_nearest_names(query))
+        raise UsageError(
+            f"The manual has nothing on '{query}'. Nearest topics: {nearest}. `watchkeeper help contents` lists more"
+        )
+    if query in COMMAND_MODULES:
+        echo(f"\nFor the options of the command: watchkeeper {query} --help")
