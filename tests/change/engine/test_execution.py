@@ -55,7 +55,7 @@ async def test_a_refused_plan_sends_nothing_and_stands_in_the_journal(tmp_path: 
         await session.refresh()
         run = session.start(session.make_plan("drain", "app2"), Confirmation("a test", typed_text=session.cluster))
         assert await finished(run) is Outcome.REFUSED
-        assert "of app2: 0 (expected: at least 1)" in last(run)
+        assert "of app2: 0 (expected: at least 1; " in last(run)
         assert (world.command_log, read_kinds(session)) == ([], ["refused"])
 
 

@@ -226,7 +226,7 @@ async def test_what_must_hold_is_asked_again_before_a_run_goes_on(tmp_path: Path
         world.kill("app3")
         refused = session.resume(run, YES)
         assert await finished(refused) is Outcome.REFUSED
-        assert "of app2: 0 (expected: at least 1)" in last(refused)
+        assert "of app2: 0 (expected: at least 1; " in last(refused)
         assert world.get_admin_states("app2") == {Admin.READY}
         assert [left.run_id for left in session.list_unfinished_runs()] == [run]
 

@@ -96,11 +96,12 @@ def check_standby(snapshot: Snapshot, name: str) -> Iterator[Check]:
     if host is None or (result := host.standby_result) is None or find_balancer(snapshot, name).health is not Health.UP:
         return
     title = f"test request to {name}"
-    check = Check(name=title, ok=result.has_passed, actual=result.describe(), expected="answered")
+    fix = f"correct that on {name}, then run `reload {name}` or `restart {name}`"
+    check = Check(name=title, ok=result.has_passed, actual=result.describe(), expected="answered", fix=fix)
     if is_not_read_yet(result):
         yield Check.from_failed_read(title, result.reason)
     elif result.fault and _has_serving_holder(snapshot, name):
-        yield replace(check, fix=f"correct that on {name}, then run `reload {name}` or `restart {name}`")
+        yield check
     elif (result.age_s or 0.0) > MAX_FAILOVER_STATE_AGE_S:
         yield Check.from_failed_read(title, Reason(describe_age(result.age_s), ReasonCode.OUTDATED))
     else:

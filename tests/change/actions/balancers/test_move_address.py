@@ -30,7 +30,7 @@ def split(world: World) -> None:
         (lambda world: world.kill("lb2"), "lb2 can serve the clients: no, down"),
         (lambda world: world.balancers["lb1"].admin_states.update({("web", "app2"): Admin.MAINT}), "`maint app2`"),
         (lambda world: (lb := world.balancers["lb2"]).weights.update(dict.fromkeys(lb.weights, 0)), "no server of app"),
-        (split, "lb1 and lb2 (expected: exactly one)"),
+        (split, "lb1 and lb2 (expected: exactly one; repair the network"),
     ],
 )
 async def test_the_other_host_is_checked(tmp_path: Path, action: str, fault: Fault, expected: str) -> None:
