@@ -70,7 +70,7 @@ async def offer_sudo_password(file: ClusterFile, shells: Shells | None, password
             await shells.verify_sudo_password(host)
         except ShellError as error:
             problems[host] = f"It was not tested: {error}."
-    if passwords.latest is None:
+    if passwords.latest is not password:  # it was rejected
         host = passwords.rejecting_host
         problems.setdefault(host, f"sudo on {strip_jump_hosts(host)} did not accept the password.")
     if problems and password not in passwords.accepted.values():
