@@ -45,12 +45,13 @@ def check_memory_in_use(node: Node, memory_bytes: int, freed_bytes: int = 0) -> 
     if used and used > memory_bytes and freed_bytes:
         used = max(0, used - freed_bytes)
         value += f"; about {format_bytes(used)} with the smaller cache"
+    fix = "choose more, or restart it first" if "member" in node.roles else "choose more"
     return Check(
         name=f"memory in use on {node.name}",
         ok=used is not None and memory_bytes >= used,
         actual=value,
         expected=f"at most {format_bytes(memory_bytes)}, the new size",
-        fix=UNREAD_FIX if used is None else "choose more, or restart it first",
+        fix=UNREAD_FIX if used is None else fix,
     )
 
 

@@ -6,6 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.engine.run import Confirmation, Run
+from console.cluster.snapshot import ServiceState
 from console.cluster.snapshot.inspection import HostTest, Inspection, InspectionRequest, OldDataState, Verification
 from console.session import Session
 from console.values.outcome import Outcome
@@ -13,6 +14,7 @@ from plugins.memory import World
 from tests.change.action_cases import start_confirmed
 from tests.change.actions.maintenance.planning import make_plan, read_refusals
 from tests.change.memory_session import memory_session
+from tests.cluster.pictures import with_node
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time(step_s=0.5)]
 
@@ -107,3 +109,11 @@ async def test_the_machine_of_a_stopped_member_must_be_proved(tmp_path: Path, re
         others = (inspection for inspection in snapshot.inspections if inspection.request != machine.request)
         plan = session.plan_on_snapshot(replace(snapshot, inspections=(machine, *others)), "resync", "db3", {})
     assert [check.name for check in plan.blocking_checks] == ["machine of db3"]
+
+
+async def test_a_renamed_unit_leads_to_the_setting_in_the_cluster_file(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        snapshot = await session.refresh_for_plan("start", "app2")
+        renamed = with_node(snapshot, "app2", service_state=ServiceState.UNKNOWN, service_state_reason="not found")
+        [check] = session.plan_on_snapshot(renamed, "start", "app2", {}).blocking_checks
+    assert "correct `service` of app2 in the cluster file" in check.fix

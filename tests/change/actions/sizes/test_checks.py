@@ -27,11 +27,11 @@ ENOUGH_BYTES = 2 * GIB + MONGOD_OVERHEAD_BYTES
 def test_the_memory_in_use_must_fit(used_gib: int | None, freed_gib: int, ok: bool, actual: str) -> None:
     node = replace(MEMBER, service_memory_bytes=used_gib and used_gib * GIB)
     check = check_memory_in_use(node, 4 * GIB, freed_gib * GIB)
-    assert (check.ok, check.actual, bool(check.fix)) == (ok, actual, bool(used_gib))
+    assert (check.ok, check.actual, "restart" in check.fix) == (ok, actual, bool(used_gib))
 
 
 def test_only_a_member_gets_the_advice_to_restart() -> None:
-    assert check_memory_in_use(replace(SERVER, service_memory_bytes=5 * GIB), 4 * GIB).fix == ""
+    assert check_memory_in_use(replace(SERVER, service_memory_bytes=5 * GIB), 4 * GIB).fix == "choose more"
 
 
 @pytest.mark.parametrize(("cache_gib", "ok"), [(1, True), (2, False), (4, False), (None, False)])
