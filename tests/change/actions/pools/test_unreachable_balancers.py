@@ -19,6 +19,7 @@ from console.values.outcome import Outcome
 from plugins.memory import MemoryBalancer, World
 from tests.change.action_cases import complete, read_all, start_confirmed
 from tests.change.engine.runs import finish, reach
+from tests.change.engine.test_service_guard import send_traffic
 from tests.change.memory_session import memory_session
 from tests.change.refusals import refusal
 from tests.change.runbook.operator import Says, followed
@@ -120,6 +121,21 @@ async def test_a_server_that_is_down_is_restarted_but_not_a_silent_one(tmp_path:
         await read_all(session)
         await run_action(session, "restart")
         assert STOP_COMMAND in world.command_log
+
+
+@pytest.mark.parametrize("drain_s", [0, 45])
+async def test_a_server_that_answers_only_errors_is_restarted(tmp_path: Path, drain_s: int) -> None:
+    def fails(name: str) -> bool:
+        return name == "app2" and STOP_COMMAND not in world.command_log
+
+    async with open_without_lb1(tmp_path) as (session, world), send_traffic(session, world, fails):
+        world.set_sessions("app2", 1)
+        await asyncio.sleep(15)
+        run = start_confirmed(session, await session.wait_for_plan("restart", "app2", {}))
+        await reach(run, 2)
+        await asyncio.sleep(drain_s)
+        world.set_sessions("app2", 0)
+        await finish(run, Outcome.DONE)
 
 
 @pytest.mark.parametrize("event", ["has returned", "may still serve clients"])
