@@ -87,9 +87,11 @@ class StepGate:
                 return describe_worsening(run.plan, current)
             if risk := describe_unconfirmed_risk(run, current):
                 return risk
-        if judged.blocking_checks and len(steps) > 1:  # what refuses a later step may be gone by then
+        settled = {check.name for check in run.plan.checks if check.lasts_for_run}
+        failed = [check for check in judged.blocking_checks if check.name not in settled]
+        if failed and len(steps) > 1:  # what refuses a later step may be gone by then
             return self._judge(steps[:1], snapshot, is_rollback)
-        return describe_blocking_checks(judged.blocking_checks)
+        return describe_blocking_checks(failed)
 
     async def _read_for_step(self, number: int, step: Step) -> None:
         """A test that had passed, and now has no result, is repeated once. Then the operator and the journal get it."""

@@ -64,6 +64,8 @@ class Check(Immutable, kw_only=True):
     """A load balancer that the plan does not change, because this check has found it down."""
     unreachable_balancer: str = ""
     """A load balancer that the plan does not change, although it may still serve clients."""
+    lasts_for_run: bool = False
+    """It has passed on evidence that the run itself ends, so it is not repeated between the steps."""
     unread_cause: ReasonCode | None = None
     """Why its subject could not be read; None if it was read."""
     preparation: Preparation | None = None

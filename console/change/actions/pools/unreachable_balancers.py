@@ -49,6 +49,7 @@ def check_no_clients_are_lost(snapshot: Snapshot, balancer: Balancer, server: Ap
         actual=evidence or f"unknown, {balancer.name} may still serve clients",
         expected="none that the stop would fail",
         fix=_suggest_way_to_stop(balancer),
+        lasts_for_run=_sends_only_errors(server),  # after its drain, no request shows that any more
     )
 
 
@@ -65,11 +66,15 @@ def _describe_other_holders(snapshot: Snapshot, balancer: Balancer) -> str:
 
 def _describe_failure(server: AppServer) -> str:
     """Empty unless it answers only errors, or is down and serves no client. Silence may be the console's fault."""
-    if server.entries and all(answers_only_errors(server, entry.address) for entry in server.entries):
+    if _sends_only_errors(server):
         return f"none that succeed, {server.name} answers only with errors"
     serves_clients = any(entry.serving and not entry.fault for entry in server.entries)
     is_down = server.health is Health.DOWN and is_fresh(server.age_s)
     return f"none that succeed, {server.name} is down" if is_down and not serves_clients else ""
+
+
+def _sends_only_errors(server: AppServer) -> bool:
+    return bool(server.entries) and all(answers_only_errors(server, entry.address) for entry in server.entries)
 
 
 def _suggest_way_to_stop(balancer: Balancer) -> str:

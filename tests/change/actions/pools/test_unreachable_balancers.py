@@ -123,8 +123,8 @@ async def test_a_server_that_is_down_is_restarted_but_not_a_silent_one(tmp_path:
         assert STOP_COMMAND in world.command_log
 
 
-@pytest.mark.parametrize("drain_s", [0, 45])
-async def test_a_server_that_answers_only_errors_is_restarted(tmp_path: Path, drain_s: int) -> None:
+@pytest.mark.virtual_time(step_s=0.5)
+async def test_a_server_that_answers_only_errors_is_restarted_also_after_a_long_drain(tmp_path: Path) -> None:
     def fails(name: str) -> bool:
         return name == "app2" and STOP_COMMAND not in world.command_log
 
@@ -133,7 +133,7 @@ async def test_a_server_that_answers_only_errors_is_restarted(tmp_path: Path, dr
         await asyncio.sleep(15)
         run = start_confirmed(session, await session.wait_for_plan("restart", "app2", {}))
         await reach(run, 2)
-        await asyncio.sleep(drain_s)
+        await asyncio.sleep(45)
         world.set_sessions("app2", 0)
         await finish(run, Outcome.DONE)
 
