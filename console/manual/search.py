@@ -64,7 +64,8 @@ def search_topics(query: str, topics: Collection[Topic], synonyms: Mapping[str, 
             term = _make_term(word, synonyms)
             is_known = index.execute(SELECT_NAMES, [term]).fetchone()
             terms.append(term if is_known else _make_term(_find_nearest_word(word, topics), synonyms))
-        word_counts = Counter(name for term in terms for (name,) in index.execute(SELECT_NAMES, [term]))
+        counted = [*terms, *(f"title: ({term})" for term in terms)]  # a word in the title counts twice
+        word_counts = Counter(name for term in counted for (name,) in index.execute(SELECT_NAMES, [term]))
         rows = index.execute(SELECT_MATCHES, [" OR ".join(terms + phrases)]).fetchall()
     by_name = {topic.name: topic for topic in topics}
     matches = []
