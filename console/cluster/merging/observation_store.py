@@ -42,6 +42,7 @@ from console.cluster.merging.pools import (
 from console.cluster.merging.stability import FlapDetector, ProcessTracker, UptimeCorrector
 from console.cluster.observed import LatestObservations, Observation, assess_health, get_source_key
 from console.cluster.service.failure_periods import FailurePeriodTracker
+from console.cluster.service.meter import MAX_WINDOW_S
 from console.cluster.service.requests import assess_requests
 from console.cluster.service.writes import assess_writes
 from console.cluster.snapshot import (
@@ -97,6 +98,8 @@ class ObservationStore:
         self._diagnosed: tuple[float, Snapshot, tuple[Finding, ...]] | None = None
         """Time, input and result of the latest diagnosis; None after a new observation."""
         self._reloads: dict[str, int] = {}
+        self._probe_failed_s: dict[str, float] = {}
+        """When each load balancer last answered a request of this console with an error."""
         self._request_failures = FailurePeriodTracker()
         self._pool_reads = PoolReadMerger(self._request_failures)
         self._findings = FindingHistory()
@@ -123,7 +126,7 @@ class ObservationStore:
         if isinstance(view, BalancerView):
             old_view = before.view if before and isinstance(before.view, BalancerView) else None
             view = self._pool_reads.merge(old_view, view, at_s)
-            if self._is_faulty_standby(view.balancer):
+            if self._is_standby_with_failed_probes(view.balancer, at_s):
                 view = drop_faults_of_probes(view)
             self._request_failures.add_balancer_reading(view, at_s)
             if old_view:
@@ -169,6 +172,8 @@ class ObservationStore:
     def add_own_requests(self, balancer: str, outcomes: Traffic, at_s: float) -> None:
         """Note requests that this console has sent besides the rounds of its probes."""
         self._request_failures.own_requests.add_round(balancer, outcomes, at_s)
+        if outcomes.failed or outcomes.refused:
+            self._probe_failed_s[balancer] = at_s
 
     def set_console_state(self, state: ConsoleState) -> None:
         """Note what disturbs this console. Errors counted while it was suspended may be old, so they are ignored."""
@@ -220,12 +225,11 @@ class ObservationStore:
         if before := self._latest.get_all(LeaseView).get(""):
             self.put(view, at_s, before.interval_s)
 
-    def _is_faulty_standby(self, name: str) -> bool:
+    def _is_standby_with_failed_probes(self, name: str, now_s: float) -> bool:
+        """Without clients, its errors stay in the window of the counters long after a repair."""
         host = self._latest.get_all(FailoverStatus).get(name)
-        standbys = self._latest.get_all(StandbysView).get("")
-        if host is None or standbys is None or not host.view.is_known or host.view.held_addresses:
-            return False
-        return any(result.node == name and result.fault for result in standbys.view.results)
+        is_standby = host is not None and host.view.is_known and not host.view.held_addresses
+        return is_standby and now_s - self._probe_failed_s.get(name, float("-inf")) < 2 * MAX_WINDOW_S
 
     def _forget_ended_holds(self, before: LeaseView, after: LeaseView, now_s: float) -> None:
         """A state that was lost in a reload is no longer wanted once any operator has ended its hold."""

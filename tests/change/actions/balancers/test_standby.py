@@ -186,3 +186,20 @@ async def test_without_probes_counted_errors_return_the_address(tmp_path: Path) 
         async with send_traffic(session, world, lambda _: election.master_host == "lb2"):
             outcome, text = await run_to_end(session, "move-address")
         assert (outcome, "the new holder counts errors" in text, election.master_host) == (Outcome.FAILED, True, "lb1")
+
+
+@pytest.mark.thorough
+async def test_the_errors_of_test_requests_are_no_outage_even_after_the_repair(tmp_path: Path) -> None:
+    async with open_site(tmp_path) as (session, world):
+        standby = world.balancers["lb2"]
+        damage(world, "lb2", ERROR)
+        await session.refresh("lb2")
+        for second in range(20):
+            if second < 8:
+                standby.requests["web", "app1"] += 1
+                standby.errors["web", "app1"] += 1
+            elif second == 8:
+                world.vrrp_election.replies.clear()
+                await session.refresh("lb2")
+            await asyncio.sleep(1)
+            assert {finding.code for finding in session.snapshot.findings} <= {"standby-failing"}

@@ -92,8 +92,10 @@ def run_action(operator: Operator, clients: Clients, start: str) -> str:
     output = type_line(operator, find_line(GUIDE, f"watchkeeper run {start}")).output
     sent, failed = clients.request_count - requests, len(clients.failures) - failures
     elapsed_s = time.monotonic() - started_s
-    reported_failures, reported_requests = re.findall(r"Done in .* (None|\d+) of ([\d,]+) requests failed", output)[-1]
-    assert reported_failures == str(failed or "None")
+    reported_failures, reported_requests = re.findall(r"Done in .* ([Nn]one|\d+) of ([\d,]+) requests failed", output)[
+        -1
+    ]
+    assert reported_failures.lower() == str(failed or "none")
     # The result leaves out the time in which the plan was made, and includes the probes: less than one a second.
     assert 0 < int(reported_requests.replace(",", "")) <= sent + elapsed_s
     return f"{start}: {elapsed_s:.0f} s, {reported_requests} requests in the result, clients: {failed} of {sent} failed"
