@@ -1,34 +1,13 @@
 """The state files of the load balancers at the end of a change of a server."""
 
+from console.change.actions.pools.operations import RemoveSavedStates
 from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run
 from console.change.engine.sender import OperationSender
-from console.change.model.operation import Operation
 from console.cluster.snapshot import Health, PoolMember, Snapshot
 from console.cluster.text import join_names
-from console.instances.plugin_instances import PluginInstances
 from console.ports.protocols import Refused, SavesStates
-from console.values.immutable import Immutable
-
-
-class RemoveSavedStates(Immutable, Operation, tag="RemoveSavedStates"):
-    """Let a stopped load balancer start with these servers in service."""
-
-    causes_election = False
-    balancer: str
-    servers: tuple[tuple[str, str], ...]
-    """The names of backend and server."""
-
-    async def apply(self, plugins: PluginInstances) -> None:
-        if isinstance(plugin := plugins.get_balancer(self.balancer), SavesStates):
-            await plugin.remove_saved_states(self.servers)
-
-    def format_command(self, plugins: PluginInstances) -> str:
-        return f"{self.balancer}: remove {join_names(map('/'.join, self.servers))} from the state file"
-
-    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
-        return snapshot
 
 
 async def settle_state_files(run: Run, cluster: LiveCluster, lock: ClusterLock) -> str:

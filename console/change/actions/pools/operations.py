@@ -13,8 +13,18 @@ from msgspec.structs import replace
 from console.change.model.operation import Operation
 from console.cluster.fault_tolerance.simulation import simulate_server_added
 from console.cluster.snapshot import Admin, AppServer, Backend, Health, PoolMember, Snapshot
+from console.cluster.text import join_names
 from console.instances.plugin_instances import PluginInstances
-from console.ports.protocols import AddsServers, EndsSessions, Refused, SetsAdmin, SetsAgentCheck, SetsWeight, Unclear
+from console.ports.protocols import (
+    AddsServers,
+    EndsSessions,
+    Refused,
+    SavesStates,
+    SetsAdmin,
+    SetsAgentCheck,
+    SetsWeight,
+    Unclear,
+)
 from console.values.immutable import Immutable, Uncompared
 
 
@@ -297,6 +307,25 @@ async def _is_added(plugins: PluginInstances, spec: ServerSpec) -> bool:
     view = await plugins.get_balancer(location.balancer).look()
     expected = (location.backend, location.server, spec.address, Admin.MAINT)
     return any((entry.backend, entry.server, entry.address, entry.admin) == expected for entry in view.servers)
+
+
+class RemoveSavedStates(Immutable, Operation, tag="RemoveSavedStates"):
+    """Let a stopped load balancer start with these servers in service."""
+
+    causes_election = False
+    balancer: str
+    servers: tuple[tuple[str, str], ...]
+    """The names of backend and server."""
+
+    async def apply(self, plugins: PluginInstances) -> None:
+        if isinstance(plugin := plugins.get_balancer(self.balancer), SavesStates):
+            await plugin.remove_saved_states(self.servers)
+
+    def format_command(self, plugins: PluginInstances) -> str:
+        return f"{self.balancer}: remove {join_names(map('/'.join, self.servers))} from the state file"
+
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
+        return snapshot
 
 
 def update_pool_members(
