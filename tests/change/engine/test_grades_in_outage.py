@@ -17,7 +17,7 @@ from plugins.memory import World
 from tests.change.engine.runs import YES, finish, interrupt, reach, start_as_person
 from tests.change.memory_session import memory_session
 
-pytestmark = pytest.mark.virtual_time
+pytestmark = [pytest.mark.virtual_time, pytest.mark.thorough]
 
 SERVERS = ("app1", "app2", "app3")
 
