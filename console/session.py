@@ -30,8 +30,8 @@ from console.change.journal.store import read_first_version
 from console.change.journal.watch import UnfinishedRunWatch
 from console.change.model.action import Action, ParameterValue, ReverseAction
 from console.change.model.plan import Plan, PlanError
-from console.change.planning.data_wait import FreshDataWaiter, find_pending_inspection
-from console.change.planning.host_checks import list_further_inspections, list_unread_host_inspections
+from console.change.planning.data_wait import FreshDataWaiter
+from console.change.planning.host_checks import list_further_inspections
 from console.change.planning.planner import make_plan
 from console.change.planning.registry import find_action
 from console.change.reports.aftercare import Baseline, PostChangeReport, compare_with_baseline, is_change_to_blame
@@ -40,6 +40,7 @@ from console.change.reports.reversals import ReversalStack
 from console.change.review.required_confirmation import RequiredConfirmation, find_required_confirmation
 from console.change.runbook import Runbook
 from console.change.runbook.dry_run import DryRunStage, dry_run
+from console.change.runbook.dry_run_reads import inspect_and_predict
 from console.change.runbook.held_servers import read_holding_plans
 from console.change.runbook.progress import RunbookProgress, list_runbook_runs
 from console.change.sharing.checks import add_team_checks
@@ -263,25 +264,15 @@ class Session(Monitor):
         except AmbiguousNameError as error:
             raise PlanError(str(error), parameter=SUCCESSOR_PARAMETER.name) from None
 
-    async def read_and_dry_run(self, runbook: Runbook, values: Mapping[str, ParameterValue]) -> tuple[DryRunStage, ...]:
+    async def read_and_dry_run(
+        self, runbook: Runbook, values: Mapping[str, ParameterValue], progress: RunbookProgress | None = None
+    ) -> tuple[DryRunStage, ...]:
         """Read everything that the plans of a runbook need, and predict its stages. Raises RunbookError."""
-        for action in filter(lambda action: action.inspection_topic, runbook.actions):
-            await self.poller.inspect(*map(action.make_inspection_request, action.list_targets(await self.refresh())))
         snapshot = await self.refresh(*(node.name for node in self.file.table.nodes))
-        runbook.check_node_names(values, snapshot)
-        stages = dry_run(runbook, values, snapshot, self.plan_on_snapshot)
-        for index in range(len(stages)):  # some inspections depend on the parameters of their stage
-            plan = stages[index].plan if index < len(stages) else None
-            if plan and (request := find_pending_inspection(plan, snapshot)):
-                await self.poller.inspect(request)
-                snapshot = replace(snapshot, inspections=self.snapshot.inspections)
-                stages = dry_run(runbook, values, snapshot, self.plan_on_snapshot)
-        plans = [stage.plan for stage in stages if stage.plan]
-        if unread := [request for plan in plans for request in list_unread_host_inspections(plan, snapshot)]:
-            await self.poller.inspect(*unread)
-            snapshot = replace(snapshot, inspections=self.snapshot.inspections)
-            stages = dry_run(runbook, values, snapshot, self.plan_on_snapshot)
-        return stages
+        if progress is None:  # a run to resume may have removed a node that it names
+            runbook.check_node_names(values, snapshot)
+        predict = partial(dry_run, runbook, values, planner=self.plan_on_snapshot, progress=progress)
+        return await inspect_and_predict(self.poller, snapshot, predict)
 
     def find_required_confirmation(self, plan: Plan, interrupted_run: str = "") -> RequiredConfirmation:
         """What a person must type to start this plan now, or to continue the interrupted run that it belongs to."""

@@ -12,7 +12,7 @@ from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.batch import is_batch_runbook
 from console.change.runbook.context import describe_running_runbook
-from console.change.runbook.dry_run import DryRunStage, dry_run
+from console.change.runbook.dry_run import DryRunStage
 from console.change.runbook.parameters import ParameterError, ParameterTable
 from console.change.runbook.progress import RunbookProgress
 from console.presentation.change_marks import mark_targets
@@ -183,7 +183,9 @@ class RunbookPreviewScreen(Form[None]):
         self._show()
 
     def _retry_dry_run(self) -> None:
-        """Repeat a dry run that has found a problem: it may be over."""
+        """Repeat a dry run that has found a problem: it may be over. With slow hosts, the last one may still run."""
+        if any(worker.node is self and not worker.is_finished for worker in self.workers):
+            return
         if self._early_stop and not self.query_one(ConfirmInput).value and not self.start_requested:
             self.run_worker(self._do_dry_run(), group="dry", exclusive=True)
 
@@ -202,16 +204,13 @@ class RunbookPreviewScreen(Form[None]):
         return self._runbook.complete_node_names(values, self._feed.session.file.layout)
 
     async def _do_dry_run(self) -> None:
-        """Do the dry run in a thread: a large cluster has many stages."""
         values = self._resolve_values()
         session = self._feed.session
         if values != self._estimated_for:
             self._estimate = await asyncio.to_thread(describe_duration, session, self._runbook, values)
             self._estimated_for = values
         try:
-            self._dry_stages = await asyncio.to_thread(
-                dry_run, self._runbook, values, session.snapshot, session.plan_on_snapshot, self._resumed
-            )
+            self._dry_stages = await session.read_and_dry_run(self._runbook, values, self._resumed)
         except RunbookError as error:
             self._dry_run_error = str(error)
         self._show()
