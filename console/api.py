@@ -143,7 +143,8 @@ from console.system.resolver import open_connection as open_connection
 from console.system.tls import fetch_certificate as fetch_certificate
 from console.system.tls import format_fingerprint as format_fingerprint
 from console.system.tls import make_client_context as make_client_context
-from console.system.waiting import wait_for_shared as wait_for_shared
+from console.system.tasks import TaskOwner as TaskOwner, run_together as run_together
+from console.system.waiting import wait_for_shared as wait_for_shared, wait_until as wait_until
 from console.toml.textfile import decode_text as decode_text, suggest_replacement as suggest_replacement
 from console.polling.pace import AdaptiveInterval as AdaptiveInterval, strip_measurements as strip_measurements
 

@@ -14,7 +14,6 @@ from plugins._shared.disk.port import (
 from plugins._shared.host.cgroups import MIN_SAMPLE_INTERVAL_S, CpuMeter, make_example_size, reject_config_only_fields
 from plugins._shared.host.node_commands import ReadError, make_node_runner
 from plugins._shared.host.sudo import SudoCommand
-from plugins._shared.tasks import wait_until
 from plugins.systemd.boot import verify_guest_boot
 
 SERVICE_STATES = {
@@ -97,7 +96,7 @@ class LibvirtService:
                 return
             await self._virsh.commands.change(self._make_argv(verb))
             # `shutdown` only sends a request to the guest.
-            state = await wait_until(
+            state = await api.wait_until(
                 read_state,
                 timeout_s,
                 holds=lambda state: SERVICE_STATES.get(state) is target,

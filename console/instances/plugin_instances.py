@@ -39,7 +39,7 @@ from console.ports.protocols import (
 from console.ports.protocols.declaration import CAPABILITIES, UNSUPPORTED_REASON, ProtocolT
 from console.ports.secrets import Secret, resolve_secret
 from console.ports.sudo_passwords import get_sudo_passwords
-from console.system.tasks import TaskOwner
+from console.system.tasks import CANCEL_INTERVAL_S, TaskOwner
 from console.toml.decode import InvalidValueError, decode_table
 from console.values.immutable import Immutable
 from console.values.masking import find_query_secrets
@@ -286,4 +286,6 @@ async def _close(*ports: object) -> None:
     if tasks := [owner.start("closing a plugin", port.close()) for port in ports if isinstance(port, Closes)]:
         _, pending = await asyncio.wait(tasks, timeout=CLOSE_TIMEOUT_S)
         for task in pending:
-            task.cancel()  # without waiting: it may never end
+            task.cancel()
+        if pending:
+            await asyncio.wait(pending, timeout=CANCEL_INTERVAL_S)  # not longer: a plugin may never end

@@ -10,6 +10,8 @@ import asyncio
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
+from console.system.tasks import LOG
+
 ResultT = TypeVar("ResultT")
 CANCEL_ROUND_COUNT = 5
 CANCEL_ROUND_S = 1.0
@@ -47,6 +49,8 @@ async def end_other_tasks() -> bool:
             await asyncio.wait(tasks, timeout=CANCEL_ROUND_S)
     if not _list_other_tasks():
         return True
+    for task in _list_other_tasks():
+        LOG.error("a task did not end with the program: %r", task)
     # A task that outlives its loop would print a traceback at exit.
     asyncio.get_running_loop().set_exception_handler(lambda _loop, _context: None)
     return False

@@ -4,10 +4,13 @@ import asyncio
 import logging
 import time
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
+from contextlib import suppress
 from functools import partial
-from typing import Any, Self, TypeVar
+from typing import Any, Self, TypeVar, overload
 
 ResultT = TypeVar("ResultT")
+SecondT = TypeVar("SecondT")
+ThirdT = TypeVar("ThirdT")
 CANCEL_INTERVAL_S = 2.0
 RESTART_DELAY_S = 1.0
 FAILURE_NOTICE_S = 8.0
@@ -41,6 +44,21 @@ class TaskOwner:
         task.add_done_callback(partial(self._collect, name))
         return task
 
+    def start_shared(self, work: Coroutine[Any, Any, ResultT]) -> asyncio.Task[ResultT]:
+        """For `wait_for_shared`: its exception goes only to the callers that still wait, and is no failure."""
+        task = asyncio.create_task(work)  # noqa: TID251
+        self._tasks.add(task)
+        task.add_done_callback(partial(self._collect, ""))
+        return task
+
+    async def run_shielded(self, work: Coroutine[Any, Any, ResultT], timeout_s: float | None = None) -> ResultT:
+        """Its result or exception, or TimeoutError. It continues if the caller is cancelled or stops waiting."""
+        task = self.start_shared(work)
+        await asyncio.wait([task], timeout=timeout_s)
+        if not task.done():
+            raise TimeoutError
+        return task.result()
+
     def keep_running(self, name: str, function: Callable[[], Awaitable[object]]) -> asyncio.Task[None]:
         """Run it until it returns. After an exception, report the failure, and call it again after a pause."""
         return self.start(name, _restart_after_failures(name, function))
@@ -55,6 +73,14 @@ class TaskOwner:
 
         return self.keep_running(name, call_forever)
 
+    async def finish(self, timeout_s: float | None = None) -> None:
+        """Let the tasks end by themselves. Those that remain after this time, or a cancellation, are cancelled."""
+        async with self:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(timeout_s):
+                    while self._tasks:
+                        await asyncio.wait(self._tasks)
+
     async def close(self) -> None:
         """Cancel all tasks, and wait until they have ended. New ones can be started afterwards."""
         while self._tasks:
@@ -63,8 +89,46 @@ class TaskOwner:
 
     def _collect(self, name: str, task: asyncio.Task[Any]) -> None:
         self._tasks.discard(task)
-        if not task.cancelled() and (error := task.exception()):
+        if not task.cancelled() and (error := task.exception()) and name:
             report_failure(name, error)
+
+
+@overload
+async def run_together(first: Awaitable[ResultT], second: Awaitable[SecondT], /) -> tuple[ResultT, SecondT]: ...
+@overload
+async def run_together(
+    first: Awaitable[ResultT], second: Awaitable[SecondT], third: Awaitable[ThirdT], /
+) -> tuple[ResultT, SecondT, ThirdT]: ...
+@overload
+async def run_together(*parts: Awaitable[ResultT]) -> tuple[ResultT, ...]: ...
+async def run_together(*parts: Awaitable[Any]) -> tuple[Any, ...]:
+    """Run them side by side, and return their results in order. The first exception cancels the rest, and is raised.
+
+    Unlike with `asyncio.gather`, all have ended when this call ends, also if it is cancelled.
+    """
+    tasks = [asyncio.ensure_future(part) for part in parts]  # noqa: TID251
+    if not tasks:
+        return ()
+    try:
+        ended, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_EXCEPTION)
+        return tuple(task.result() for task in tasks if task in ended)
+    finally:
+        await _end_despite_cancellation(tasks)
+
+
+async def _end_despite_cancellation(tasks: list[asyncio.Task[Any]]) -> None:
+    """A further cancellation is passed on to the tasks, and raised when they have ended."""
+    cancellation = None
+    while running := [task for task in tasks if not task.done()]:
+        try:
+            await cancel_and_wait(running)
+        except asyncio.CancelledError as error:
+            cancellation = error
+    for task in tasks:
+        if not task.cancelled():
+            task.exception()  # asyncio would print one that was never read
+    if cancellation:
+        raise cancellation
 
 
 def report_failure(name: str, error: BaseException) -> None:
@@ -81,7 +145,7 @@ def list_recent_failures() -> dict[str, BaseException]:
 
 
 class _PluginFailureHandler(logging.Handler):
-    """Plugins own their tasks, and log their exceptions with the name of the task as the message."""
+    """A plugin that does not use a TaskOwner logs an exception with the name of the task as the message."""
 
     def emit(self, record: logging.LogRecord) -> None:
         if record.exc_info and (error := record.exc_info[1]):
@@ -113,4 +177,4 @@ async def cancel_and_wait(tasks: Iterable[asyncio.Task[object]]) -> None:
         for task in pending:
             task.cancel()
         _, pending = await asyncio.wait(pending, timeout=CANCEL_INTERVAL_S)
-    await asyncio.gather(*all_tasks, return_exceptions=True)
+    await asyncio.gather(*all_tasks, return_exceptions=True)  # noqa: TID251 - all have ended

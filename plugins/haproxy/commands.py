@@ -4,8 +4,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Mapping
 from functools import partial
 
-from console.api import Admin, Backend, PoolMember, Refused, Unclear
-from plugins._shared.tasks import wait_until
+from console.api import Admin, Backend, PoolMember, Refused, Unclear, wait_until
 from plugins.haproxy.dynamic_servers import needs_experimental_mode
 
 from .runtime import CommandNotSentError, NoAnswerError, RuntimeApi, format_entry, require_valid_address, split_options

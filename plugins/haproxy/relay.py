@@ -7,11 +7,10 @@ import asyncio
 import math
 import time
 
-from console.api import Shell, ShellError, wait_for_shared
+from console.api import Shell, ShellError, TaskOwner, wait_for_shared
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.running_program import RunningProgram, StartsPrograms
 from plugins._shared.host.sudo import PASSWORD_FIX
-from plugins._shared.tasks import start_shared_task
 
 START_TIMEOUT_S = 20.0
 ANSWER_MARGIN_S = 5.0
@@ -76,6 +75,7 @@ class SocketRelay:
         self._deadline_s = math.ceil(deadline_s)
         self._line_limit_bytes = 2 * limit_bytes
         self._program: RunningProgram | None = None
+        self._tasks = TaskOwner()
         self._starting: asyncio.Task[None] | None = None
         self._reading: asyncio.Task[bytes] | None = None
         self._retry_at_s = -math.inf
@@ -89,7 +89,7 @@ class SocketRelay:
         if self._starting is None or self._starting.done():
             if self.is_running or time.monotonic() < self._retry_at_s:
                 return self.is_running
-            self._starting = start_shared_task(self._start())
+            self._starting = self._tasks.start_shared(self._start())
         await wait_for_shared(self._starting)
         return self.is_running
 
@@ -103,13 +103,12 @@ class SocketRelay:
         if self._program is None:
             raise ShellError(f"the relay to {self._path} has ended")
         self._program.write(line)
-        self._reading = start_shared_task(self._read_answer(self._program))
+        self._reading = self._tasks.start_shared(self._read_answer(self._program))
         return self._reading
 
     async def close(self) -> None:
-        for task in filter(None, (self._starting, self._reading)):
-            task.cancel()
-            await asyncio.wait([task])
+        await self._tasks.close()
+        self._retry_at_s = math.inf
         self._end_program()
 
     def _end_program(self) -> None:

@@ -9,7 +9,6 @@ from typing import Any
 from console import api
 from plugins._shared.http.api import ApiClient, ApiSettings, describe_error
 from plugins._shared.http.settings import RequestError
-from plugins._shared.tasks import wait_until
 from plugins.haproxy.runtime import require_valid_address, require_valid_name
 from plugins.haproxy.workers import read_current_worker
 
@@ -148,7 +147,7 @@ class DataPlane:
 
     async def delete_server(self, backend: str, server: str) -> None:
         async with self._change_lock:
-            entry = await wait_until(
+            entry = await api.wait_until(
                 partial(self._read_entry, backend, require_valid_name(server)),
                 APPLY_TIMEOUT_S,
                 holds=lambda entry: not (entry and entry.admin is api.Admin.MAINT and entry.sessions),
@@ -236,7 +235,9 @@ class DataPlane:
         def is_applied(view: api.BalancerView) -> bool:
             return view.health is api.Health.UP and condition(view)
 
-        if not is_applied(await wait_until(self.look, APPLY_TIMEOUT_S, holds=is_applied, interval_s=POLL_INTERVAL_S)):
+        if not is_applied(
+            await api.wait_until(self.look, APPLY_TIMEOUT_S, holds=is_applied, interval_s=POLL_INTERVAL_S)
+        ):
             problem = f"the configuration was changed, but {failure} within {APPLY_TIMEOUT_S:g} s"
             raise api.Unclear(f"{self._name}: {problem}")
 

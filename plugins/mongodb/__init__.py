@@ -9,7 +9,6 @@ from functools import lru_cache, partial
 from msgspec.structs import replace
 
 from console import api
-from plugins._shared.tasks import keep_running, start_task, wait_until
 
 from . import driver  # noqa: F401 - before pymongo
 from . import uri as uris
@@ -59,7 +58,8 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         self._known_hosts = set(context.nodes.values())
         self._watches: dict[str, MemberWatcher] = {}
         self._queues: set[asyncio.Queue[api.MemberView]] = set()
-        self._tasks: list[asyncio.Task[None]] = []
+        self._tasks = api.TaskOwner()
+        self._is_started = False
         self._primary_search: asyncio.Task[object] | None = None
         self._closing = asyncio.Event()
         self._rights_read = asyncio.Event()
@@ -203,21 +203,23 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         self._closing.set()
         if self._primary_search:
             self._primary_search.cancel()
-            await asyncio.wait([self._primary_search])
         for watch in self._watches.values():
             watch.stop()
-        if self._prober:
-            await self._prober.close()
-        if self._tasks:
-            _, pending = await asyncio.wait(self._tasks, timeout=2 * self._settings.deadline_s)
-            for task in pending:
-                task.cancel()
+        async with AsyncExitStack() as rest:  # it runs in reverse order, and also after a cancellation
+            rest.callback(self._users.refuse_connections)
+            rest.push_async_callback(self._close_clients)
+            rest.push_async_callback(self._tasks.finish, 2 * self._settings.deadline_s)
+            if self._prober:
+                await self._prober.close()
+
+    async def _close_clients(self) -> None:
         watches = self._watches.values()
         await asyncio.gather(self._spares.close(), self.lease.close(), *(watch.close() for watch in watches))
 
     def _start(self) -> None:
-        if not self._tasks:
-            self._tasks.append(keep_running("reading the operator's rights", self._poll_rights))
+        if not self._is_started and not self._closing.is_set():
+            self._is_started = True
+            self._tasks.keep_running("reading the operator's rights", self._poll_rights)
             for address in self._addresses:
                 self._watch(address)
 
@@ -243,7 +245,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         watch.all_watches = self._watches.values()
         self._watches[address] = watch
         self._publish(watch.view)
-        self._tasks.append(keep_running(f"reading {address}", watch.poll))
+        self._tasks.keep_running(f"reading {address}", watch.poll)
 
     def _any_answered(self) -> bool:
         return any(watch.has_ever_answered for watch in self._watches.values())
@@ -307,9 +309,9 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         if address := await self._get_known_primary():
             return address
         if self._primary_search is None or self._primary_search.done():
-            self._primary_search = start_task("looking for the Primary", self.look())
+            self._primary_search = self._tasks.start("looking for the Primary", self.look())
         search = self._primary_search
-        return await wait_until(
+        return await api.wait_until(
             self._get_known_primary,
             math.inf,
             holds=lambda found: found or search.done(),

@@ -3,7 +3,7 @@
 import asyncio
 import logging
 import ssl
-from collections.abc import AsyncIterator, Callable, Coroutine, Mapping
+from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager, suppress
 from typing import Any, Self, TypeVar
 
@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from pymongo import AsyncMongoClient, MongoClient
 from pymongo.errors import PyMongoError
 
-from console.api import Immutable, Secret
+from console.api import Immutable, Secret, TaskOwner
 
 from .errors import AUTHENTICATION_FAILED_CODE, DRIVER_ERRORS, get_error_code
 from .uri import FILE_OPTIONS
@@ -34,38 +34,6 @@ async def wait_for_event(event: asyncio.Event, timeout_s: float) -> None:
     with suppress(TimeoutError):
         async with asyncio.timeout(timeout_s):
             await event.wait()
-
-
-class CancellationShield:
-    """The calls to one member. Each has its own deadline; if the caller is cancelled, its call still ends by itself."""
-
-    def __init__(self) -> None:
-        self._running: set[asyncio.Task[Any]] = set()
-
-    def start(self, call: Coroutine[Any, Any, ResultT]) -> asyncio.Task[ResultT]:
-        """Begin a call whose result and error nobody needs to read."""
-        task = asyncio.get_running_loop().create_task(call)
-        self._running.add(task)
-        task.add_done_callback(self._on_done)
-        return task
-
-    async def run(self, call: Coroutine[Any, Any, ResultT], timeout_s: float | None = None) -> ResultT:
-        """The result of a call. Raises its error, or TimeoutError if it takes longer."""
-        task = self.start(call)
-        await asyncio.wait({task}, timeout=timeout_s)
-        if not task.done():
-            raise TimeoutError
-        return task.result()
-
-    async def close(self) -> None:
-        """Wait until every call has ended."""
-        if self._running:
-            await asyncio.wait(self._running)
-
-    def _on_done(self, task: asyncio.Task[Any]) -> None:
-        self._running.discard(task)
-        if not task.cancelled():
-            task.exception()  # asyncio logs an error that nobody has read
 
 
 class Client(AsyncMongoClient[dict[str, Any]]):
@@ -94,13 +62,13 @@ class Client(AsyncMongoClient[dict[str, Any]]):
 @asynccontextmanager
 async def log_in_meanwhile(*clients: Client) -> AsyncIterator[None]:
     """Connect new clients during this block, as each needs five round trips. Their next command reports a failure."""
-    logins = CancellationShield()
+    logins = TaskOwner()
     for client in clients:
-        logins.start(client.admin.command("ping"))
+        logins.start_shared(client.admin.command("ping"))
     try:
         yield
     finally:
-        await logins.close()
+        await logins.finish()
 
 
 async def close_clients(*clients: Client) -> None:

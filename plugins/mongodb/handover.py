@@ -17,8 +17,7 @@ import msgspec
 from bson import Timestamp
 from pymongo.errors import PyMongoError
 
-from console.api import Refused
-from plugins._shared.tasks import wait_until
+from console.api import Refused, wait_until
 
 from .client import Client
 from .configuration import Document

@@ -17,10 +17,9 @@ from pymongo.read_concern import ReadConcern
 from pymongo.write_concern import WriteConcern
 
 from console import api
-from plugins._shared.tasks import wait_until
 
 from . import errors, shared_documents
-from .client import CancellationShield, Client
+from .client import Client
 from .lease_documents import (
     APPROVAL_FIELDS,
     HOLDER_FIELDS,
@@ -64,7 +63,7 @@ class MongoLease:
         self._build_grant = build_grant
         self._client: tuple[str, Client] | None = None
         self._connect_lock = asyncio.Lock()
-        self._reads = CancellationShield()
+        self._reads = api.TaskOwner()
         self._reader: MongoLease | None = None
         self._reader_paused_until_s = 0.0
         self._own_rid = ""
@@ -83,7 +82,7 @@ class MongoLease:
 
         The call itself is never cancelled, because PyMongo turns a cancellation into a different error.
         """
-        return await self._reads.run(self._read_view())
+        return await self._reads.run_shielded(self._read_view())
 
     async def _read_view(self) -> api.LeaseView:
         try:
@@ -196,11 +195,13 @@ class MongoLease:
 
     async def close(self) -> None:
         """Wait for the current reads, then close the client."""
-        await self._reads.close()
-        if self._reader:
-            await self._reader.close()
-        if self._client:
-            await self._client[1].close()
+        try:
+            await self._reads.finish()
+        finally:
+            if self._reader:
+                await self._reader.close()
+            if self._client:
+                await self._client[1].close()
 
     async def _read_documents(self, read: Callable[[Collection], Awaitable[ResultT]]) -> ResultT:
         try:
@@ -229,7 +230,7 @@ class MongoLease:
                     return parse_lease_state(await _read(leases))
             return None
 
-        state = await wait_until(read_state, READ_BACK_TIMEOUT_S, holds=bool, interval_s=RETRY_DELAY_S)
+        state = await api.wait_until(read_state, READ_BACK_TIMEOUT_S, holds=bool, interval_s=RETRY_DELAY_S)
         if state is None:
             raise error
         return state

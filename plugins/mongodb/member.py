@@ -18,13 +18,15 @@ from console.api import (
     MemberView,
     Reason,
     ReasonCode,
+    TaskOwner,
     Traffic,
     WriteProbe,
     classify,
     strip_measurements,
+    wait_for_shared,
 )
 
-from .client import CancellationShield, Client, ClientOptions, Login, ResultT, get_ping_ms, wait_for_event
+from .client import Client, ClientOptions, Login, ResultT, get_ping_ms, wait_for_event
 from .configuration import Document
 from .documents import (
     MemberReadings,
@@ -79,7 +81,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         self._lacked_data = False
         self._publish = publish
         self._tunnel = get_tunnel(options)
-        self._calls = CancellationShield()
+        self._calls = TaskOwner()
         self._pace = AdaptiveInterval(interval_s, interval_s * BACKOFF_FACTOR)
         self._wake = asyncio.Event()
         """Set by a pushed change, and by `stop`."""
@@ -215,7 +217,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         self._record_missing_data()
         self._closing_since_s = None
         if not before and self._first_read and not self._closing:  # beside the login, which takes as long
-            self._calls.start(self._read_access_control(self._hello))
+            self._calls.start_shared(self._read_access_control(self._hello))
         topology = self._hello.get("topologyVersion")
         if self._unreachable or "topologyVersion" not in before or before["topologyVersion"] != topology:
             self._unreachable = None
@@ -233,12 +235,12 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
 
     async def poll(self) -> None:
         """Read the status at an interval, and after each pushed change, until `stop`."""
-        self._first_read = asyncio.create_task(self._calls.run(self._read_and_publish()))
-        before = strip_measurements(await self._first_read)
+        self._first_read = self._calls.start_shared(self._read_and_publish())
+        before = strip_measurements(await wait_for_shared(self._first_read))
         if not self._closing:
             self._wake.clear()  # the first heartbeat told nothing that this read did not
         while await self._wait_until_due():
-            now = strip_measurements(await self._calls.run(self._read_and_publish(self._current_hello)))
+            now = strip_measurements(await self._calls.run_shielded(self._read_and_publish(self._current_hello)))
             if now != before:
                 before = now
                 self._pace.record_change()
@@ -251,7 +253,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
 
     async def query(self, read: Callable[[Client], Coroutine[Any, Any, ResultT]]) -> ResultT:
         """Read something else with the client of this watch. Raises what `read` raises."""
-        return await self._calls.run(read(self._choose_client(self._hello or {})))
+        return await self._calls.run_shielded(read(self._choose_client(self._hello or {})))
 
     def stop(self) -> None:
         """End `poll` after its present read."""
@@ -262,8 +264,8 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
     async def refresh(self) -> MemberView:
         """Read everything within the deadline, then publish and return the observation."""
         if self._first_read and not self._first_read.done():
-            return await asyncio.shield(self._first_read)
-        return await self._calls.run(self._read_and_publish())
+            return await wait_for_shared(self._first_read)
+        return await self._calls.run_shielded(self._read_and_publish())
 
     @property
     def _current_hello(self) -> Document | None:
@@ -301,11 +303,13 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
             async with detect_member_tunnel_failure(self._tunnel, self.address):
                 deadline_s = time.monotonic() + 2 * self._timeout_s  # for all calls together; each also has its own
                 if hello is None:
-                    hello = await self._calls.run(self._read_hello(), 2 * self._timeout_s)
+                    hello = await self._calls.run_shielded(self._read_hello(), 2 * self._timeout_s)
                     self._unreachable = None
                 elif (ping_ms := get_ping_ms(self._main)) is not None:
                     self._ping_ms = ping_ms
-                await self._calls.run(self._read_state(hello, reread=current is None), deadline_s - time.monotonic())
+                await self._calls.run_shielded(
+                    self._read_state(hello, reread=current is None), deadline_s - time.monotonic()
+                )
             self._status_error = ""
         except DRIVER_ERRORS as error:
             health, reason = classify_connection_error(error, self._timeout_s)
@@ -326,14 +330,16 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         """Whether changes need a login, if that can be read now."""
         if self._process_id is None and self._hello and not self._unreachable:  # a complete read takes much longer
             with suppress(*DRIVER_ERRORS):
-                await self._calls.run(self._read_access_control(self._hello))
+                await self._calls.run_shielded(self._read_access_control(self._hello))
         elif self._process_id is None:
             await self.refresh()
         return self.access_control is not False
 
     async def close(self) -> None:
-        await self._calls.close()
-        await asyncio.gather(*(client.close() for client in (self._main, self._anonymous) if client))
+        try:
+            await self._calls.finish()
+        finally:
+            await asyncio.gather(*(client.close() for client in (self._main, self._anonymous) if client))
 
     def _explain_no_answer(self) -> tuple[Health, str]:
         """Why there is no answer yet; a member that requires TLS or rejects the certificate closes the connection.

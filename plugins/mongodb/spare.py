@@ -14,7 +14,7 @@ from pymongo.errors import OperationFailure, PyMongoError
 from console import api
 from plugins._shared.host.node_commands import CommandRunner, ReadError
 
-from .client import CancellationShield, Client
+from .client import Client
 from .configuration import Document
 from .documents import compute_clock_skew_s, get_process_id
 from .errors import DRIVER_ERRORS, classify_connection_error, describe_command_error, is_connection_error
@@ -56,7 +56,7 @@ class SpareMemberReader:
         self._timeout_s = timeout_s
         spares = [node for node in self._layout.role("member") if node.spare]
         self._addresses = {node.name: get_node_address(node, port) for node in spares}
-        self._calls = CancellationShield()
+        self._calls = api.TaskOwner()
         self._databases: dict[str, tuple[float, api.SpareMember]] = {}
         """By name: until when the latest read of its databases is valid for the same process, and its result."""
 
@@ -76,7 +76,7 @@ class SpareMemberReader:
 
     async def read(self, name: str) -> api.SpareView:
         """Read a spare member once; one that has joined is read as a member instead."""
-        return await self._calls.run(self._read(name))
+        return await self._calls.run_shielded(self._read(name))
 
     async def _read(self, name: str) -> api.SpareView:
         address = self._addresses[name]
@@ -116,7 +116,7 @@ class SpareMemberReader:
 
     async def close(self) -> None:
         """Wait until every read has ended."""
-        await self._calls.close()
+        await self._calls.finish()
 
     def _list_members(self) -> dict[str, str]:
         """Name and address of the configured members, from the Primary or otherwise the newest configuration."""

@@ -16,7 +16,7 @@ from pymongo import pool_shared
 from pymongo.driver_info import DriverInfo
 from pymongo.pool_options import PoolOptions
 
-from console.api import Tunnel, TunnelError, split
+from console.api import TaskOwner, Tunnel, TunnelError, split
 
 from .client import ClientOptions
 from .uri import DEFAULT_PORT
@@ -62,14 +62,11 @@ async def wait_for_tunnel(tunnel: Tunnel | None, addresses: Iterable[str]) -> No
 
     if tunnel is None:
         return
-    logins = [asyncio.create_task(log_in(address)) for address in addresses]
-    try:
+    async with TaskOwner() as tasks:
+        logins = [tasks.start_shared(log_in(address)) for address in addresses]
         for login in asyncio.as_completed(logins):
             if await login:
                 return
-    finally:
-        for task in logins:
-            task.cancel()
 
 
 def _split_address(address: str) -> tuple[str, int]:

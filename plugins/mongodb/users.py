@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from functools import partial
 
-from pymongo.errors import PyMongoError
+from pymongo.errors import ConnectionFailure, PyMongoError
 
 from console.api import Health, MemberState, ReasonCode, Refused, Right, classify
 
@@ -16,6 +16,7 @@ from .settings import ReplicaSetSettings
 from .uri import MongoUri
 
 NO_OPERATOR_USER_MESSAGE = "no operator user: add [replica_set.operator] with a user that has the role clusterManager"
+CLOSED_MESSAGE = "the connections to the replica set are closed"
 CHANGE_CONNECT_TIMEOUT_S = 5.0
 """Longer than the deadline of a read: a read that times out is repeated, but a change fails its whole run."""
 
@@ -34,11 +35,16 @@ class DatabaseUsers:
         self._options = uri.options
         self._addresses = addresses
         self._watches = watches
+        self._is_closed = False
         self.monitor_login = settings.login.with_fallback_auth_database(uri.database, uri.options)
         operator = settings.operator
         self.operator_login = (
             operator.login.with_fallback_auth_database(uri.database, uri.options) if operator else None
         )
+
+    def refuse_connections(self) -> None:
+        """The plugin is closed, so a new client would never be closed."""
+        self._is_closed = True
 
     def connect_as_monitor(self, address: str, login: bool) -> Client:
         """A client for one address, with the monitoring user's login or without a login."""
@@ -59,6 +65,8 @@ class DatabaseUsers:
 
     async def connect_as_operator(self, address: str, connect_s: float, **timeouts: int) -> Client:
         """A client that may change one member. Raises Refused if this needs a login and no operator is configured."""
+        if self._is_closed:
+            raise Refused(CLOSED_MESSAGE)
         watch = self._watches.get(address)
         if watch and not await watch.requires_login():
             return make_client(address, self._options, None, connect_s, **timeouts)
@@ -122,6 +130,8 @@ class DatabaseUsers:
         return grants if is_same_database else await rights.read_grants(connect, self._addresses)
 
     def _connect(self, address: str, login: Login | None) -> Client:
+        if self._is_closed:
+            raise ConnectionFailure(CLOSED_MESSAGE)
         return make_read_client(address, self._options, login, self._settings.deadline_s)
 
     def _find_reachable_address(self, address: str) -> str:

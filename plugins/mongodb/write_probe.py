@@ -8,8 +8,7 @@ from bson.errors import BSONError
 from msgspec.structs import replace
 from pymongo.errors import NotPrimaryError, OperationFailure, PyMongoError
 
-from console.api import MALFORMED, Refused, Traffic, WriteProbe
-from plugins._shared.tasks import keep_running, start_task
+from console.api import MALFORMED, Refused, TaskOwner, Traffic, WriteProbe
 
 from .client import Client, wait_for_event
 from .errors import AUTHENTICATION_FAILED_CODE, DRIVER_ERRORS, UNAUTHORIZED_CODE, get_error_code, get_error_message
@@ -62,7 +61,8 @@ class WriteProber:
         self._connecting = asyncio.Lock()
         self._woken = asyncio.Event()
         self._has_result = asyncio.Event()
-        self._task = keep_running(TASK_NAME, self._run)
+        self._tasks = TaskOwner()
+        self._tasks.keep_running(TASK_NAME, self._run)
 
     async def wait_for_first_result(self) -> None:
         """For commands that read the cluster once; later calls return at once."""
@@ -79,10 +79,7 @@ class WriteProber:
 
     async def close(self) -> None:
         """Send no further write, and close the connection."""
-        tasks = [task for task in (self._task, self._write_task) if task]
-        for task in tasks:
-            task.cancel()
-        await asyncio.wait(tasks, timeout=WRITE_TIMEOUT_S)
+        await self._tasks.close()
         await self._disconnect()
 
     async def _run(self) -> None:
@@ -101,7 +98,7 @@ class WriteProber:
             self._write_task.cancel()  # a former Primary may never answer
             self._write_task = None
         if self._write_task is None or self._write_task.done():
-            self._write_task = start_task(TASK_NAME, self._write(primary.address))
+            self._write_task = self._tasks.start(TASK_NAME, self._write(primary.address))
         term = primary.primary_term
         totals = primary.view.itself.write_totals
         await asyncio.wait({self._write_task}, timeout=WRITE_TIMEOUT_S + 0.2)

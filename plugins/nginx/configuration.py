@@ -16,7 +16,6 @@ from plugins._shared.host.output import TRUNCATION_MARK, describe_failure, get_f
 from plugins._shared.host.processes import ProcessListError
 from plugins._shared.host.sudo import DENIAL_PATTERN, PASSWORD_FIX, SudoCommand, escape_regex
 from plugins._shared.host.textfile import TextFile
-from plugins._shared.tasks import wait_until
 
 from .process import CLOCK_TOLERANCE_S, NginxProcesses, read_processes
 from .upstreams import ParseError, ServerLine, Upstream, parse_upstreams, split_config_dump
@@ -230,7 +229,7 @@ class ConfigManager:
                 result = await self._run_nginx(*args)
                 if result.status:
                     return f"`nginx {' '.join(args)}` failed: {describe_failure(result)}"
-            if await wait_until(partial(self._are_replaced, workers), timeout_s, holds=bool, interval_s=0.1):
+            if await api.wait_until(partial(self._are_replaced, workers), timeout_s, holds=bool, interval_s=0.1):
                 return ""
         except ReadError as problem:
             return str(problem)

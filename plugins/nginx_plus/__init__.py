@@ -10,7 +10,6 @@ from urllib.parse import urlsplit
 from console import api
 from plugins._shared.http.api import ApiClient, ApiResponse, ApiSettings, describe_error
 from plugins._shared.http.settings import RequestError
-from plugins._shared.tasks import wait_until
 from plugins.nginx.edits import format_server_line, require_valid_name, require_valid_weight
 from plugins.nginx.pools import STICKY_ROUTE_NOTE, assign_server_names, find_new_server_problem, remove_route_parameter
 
@@ -131,7 +130,7 @@ class NginxPlus:
 
     async def delete_server(self, backend: str, server: str) -> None:
         require_valid_name(server)
-        peers = await wait_until(
+        peers = await api.wait_until(
             partial(self._read_servers, backend),
             DELETE_TIMEOUT_S,
             holds=lambda peers: server not in peers or not peers[server].status.get("active"),

@@ -6,11 +6,10 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
-from console.api import Permission, Refused, Secret, Tunnel, Unclear, Use, clean
+from console.api import Permission, Refused, Secret, Tunnel, Unclear, Use, clean, wait_until
 from plugins._shared.host.node_commands import ReadError, reject_malformed
 from plugins._shared.http.api import ApiClient, describe_error
 from plugins._shared.http.settings import EndpointSettings, RequestError
-from plugins._shared.tasks import wait_until
 
 TASK_POLL_INTERVAL_S = 0.5
 WARNINGS_PATTERN = re.compile(r"WARNINGS: \d+")

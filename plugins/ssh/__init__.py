@@ -59,6 +59,7 @@ class SSH:
         self._nodes = context.nodes
         self._sudo_passwords = context.sudo_passwords
         self._loaded: HostConnections | None = None
+        self._is_closed = False
         host = settings.tunnel if isinstance(settings.tunnel, str) else ""
         self.tunnel_host = context.hosts.get(host, host)
         self.tunnel: Tunnel | None = None
@@ -88,6 +89,7 @@ class SSH:
         return await (await self._get_hosts()).sudo.verify(host)
 
     async def close(self) -> None:
+        self._is_closed = True
         if self._loaded is not None:
             await self._loaded.close()
 
@@ -96,6 +98,8 @@ class SSH:
         if self._loaded is None:
             hosts = await asyncio.to_thread(self._load)
             self._loaded = self._loaded or hosts  # another caller may have waited for the same import
+        if self._is_closed:
+            raise ShellError("the SSH connections are closed")
         return self._loaded
 
     def _load(self) -> "HostConnections":

@@ -8,9 +8,8 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, nullcontext, suppress
 from typing import Any, cast
 
-from console.api import Completed, Reason, ReasonCode, ShellError, classify, wait_for_shared
+from console.api import Completed, Reason, ReasonCode, ShellError, TaskOwner, classify, wait_for_shared
 from plugins._shared.host.output import read_output
-from plugins._shared.tasks import start_shared_task
 from plugins.ssh.errors import explain_connect_error, explain_jump_error, explain_socket_error
 
 from .keys import Client
@@ -56,6 +55,9 @@ class HostConnection:
         self._get_host = get_host
         self._proxy_logins = proxy_logins
         self._connection: asyncssh.SSHClientConnection | None = None
+        self.tasks = TaskOwner()
+        """Those that use this connection, and end with it."""
+        self._is_closed = False
         self._connecting: asyncio.Task[asyncssh.SSHClientConnection] | None = None
         self._backoff_s = MIN_BACKOFF_S
         self._retry_at_s = float("-inf")
@@ -148,12 +150,14 @@ class HostConnection:
 
     async def get_connection(self) -> asyncssh.SSHClientConnection:
         """The shared connection; opened if there is none. Raises ShellError."""
+        if self._is_closed:
+            raise ShellError(f"{self.name}: connection closed")
         if self._connection and not self._connection.is_closed():
             return self._connection
         if self._connecting is None or self._connecting.done():
             if time.monotonic() < self._retry_at_s:
                 raise ShellError(self._problem)
-            self._connecting = start_shared_task(self._connect())
+            self._connecting = self.tasks.start_shared(self._connect())
         try:
             # If one caller times out, the others must still get the connection.
             return await wait_for_shared(self._connecting)
@@ -168,9 +172,8 @@ class HostConnection:
         self._backoff_s = MIN_BACKOFF_S
 
     async def close(self) -> None:
-        if self._connecting:
-            self._connecting.cancel()
-            await asyncio.wait([self._connecting])
+        self._is_closed = True
+        await self.tasks.close()
         if self._connection:
             self._connection.abort()  # not `close`, which would wait for a host that hangs
             await self._connection.wait_closed()

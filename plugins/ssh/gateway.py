@@ -10,7 +10,6 @@ from contextlib import asynccontextmanager
 from typing import Any, cast
 
 from console.api import ReasonCode, ShellError, TunnelError, classify, wait_for_shared
-from plugins._shared.tasks import start_task
 
 from .connection import HostConnection
 from .library import asyncssh
@@ -68,7 +67,8 @@ class Gateway:
     async def detect_tunnel_failure(self) -> AsyncIterator[None]:
         connection = await self.connect()
         started_s = time.monotonic()
-        pings = start_task(f"watching the tunnel through {self._host.name}", self._ping_repeatedly(connection))
+        name = f"watching the tunnel through {self._host.name}"
+        pings = self._host.tasks.start(name, self._ping_repeatedly(connection))
         try:
             yield
         except Exception as error:
@@ -84,10 +84,12 @@ class Gateway:
     async def open_socket(self, host: str, port: int) -> socket.socket:
         connection = await self.connect()
         # If asyncssh is cancelled while it opens a channel, that channel is never closed.
-        opening = asyncio.create_task(_forward(connection, host, port))
+        opening = self._host.tasks.start_shared(_forward(connection, host, port))
         try:
             return await wait_for_shared(opening)
         except asyncio.CancelledError:
+            if opening.cancelled():
+                raise TunnelError(f"the SSH tunnel through {self._host.name} was closed") from None
             opening.add_done_callback(_close_unused_socket)
             raise
         except asyncssh.ChannelOpenError as error:
@@ -121,7 +123,7 @@ class Gateway:
     async def _wait_for_ping(self, connection: asyncssh.SSHClientConnection) -> None:
         if self._ping is None or self._ping.done():
             self._ping_deadline_s = time.monotonic() + PING_TIMEOUT_S
-            self._ping = start_task(f"pinging {self._host.name}", self._send_ping(connection))
+            self._ping = self._host.tasks.start(f"pinging {self._host.name}", self._send_ping(connection))
         await asyncio.wait([self._ping], timeout=max(0.0, self._ping_deadline_s - time.monotonic()))
 
     async def _send_ping(self, connection: asyncssh.SSHClientConnection) -> None:

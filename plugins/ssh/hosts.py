@@ -66,5 +66,5 @@ class HostConnections:
         return path
 
     async def close(self) -> None:
-        self.sudo.close()
+        await self.sudo.close()
         await asyncio.gather(*(host.close() for host in self._hosts.values()))

@@ -17,10 +17,9 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from console.api import Completed, Secret, Shell, ShellError, SudoPasswords, wait_for_shared
+from console.api import Completed, Secret, Shell, ShellError, SudoPasswords, TaskOwner, wait_for_shared
 from plugins._shared.host import sudo
 from plugins._shared.host.output import describe_failure
-from plugins._shared.tasks import start_shared_task
 
 VERIFIED_PERIOD_S = 10.0
 """After this time, one command tests the password before many use it at once: it may have been changed."""
@@ -45,6 +44,7 @@ class SudoAccess:
         self._get_shell = get_shell
         self._needs_password: dict[str, bool] = {}
         self._verified_s: defaultdict[str, float] = defaultdict(lambda: -inf)
+        self._tasks = TaskOwner()
         self._verifications: dict[str, asyncio.Task[bool]] = {}
         self._sick_hosts: set[str] = set()
         """Their last test of the password had no result."""
@@ -69,7 +69,7 @@ class SudoAccess:
         if host in self._passwords.accepted and _is_recent(self._verified_s[host]):
             return True
         if host not in self._verifications or self._verifications[host].done():
-            self._verifications[host] = start_shared_task(self._verify(host))
+            self._verifications[host] = self._tasks.start_shared(self._verify(host))
         return await wait_for_shared(self._verifications[host])
 
     async def prepare(self, host: str, argv: Sequence[str]) -> tuple[Sequence[str], bytes]:
@@ -92,9 +92,8 @@ class SudoAccess:
             return replace(result, stderr=f"sudo: {self._describe_missing_password(host)}\n")
         return result
 
-    def close(self) -> None:
-        for task in self._verifications.values():
-            task.cancel()
+    async def close(self) -> None:
+        await self._tasks.close()
 
     async def _call_function(self, host: str, argv: Sequence[str], password: Secret | None = None) -> Completed:
         argv, setup = _add_setup(argv, password)

@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager, nullcontext, suppress
 from ipaddress import ip_address
 from typing import TYPE_CHECKING
 
-from console.api import Context, NodeLine, TunnelError, split
+from console.api import Context, NodeLine, ShellError, TunnelError, split
 
 if TYPE_CHECKING:
     from .gateway import Gateway
@@ -73,7 +73,11 @@ class SSHTunnel:
             return None
         chosen = self._gateways.get(address)
         if chosen is None or chosen.problem:
-            gateways = sorted(map((await self._get_hosts()).get_gateway, names), key=lambda other: bool(other.problem))
+            try:
+                hosts = await self._get_hosts()
+            except ShellError as error:
+                raise TunnelError(f"no SSH tunnel: {error}") from None
+            gateways = sorted(map(hosts.get_gateway, names), key=lambda other: bool(other.problem))
             chosen = await _find_working(gateways)
             self._gateways[address] = chosen
         return chosen

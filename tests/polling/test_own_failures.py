@@ -1,6 +1,7 @@
 """An error of the console or of a plugin's task is shown as such, and ends nothing."""
 
 import asyncio
+import logging
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -13,8 +14,7 @@ from console.cluster.snapshot import Finding, Health, Severity, Snapshot
 from console.cluster.verdict.verdict import Condition, assess_cluster
 from console.cluster.views import BalancerView, View
 from console.error_log import ERROR_LOG_FILE, start_error_log
-from console.system.tasks import list_recent_failures
-from plugins._shared.tasks import keep_running, start_task
+from console.system.tasks import TaskOwner, list_recent_failures
 from tests.change.memory_session import memory_session
 
 pytestmark = pytest.mark.virtual_time
@@ -84,18 +84,10 @@ async def test_a_failed_task_does_not_hide_a_node_that_does_not_answer(tmp_path:
     silent = BalancerView(balancer="lb1", health=Health.UNKNOWN, reason="no answer within 1 s")
     async with memory_session(tmp_path) as (session, _):
         session.poller._store.put(silent, asyncio.get_running_loop().time())
-        await asyncio.wait([start_task("reading db1", fail())])
+        await asyncio.wait([TaskOwner().start("reading db1", fail())])
         assert list_codes(session.poller.snapshot()) == ["balancer-unknown", "console-task-failed"]
 
 
-async def test_a_loop_of_a_plugin_is_restarted_and_reported() -> None:
-    calls = []
-
-    async def read() -> None:
-        calls.append("read")
-        if len(calls) < 3:
-            raise KeyError("optime")
-
-    await keep_running("reading db1", read)
-    assert len(calls) == 3
+def test_an_exception_that_a_plugin_logs_is_reported() -> None:
+    logging.getLogger("watchkeeper.failed_tasks").error("reading db1", exc_info=KeyError("optime"))
     assert repr(list_recent_failures()) == "{'reading db1': KeyError('optime')}"

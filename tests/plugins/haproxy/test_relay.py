@@ -9,9 +9,8 @@ from pathlib import Path
 import psutil
 import pytest
 
-from console.api import BalancerView, Context, Health, clean
+from console.api import BalancerView, Context, Health, clean, wait_until
 from console.lab import programs
-from plugins._shared.tasks import wait_until
 from plugins.haproxy import HAProxy, relay
 from plugins.haproxy.runtime import NoAnswerError, RuntimeApi
 from plugins.ssh import SSH

@@ -5,10 +5,9 @@ import shutil
 
 import pytest
 
-from console.api import Context, Health
+from console.api import Context, Health, wait_until
 from console.connections.balancers import _check_answers
 from console.connections.row import CheckFailed
-from plugins._shared.tasks import wait_until
 from plugins.nginx import Nginx
 from tests.contract.nginx_process import installed
 from tests.plugins.support.sudo_host import PASSWORD, SudoHost
