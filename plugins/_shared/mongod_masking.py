@@ -24,7 +24,7 @@ NAME_WORDS = frozenset(
     | {"time", "timestamp", "date", "hash", "locks", "storage", "concern", "signal", "vote", "ssl"}
 )
 """The last words of the attributes that mongod uses for names, times and its own state."""
-NAME_ATTRIBUTES = frozenset({"planSummary", "buildInfo", "rollbackCommandCounts"})
+NAME_ATTRIBUTES = frozenset({"planSummary", "buildInfo", "rollbackCommandCounts", "path_string"})
 TEXT_WORDS = frozenset({"error", "errmsg", "msg", "message", "reason", "status", "exception", "result", "expr", "what"})
 """The last words of the attributes with sentences, which may quote values."""
 SERVER_COMPONENTS = frozenset(

@@ -96,6 +96,7 @@ class FileRead:
         if "current" in output.list_values("failed") or not output.get_value("counts"):
             return self._describe_failure(output.error or DENIED_PROBLEM)
         lines = [line for line in (line.rstrip("\r") for line in output.list_values("line")) if line]
+        self._reading = self._reading.adapt_zone(lines, self._written_at)
         known_count = self._position.count_known_lines(lines) if self._position else 0
         complete_since = None if known_count else self._find_gap_end(output, lines)
         new_lines = drop_partial_entry(lines) if complete_since else lines[known_count:]

@@ -3,7 +3,8 @@
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from datetime import UTC, datetime
+from copy import copy
+from datetime import UTC, datetime, timedelta
 from itertools import groupby
 
 from msgspec.structs import replace
@@ -19,6 +20,7 @@ from .position import TIME_PATTERN
 MAX_EXCERPT_BYTES = 256 * 1024
 MAX_TAIL_BYTES = 512 * 1024
 """For a number of lines, which may be 1,000."""
+MAX_WRITE_DELAY = timedelta(minutes=2)
 MONGOD_RECORD_PATTERN = re.compile(r'\{"t": ?\{"\$date"')
 
 
@@ -73,6 +75,18 @@ class Reading(Immutable):
                 parsed = parse_log("\n".join(others), source=source, zone=self.clock.zone, now=now)
                 entries += self._restore_prefixes(parsed, others) if has_time and self.request.line_count else parsed
         return entries
+
+    def adapt_zone(self, lines: Sequence[str], written_at: datetime) -> "Reading":
+        """Read times without a zone as UTC if only then the last line fits the time at which its file was written.
+
+        PHP and containers often use UTC on a host that does not.
+        """
+        utc_clock = copy(self.clock)
+        utc_clock.zone = UTC
+        for reading in (self, replace(self, clock=utc_clock)):
+            if abs(reading.find_start(lines[::-1], written_at) - written_at) <= MAX_WRITE_DELAY:
+                return reading
+        return self
 
     def find_start(self, lines: Sequence[str], written_at: datetime) -> datetime:
         """The time of the first line that has one."""

@@ -174,6 +174,16 @@ async def test_times_are_by_the_clock_of_the_console(path: Path) -> None:
     assert abs(excerpt.entries[0].at - now) < timedelta(minutes=1)
 
 
+@pytest.mark.parametrize("zone", ["CET-1", "EST+5"])
+async def test_a_file_in_utc_is_read_as_utc_on_a_host_with_another_zone(path: Path, zone: str) -> None:
+    now = datetime.now(UTC)
+    append(path, f"[{now - timedelta(hours=3):%F %T}] app.ERROR: old [] []\n[{now:%F %T}] app.ERROR: present [] []\n")
+    log = Follower(path)
+    replace_program(log, path.parent, "date", f'TZ={zone} exec $real "$@"')
+    [excerpt] = await log.read_excerpts()
+    assert [(entry.message, entry.at) for entry in excerpt.entries] == [("present", now.replace(microsecond=0))]
+
+
 def test_a_slow_connection_is_no_wrong_clock() -> None:
     clock, now_s = HostClock(), time.time()
     clock.measure([f"{now_s} +0900 /usr/share/zoneinfo/Asia/Tokyo"] * 2, now_s - 5, now_s + 2)

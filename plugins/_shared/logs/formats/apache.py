@@ -19,6 +19,8 @@ FIELDS_PATTERN = re.compile(
     r"(?:(?P<code>AH\d{5}): )?"
 )
 PEER_PATTERN = re.compile(r"(?<!\S)[\w.-]++:\d++")
+CRASH_PATTERN = re.compile(r"\bexit signal ")
+"""A worker that a signal has ended is only a notice. Apache does not log the signals with which it ends one itself."""
 STDERR_CODE = "AH01071"
 ESCAPE_PATTERN = re.compile(r'\\([nt"\\])')
 ESCAPED_CHARACTERS = {"n": "\n", "t": "\t", '"': '"', "\\": "\\"}
@@ -43,6 +45,8 @@ def _parse(record: Record) -> Iterator[LogEntry]:
     if fields["error"]:
         message = f"{fields['error']}: {message}"
     level = parse_level(record.head["level"] or ("info" if guess_level(message) == "info" else "error"))
+    if level == "info" and CRASH_PATTERN.search(message):
+        level = "error"
     yield record.make_entry(level, message, source="Apache", code=fields["code"], peer=peer)
 
 

@@ -20,7 +20,7 @@ SESSION_PATTERN = re.compile(
 )
 STATE_PATTERN = re.compile(
     r"(?:(?:Backup )?Server|Health check for (?:backup )?server) [^\s/]++/(?P<server>[^\s,]++) "
-    r"(?P<down>is DOWN|failed)?"
+    r"(?P<down>is DOWN|failed|is going DOWN for maintenance \()?"  # maintenance with a reason is its own decision
     r"|(?:backend|proxy) \S++ (?P<empty>has no server)|Proxy \S++ st(?:opp|art)ed"
     r"|(?:Former|New) worker|Exiting |All workers"
 )
@@ -39,6 +39,10 @@ CAUSES = {
 }
 """By the first letter of the termination state."""
 FAILURE_CAUSES = "SsRID"
+CUSTOM_FAILURE_PATTERN = re.compile(
+    rf"^\S++ [^\s/]++/\S++ (?:[\d+-]++/[\d/+-]++ )?5\d\d \+?\d| [{FAILURE_CAUSES}][RQCHDLT](?:[A-Z-]{{2}})?(?: |$)"
+)
+"""In a custom `log-format`: a status of 5xx in its usual place, or the termination state of a failure."""
 PHASES = {
     "R": "before the request was complete",
     "Q": "in the queue",
@@ -74,8 +78,9 @@ def _parse_connection(record: Record) -> Iterator[LogEntry]:
     if not session:
         # `FRONTEND/LISTENER: text` is an error before any request, as in a TLS handshake. The rest are custom formats.
         is_error = record.summary.partition(" ")[0].endswith(":")
+        has_failed = CUSTOM_FAILURE_PATTERN.search(record.summary.partition('"')[0])
         yield record.make_entry(
-            "warning" if is_error else "info", record.summary, source=SOURCE, is_routine=not is_error
+            "warning" if is_error or has_failed else "info", record.summary, source=SOURCE, is_routine=not is_error
         )
         return
     server = "" if session["server"].startswith("<") else session["server"]

@@ -8,9 +8,9 @@ from typing import Any
 
 from console.api import Level, LogEntry
 
+from .exceptions import LoggedException, add_exceptions
 from .levels import guess_level, parse_level
-from .monolog import add_exception
-from .records import Format, Record
+from .records import Format, Line, Record
 from .times import HostClock
 
 TIME_KEYS = ("datetime", "time", "timestamp", "@timestamp", "ts")
@@ -34,12 +34,19 @@ def parse_message(fields: Mapping[str, Any]) -> tuple[Level, str]:
     """Of the other fields, only an exception or an error is used, because they may contain data."""
     message = _get_text(fields, "message", "msg")
     match fields:
-        case {"context": {"exception": {"class": str(name), "message": str(reason)} as exception}}:
-            message = add_exception(message, name, reason, _get_text(exception, "file"))
+        case {"context": {"exception": {"class": str(), "message": str()} as exception}}:
+            message = add_exceptions(message, list(_list_exceptions(exception)))
         case {"error": str(reason)} | {"err": {"message": str(reason)}} if reason not in message:
             message = f"{message}: {reason}" if message else reason
     level_name = _get_text(fields, "level_name", "level", "levelname", "severity")
     return parse_level(level_name) if level_name else guess_level(message), message
+
+
+def _list_exceptions(exception: object) -> Iterator[LoggedException]:
+    """The exception, and then each that it wraps."""
+    while isinstance(exception, dict) and _get_text(exception, "class"):
+        yield LoggedException(*(_get_text(exception, key) for key in ("class", "message", "file")))
+        exception = exception.get("previous")
 
 
 def _get_text(fields: Mapping[str, Any], *keys: str) -> str:
@@ -47,7 +54,7 @@ def _get_text(fields: Mapping[str, Any], *keys: str) -> str:
 
 
 def _parse(record: Record) -> Iterator[LogEntry]:
-    fields = decode(record.lines[0])
+    fields = decode(record.lines[0] if _is_closed(record.lines[0]) else "".join(record.lines))
     level, message = parse_message(fields)
     words = (_get_text(fields, *TIME_KEYS), _get_text(fields, "channel", "logger"), message, "{***}")
     lines = [" ".join(filter(None, words))]
@@ -57,4 +64,19 @@ def _parse(record: Record) -> Iterator[LogEntry]:
     yield record.make_entry(level, message, text="\n".join(lines))
 
 
-OBJECT = Format(re.compile(r'(?=\{")'), _parse)
+def _is_closed(text: str) -> bool:
+    if not text.rstrip().endswith("}"):
+        return False
+    try:
+        json.loads(text)
+    except (ValueError, RecursionError):
+        return False
+    return True
+
+
+def _is_rest(record: Record, line: Line) -> bool:
+    """PHP-FPM and log services split a long line. Only with a process ID is it known whose rest a line is."""
+    return bool(line.process) and not _is_closed("".join(record.lines)) and not CUT_MESSAGE_PATTERN.match(line.text)
+
+
+OBJECT = Format(re.compile(r'(?=\{")'), _parse, is_continued_by=_is_rest)

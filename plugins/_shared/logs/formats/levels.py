@@ -16,7 +16,7 @@ NAMES_BY_LEVEL: dict[Level, tuple[str, ...]] = {
 LEVEL_BY_NAME = {name: level for level, names in NAMES_BY_LEVEL.items() for name in names}
 FAILURE_PATTERN = re.compile(
     r"(?<![\w/.=-])(?<!\b0 )(?<!\bno )"
-    r"(?:errors?|failed|failure|fails|fatal|cannot|can't|could not|couldn't|unable|denied|refused|timed out|invalid"
+    r"(?:errors?|failed|failure|fails|fatal|cannot|can't|could not|couldn't|unable|denied|refused|timed[ _]out|invalid"
     r"|unknown|unrecognized|not found|does(?: not|n't) exist|out of memory|killed|segfault|exception)(?![\w/=-]|\.\w)"
 )
 """The ordinary words for a failure, but not in a path or a count: `/error.log`, `0 failed`."""

@@ -41,6 +41,8 @@ FATAL_OUTPUT_IDS = ("6384300", "4757800", "31430", "31431")
 """The records that wrap what a process prints while it ends, and while it collects its backtrace."""
 WIREDTIGER_PANIC = -31804
 WIREDTIGER_PLACE_PATTERN = re.compile(r"\A.{0,300}?\b__\w++(?:\([^:]{0,200}\))?(?::|, )\d++: ?")
+PLACEHOLDER_PATTERN = re.compile(r"\{(\w++)\}")
+"""Older titles name an attribute in place of its value."""
 CAUSE_SEPARATOR = " :: caused by :: "
 MIN_SLOW_MS = 100
 """mongod's default. It also logs some faster operations, such as those that the profiler samples."""
@@ -114,6 +116,9 @@ def _is_failure(head: Mapping[str, str], title: str, error: str) -> bool:
 def _describe_event(title: str, attributes: Mapping[str, Any], error: str) -> str:
     """mongod puts the cause last, where a card would cut it off."""
     reason = error or _find_text(attributes, EXPLAINING_ATTRIBUTES)
+    filled = PLACEHOLDER_PATTERN.sub(lambda found: str(attributes.get(found[1], found[0])), title)
+    if filled != title:
+        return filled if reason in filled else f"{filled}: {reason}"
     if not reason:
         subject = _find_text(attributes, ("newState", "namespace", "path"))
         return f"{title}: {subject}" if subject else title

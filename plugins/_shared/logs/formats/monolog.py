@@ -5,14 +5,16 @@ from collections.abc import Iterator
 
 from console.api import Level, LogEntry
 
-from .exceptions import format_exception
+from .exceptions import LoggedException, add_exceptions
 from .levels import parse_level
 from .records import Format, Record
 from .times import ISO_TIME
 
 HEAD_PATTERN = re.compile(rf"\[(?P<time>{ISO_TIME})\] (?>(?:[\w-]++\.)+)(?P<level>[A-Z]++): ")
 CONTEXT_PATTERN = re.compile(r' (?:\{"|\["|\[\{|\[\](?= |$))')
-EXCEPTION_PATTERN = re.compile(r'"exception":"\[object\] \(([\w\\]++)\(code: \w++\): ((?>(?:\\.|[^"\n])*))')
+EXCEPTION = r'\[object\] \(([\w\\]++)\(code: -?\w++\): ((?>(?:(?!\\n\[previous exception\])(?:\\.|[^"\n]))*))'
+EXCEPTION_PATTERN = re.compile(f'"exception":"{EXCEPTION}')
+CAUSE_PATTERN = re.compile(rf"\[previous exception\] {EXCEPTION}")
 PLACE_PATTERN = re.compile(r" at ([^\s:]++:\d++)[),]")
 ESCAPE_PATTERN = re.compile(r'\\(["\\/])')
 
@@ -21,15 +23,14 @@ def parse_message(level_name: str, text: str) -> tuple[Level, str]:
     """Of the context, only the exception is used."""
     message = CONTEXT_PATTERN.split(text.partition("\n")[0], maxsplit=1)[0]
     if exception := EXCEPTION_PATTERN.search(text):
-        reason, *rest = PLACE_PATTERN.split(ESCAPE_PATTERN.sub(r"\1", exception[2]), maxsplit=1)
-        message = add_exception(message, exception[1], reason, rest[0] if rest else "")
+        causes = CAUSE_PATTERN.finditer(text, exception.start())
+        message = add_exceptions(message, [_read_exception(found) for found in (exception, *causes)])
     return parse_level(level_name), message
 
 
-def add_exception(message: str, class_name: str, reason: str, place: str) -> str:
-    """A message that only repeats its exception is replaced by it."""
-    exception = format_exception(class_name, reason, place)
-    return exception if reason and reason in message else f"{message}: {exception}"
+def _read_exception(found: re.Match[str]) -> LoggedException:
+    reason, *rest = PLACE_PATTERN.split(ESCAPE_PATTERN.sub(r"\1", found[2]), maxsplit=1)
+    return LoggedException(found[1], reason, rest[0] if rest else "")
 
 
 def _parse(record: Record) -> Iterator[LogEntry]:
