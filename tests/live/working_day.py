@@ -26,6 +26,7 @@ class Console(Terminal):
 
     def __init__(self, argv: Sequence[str]) -> None:
         super().__init__(argv)
+        self._has_sudo_password = False
         self.figures: list[str] = []
         self.shown_plans: list[tuple[str, str]] = []
         """Each command or stage, and the screen on which it was confirmed."""
@@ -35,6 +36,11 @@ class Console(Terminal):
         has_output = super().read(timeout_s)
         self.screen = self.screen.replace("│", " ")
         return has_output
+
+    def enter_sudo_password(self, password: str) -> None:
+        self.wait_for("sudo password")
+        self.type(f"{password}\n")
+        self._has_sudo_password = True
 
     def wait_until_healthy(self, primary: str = r"\w+") -> None:
         """It must stay so for some seconds: on busy cores, a console that has just begun to read misses answers."""
@@ -63,6 +69,10 @@ class Console(Terminal):
             self.wait_for("Show the plan")
             self.type(SHIFT_TAB)
             self._press_button("Show the plan")
+            if self._has_sudo_password:
+                self.wait_for("Plan without it", bold=True)
+                self.type(TAB)
+                self._press_button("Send it")
             prepare()
             self._run_plan(command)
 

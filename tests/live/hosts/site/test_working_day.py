@@ -134,8 +134,7 @@ def test_a_working_day(site: Site, access: str, record_property: Callable[..., N
     site.wait_until_served()
     with site.make_clients() as clients, Console(operator.make_command("watchkeeper")) as console:
         if access == SUDO_WITH_PASSWORD:
-            console.wait_for("sudo password")
-            console.type(f"{SUDO_PASSWORD}\n")
+            console.enter_sudo_password(SUDO_PASSWORD)
         console.wait_until_healthy("db1")
         drain_and_return_server(site, console)
         change_members(site, operator, console, access)
