@@ -10,7 +10,7 @@ from console.cluster.snapshot import Finding, Severity, Snapshot
 from console.config.clusterfile import ClusterFile, ClusterFileError
 from console.monitor import Monitor
 from console.ports.secrets import describe_error
-from console.system.tasks import TaskOwner
+from console.system.tasks import TaskOwner, run_together
 from console.values.immutable import Immutable
 
 POLL_INTERVAL_S = 10.0
@@ -56,7 +56,7 @@ class Fleet:
     async def read_all(self) -> tuple[ClusterStatus, ...]:
         """Read each cluster once; the worst first; never raises."""
         slots = asyncio.Semaphore(MAX_CONCURRENT_READS)
-        statuses = await asyncio.gather(*(self._read_cluster(name, slots) for name in self.paths))
+        statuses = await run_together(*(self._read_cluster(name, slots) for name in self.paths))
         return sort_worst_first(statuses)
 
     async def follow(self) -> AsyncGenerator[tuple[ClusterStatus, ...]]:

@@ -37,7 +37,7 @@ from console.recording import load_recorder
 from console.reloading import FileReloader
 from console.system.process import list_crashed_runs
 from console.system.resolver import Resolver
-from console.system.tasks import TaskOwner
+from console.system.tasks import TaskOwner, run_together
 from console.team.board import TeamBoard
 from console.values.outcome import Outcome
 
@@ -193,7 +193,7 @@ class Monitor:
 
     async def refresh(self, *nodes: str, for_plan: bool = False) -> Snapshot:
         """Read every source again, within the deadlines; also services and sizes of these nodes."""
-        await asyncio.gather(self.poller.refresh_with_rates(nodes, for_plan=for_plan), self.team.refresh())
+        await run_together(self.poller.refresh_with_rates(nodes, for_plan=for_plan), self.team.refresh())
         snapshot = self.snapshot
         self._changes = self._changes or ChangeTracker(snapshot)
         if self.recorder:

@@ -16,7 +16,7 @@ from console.instances.plugin_instances import PluginInstances
 from console.instances.sudo_password import HostQuestion, admit_listed_hosts, admit_new_host, offer_sudo_password
 from console.polling.polling import Poller
 from console.ports.secrets import Secret, describe_error, hide_secrets
-from console.system.tasks import TaskOwner
+from console.system.tasks import TaskOwner, run_together
 
 CHECK_INTERVAL_S = 5.0
 OLD_PLUGIN_CLOSE_DELAY_S = 10.0
@@ -61,7 +61,7 @@ class FileReloader:
                 tasks.repeat("checking the cluster file", self._check, CHECK_INTERVAL_S)
                 yield
         finally:
-            await asyncio.gather(*(plugins.close() for _, plugins in self._former_plugins))
+            await run_together(*(plugins.close() for _, plugins in self._former_plugins))
 
     async def reload(self) -> None:
         """Use the file as it is now; if that is not possible, `findings` has the reason."""

@@ -56,7 +56,7 @@ from console.instances.sudo_password import HostQuestion
 from console.monitor import Monitor, create_plugins, start_polling
 from console.polling.polling import Poller
 from console.recording.growth import list_disk_growth_notes
-from console.system.tasks import TaskOwner
+from console.system.tasks import TaskOwner, run_together
 from console.values.outcome import Outcome
 
 SHUTDOWN_REASON = "the end of the console"
@@ -218,7 +218,7 @@ class Session(Monitor):
         """Read everything that a plan of this action needs. Raises PlanError for an unknown action."""
         declared = find_action(action)
         request = declared.make_inspection_request(target, parameters)
-        await asyncio.gather(self.poller.inspect(request), self.refresh(target, for_plan=True))
+        await run_together(self.poller.inspect(request), self.refresh(target, for_plan=True))
         snapshot = self.snapshot
         try:
             draft = declared.make_plan(snapshot, target, declared.parse_parameters(parameters or {}))

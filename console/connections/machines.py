@@ -12,6 +12,7 @@ from console.inspection.hosts import HostList
 from console.inspection.machine_check import MachineCheck, find_shell_name
 from console.instances.plugin_instances import PluginInstances
 from console.ports.protocols import FailoverPort
+from console.system.tasks import run_together
 
 LABEL_BY_TEST = {HostTest.MACHINE: "machine", HostTest.BALANCER_MACHINE: "balancer host"}
 ANSWER_TESTS = ("health", "status", "answers")
@@ -24,7 +25,7 @@ async def run_machine_tests(
     unreached = {host for host in hosts.connection_order if (hosts.get_label(host), "login") not in runner.passed}
     shells = plugins.shell_name_by_node
     failovers = [port for name, port in plugins.failover_plugins.items() if shells.get(name) not in unreached]
-    virtual_ips = {ip for ips in await asyncio.gather(*map(_read_virtual_ips, failovers)) for ip in ips}
+    virtual_ips = {ip for ips in await run_together(*map(_read_virtual_ips, failovers)) for ip in ips}
     tests = []
     for node in nodes:
         is_answering = any((node.name, test) in runner.passed for test in ANSWER_TESTS)
@@ -34,7 +35,7 @@ async def run_machine_tests(
                 omitted.add(host)
                 check = MachineCheck(plugins, nodes, node, test, virtual_ips=virtual_ips, is_answering=is_answering)
                 tests.append(runner.run(node.name, label, partial(_check_machine, check), 3 * TEST_TIMEOUT_S))
-    await asyncio.gather(*tests)
+    await run_together(*tests)
 
 
 async def _read_virtual_ips(port: FailoverPort) -> tuple[str, ...]:

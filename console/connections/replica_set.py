@@ -1,6 +1,5 @@
 """The replica set in the connection test: each member, the majority, and the rights of the users."""
 
-import asyncio
 from collections import Counter
 from collections.abc import Sequence
 from functools import partial
@@ -21,6 +20,7 @@ from console.connections.row import (
 from console.instances.plugin_instances import PluginInstances
 from console.ports.capabilities import supports
 from console.ports.protocols import KeepsLease, ProvidesTunnel, ReplicaSetPort, Right, TellsRights
+from console.system.tasks import run_together
 from console.values.reason import classify
 
 REPLICA_SET_SUBJECT = "replica set"
@@ -45,7 +45,7 @@ async def _test_set(runner: ConnectionTester, port: ReplicaSetPort, nodes: NodeI
     majority = await runner.run(REPLICA_SET_SUBJECT, "majority", partial(_check_majority, port, views))
     sets = Counter(view.set_name for view in views if view.set_name)
     set_name = sets.most_common(1)[0][0] if sets else ""
-    await asyncio.gather(*(_test_member(runner, view, nodes, set_name, is_direct) for view in views))
+    await run_together(*(_test_member(runner, view, nodes, set_name, is_direct) for view in views))
     if majority.status is ConnectionTestStatus.OK and isinstance(port, TellsRights):
         for right in await runner.read(REPLICA_SET_SUBJECT, "rights", partial(_read_rights, port)) or ():
             await runner.run(REPLICA_SET_SUBJECT, right.what, partial(_check_right, right))

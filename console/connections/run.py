@@ -39,7 +39,7 @@ from console.ports.plugins import PluginLoader
 from console.ports.protocols import ProvidesTunnel, Use
 from console.ports.secrets import describe_error
 from console.system.resolver import Resolver
-from console.system.tasks import TaskOwner
+from console.system.tasks import TaskOwner, run_together
 from console.values.reason import ReasonCode
 
 LOAD_TIMEOUT_S = 60.0
@@ -137,7 +137,7 @@ async def _check_tunnel(file: ClusterFile, unreached: set[tuple[str, str]]) -> s
     rows: list[ConnectionTestResult] = []
     runner = ConnectionTester(rows.append)
     async with await asyncio.to_thread(PluginInstances.from_file, tunnelled) as plugins:
-        await asyncio.gather(*_make_service_tests(runner, tunnelled, plugins))
+        await run_together(*_make_service_tests(runner, tunnelled, plugins))
     repeated = unreached & {(row.subject, row.test) for row in rows}
     # A service that refuses the login has been reached too.
     failures = (*NETWORK_ERROR_CODES, ReasonCode.TUNNEL_LOST)

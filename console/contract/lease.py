@@ -18,6 +18,7 @@ from console.ports.protocols import (
     SharedDocument,
     SharedDocumentStore,
 )
+from console.system.tasks import run_together
 
 TEST_MAINTENANCE_HOLD = Hold(
     target="trial",
@@ -236,7 +237,7 @@ async def a_request_for_approval_can_be_answered_and_deleted(subject: LeaseFixtu
 async def exactly_one_of_several_simultaneous_requests_gets_the_lease(subject: LeaseFixture) -> None:
     stores = (subject.tested_plugin, subject.other_store)
     claims = [make_claim(f"r{number}", f"run{number}") for number in range(CONCURRENT_CLAIM_COUNT)]
-    states = await asyncio.gather(*(stores[number % 2].acquire(claim) for number, claim in enumerate(claims)))
+    states = await run_together(*(stores[number % 2].acquire(claim) for number, claim in enumerate(claims)))
     answers = {(state.rid, state.fence) for state in states}
     expect(len(answers) == 1, f"expected the same holder for all requests, got {answers}")
 
@@ -267,7 +268,7 @@ async def exactly_one_of_several_simultaneous_writes_of_a_document_is_stored(sub
             SharedDocument(key="trial", revision=revision, summary=text, content=content)
             for text in QUERY_INJECTION_TEXTS
         ]
-        results = await asyncio.gather(*(stores[n % 2].write_document(item) for n, item in enumerate(documents)))
+        results = await run_together(*(stores[n % 2].write_document(item) for n, item in enumerate(documents)))
         expect(sum(results) == 1, f"expected one accepted write, got {results}")
         winner = documents[results.index(True)]
         stored = await stores[1].read_document("trial")

@@ -1,12 +1,11 @@
 """A reload needs two plugins: the load balancer and the service test the files, and the service loads them."""
 
-import asyncio
-
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest, StopFacts, Verification
 from console.inspection.configuration_checks import UNSUPPORTED, read_program_name, verify_node_configuration
 from console.instances.plugin_instances import PluginInstances
 from console.ports.protocols import ChecksConfiguration, Refused, ReloadsService
 from console.ports.protocols.declaration import UNSUPPORTED_REASON
+from console.system.tasks import run_together
 
 
 class BalancerReloader:
@@ -30,7 +29,7 @@ class BalancerReloader:
         if not isinstance(balancer, ChecksConfiguration):
             raise Refused(f"not tested: {UNSUPPORTED_REASON}; use the runbook balancer-reload")
         # A reload keeps the arguments of the running process, which may differ from those of the next start.
-        results = await asyncio.gather(
+        results = await run_together(
             verify_node_configuration(name, [balancer], self._plugins.services.get(name)),
             verify_node_configuration(name, [balancer], None),
         )

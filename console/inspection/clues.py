@@ -12,6 +12,7 @@ from console.instances.service_group import ServiceGroup
 from console.ports.protocols import ShellError
 from console.ports.protocols.clues import ListsPaths, ReadsClues
 from console.ports.secrets import describe_plugin_failure, hide_secrets
+from console.system.tasks import run_together
 
 READ_TIMEOUT_S = 12.0
 MAX_CLUES_PER_PLUGIN = 40
@@ -43,7 +44,7 @@ async def read_clues(
         except Exception as failure:  # noqa: BLE001 - a plugin may raise anything
             return HostClues(node=node, problem=describe_plugin_failure(failure, READ_TIMEOUT_S))
 
-    answers = await asyncio.gather(*(ask(port) for port in ports if isinstance(port, ReadsClues)))
+    answers = await run_together(*(ask(port) for port in ports if isinstance(port, ReadsClues)))
     if not answers:
         return HostClues(node=node, problem=f"no plugin can ask {node}: check [shell] and [facts] in the cluster file")
     problems = dict.fromkeys(mask(answer.problem) for answer in answers if answer.problem)

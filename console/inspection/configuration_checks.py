@@ -13,6 +13,7 @@ from console.ports.protocols import Refused, ShellError, VerifiesConfiguration
 from console.ports.protocols.declaration import UNSUPPORTED_REASON
 from console.ports.protocols.node import NamesProgram
 from console.ports.secrets import describe_plugin_failure, hide_secrets
+from console.system.tasks import run_together
 from console.values.reason import ReasonCode, classify
 
 TEST_TIMEOUT_S = 12.0
@@ -35,7 +36,7 @@ async def verify_node_configuration(
     of the next start. The load balancer decides only what the service could not test.
     """
     services = service.members if isinstance(service, ServiceGroup) else [service]
-    service_results, program_results = await asyncio.gather(
+    service_results, program_results = await run_together(
         _test_all(node, services, timeout_s), _test_all(node, programs, timeout_s)
     )
     results = [result for _, result in service_results]
@@ -67,10 +68,12 @@ async def read_program_name(plugin: object, timeout_s: float = TEST_TIMEOUT_S) -
     return ""
 
 
-async def _test_all(node: str, plugins: Sequence[object], timeout_s: float) -> list[tuple[str, Verification | None]]:
+async def _test_all(
+    node: str, plugins: Sequence[object], timeout_s: float
+) -> tuple[tuple[str, Verification | None], ...]:
     """The name of the program and the result, for each plugin."""
-    return await asyncio.gather(
-        *(asyncio.gather(read_program_name(each, timeout_s), _test(node, each, timeout_s)) for each in plugins)
+    return await run_together(
+        *(run_together(read_program_name(each, timeout_s), _test(node, each, timeout_s)) for each in plugins)
     )
 
 

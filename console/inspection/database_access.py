@@ -12,6 +12,7 @@ from console.instances.service_group import ServiceGroup
 from console.ports.capabilities import supports
 from console.ports.protocols import ReadsDatabaseAccess, ShellError
 from console.ports.secrets import describe_plugin_failure, hide_secrets
+from console.system.tasks import run_together
 
 MAX_ASKED_SERVERS = 24
 READ_TIMEOUT_S = 10.0
@@ -43,7 +44,7 @@ async def read_database_access(
         except Exception as error:  # noqa: BLE001 - a plugin may raise anything
             return DatabaseAccess(server=name, paths_problem=describe_plugin_failure(error, READ_TIMEOUT_S))
 
-    return tuple(await asyncio.gather(*map(ask, choose_servers(snapshot, plugins.shell_name_by_node))))
+    return await run_together(*map(ask, choose_servers(snapshot, plugins.shell_name_by_node)))
 
 
 def choose_servers(snapshot: Snapshot, shell_name_by_node: Mapping[str, str]) -> list[AppServer]:

@@ -8,6 +8,7 @@ from console.cluster.identity.address import is_ip, normalize_host, split
 from console.cluster.snapshot import Snapshot
 from console.cluster.views import ResolvedHostsView
 from console.ports.protocols import Shell
+from console.system.tasks import run_together
 
 DNS_TIMEOUT_S = 2.0
 HOST_LOOKUP_TIMEOUT_S = 5.0
@@ -29,7 +30,7 @@ def list_hosts_to_resolve(snapshot: Snapshot) -> set[str]:
 async def resolve_hosts(hosts: Iterable[str]) -> ResolvedHostsView:
     """The addresses of these hosts; names that do not resolve within DNS_TIMEOUT_S are left out."""
     names = sorted(hosts)
-    results = await asyncio.gather(*map(_resolve, names))
+    results = await run_together(*map(_resolve, names))
     return ResolvedHostsView(addresses=tuple((name, ips) for name, ips in zip(names, results, strict=True) if ips))
 
 

@@ -19,7 +19,7 @@ from console.inspection.running import read_operations
 from console.instances.plugin_instances import PluginInstances
 from console.ports.capabilities import supports
 from console.ports.protocols import ListsOperations
-from console.system.tasks import TaskOwner
+from console.system.tasks import TaskOwner, run_together
 
 PERIOD_S = 24 * 3600.0
 """A process may have ended hours before anyone opens a console. The readers limit the size."""
@@ -142,7 +142,7 @@ class EvidenceGatherer:
                     report.add_operations(result, datetime.now(UTC))
                 self._note_answer()
 
-        await asyncio.gather(ask_for_logs(), ask_for_clues(), ask_for_operations())
+        await run_together(ask_for_logs(), ask_for_clues(), ask_for_operations())
 
     def _note_answer(self) -> None:
         self._selected_for = None

@@ -11,6 +11,7 @@ from console.cluster.identity.shell_names import strip_jump_hosts
 from console.instances.plugin_instances import PluginInstances
 from console.ports.capabilities import supports
 from console.ports.protocols import HostKey, ProvidesTunnel, Route, Shell, ShellError, TrustsHosts
+from console.system.tasks import run_together
 from console.values.immutable import Immutable
 
 HOST_TIMEOUT_S = 20.0
@@ -71,7 +72,7 @@ async def list_hosts(plugins: PluginInstances) -> HostList:
 async def inspect_hosts(plugins: PluginInstances) -> tuple[HostReport, ...]:
     """Read all hosts concurrently; errors are in their reports."""
     hosts = await list_hosts(plugins)
-    return tuple(await asyncio.gather(*(_inspect_host(plugins, hosts, host) for host in hosts.connection_order)))
+    return await run_together(*(_inspect_host(plugins, hosts, host) for host in hosts.connection_order))
 
 
 async def _inspect_host(plugins: PluginInstances, hosts: HostList, host: str) -> HostReport:
@@ -103,7 +104,7 @@ async def find_missing_rights(plugins: PluginInstances, nodes: tuple[str, ...]) 
     """The missing rights for the service and the size of these nodes, as their plugins report them."""
     problems: list[str] = []
     for ports in (plugins.services, plugins.size_plugins, plugins.failover_plugins):
-        views: list[Any] = await asyncio.gather(*(ports[node].look() for node in nodes if node in ports))
+        views: tuple[Any, ...] = await run_together(*(ports[node].look() for node in nodes if node in ports))
         problems += [view.forbidden for view in views if view.forbidden]
     return tuple(dict.fromkeys(problems))
 

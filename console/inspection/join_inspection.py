@@ -1,6 +1,5 @@
 """What is asked of the hosts before a node is added."""
 
-import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
@@ -13,6 +12,7 @@ from console.inspection.machine_check import find_shell_name
 from console.instances.plugin_instances import PluginInstances
 from console.ports.capabilities import supports
 from console.ports.protocols import ComparesNewMembers, ShellError
+from console.system.tasks import run_together
 
 
 class JoinInspector:
@@ -31,7 +31,7 @@ class JoinInspector:
     async def inspect(self, request: InspectionRequest) -> Inspection:
         """Raises Refused."""
         if request.joining_role == "app":
-            ips, _ = await asyncio.gather(self._resolve(request.member), self._follow_repair(request.member))
+            ips, _ = await run_together(self._resolve(request.member), self._follow_repair(request.member))
             return Inspection(request=request, ip_by_balancer=ips)
         if supports(replica_set := self._plugins.replica_set, ComparesNewMembers):
             return Inspection(request=request, preparation=await replica_set.compare_new_member(request.member))
@@ -51,7 +51,7 @@ class JoinInspector:
         if node is None or is_ip(host := split(node.address)[0]):
             return ()
         balancers = [balancer.name for balancer in snapshot.balancers if any(pool.needs_ip for pool in balancer.pools)]
-        ips = await asyncio.gather(*(self._resolve_for(balancer, host) for balancer in balancers))
+        ips = await run_together(*(self._resolve_for(balancer, host) for balancer in balancers))
         return tuple(zip(balancers, ips, strict=True))
 
     async def _resolve_for(self, balancer: str, host: str) -> str:

@@ -28,6 +28,7 @@ from console.instances.service_group import ServiceGroup
 from console.ports.capabilities import supports
 from console.ports.protocols import IdentifiesMachines, Refused, ShellError, UsesShell
 from console.ports.secrets import hide_secrets
+from console.system.tasks import run_together
 from console.values.reason import describe_timeout
 
 READ_TIMEOUT_S = 5.0
@@ -100,8 +101,8 @@ class MachineCheck:
         node = self._node
         if any(map(list_host_names, self._others)):
             reading = self._read(self._host, [node, *self._others])
-            machine, _ = await asyncio.gather(reading, self._resolve(self._others))
-        found = await asyncio.gather(*(self._is_machine_of(other, machine) for other in self._others))
+            machine, _ = await run_together(reading, self._resolve(self._others))
+        found = await run_together(*(self._is_machine_of(other, machine) for other in self._others))
         owners = [other for other, is_owner in zip(self._others, found, strict=True) if is_owner]
         if not owners:
             detail = f"SSH leads to {machine.hostname}, which has no other node's address"

@@ -13,6 +13,7 @@ from console.instances.plugin_instances import PluginInstances
 from console.ports.protocols import RawDocument, TellsRaw
 from console.ports.secrets import describe_plugin_failure, hide_secrets
 from console.system.error import OperatorError
+from console.system.tasks import run_together
 from console.values.immutable import Immutable
 from console.values.masking import mask_settings
 
@@ -44,7 +45,7 @@ async def read_raw_output(
         raise OperatorError(_describe_unknown(layout, node))
     at = datetime.now(UTC)
     start_s = time.monotonic()
-    results = await asyncio.gather(*(_read(label, port, node) for label, port in ports))
+    results = await run_together(*(_read(label, port, node) for label, port in ports))
     duration_s = time.monotonic() - start_s
     documents = (truncate_document(redact_document(doc, secrets)) for docs in results for doc in docs[:MAX_DOCUMENTS])
     return RawOutput(node=node, read_at=at, duration_s=duration_s, documents=tuple(documents))

@@ -11,6 +11,7 @@ from console.ports.capabilities import supports
 from console.ports.protocols import ListsOperations, Refused
 from console.ports.secrets import describe_plugin_failure, hide_secrets
 from console.system.error import OperatorError
+from console.system.tasks import run_together
 
 POLL_INTERVAL_S = 2.0
 
@@ -25,7 +26,7 @@ async def read_operations(plugins: PluginInstances, snapshot: Snapshot, member: 
         raise OperatorError(
             f"no member with data '{member}'; {format_name_suggestion(member, names)}there are: {', '.join(names)}"
         )
-    return await asyncio.gather(*(_read_member(plugin, name) for name in ([member] if member else names)))
+    return list(await run_together(*(_read_member(plugin, name) for name in ([member] if member else names))))
 
 
 async def _read_member(plugin: ListsOperations, member: str) -> MemberOperations:

@@ -1,6 +1,5 @@
 """What is tested on the host of a node before an operation: its machine, its process and its configuration."""
 
-import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 
@@ -21,6 +20,7 @@ from console.ports.protocols import (
     Refused,
     VerifiesProcess,
 )
+from console.system.tasks import run_together
 
 START_TEST_TIMEOUT_S = 8.0
 """A start is often a repair, which must not wait long for a test."""
@@ -56,13 +56,13 @@ class StopInspector:
             return Inspection(request=request, verification=result)
         first_role = next(iter(programs), "")
         listener = self._describe_listener(snapshot, node)
-        process, configuration = await asyncio.gather(
+        process, configuration = await run_together(
             _verify_process(service, listener, programs.get(first_role)),
             verify_node_configuration(name, [*programs.values()], service),
         )
         if programs and "app" in node.roles and process.is_passed is False:  # it may be the application's service
             del programs[first_role]
-            process, configuration = await asyncio.gather(
+            process, configuration = await run_together(
                 _verify_process(service, listener), verify_node_configuration(name, [*programs.values()], service)
             )
         return Inspection(request=request, stop=StopFacts(process=process, configuration=configuration))

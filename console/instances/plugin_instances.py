@@ -39,7 +39,7 @@ from console.ports.protocols import (
 from console.ports.protocols.declaration import CAPABILITIES, UNSUPPORTED_REASON, ProtocolT
 from console.ports.secrets import Secret, resolve_secret
 from console.ports.sudo_passwords import get_sudo_passwords
-from console.system.tasks import CANCEL_INTERVAL_S, TaskOwner
+from console.system.tasks import CANCEL_INTERVAL_S, TaskOwner, run_together
 from console.toml.decode import InvalidValueError, decode_table
 from console.values.immutable import Immutable
 from console.values.masking import find_query_secrets
@@ -241,7 +241,7 @@ class PluginInstances(Immutable, kw_only=True):
     async def list_permissions(self, use: Use) -> list[Permission]:
         """The permissions that all plugins need."""
         ports = (port for port in self._list_ports() if isinstance(port, TellsPermissions))
-        answers = await asyncio.gather(*(port.permissions(use) for port in ports))
+        answers = await run_together(*(port.permissions(use) for port in ports))
         permissions = [permission for answer in answers for permission in answer]
         answered_hosts = {permission.host for permission in permissions if permission.text}
         silent_hosts = {permission.host for permission in permissions if permission.problem} - answered_hosts
@@ -252,7 +252,7 @@ class PluginInstances(Immutable, kw_only=True):
         shells = {} if isinstance(self.host_facts, ReadsLogs) else self.shell_name_by_node
         nodes = (node for node, shell in shells.items() if strip_jump_hosts(shell) not in silent_hosts)
         requests = (LogRequest(node=node, period_s=0, replica_set=self.replica_set) for node in nodes)
-        answers = await asyncio.gather(*(self.get_log_reader().list_log_permissions(request) for request in requests))
+        answers = await run_together(*(self.get_log_reader().list_log_permissions(request) for request in requests))
         return [permission for answer in answers for permission in answer]
 
     async def close(self) -> None:

@@ -22,7 +22,7 @@ from console.cluster.service.comparison import has_too_many_failures
 from console.cluster.service.probe_slowdown import ProbeSlowdownDetector
 from console.cluster.snapshot import Probe, ProbeFailure, SuccessState, Traffic
 from console.ports.protocols import ProbePort, ProbeReply, ProbesOtherAddress
-from console.system.tasks import TaskOwner
+from console.system.tasks import TaskOwner, run_together
 from console.values.reason import ReasonCode, classify
 
 PROBES_PER_ROUND = 4
@@ -206,7 +206,7 @@ class Prober:
             elif not any(map(_is_rate_limited, self._list_failures())):
                 await asyncio.sleep(RATE_LIMIT_PAUSE_S)
                 requests.append(tasks.start(name, self.send_request()))
-            return await asyncio.gather(*requests)
+            return list(await run_together(*requests))
 
     def _judge_refusal(self, reply: ProbeReply) -> ProbeReply:
         """A refusal is a failure once the address has succeeded: 403 after 200 is one, 401 from the start is not."""

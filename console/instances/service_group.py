@@ -1,6 +1,5 @@
 """Several services of one node, such as PHP-FPM and a web server, used as one."""
 
-import asyncio
 from collections.abc import Mapping, Sequence
 
 from msgspec.structs import replace
@@ -20,6 +19,7 @@ from console.ports.protocols import (
     VerifiesProcess,
 )
 from console.ports.protocols.declaration import UNSUPPORTED_REASON
+from console.system.tasks import run_together
 
 
 class ServiceGroup:
@@ -37,7 +37,7 @@ class ServiceGroup:
         return self._services
 
     async def look(self) -> ServiceView:
-        views = await asyncio.gather(*(service.look() for service in self._services.values()))
+        views = await run_together(*(service.look() for service in self._services.values()))
         states = {view.state for view in views}
         mixed = ServiceState.UNKNOWN if ServiceState.UNKNOWN in states else ServiceState.PARTIAL
         has_unread = any(view.state is ServiceState.UNKNOWN and not view.restarting for view in views)
@@ -66,7 +66,7 @@ class ServiceGroup:
     async def verify_process(self, process: NodeProcess) -> Verification:
         """One of its services must run the process."""
         testers = [service for service in self._services.values() if isinstance(service, VerifiesProcess)]
-        results = await asyncio.gather(*(service.verify_process(process) for service in testers))
+        results = await run_together(*(service.verify_process(process) for service in testers))
         if result := _find_first(results, (True, False, None)):
             return result
         raise Refused(UNSUPPORTED_REASON)
@@ -74,7 +74,7 @@ class ServiceGroup:
     async def verify_configuration(self, node: str) -> Verification | None:
         """Each of its services must be able to start."""
         testers = [service for service in self._services.values() if isinstance(service, VerifiesConfiguration)]
-        results = await asyncio.gather(*(service.verify_configuration(node) for service in testers))
+        results = await run_together(*(service.verify_configuration(node) for service in testers))
         return combine_verifications(results)
 
     async def permissions(self, use: Use) -> list[Permission]:

@@ -13,7 +13,6 @@ Example: lb1 answers under the site's name, and the certificate of lb2 has expir
 refuse connections to their own addresses and listen on the virtual one, both are not checked by rule 3.
 """
 
-import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from enum import IntEnum, auto
 from ipaddress import ip_address
@@ -25,6 +24,7 @@ from console.instances.prober import Prober, is_conclusive_failure
 from console.ports.capabilities import supports
 from console.ports.protocols import ListsListeners, ProbeReply, ProbesOtherAddress
 from console.ports.secrets import hide_secrets
+from console.system.tasks import run_together
 from console.values.freshness import get_reason
 from console.values.immutable import Immutable
 
@@ -93,14 +93,14 @@ class StandbyProber:
         return list(results.values())
 
     async def _run_round(self, hosts: Sequence[FailoverStatus]) -> list[StandbyResult]:
-        groups = await asyncio.gather(
+        groups = await run_together(
             *(self._run_site_probe(prober, hosts) for prober in self._site_probers), self._run_own_probes(hosts)
         )
         results = [result for group in groups for result in group]
         return [_choose_result(host.node, results) for host in hosts]
 
     async def _run_site_probe(self, prober: Prober, hosts: Sequence[FailoverStatus]) -> list[StandbyResult]:
-        samples = await asyncio.gather(*(self._take_sample(prober, host) for host in hosts))
+        samples = await run_together(*(self._take_sample(prober, host) for host in hosts))
         results = []
         for sample in samples:
             peers = _list_peers(sample, samples)
@@ -120,7 +120,7 @@ class StandbyProber:
     async def _run_own_probes(self, hosts: Sequence[FailoverStatus]) -> list[StandbyResult]:
         """The probes that the cluster file gives to single load balancers."""
         hosts = [host for host in hosts if host.node in self._own_probers]
-        replies = await asyncio.gather(*(self._count(h.node, self._own_probers[h.node].port.look()) for h in hosts))
+        replies = await run_together(*(self._count(h.node, self._own_probers[h.node].port.look()) for h in hosts))
         samples = [_Sample(host, reply) for host, reply in zip(hosts, replies, strict=True)]
         return [_judge(sample, (), [peer.reply for peer in _list_peers(sample, samples)]) for sample in samples]
 
@@ -130,7 +130,7 @@ class StandbyProber:
         if not (supports(plugin, ListsListeners) and supports(prober.port, ProbesOtherAddress)):
             return _Sample(host, await request)
         port = prober.port.get_port()
-        reply, listeners = await asyncio.gather(request, plugin.list_listeners(port))
+        reply, listeners = await run_together(request, plugin.list_listeners(port))
         return _Sample(host, reply, port, listeners)
 
     async def _count(self, node: str, request: Awaitable[ProbeReply]) -> ProbeReply:

@@ -8,6 +8,7 @@ from contextlib import suppress
 from console.lab.layout import NODES, Layout, Node
 from console.system.files import write_atomically
 from console.system.imports import import_without_warnings
+from console.system.tasks import run_together
 
 with import_without_warnings():
     import asyncssh
@@ -94,7 +95,7 @@ async def _wait_for_exit(child: asyncio.subprocess.Process, process: asyncssh.SS
     assert child.stdout
     assert child.stderr
     # No separate EOF after stdout: some clients would close before they receive stderr and the exit status.
-    await asyncio.gather(_copy(child.stdout, process.stdout), _copy(child.stderr, process.stderr))
+    await run_together(_copy(child.stdout, process.stdout), _copy(child.stderr, process.stderr))
     return await child.wait()
 
 

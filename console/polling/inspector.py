@@ -9,7 +9,7 @@ from console.polling.source import READ_TIMEOUT_S
 from console.ports.protocols import DiskPort, InspectsMembers, Refused
 from console.ports.protocols.declaration import UNSUPPORTED_REASON
 from console.ports.secrets import describe_error, hide_secrets
-from console.system.tasks import TaskOwner
+from console.system.tasks import TaskOwner, run_together
 from console.values.reason import describe_timeout
 
 PLANNING_READ_INTERVAL_S = 5.0
@@ -52,12 +52,12 @@ class Inspector:
 
     async def read_all(self, requests: Iterable[InspectionRequest | None]) -> None:
         """Read them side by side, each once."""
-        await asyncio.gather(*map(self.read, set(filter(None, requests))))
+        await run_together(*map(self.read, set(filter(None, requests))))
 
     async def read(self, request: InspectionRequest) -> None:
         """Read now; a failure is published as the problem of the inspection."""
         if request.parts:
-            await asyncio.gather(*(self.read(part) for part in request.parts if part.parts or self._get_plugin(part)))
+            await run_together(*(self.read(part) for part in request.parts if part.parts or self._get_plugin(part)))
             self._ended_s[request] = time.monotonic()
             await self._publish(Inspection(request=request), self._ended_s[request])
             return

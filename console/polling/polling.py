@@ -33,7 +33,7 @@ from console.polling.standbys import StandbySource
 from console.polling.starvation import TICK_INTERVAL_S, StallDetector
 from console.ports.capabilities import supports
 from console.ports.protocols import KeepsLease, ProbeReply, ReplicaSetPort
-from console.system.tasks import RESTART_DELAY_S, TaskOwner, report_failure
+from console.system.tasks import RESTART_DELAY_S, TaskOwner, report_failure, run_together
 from console.values.freshness import is_not_read_yet
 from console.values.reason import ReasonCode, classify
 
@@ -351,7 +351,7 @@ class Poller:
         # A source that has not answered by then is unknown in the snapshot.
         with suppress(TimeoutError):
             async with asyncio.timeout(REFRESH_TIMEOUT_S):
-                await asyncio.gather(self._read_members(), self._wait_for_reads(start_s, due))
+                await run_together(self._read_members(), self._wait_for_reads(start_s, due))
         return await self._resolve_snapshot()
 
     def record_planning(self, node: str) -> None:

@@ -25,7 +25,7 @@ from textual.widgets import Button, Input
 from console.cluster.text import clean
 from console.config.clusterfile import ClusterFile, ClusterFileError
 from console.system.error import OperatorError
-from console.system.tasks import TaskOwner
+from console.system.tasks import TaskOwner, run_together
 from console.tui import create_fleet_view, create_navigator, last_state, open_archive
 from console.tui.commands import make_bindings
 from console.tui.failsafe import FailSafeApp, describe_crash
@@ -424,7 +424,7 @@ class Console(FailSafeApp):
         if self._first_read:
             await asyncio.wait([self._first_read])
         self.live_feed.archive = open_archive(session.file, self.journal_folder)
-        await asyncio.gather(session.refresh(), self._find_interrupted(), self.live_feed.load_charts())
+        await run_together(session.refresh(), self._find_interrupted(), self.live_feed.load_charts())
         self.live_feed.publish(session.snapshot)
         self.live_feed.start_recording()
         gc.set_threshold(GC_THRESHOLD)

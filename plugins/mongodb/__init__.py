@@ -101,7 +101,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         views: dict[str, api.MemberView] = {}
         while unread := [watch for address, watch in self._watches.items() if address not in views]:
             # The configuration that these members return may contain spare members that have joined.
-            views |= {view.address: view for view in await asyncio.gather(*(watch.refresh() for watch in unread))}
+            views |= {view.address: view for view in await api.run_together(*(watch.refresh() for watch in unread))}
         if self._prober:
             await self._prober.wait_for_first_result()
         return tuple(self._watches[address].view for address in views)  # the answers of others may explain a failure
@@ -214,7 +214,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
 
     async def _close_clients(self) -> None:
         watches = self._watches.values()
-        await asyncio.gather(self._spares.close(), self.lease.close(), *(watch.close() for watch in watches))
+        await api.run_together(self._spares.close(), self.lease.close(), *(watch.close() for watch in watches))
 
     def _start(self) -> None:
         if not self._is_started and not self._closing.is_set():
@@ -293,7 +293,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         self._start()
         await wait_for_tunnel(self._tunnel, self._addresses)
         logins = self._users.monitor_login, self._users.operator_login
-        await asyncio.gather(*map(self._users.detect_auth_database, logins))
+        await api.run_together(*map(self._users.detect_auth_database, logins))
         control = await self._users.has_access_control()
         refused = self._users.is_login_refused
         roles = make_replica_set_permission(use, *logins, self._uri.options, control, is_login_refused=refused)

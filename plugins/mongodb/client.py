@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from pymongo import AsyncMongoClient, MongoClient
 from pymongo.errors import PyMongoError
 
-from console.api import Immutable, Secret, TaskOwner
+from console.api import Immutable, Secret, TaskOwner, run_together
 
 from .errors import AUTHENTICATION_FAILED_CODE, DRIVER_ERRORS, get_error_code
 from .uri import FILE_OPTIONS
@@ -73,7 +73,7 @@ async def log_in_meanwhile(*clients: Client) -> AsyncIterator[None]:
 
 async def close_clients(*clients: Client) -> None:
     """Side by side, as each needs a round trip. Closing one of them again sends nothing."""
-    await asyncio.gather(*(client.close() for client in clients))
+    await run_together(*(client.close() for client in clients))
 
 
 ClientOptions = Mapping[str, Any]

@@ -17,7 +17,7 @@ import msgspec
 from bson import Timestamp
 from pymongo.errors import PyMongoError
 
-from console.api import Refused, wait_until
+from console.api import Refused, run_together, wait_until
 
 from .client import Client
 from .configuration import Document
@@ -114,7 +114,7 @@ async def _pause_chained(primary: Client, ready: Sequence[Follower], majority: i
     if not to_pause:
         return
     start_s = time.monotonic()
-    await asyncio.gather(*(follower.send_sync_from_command() for follower in to_pause))
+    await run_together(*(follower.send_sync_from_command() for follower in to_pause))
     # They check their source at the next oplog entry, so write one now in case there are few writes.
     await primary.admin.command("appendOplogNote", 1, data={"watchkeeper": OPLOG_NOOP_MESSAGE})
     await asyncio.sleep(start_s + STEP_DOWN_DELAY_S - time.monotonic())
@@ -172,11 +172,11 @@ async def _read_write_majority(primary: Client) -> int:
 
 async def _list_unready(primary: Client, followers: Sequence[Follower]) -> list[Follower]:
     """Members that did not report their source twice, or have not applied the Primary's last write in time."""
-    before = await asyncio.gather(*(follower.read_status() for follower in followers))
+    before = await run_together(*(follower.read_status() for follower in followers))
     await asyncio.sleep(SYNC_SOURCE_SETTLE_TIME_S)
     last_write = _get_applied_optime(await primary.admin.command("replSetGetStatus"))
     await asyncio.sleep(CATCH_UP_WAIT_S)
-    after = await asyncio.gather(*(follower.read_status() for follower in followers))
+    after = await run_together(*(follower.read_status() for follower in followers))
     return [
         follower
         for follower, (first, _), (second, applied) in zip(followers, before, after, strict=True)

@@ -22,6 +22,7 @@ from console.api import (
     Traffic,
     WriteProbe,
     classify,
+    run_together,
     strip_measurements,
     wait_for_shared,
 )
@@ -339,7 +340,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         try:
             await self._calls.finish()
         finally:
-            await asyncio.gather(*(client.close() for client in (self._main, self._anonymous) if client))
+            await run_together(*(client.close() for client in (self._main, self._anonymous) if client))
 
     def _explain_no_answer(self) -> tuple[Health, str]:
         """Why there is no answer yet; a member that requires TLS or rejects the certificate closes the connection.

@@ -84,7 +84,7 @@ class SpareMemberReader:
         spare = api.SpareMember(name=name, address=address)
         if address in members.values() or name in members:
             return api.SpareView(itself=replace(spare, reason="already a member of the replica set"))
-        state, reached = await asyncio.gather(
+        state, reached = await api.run_together(
             self._read_with_databases(spare), self._test_connections(address, members)
         )
         return api.SpareView(itself=replace(state, reached_by=reached))
@@ -189,7 +189,7 @@ class SpareMemberReader:
         shells = self._context.shells
         hosts = self._context.hosts
         names = [name for name in members if name in hosts] if shells else []
-        results = await asyncio.gather(*(can_connect(shells.on(hosts[name]), address) for name in names if shells))
+        results = await api.run_together(*(can_connect(shells.on(hosts[name]), address) for name in names if shells))
         return tuple((name, ok) for name, ok in zip(names, results, strict=True) if ok is not None)
 
 

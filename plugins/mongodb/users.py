@@ -1,13 +1,12 @@
 """The configured users of a replica set: authenticated clients, and the rights of each user."""
 
-import asyncio
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from functools import partial
 
 from pymongo.errors import ConnectionFailure, PyMongoError
 
-from console.api import Health, MemberState, ReasonCode, Refused, Right, classify
+from console.api import Health, MemberState, ReasonCode, Refused, Right, classify, run_together
 
 from . import rights
 from .client import Client, Login, make_client, make_read_client
@@ -84,7 +83,7 @@ class DatabaseUsers:
 
     async def has_access_control(self) -> bool | None:
         """Whether any member requires a login; None if no member answers."""
-        await asyncio.gather(*(watch.requires_login() for watch in self._watches.values()))
+        await run_together(*(watch.requires_login() for watch in self._watches.values()))
         answers = {watch.access_control for watch in self._watches.values()} - {None}
         return any(answers) if answers else None
 
@@ -115,7 +114,7 @@ class DatabaseUsers:
         if login:
             options = self._options
             timeout_s = self._settings.deadline_s
-            await asyncio.gather(
+            await run_together(
                 *(login.detect_auth_database(address, options, timeout_s) for address in self._addresses)
             )
 

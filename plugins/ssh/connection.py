@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, nullcontext, suppress
 from typing import Any, cast
 
-from console.api import Completed, Reason, ReasonCode, ShellError, TaskOwner, classify, wait_for_shared
+from console.api import Completed, Reason, ReasonCode, ShellError, TaskOwner, classify, run_together, wait_for_shared
 from plugins._shared.host.output import read_output
 from plugins.ssh.errors import explain_connect_error, explain_jump_error, explain_socket_error
 
@@ -262,7 +262,7 @@ async def _run_command(
         if stdin:
             process.stdin.write(stdin)
             process.stdin.write_eof()
-        stdout, stderr = await asyncio.gather(*map(read_output, streams))
+        stdout, stderr = await run_together(*map(read_output, streams))
         await process.wait_closed()
     finally:
         process.close()

@@ -3,7 +3,7 @@
 import asyncio
 import logging
 
-from console.api import HostKey, Refused, Route, ShellError, SudoPasswords
+from console.api import HostKey, Refused, Route, ShellError, SudoPasswords, run_together
 
 from . import trust
 from .connection import HostConnection
@@ -67,4 +67,4 @@ class HostConnections:
 
     async def close(self) -> None:
         await self.sudo.close()
-        await asyncio.gather(*(host.close() for host in self._hosts.values()))
+        await run_together(*(host.close() for host in self._hosts.values()))

@@ -16,7 +16,7 @@ from console.change.engine.run import Run, RunExecutor
 from console.change.model.client_impact import ClientImpact, compare_readings, read_service
 from console.ports.capabilities import supports
 from console.ports.protocols import ProbesWritesOnDemand
-from console.system.tasks import TaskOwner
+from console.system.tasks import TaskOwner, run_together
 from console.system.waiting import wait_until
 from console.values.outcome import Outcome
 
@@ -119,7 +119,7 @@ class _Measurement:
         self._ended_s = 0.0
 
     async def start(self) -> None:
-        await asyncio.gather(*map(self._start_series, (*self._writes, *self._requests)))
+        await run_together(*map(self._start_series, (*self._writes, *self._requests)))
         self._tasks.start("timing a change", self._detect_suspension())
 
     async def wait_for_recovery(self, run: Run, minimum_s: float) -> None:

@@ -28,7 +28,7 @@ from console.cluster.snapshot import Finding
 from console.cluster.text import parse_digits, pluralize
 from console.ports.protocols import CopiedRecord, Forked, JournalCopy, NotKept
 from console.ports.secrets import describe_error
-from console.system.tasks import TaskOwner
+from console.system.tasks import TaskOwner, run_together
 from console.values.immutable import Immutable
 
 BATCH_TIMEOUT_S = 5.0
@@ -85,7 +85,7 @@ class JournalCopier(msgspec.Struct):
 
     async def sync_all(self) -> tuple[JournalCopyStatus, ...]:
         """Send every copy its missing records."""
-        return tuple(await asyncio.gather(*(self.sync(name) for name in self.copies)))
+        return await run_together(*(self.sync(name) for name in self.copies))
 
     async def _keep_syncing(self, name: str) -> None:
         while True:

@@ -20,6 +20,7 @@ from console.ports.plugins import Context
 from console.ports.protocols import ProbePort, Shells
 from console.ports.protocols.written import ReadsReplicaSetThroughTunnel
 from console.system.resolver import open_connection
+from console.system.tasks import run_together
 
 CONNECT_TIMEOUT_S = 2.0
 TUNNEL_TIMEOUT_S = 10.0
@@ -43,7 +44,7 @@ async def add_tls_settings(template: InitTemplate) -> tuple[InitTemplate, list[s
     servers = {get_check_address(machine.server): machine.server for machine, table in tables if "path" in table}
     async with open_shells(template) as context:
         tester = CertificateTester(template.authorities, template.ca_file, context.tunnel)
-        results = await asyncio.gather(*(tester.test(*key, server.check.host) for key, server in servers.items()))
+        results = await run_together(*(tester.test(*key, server.check.host) for key, server in servers.items()))
     tested = {key: result for key, result in zip(servers, results, strict=True) if result}
     # With one list for all servers, they share one table, and can exchange their certificates.
     pinned = sorted({result.fingerprint for result in tested.values() if result.fingerprint})
@@ -137,7 +138,7 @@ async def add_probes(template: InitTemplate, public_name: str = "", *, tries_bal
                     tables[url] = {key: value for key, value in table.items() if value}
     new = [table for url, table in tables.items() if not template.has_given_probe(url)]
     async with open_shells(template) as context:
-        probes = await asyncio.gather(*(_test_probe(table, template, context) for table in new))
+        probes = await run_together(*(_test_probe(table, template, context) for table in new))
     return replace(template, virtual_address_probe_results=probes)
 
 

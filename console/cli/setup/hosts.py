@@ -15,6 +15,7 @@ from console.cluster.layout import NodeLine
 from console.cluster.text import clean
 from console.ports.protocols import Refused, ShellError, Shells, TrustsHosts
 from console.ports.protocols.written import Inventory, ReadsInventory
+from console.system.tasks import run_together
 
 MAX_PARALLEL_LOGINS = 8
 """sshd refuses more than 10 by default, which matters on a jump host."""
@@ -51,9 +52,7 @@ class HostInventoryReader:
 
     async def read(self, nodes: Sequence[NodeLine], *, asks: bool) -> dict[str, Inventory]:
         """By name of node; a host that was not read has only a note."""
-        found = dict(
-            zip((node.name for node in nodes), await asyncio.gather(*map(self._read_node, nodes)), strict=True)
-        )
+        found = dict(zip((node.name for node in nodes), await run_together(*map(self._read_node, nodes)), strict=True))
         for node in nodes:
             if asks and not found[node.name].host_owns_node_address and isinstance(self._shells, TrustsHosts):
                 try:

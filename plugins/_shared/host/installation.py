@@ -1,6 +1,5 @@
 """Reads what must be equal on all application servers. Digests are computed on the host, and contents stay there."""
 
-import asyncio
 import hmac
 import posixpath
 import re
@@ -69,8 +68,8 @@ class LinuxInstallation:
             raise ValueError(f"task_servers: no node is named {api.join_names(unknown, 'or')}")
 
     async def look(self) -> api.Installation:
-        reads = asyncio.gather(*(self._read_item(kind, path) for kind, path in self._files))
-        items, runs_tasks = await asyncio.gather(reads, self._detect_tasks())
+        reads = api.run_together(*(self._read_item(kind, path) for kind, path in self._files))
+        items, runs_tasks = await api.run_together(reads, self._detect_tasks())
         return api.Installation(node=self._commands.node, items=tuple(items), runs_background_tasks=runs_tasks)
 
     def list_paths(self) -> list[str]:

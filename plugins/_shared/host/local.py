@@ -6,7 +6,7 @@ from asyncio.subprocess import PIPE, Process
 from collections.abc import Sequence
 from contextlib import suppress
 
-from console.api import Completed, ShellError, copy_safe_environment
+from console.api import Completed, ShellError, copy_safe_environment, run_together
 from plugins._shared.host.output import read_output
 
 
@@ -45,9 +45,10 @@ async def _communicate(process: Process, stdin: bytes) -> tuple[str, str]:
     assert process.stdin
     assert process.stdout
     assert process.stderr
-    stdout, stderr, *_ = await asyncio.gather(
-        read_output(process.stdout), read_output(process.stderr), _send(process.stdin, stdin), process.wait()
+    stdout, stderr, _ = await run_together(
+        read_output(process.stdout), read_output(process.stderr), _send(process.stdin, stdin)
     )
+    await process.wait()
     return stdout, stderr
 
 

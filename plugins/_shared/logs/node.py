@@ -128,7 +128,7 @@ class NodeLogs:
             excerpt = known or reading.make_excerpt(name or _name_service(self._scope), location)
             reads.append((service, excerpt, reading, rules))
         by_location.update(
-            (excerpt.location, excerpt) for excerpt in await asyncio.gather(*starmap(read_service, reads))
+            (excerpt.location, excerpt) for excerpt in await api.run_together(*starmap(read_service, reads))
         )
         return list(by_location.values())
 

@@ -96,7 +96,7 @@ class _NextStart:
             return self._refuse(defects)
         if move := await self._describe_data_move():
             return self._refuse([move], DATA_MOVE_FIX)
-        defects, files = await asyncio.gather(
+        defects, files = await api.run_together(
             find_address_defects(self._reader.host, self._written, self._running, self._membership),
             self._reader.read(list_named_files(self._written, unit)),
         )
@@ -159,7 +159,7 @@ class _NextStart:
         for file in new:
             if own := get_key_digests(file):
                 peers = self._membership.peers
-                digests = await asyncio.gather(*(read_loaded_keys(peer, self._reader.salt) for peer in peers))
+                digests = await api.run_together(*(read_loaded_keys(peer, self._reader.salt) for peer in peers))
                 known = [peer.name for peer, keys in zip(peers, digests, strict=True) if keys]
                 if known and all(map(own.isdisjoint, digests)):
                     defects.append(f"{file.label} does not have the key of {api.join_names(known)}")

@@ -51,7 +51,7 @@ class OldDataFinder:
 
     async def list_old_data(self) -> list[api.OldData]:
         """What is known, after the members that are due have been read."""
-        await asyncio.gather(*map(self._read_if_due, self._members))
+        await api.run_together(*map(self._read_if_due, self._members))
         return [reading.old_data for reading in self._readings.values() if reading.old_data]
 
     def forget(self, member: str) -> None:

@@ -1,6 +1,5 @@
 """The sudo rules for maintenance. They are found without a database login, which may not exist yet."""
 
-import asyncio
 import re
 
 from msgspec.structs import replace
@@ -61,7 +60,7 @@ CONFIG_EDIT_SUDO_RULES = OptionalSudoRules(
 async def list_host_permissions(context: api.Context) -> list[api.Permission]:
     """The rules for all members that have a shell."""
     nodes = [node.name for node in context.lines if "member" in node.roles and node.name in context.hosts]
-    groups = await asyncio.gather(*(_list_permissions(MemberHost(node, context)) for node in nodes if context.shells))
+    groups = await api.run_together(*(_list_permissions(MemberHost(node, context)) for node in nodes if context.shells))
     return [permission for group in groups for permission in group]
 
 

@@ -97,7 +97,7 @@ class MaintenanceMixin(RunningOperationsMixin):
         from .next_start.membership import read_membership
         from .next_start.unit import read_unit
 
-        unit, membership = await asyncio.gather(
+        unit, membership = await api.run_together(
             read_unit(host, host.units), read_membership(self._access, member, self._uri.set_name, address)
         )
         return await compare_with_members(host, unit, membership)

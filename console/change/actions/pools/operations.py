@@ -231,7 +231,7 @@ class DeleteServers(Immutable, _PoolChange, Operation, tag="DeleteServers"):
         async def delete(entry: BackendServer) -> None:
             await plugins.require_capability(AddsServers, entry.balancer).delete_server(entry.backend, entry.server)
 
-        _raise_first(await asyncio.gather(*map(delete, self.backend_servers), return_exceptions=True))
+        _raise_first(await asyncio.gather(*map(delete, self.backend_servers), return_exceptions=True))  # noqa: TID251
 
     def _list_commands(self, plugins: PluginInstances) -> Iterator[tuple[BackendServer, str]]:
         for entry in self.backend_servers:
@@ -273,7 +273,7 @@ async def _apply_side_by_side(sequences: Iterable[Iterator[Awaitable[None]]], be
             except (Refused, Unclear) as failure:
                 failures.append(failure)
 
-    errors = await asyncio.gather(*map(apply, sequences), return_exceptions=True)
+    errors = await asyncio.gather(*map(apply, sequences), return_exceptions=True)  # noqa: TID251
     _raise_first([*errors, *failures])
 
 

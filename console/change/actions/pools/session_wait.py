@@ -15,6 +15,7 @@ from console.instances.plugin_instances import PluginInstances
 from console.ports.capabilities import supports
 from console.ports.protocols import FindsOldWorkers, OldWorkers
 from console.ports.secrets import describe_error
+from console.system.tasks import run_together
 from console.values.immutable import Immutable
 
 GRACE_PERIOD_S = 30.0
@@ -93,7 +94,7 @@ class SessionDrainMonitor:
         for pool in filter(None, (find_pool_member(snapshot, entry) for entry in self._proof.backend_servers)):
             pools.setdefault(pool.balancer, []).append(pool)
         if time.monotonic() - self._last_read_s >= POLL_INTERVAL_S:
-            await asyncio.gather(*(self._read_workers(name, entries) for name, entries in pools.items()))
+            await run_together(*(self._read_workers(name, entries) for name, entries in pools.items()))
             self._last_read_s = time.monotonic()
         reasons = [reason for name, entries in pools.items() if (reason := self._find_reason(name, entries, since_s))]
         text = "; ".join(reason.text for reason in reasons)

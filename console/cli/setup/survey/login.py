@@ -1,6 +1,5 @@
 """Finds the name under which SSH reaches the machine that has an address."""
 
-import asyncio
 from collections.abc import Sequence
 from typing import Protocol
 
@@ -11,6 +10,7 @@ from console.cli.setup.survey.host import Host
 from console.cluster.identity.address import join_address
 from console.cluster.identity.machines import has_hostname
 from console.ports.protocols import IdentifiesMachines, ShellError, Shells, TrustsHosts
+from console.system.tasks import run_together
 from console.values.reason import ReasonCode, classify
 
 DEFAULT_SSH_PORT = 22
@@ -29,7 +29,7 @@ async def find_login(shells: SshShells, host: Host, destinations: Sequence[str],
     if first.machine:
         return first
     others = [*destinations[1:], *await _list_like_referrer(shells, host, destinations[0], referrer)]
-    attempts = [first, *await asyncio.gather(*(try_login(shells, host, other) for other in others))]
+    attempts = [first, *await run_together(*(try_login(shells, host, other) for other in others))]
     if not any(attempt.machine or has_untrusted_key(attempt) for attempt in attempts):
         attempts.append(await try_login(shells, host, f"{referrer.destination},{destinations[0]}"))
     return min(attempts, key=lambda attempt: (not attempt.machine, not has_untrusted_key(attempt)))
@@ -79,7 +79,7 @@ async def confirm_login(shells: SshShells, host: Host, *, asks: bool) -> Host:
 async def _list_like_referrer(shells: SshShells, host: Host, tried: str, referrer: Host) -> list[str]:
     """The destination with the user and port that work on the other host, unless these were tried."""
     try:
-        own, other = await asyncio.gather(shells.route(tried), shells.route(referrer.destination))
+        own, other = await run_together(shells.route(tried), shells.route(referrer.destination))
     except ShellError:
         return []
     if (own.user, own.port) == (other.user, other.port):

@@ -1,6 +1,5 @@
 """The second tier: the backends of the application, its servers, and its settings there."""
 
-import asyncio
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
@@ -17,6 +16,7 @@ from console.cluster.text import join_names
 from console.config.init_template import InitTemplate
 from console.ports.protocols.written import WrittenApplication, WrittenServer
 from console.ports.sudo_passwords import SudoPasswords
+from console.system.tasks import run_together
 
 Applications = Mapping[str, WrittenApplication]
 """By the name of the node."""
@@ -99,7 +99,7 @@ async def _read_servers(site: Site, template: InitTemplate, *, asks: bool) -> Ap
         )
         for host in hosts
     )
-    return dict(zip((host.name for host in hosts), await asyncio.gather(*reads), strict=True))
+    return dict(zip((host.name for host in hosts), await run_together(*reads), strict=True))
 
 
 def _keep_backends_with_application(site: Site, template: InitTemplate) -> InitTemplate:

@@ -20,6 +20,7 @@ from console.ports.plugins import Context
 from console.ports.protocols import HealthCheck
 from console.ports.protocols.written import Inventory, WrittenServer
 from console.ports.secrets import Secret
+from console.system.tasks import run_together
 
 RESOLVE_TIMEOUT_S = 1.0
 HEALTH_TIMEOUT_S = 8.0
@@ -31,7 +32,7 @@ async def add_hosts(site: Site, template: InitTemplate) -> InitTemplate:
     hosts = list(site.hosts.values())
     hidden = await list_nodes_behind_ssh(site)
     shell_settings = {"tunnel": bool(hidden), "ask_sudo_password": bool(site.passwords and site.passwords.is_needed)}
-    inventories = await asyncio.gather(*(_complete_inventory(site, host, host.name in hidden) for host in hosts))
+    inventories = await run_together(*(_complete_inventory(site, host, host.name in hidden) for host in hosts))
     if without_sudo := [host.name for host in hosts if host.machine and not (host.has_sudo or host.is_root)]:
         site.notes.append(
             f"you have no full sudo on {join_names(without_sudo)}, so files that only root can read were left out; "
@@ -56,7 +57,7 @@ async def list_nodes_behind_ssh(site: Site) -> list[str]:
         return not is_direct and await can_connect(host.address, host.port, Context(name="shell", shells=shells))
 
     async with site.open_shells() as shells:
-        results = await asyncio.gather(*map(is_behind_ssh, site.hosts.values()))
+        results = await run_together(*map(is_behind_ssh, site.hosts.values()))
     return [name for name, result in zip(site.hosts, results, strict=True) if result]
 
 

@@ -22,6 +22,7 @@ from console.ports.protocols import Shell, ShellError, Tunnel
 from console.ports.protocols.survey import SURVEY_PLUGIN, SurveysHosts
 from console.ports.protocols.written import Inventory, ReadsInventory, WrittenServer
 from console.ports.sudo_passwords import SudoPasswords
+from console.system.tasks import run_together
 
 ResultT = TypeVar("ResultT")
 DESTINATION_PATTERN = re.compile(r"(\w[\w.+@-]*@)?(\[[\w.:]+\]|\w[\w.:-]*)(:\d{1,5})?", re.ASCII)
@@ -127,7 +128,7 @@ class Site:
 
         added = [self._reserve_name(server, role, names_by_address[server.address]) for server in servers]
         async with self.open_shells() as shells:
-            return await self._complete(shells, await asyncio.gather(*map(log_in, added)), asks=asks)
+            return await self._complete(shells, await run_together(*map(log_in, added)), asks=asks)
 
     async def read_inventories(self, hosts: Sequence[Host], program: str = "") -> None:
         reader: type[ReadsInventory] = get_settings().plugins.load("linux", "inventory")
@@ -146,7 +147,7 @@ class Site:
 
         slots = asyncio.Semaphore(MAX_PARALLEL_LOGINS)
         async with self.open_shells() as shells:
-            await asyncio.gather(*map(read, hosts))
+            await run_together(*map(read, hosts))
 
     def _reserve_name(self, server: WrittenServer, role: str, names: Sequence[str]) -> Host:
         """The name that somebody has chosen: in the load balancer, for SSH, or in DNS."""
@@ -168,7 +169,7 @@ class Site:
         hosts = [await confirm_login(shells, host, asks=asks) if has_untrusted_key(host) else host for host in hosts]
         if self.passwords is not None:
             await unlock_sudo(shells, [host.destination for host in hosts if host.machine], self.passwords)
-            hosts = await asyncio.gather(*(_add_rights(shells, host) for host in hosts))
+            hosts = await run_together(*(_add_rights(shells, host) for host in hosts))
         return [self._record(host) for host in hosts]
 
     def _record(self, host: Host) -> Host:

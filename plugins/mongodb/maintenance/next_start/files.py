@@ -1,6 +1,5 @@
 """Reads owner, mode and the public content of the files that the settings of a mongod name."""
 
-import asyncio
 import os
 import posixpath
 import re
@@ -178,7 +177,7 @@ class FileReader(api.Immutable):
         if host is not self.host:  # what is hidden now, is hidden from mongod, unless the unit adds a group
             is_same_account = not self.unit or set(self.unit.groups) <= {self.unit.user}
             return [_mark_denied(file) if file.is_hidden and is_same_account else file for file in found]
-        return await asyncio.gather(*(self._read_hidden(file, account, now_s) for file in found))
+        return list(await api.run_together(*(self._read_hidden(file, account, now_s) for file in found)))
 
     async def read_directly(self, files: Sequence[NamedFile]) -> list[NamedFile]:
         """With no other rights than those of `host`."""

@@ -67,7 +67,7 @@ async def read_membership(access: MemberAccess, member: str, set_name_in_uri: st
     addresses = {access.get_name(entry.address): entry.address for entry in newest.config}
     if member not in addresses and not new_address:
         return Membership()
-    peers = await asyncio.gather(*(_read_peer(access, name) for name in addresses if name != member))
+    peers = await api.run_together(*(_read_peer(access, name) for name in addresses if name != member))
     return Membership(
         set_name=newest.set_name,
         address=addresses.get(member, new_address),

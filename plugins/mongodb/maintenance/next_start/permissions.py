@@ -1,7 +1,5 @@
 """The sudo rules that the test needs: only for files in folders that the SSH user cannot enter."""
 
-import asyncio
-
 from console import api
 from plugins._shared.host.sudo import SudoCommand, list_sudo_permissions
 from plugins.mongodb.maintenance.host import MemberHost
@@ -17,7 +15,7 @@ STAT_NOTE = "`stat` shows owner, mode and size of a file that mongod needs for i
 async def list_test_permissions(context: api.Context) -> list[api.Permission]:
     """The rules for all members with a unit; they are found without a database login."""
     nodes = [node.name for node in context.lines if "member" in node.roles and node.name in context.hosts]
-    groups = await asyncio.gather(*(_list_permissions(MemberHost(node, context)) for node in nodes if context.shells))
+    groups = await api.run_together(*(_list_permissions(MemberHost(node, context)) for node in nodes if context.shells))
     return [permission for group in groups for permission in group]
 
 
