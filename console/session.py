@@ -435,7 +435,8 @@ class Session(Monitor):
             await self._copier.close()
 
     def _describe_active_run(self) -> str:
-        return f"another change is running: {self.active_run.plan.title}" if self.active_run else ""
+        run = self.active_run
+        return f"another change is running: {run.plan.title}. Try again when it has ended" if run else ""
 
     def _execute(
         self, mode: RunMode, plan: Plan, confirmation: Confirmation, run: str | None = None, shown: Plan | None = None

@@ -137,7 +137,7 @@ async def test_a_second_change_while_one_runs_is_refused_with_what_runs(tmp_path
         await asyncio.sleep(0.5)
         second = session.start(session.make_plan("drain", "app1"), YES)
         assert await finished(second) is Outcome.REFUSED
-        assert last(second) == "another change is running: Drain app2"
+        assert last(second) == "another change is running: Drain app2. Try again when it has ended"
         first.stop("the test")
         await finished(first)
 

@@ -54,6 +54,9 @@ async def test_a_plan_says_before_its_confirmation_that_another_change_is_runnin
     async with memory_session(tmp_path, name="busy") as (session, _):
         waiting = session.make_plan("set-weight", "app1", {"weight": 50})
         run = session.start(session.make_plan("drain", "app2"), Confirmation("a test"))
-        assert session.find_required_confirmation(waiting).refusal == "another change is running: Drain app2"
+        assert (
+            session.find_required_confirmation(waiting).refusal
+            == "another change is running: Drain app2. Try again when it has ended"
+        )
         await run.wait()
         assert session.find_required_confirmation(waiting).refusal == ""

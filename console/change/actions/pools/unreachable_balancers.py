@@ -15,9 +15,10 @@ from console.change.model.plan import Check
 from console.cluster.fault_tolerance.failed_nodes import answers_only_errors
 from console.cluster.fault_tolerance.reachability import is_seen_up
 from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addresses
-from console.cluster.snapshot import AppServer, Balancer, Health, Snapshot
+from console.cluster.snapshot import Admin, AppServer, Balancer, Health, ServiceState, Snapshot
 from console.cluster.text import join_names
 from console.values.freshness import get_reason, is_fresh, is_not_read_yet
+from console.values.reason import ReasonCode, classify
 
 
 def find_unreachable_balancers(snapshot: Snapshot) -> tuple[Balancer, ...]:
@@ -42,14 +43,15 @@ def warn_of_unreachable_balancer(balancer: Balancer) -> Check:
 
 def check_no_clients_are_lost(snapshot: Snapshot, balancer: Balancer, server: AppServer) -> Check:
     """Rule 3, before the service of this server is stopped."""
-    evidence = _describe_other_holders(snapshot, balancer) or _describe_failure(server)
+    failure = _describe_failure(snapshot, server)
+    evidence = _describe_other_holders(snapshot, balancer) or failure
     return Check(
         name=f"requests from {balancer.name} to {server.name}",
         ok=bool(evidence),
         actual=evidence or f"unknown, {balancer.name} may still serve clients",
         expected="none that the stop would fail",
         fix=_suggest_way_to_stop(balancer),
-        lasts_for_run=_sends_only_errors(server),  # after its drain, no request shows that any more
+        lasts_for_run=bool(failure),  # in maintenance, no request and no load balancer shows that any more
     )
 
 
@@ -64,13 +66,24 @@ def _describe_other_holders(snapshot: Snapshot, balancer: Balancer) -> str:
     return ""
 
 
-def _describe_failure(server: AppServer) -> str:
+def _describe_failure(snapshot: Snapshot, server: AppServer) -> str:
     """Empty unless it answers only errors, or is down and serves no client. Silence may be the console's fault."""
     if _sends_only_errors(server):
         return f"none that succeed, {server.name} answers only with errors"
     serves_clients = any(entry.serving and not entry.fault for entry in server.entries)
-    is_down = server.health is Health.DOWN and is_fresh(server.age_s)
+    is_down = server.health is Health.DOWN and is_fresh(server.age_s) and not _may_refuse_only_console(snapshot, server)
     return f"none that succeed, {server.name} is down" if is_down and not serves_clients else ""
+
+
+def _may_refuse_only_console(snapshot: Snapshot, server: AppServer) -> bool:
+    """The firewall that keeps the console from a load balancer may reject its health checks too."""
+    if classify(server.reason).code is not ReasonCode.CONNECTION_REFUSED:
+        return False
+    node = snapshot.find_node(server.name)
+    if node and (node.is_in_restart_loop or node.service_state in (ServiceState.STOPPED, ServiceState.PARTIAL)):
+        return False
+    tested = (entry for entry in server.known_pool_entries if entry.admin is not Admin.MAINT)
+    return not any(entry.check is Health.DOWN or entry.fault for entry in tested)
 
 
 def _sends_only_errors(server: AppServer) -> bool:

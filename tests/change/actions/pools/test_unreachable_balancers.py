@@ -112,6 +112,15 @@ async def test_the_refusal_names_the_move_after_which_the_stop_works(tmp_path: P
         assert STOP_COMMAND in world.command_log
 
 
+async def test_a_server_that_may_refuse_only_the_console_is_not_stopped(tmp_path: Path) -> None:
+    """In maintenance, no load balancer tests it."""
+    async with open_without_lb1(tmp_path) as (session, world):
+        await run_action(session, "maint")
+        world.kill("app2")
+        await read_all(session)
+        assert "lb1 may still serve clients" in refusal(session.make_plan("stop", "app2"))
+
+
 async def test_a_server_that_is_down_is_restarted_but_not_a_silent_one(tmp_path: Path) -> None:
     async with open_without_lb1(tmp_path) as (session, world):
         world.pause("app2")
