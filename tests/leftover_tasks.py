@@ -19,6 +19,11 @@ def list_own_tasks(loop: asyncio.AbstractEventLoop) -> list[str]:
     return [repr(task) for task, frame in frames if frame.f_code.co_filename.startswith(SOURCE_FOLDERS)]
 
 
+def is_screen_closing(loop: asyncio.AbstractEventLoop) -> bool:
+    """The full-screen console has its session in a worker, for whose end Textual does not wait."""
+    return any(task.get_coro().__qualname__ == "Worker._run" for task in asyncio.all_tasks(loop))
+
+
 @pytest.fixture(autouse=True)
 def _forbid_leftover_tasks() -> Iterator[None]:
     loops_with_session = set()
@@ -31,7 +36,7 @@ def _forbid_leftover_tasks() -> Iterator[None]:
         await close_plugins(plugins)
 
     def note_tasks(loop: asyncio.AbstractEventLoop) -> None:
-        if loop in loops_with_session:
+        if loop in loops_with_session and not is_screen_closing(loop):
             leftovers.extend(list_own_tasks(loop))
         cancel_all_tasks(loop)
 

@@ -40,6 +40,8 @@ KEY_LABELS = {
     "runbook_run": "runbook run",
     "gap_s": "seconds without a Primary",
     "lag_s": "lag in seconds",
+    "probes_succeeded": "successful test requests",
+    "probes_failed": "failed test requests",
     "entries": "requests, errors",
 }
 """For the stored keys that do not explain themselves."""

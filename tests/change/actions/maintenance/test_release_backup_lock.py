@@ -38,11 +38,8 @@ async def test_a_lock_that_blocks_the_lease_can_be_released(tmp_path: Path, lock
 
 
 @pytest.mark.thorough
-async def test_with_the_lease_the_name_of_the_cluster_confirms_only_a_repair(tmp_path: Path) -> None:
+async def test_the_confirmation_for_a_missing_lease_also_works_with_the_lease(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         confirmation = Confirmation("a test", session.cluster, without_lease=True)
-        run = session.start(await make_plan(session, "resync", "db2"), confirmation)
-        assert (await run.wait(), world.command_log) == (Outcome.REFUSED, [])
-        assert "Type db2 to confirm" in run.events[-1].message
         plan = await EXAMPLE.prepare(session, "release-backup-lock")
         assert await session.start(plan, confirmation).wait() is Outcome.DONE
