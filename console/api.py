@@ -60,6 +60,7 @@ from console.cluster.snapshot.database_access import (
     DatabasePath as DatabasePath,
 )
 from console.cluster.snapshot.failover import FailoverStatus as FailoverStatus, VirtualRouter as VirtualRouter
+from console.cluster.snapshot.failover import StandbyResult as StandbyResult
 from console.cluster.snapshot.past import (
     AutomaticRestart as AutomaticRestart,
     MemberHistory as MemberHistory,

@@ -63,7 +63,7 @@ class ProbesOtherAddress(Protocol):
     """A probe that can test a standby load balancer."""
 
     async def look_at(self, address: str) -> ProbeReply:
-        """Like `look`, but connect to this host. The names in the request and for the certificate stay the same."""
+        """Like `look`, but connect to this host, with the same names in request and certificate. Never raises."""
 
     def get_port(self) -> int:
         """Return the TCP port to which it connects."""
