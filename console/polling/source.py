@@ -46,8 +46,8 @@ HEALTH_BACKOFF_FACTOR = 2.5
 MAX_CHECKS_PER_S = 50.0
 """Each health check takes up to 1 ms of CPU time."""
 CONFIG_POLL_INTERVAL_S = 30.0
-MAX_CONFIG_AGE_FOR_PLAN_S = 2.0
 """How often it is checked whether the configuration of a load balancer can be written."""
+MAX_CONFIG_AGE_FOR_PLAN_S = 2.0
 OLD_DATA_POLL_INTERVAL_S = 5.0
 MIN_SPARE_POLL_INTERVAL_S = 2.0
 MAX_SPARE_POLL_INTERVAL_S = 30.0

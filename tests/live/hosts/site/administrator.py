@@ -19,8 +19,9 @@ STATE_SCRIPT = """find /etc /var/www/init /passwork/conf /home /root -type f -pr
 
 
 def make_administrator(site: Site, *, needs_password: bool = False) -> None:
+    """The default hash of passwords costs nine times as much CPU time, and all hosts share the cores of one machine."""
     rule = f"alice ALL=(ALL:ALL) {'' if needs_password else 'NOPASSWD: '}ALL"
-    script = f"echo alice:{SUDO_PASSWORD} | chpasswd; echo '{rule}' >/etc/sudoers.d/alice"
+    script = f"echo alice:{SUDO_PASSWORD} | chpasswd -c SHA512; echo '{rule}' >/etc/sudoers.d/alice"
     script += f"; echo '{GREETING_COMMAND}' >/home/alice/.bashrc; usermod --shell /bin/bash alice"
     for name in SERVERS:
         site.lab.run(name, "sh", "-ec", script)

@@ -51,7 +51,7 @@ class Database:
         for member in config["members"]:
             member["priority"] = 2 if member["host"] == f"{name}:27017" else min(member["priority"], 1)
         self.run({"replSetReconfig": config | {"version": config["version"] + 1}})
-        self._elect(name)
+        self.elect(name)
 
     def wait_for_preferred_primary(self) -> None:
         """With its priority, db1 calls an election by itself, which would make a plan outdated."""
@@ -59,7 +59,7 @@ class Database:
 
     def initiate(self) -> None:
         wait_until("the set is initiated", self._initiate_once)
-        self._elect("db1")
+        self.elect("db1")
         self._wait_until_healthy()
         roles = [{"role": "readWrite", "db": "app"}]
         self.run({"createUser": "app", "pwd": self._layout.secret("app.password"), "roles": roles})
@@ -77,7 +77,7 @@ class Database:
             self.run({"setParameter": 1, "wiredTigerEngineRuntimeConfig": "cache_size=256M"}, member=name)
             if state == "SECONDARY":
                 self.run({"replSetFreeze": 0}, member=name)
-        self._elect("db1")
+        self.elect("db1")
         self._wait_until_healthy()
 
     def _initiate_once(self) -> bool:
@@ -86,7 +86,7 @@ class Database:
             self.run({"replSetInitiate": {"_id": replica_set.SET, "members": INITIAL_MEMBERS}}, member="db1")
         return True
 
-    def _elect(self, name: str) -> None:
+    def elect(self, name: str) -> None:
         wait_until(f"{name} is elected", lambda: self.run("replSetStepUp", member=name))
         wait_until(f"{name} accepts writes", lambda: self.find_primary() == name)
 

@@ -32,8 +32,9 @@ def list_serving(site: Site) -> set[str]:
     return {site.read_server_name() for _ in range(20)}
 
 
-def wait_for_preferred_primary(site: Site, console: Console) -> None:
-    console.read_during(site.database.wait_for_preferred_primary)
+def elect_preferred_primary(site: Site, console: Console) -> None:
+    """By itself, db1 tries only every 10 s, and loses each time that a client has just written."""
+    console.read_during(site.database.elect, "db1")
     console.wait_until_healthy("db1")
 
 
@@ -92,7 +93,7 @@ def change_members(site: Site, operator: Operator, console: Console, access: str
     console.run_action("step-down db1")
     assert site.database.find_primary() != "db1"
     break_ssh_connections(site, operator)
-    wait_for_preferred_primary(site, console)
+    elect_preferred_primary(site, console)
 
     assert "db4" not in operator.read(get_cluster_file(access))
     console.add_unlisted_secondary("db4", "rack-d")
@@ -100,6 +101,7 @@ def change_members(site: Site, operator: Operator, console: Console, access: str
     if access == RESTRICTED:
         console.read_during(asyncio.run, site.grant(operator, "--use", "administrator", "--host", "db4"))
 
+    console.wait_until_healthy("db1")
     pid = read_property(site, "db1", "mongod", "MainPID")
     console.run_action("resize db1 --memory 3GiB")
     assert read_property(site, "db1", "mongod", "MemoryMax") == str(3 * GIB)
@@ -120,7 +122,7 @@ def run_maintenance(site: Site, operator: Operator, console: Console, cluster_fi
     rebooted: list[str] = []
     console.patch_all_hosts(patch)
     assert sorted(rebooted) == NODES
-    wait_for_preferred_primary(site, console)
+    elect_preferred_primary(site, console)
 
     console.run_action("remove-member db4")
     assert "db4" not in site.database.read_states()
@@ -139,7 +141,7 @@ def test_a_working_day(site: Site, access: str, record_property: Callable[..., N
         drain_and_return_server(site, console)
         change_members(site, operator, console, access)
         console.suspend(SUSPENSION_S)
-        wait_for_preferred_primary(site, console)
+        elect_preferred_primary(site, console)
         run_maintenance(site, operator, console, get_cluster_file(access))
         console.quit()
     plans = read_finished_plans(asyncio.run(operator.succeed("journal", "export")).stdout)
