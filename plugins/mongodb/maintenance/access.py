@@ -84,10 +84,18 @@ class MemberAccess:
             raise api.Refused(f"several processes answer as {member or 'Primary'}")
         return matches[0]
 
+    async def _read_member_view(self, member: str) -> api.MemberView:
+        """A member that has missed its last read is read again, so that one late answer does not fail a whole run."""
+        for watch in tuple(self._watches.values()):
+            is_unknown = watch.view.itself.health is api.Health.UNKNOWN and self._is_named(watch.view, member)
+            if is_unknown and not self.is_answering(member):
+                await watch.refresh()
+        return self.find_member_view(member)
+
     @asynccontextmanager
     async def open_monitoring_client(self, member: str) -> AsyncIterator[Client]:
         """A new connection with the monitoring user."""
-        view = self.find_member_view(member)
+        view = await self._read_member_view(member)
         login = None if view.access_control is False else self._users.monitor_login
         try:
             async with make_read_client(view.address, self.options, login, READ_TIMEOUT_S) as client:
@@ -128,7 +136,7 @@ class MemberAccess:
         self, member: str, command: Document, timeout_s: float = CHANGE_TIMEOUT_S, *, process: str | None = None
     ) -> Document:
         """Send a command with the operator's user; with `process`, only to that server process. Also raises Unclear."""
-        address = self.find_member_view(member).address
+        address = (await self._read_member_view(member)).address
         timeout_ms = int(timeout_s * 1000)
         try:
             client = await self._users.connect_as_operator(address, READ_TIMEOUT_S, socketTimeoutMS=timeout_ms)
