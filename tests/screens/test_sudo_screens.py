@@ -13,12 +13,14 @@ from tests.tui.fakes import StillSession, console_on
 
 pytestmark = pytest.mark.thorough
 
+SCREENS = ("sudo", "sudo-rejected")
+
 
 async def reject(password: object) -> str:
     raise OperatorError("sudo on lb1 did not accept the password.")
 
 
-@pytest.mark.parametrize("name", ["sudo", "sudo-rejected"])
+@pytest.mark.parametrize("name", SCREENS)
 async def test_screen(as_approved: Gallery, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     session = StillSession(calm())
     monkeypatch.setattr(sudo_passwords, "_PASSWORDS_BY_FILE", {session.file.path.absolute(): SudoPasswords()})
