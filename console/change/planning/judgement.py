@@ -10,6 +10,7 @@ immediate rollback of a failed step does not, because it must not wait for a per
 3. A stop is refused while its node has work that a new plan would move away first.
 4. The result has the checks of all these plans, their worst impact, and the hold that they would overrule.
 5. A working server that the run itself has drained still counts as a loss, because a rollback would return it.
+6. During an outage, so does a healthy server that the run has started, because a resume would return it.
 
 Example: `start db3` was interrupted, and db3 has become Primary since. The rollback of that start is a stop. It gets
 the checks and the impact of `stop db3` by rule 2, and is refused by rule 3, because it has no step-down.
@@ -79,6 +80,7 @@ def judge_operations(
 
     impacts = [replace(equivalent.impact, before=measure_redundancy(snapshot)) for equivalent in equivalents]
     if is_rollback:
+        impacts += _assess_lost_cure(plan, operations, snapshot)
         impact = find_worst_impact(impacts) if impacts else _assess_unchanged_service(snapshot)
         has_worsened = False
     else:
@@ -132,6 +134,14 @@ def _assess_from_start(plan: Plan, snapshot: Snapshot, planner: PlanFactory) -> 
             restored = step.undo.predict_snapshot(restored)
     if restored.app_servers != snapshot.app_servers and (again := _plan_again(plan, restored, planner)):
         yield again.impact
+
+
+def _assess_lost_cure(plan: Plan, operations: Sequence[Operation], snapshot: Snapshot) -> Iterator[Impact]:
+    """Rule 6: the outage that would continue after these operations of a rollback."""
+    server = snapshot.find_app_server(plan.target)
+    undoes_start = plan.effect.returns_to_service and any(op.stopped_service for op in operations)
+    if undoes_start and server and server.health is Health.UP and not measure_redundancy(snapshot).servers_up:
+        yield assess_impact(snapshot, snapshot, tier="app")
 
 
 def _speaks_for(own: Plan, op: Operation) -> bool:
