@@ -10,8 +10,8 @@ accepted that harm, or the remaining work restores service. `cluster/service/reg
    RECOVERY_TIMEOUT_S. For a moved address, address_guard.py decides much sooner whether clients fail.
 4. A run that only has its node left to return does that, and reports the harm afterwards: the node may be the cure.
 5. A plan that was confirmed as an outage is never stopped.
-6. A repair of the replica set, or a harmless plan while no server is healthy, is stopped only if requests or writes
-   worked before it, and are now worse.
+6. A repair of the replica set, or a harmless plan for a node while no server is healthy, is stopped only if requests
+   or writes worked before it, and are now worse.
 7. Failing writes are ignored if the run does not concern the replica set, and has no change left to make.
 8. A server that returns is watched until it has answered some requests. If it fails its clients, it is taken out
    again. `cluster/service/returned_server.py` defines that.
@@ -207,8 +207,9 @@ class ServiceGuard:
         if not changes_follow and not plan.causes_election and not snapshot.find_member(plan.target):
             ignored.add("writes")  # this run cannot be their cause, and has nothing left to hold back
         # An outage that grows, or becomes visible, must not stop its repair.
-        repairs_servers = plan.impact.is_harmless and not plan.impact.before.servers_up
-        if repairs_servers or find_action(plan.action).repairs_replica_set:
+        action = find_action(plan.action)
+        repairs_servers = action.tier != "replica_set" and plan.impact.is_harmless and not plan.impact.before.servers_up
+        if repairs_servers or action.repairs_replica_set:
             ignored |= {
                 name for name, before in self._baseline.answers.items() if before.result is not SuccessState.YES
             }

@@ -226,7 +226,7 @@ class ActionMenu(ModalScreen[str | None]):
         """One line, which the list cuts."""
         label = get_action_label(action).ljust(max(len(get_action_label(other)) for other in self._offers) + 2)
         if refusal := self._refusals.get(action.name):
-            return draw_note(f"{label}unavailable: {refusal}")
+            return draw_note(f"{label}unavailable: {refusal}".replace("`", ""))
         return draw_line(Cell(label, styles.BOLD), "checking…" if refusal is None else action.description)
 
 
