@@ -39,7 +39,7 @@ async def test_a_lock_that_blocks_the_lease_can_be_released(tmp_path: Path, lock
 
 @pytest.mark.thorough
 async def test_the_confirmation_for_a_missing_lease_also_works_with_the_lease(tmp_path: Path) -> None:
-    async with memory_session(tmp_path) as (session, world):
+    async with memory_session(tmp_path) as (session, _):
         confirmation = Confirmation("a test", session.cluster, without_lease=True)
         plan = await EXAMPLE.prepare(session, "release-backup-lock")
         assert await session.start(plan, confirmation).wait() is Outcome.DONE
