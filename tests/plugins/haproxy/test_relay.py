@@ -79,10 +79,16 @@ async def test_the_relay_ends_with_its_connection_and_starts_again(sudo_host: Su
         path = f"{sudo_host.folder}/admin"
         return sum(path in (process.info["cmdline"] or ()) for process in psutil.process_iter(["cmdline"]))
 
+    async def break_connection() -> None:
+        hosts = await shells._get_hosts()
+        connection = await hosts.get_host_connection("lb1").get_connection()
+        connection.abort()
+        await connection.wait_closed()
+
     sudo_host.install(f"{FULL_SUDO}\n{rules}")
     shells = sudo_host.connect()
     balancer = make_balancer(sudo_host, shells)
-    for close in (shells.close, balancer.close):
+    for close in (break_connection, balancer.close):
         await wait_for_health(balancer, Health.UP)
         assert await count_processes()
         await close()
