@@ -61,8 +61,10 @@ async def test_the_tour_passes_through_the_main_actions_and_leaves_the_lab_as_it
     app.tour = Tour({verb: partial(apply_fault, verb, "lab", state_dir) for verb in FAULTS})
     async with drive(app, (80, 24)) as pilot:
         session = app.feed.session
-        before = summarize(await session.refresh(*NODES))
-        assert not session.snapshot.findings
+        # Beside a second cluster, the first reads of the hosts can time out.
+        snapshot = await wait_until(partial(session.refresh, *NODES), 90, holds=lambda seen: not seen.findings)
+        assert not snapshot.findings
+        before = summarize(snapshot)
         reports = []
         while LAST_INSTRUCTION not in (instruction := read_instruction(pilot.lines)):
             await asyncio.sleep(1.0)  # the time to read it
