@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from console.api import Clue
-from plugins._shared.clues import read_container_clues
+from plugins._shared.containers.clues import read_container_clues
 from plugins._shared.containers.service import ContainerService
 from plugins._shared.containers.sizes import ContainerResizer, get_cpu_period_us
 

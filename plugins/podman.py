@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from console.api import Clue, Size
-from plugins._shared.clues import read_container_clues
+from plugins._shared.containers.clues import read_container_clues
 from plugins._shared.containers.podman_version import MIN_VERSION_WITH_RESIZE, parse_version
 from plugins._shared.containers.service import ContainerService
 from plugins._shared.containers.sizes import ContainerResizer, get_cpu_period_us

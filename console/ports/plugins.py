@@ -45,7 +45,7 @@ PORT_NAMES = (
     "failover",
 )
 """Every port that a plugin may provide."""
-INIT_PORT_NAMES = ("config", "address", "inventory", "application")
+INIT_PORT_NAMES = ("config", "address", "inventory", "survey", "application")
 """Readers of existing configurations and installations, which only bundled plugins provide."""
 ENTRY_POINT_GROUP = "watchkeeper.plugins"
 

@@ -208,7 +208,7 @@ class MemoryHostFacts(MemoryPort):
         excerpt = self._read_own_log(request)
         if not request.line_count or excerpt.problem:
             return [excerpt]
-        from plugins._shared.logs.reader import LogReader  # noqa: PLC0415 - to start faster
+        from plugins._logs.reader import LogReader  # noqa: PLC0415 - to start faster
 
         services = await LogReader(api.Context(name=self.name)).read_logs(request)
         return [excerpt, *services] if excerpt.entries else services

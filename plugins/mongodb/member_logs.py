@@ -5,9 +5,9 @@ from collections.abc import Callable
 
 from console import api
 from plugins._shared.host.node_commands import CommandRunner
-from plugins._shared.logs.filters import CONNECTION_RECORD_PATTERN
 from plugins._shared.mongod_masking import mask_log_line
 from plugins._shared.mongod_options import COMMAND_TIMEOUT_S, find_path_option
+from plugins._shared.mongod_records import CONNECTION_RECORD_PATTERN
 
 from .client import Client
 from .errors import DRIVER_ERRORS

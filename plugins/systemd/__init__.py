@@ -11,7 +11,7 @@ from plugins._shared.host.node_commands import ReadError, make_node_runner
 from plugins._shared.host.output import get_first_line
 from plugins._shared.host.service_processes import ServiceScope, verify_service_process
 from plugins._shared.host.sudo import SudoCommand, escape_regex, make_sudoers_place
-from plugins._shared.logs import JOURNAL_GROUP
+from plugins._shared.host.units import JOURNAL_GROUP
 
 from .boot import BOOT_PROPERTIES, find_boot_problem
 from .configuration_check import identify_program, prepare_test

@@ -50,7 +50,7 @@ def test_init_gives_the_sudo_password_only_to_hosts_of_the_cluster(
     monkeypatch.setattr(sudo_prompt, "_can_ask", lambda: True)
     monkeypatch.setattr(click, "prompt", lambda *_, **__: PASSWORD)
     monkeypatch.setattr(Site, "open_shells", open_shells)
-    monkeypatch.setattr("plugins._survey.Survey.list_aliases", staticmethod(lambda _: []))
+    monkeypatch.setattr("plugins._discovery.Survey.list_aliases", staticmethod(lambda _: []))
     servers = tuple(WrittenServer(name=name, address=ips[name], port=80, backends=(name,)) for name in ("app1", "blog"))
     balancer = WrittenBalancer(settings={"backends": ["app1", "blog"]}, servers=servers)
     template = InitTemplate(name="a", environment="", balancers=[("lb1", "haproxy", balancer)], replica_set=None)

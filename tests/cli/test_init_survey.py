@@ -11,9 +11,9 @@ from console.cli.setup.discovery import add_probes
 from console.cli.setup.survey.host import is_plain_host
 from console.config.init_template import InitTemplate
 from console.config.init_text import render_template
+from plugins._discovery.application import read_application
+from plugins._discovery.names import list_aliases
 from plugins._shared.host.local import LocalShell
-from plugins._survey.application import read_application
-from plugins._survey.names import list_aliases
 from tests.cli.conftest import watchkeeper
 
 

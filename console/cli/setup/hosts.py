@@ -14,6 +14,7 @@ from console.cluster.identity.address import is_ip, normalize_host
 from console.cluster.layout import NodeLine
 from console.cluster.text import clean
 from console.ports.protocols import Refused, ShellError, Shells, TrustsHosts
+from console.ports.protocols.survey import SURVEY_PLUGIN
 from console.ports.protocols.written import Inventory, ReadsInventory
 from console.system.tasks import run_together
 
@@ -44,7 +45,7 @@ class HostInventoryReader:
         self._shells = shells
         self._shell_names = shell_names
         self._programs = programs
-        self._reader: type[ReadsInventory] = get_settings().plugins.load("linux", "inventory")
+        self._reader: type[ReadsInventory] = get_settings().plugins.load(SURVEY_PLUGIN, "inventory")
         self._slots = asyncio.Semaphore(MAX_PARALLEL_LOGINS)
         # If all load balancers were given with one user, as in `ops@lb1`, the other hosts probably have that user too.
         users = {"".join(name.rpartition("@")[:2]) for name in shell_names.values()}

@@ -15,7 +15,7 @@ from console.ports.protocols.written import (
 )
 from console.ports.secrets import Secret
 
-SURVEY_PLUGIN = "_survey"
+SURVEY_PLUGIN = "_discovery"
 
 
 class SurveysHosts(Protocol):

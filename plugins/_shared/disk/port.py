@@ -8,9 +8,9 @@ from msgspec.structs import replace
 
 from console import api
 from plugins._shared.host.node_commands import CommandRunner, ReadError, make_node_runner
+from plugins._shared.host.services import list_containers, list_units
 from plugins._shared.host.sudo import SudoCommand, escape_regex
-from plugins._shared.inventory.mongod import find_mongod_service
-from plugins._shared.inventory.services import list_containers, list_units
+from plugins._shared.mongod_service import find_mongod_service
 
 from .commands import make_grow_argvs, make_read_size_argv
 from .layout import FIND_MOUNT_COMMAND, LIST_DEVICES_COMMAND, list_disks_of_size, parse_layout

@@ -14,9 +14,9 @@ import msgspec
 import pytest
 
 from console.api import Clue, ClueKind, Context, NodeLine, Resource
-from plugins._shared.clues import read_container_clues
-from plugins._shared.clues.host import list_clues, read_report
+from plugins._shared.containers.clues import read_container_clues
 from plugins._shared.host.node_commands import CommandRunner
+from plugins.linux.clues.host import list_clues, read_report
 from tests.live.hosts import machine
 from tests.live.hosts.lab import missing
 from tests.live.hosts.single_host import SingleHost, boot_single_host

@@ -6,8 +6,8 @@ import pytest
 
 from console.api import ConnectionString, Context
 from plugins._shared.containers.service import ContainerService
-from plugins._shared.database_access.reader import PHP_OPTION, read_access
 from plugins.docker import DockerService
+from plugins.linux.database_access.reader import PHP_OPTION, read_access
 from plugins.podman import PodmanService
 from tests.live.hosts.lab import missing
 from tests.live.hosts.single_host import SingleHost, boot_single_host

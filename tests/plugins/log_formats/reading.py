@@ -5,7 +5,7 @@ from pathlib import Path
 
 from console.cluster.evidence.log_entries import LogEntry
 from console.cluster.evidence.masking import mask_entry
-from plugins._shared.logs.formats import parse_log
+from plugins._logs.formats import parse_log
 
 NOW = datetime(2026, 12, 28, 17, tzinfo=UTC)
 CAPTURED = {path.stem: path.read_text("utf-8") for path in sorted(Path(__file__).with_name("captured").iterdir())}

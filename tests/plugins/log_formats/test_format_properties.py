@@ -8,7 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from console.cluster.evidence.masking import mask_entry
-from plugins._shared.logs.formats import parse_journal
+from plugins._logs.formats import parse_journal
 from tests.plugins.log_formats.reading import CAPTURED, NOW, read
 
 TEMPLATES = {

@@ -6,7 +6,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from plugins._shared.logs.formats import parse_journal
+from plugins._logs.formats import parse_journal
 from tests.plugins.log_formats.reading import NOW, read
 
 NGINX = "2026/12/28 16:00:00 [error] 1#1: *1 "

@@ -8,11 +8,11 @@ from msgspec.structs import replace
 
 from console.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.plugins import PluginLoader
+from plugins._logs import discovery
+from plugins._logs.discovery import NodeScope, NodeSources, discover_sources
+from plugins._logs.host import LogHost
+from plugins._logs.jobs import JobOutput
 from plugins._shared.host.local import LocalShell
-from plugins._shared.logs import discovery
-from plugins._shared.logs.discovery import NodeScope, NodeSources, discover_sources
-from plugins._shared.logs.host import LogHost
-from plugins._shared.logs.jobs import JobOutput
 from tests.plugins.support.log_reading import LabShell
 
 pytestmark = pytest.mark.real_time

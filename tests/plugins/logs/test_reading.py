@@ -16,9 +16,9 @@ from hypothesis import strategies as st
 
 from console.api import LogRecord
 from console.inspection.logs import read_log
-from plugins._shared.logs import jobs
-from plugins._shared.logs.clock import HostClock
-from plugins._shared.logs.position import find_end
+from plugins._logs import jobs
+from plugins._logs.clock import HostClock
+from plugins._logs.position import find_end
 from plugins.command import CommandService
 from tests.plugins.support.log_reading import Follower, format_errors, make_plugins
 

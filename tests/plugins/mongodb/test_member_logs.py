@@ -14,8 +14,8 @@ from pymongo.errors import AutoReconnect
 from console.api import Context, NodeLine, ShellError
 from console.inspection import logs
 from console.inspection.logs import find_new_lines
+from plugins._logs.discovery import NodeSources
 from plugins._shared.host.local import LocalShell
-from plugins._shared.logs.discovery import NodeSources
 from plugins.mongodb.log import parse_log_line
 from plugins.mongodb.member_logs import MemberLogs
 from tests.plugins.support.log_reading import make_context, make_plugins
@@ -50,7 +50,7 @@ async def read_log(path: Path | str, service_lines: list[str] | None, *, connect
     log = AsyncMock(side_effect=lambda count: "\n".join(service_lines[-count:]))
     services = {"db1": SimpleNamespace(log=log, log_command=lambda _: "show-log")} if service_lines else {}
     plugins = make_plugins(context, replica_set=replica_set, services=services)
-    with patch("plugins._shared.logs.node.discover_sources", return_value=NodeSources()):  # not this machine's journal
+    with patch("plugins._logs.node.discover_sources", return_value=NodeSources()):  # not this machine's journal
         return await logs.read_log(plugins, "db1", 3, connections=connections)
 
 

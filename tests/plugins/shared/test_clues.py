@@ -16,11 +16,13 @@ from console.api import Clue, ClueKind, Completed, Context, NodeLine
 from console.inspection.clues import read_clues
 from console.instances.plugin_instances import PluginInstances
 from console.instances.service_group import ServiceGroup
-from plugins._shared.clues import containers, read_host_clues
-from plugins._shared.clues.host import list_clues
-from plugins._shared.clues.report import Clock, Report, compare_clocks, parse_time
+from plugins._shared.containers import clues as containers
+from plugins._shared.host.event_times import Clock, compare_clocks, parse_time
 from plugins._shared.host.local import LocalShell
 from plugins.linux import Linux
+from plugins.linux.clues import read_host_clues
+from plugins.linux.clues.host import list_clues
+from plugins.linux.clues.report import Report
 
 REPORTS = Path(__file__).with_name("clue_reports")
 NAMES = sorted(path.stem for path in REPORTS.glob("*.json"))

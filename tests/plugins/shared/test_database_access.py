@@ -10,12 +10,12 @@ from types import SimpleNamespace
 import pytest
 
 from console.api import ConnectionString, Context, DatabaseAccess
-from plugins._shared.database_access.reader import PATHS_SCRIPT, PHP_OPTION, read_access
 from plugins._shared.host.connection_filter import SED_PROGRAM
-from plugins._shared.host.installation import LinuxInstallation
 from plugins._shared.host.local import LocalShell
 from plugins._shared.host.sudo import SUDO_RS_UNSUPPORTED_PATTERN
 from plugins.docker import DockerService
+from plugins.linux.database_access.reader import PATHS_SCRIPT, PHP_OPTION, read_access
+from plugins.linux.installation import LinuxInstallation
 
 pytestmark = pytest.mark.real_time
 

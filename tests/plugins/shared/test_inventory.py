@@ -6,7 +6,7 @@ from typing import Any, cast
 import pytest
 
 from console import api
-from plugins._shared.inventory import InventoryReader
+from plugins._discovery.inventory import InventoryReader
 from tests.plugins.shared.scripted_shell import ScriptedShell
 
 

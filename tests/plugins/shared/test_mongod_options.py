@@ -9,9 +9,9 @@ import yaml
 
 from console import api
 from console.lab.programs import find_mongod
-from plugins._shared.inventory.mongod import find_mongod_service
-from plugins._shared.inventory.services import Service
+from plugins._shared.host.services import Service
 from plugins._shared.mongod_options import add_defaults, parse_arguments, parse_config
+from plugins._shared.mongod_service import find_mongod_service
 from tests.plugins.shared.scripted_shell import ScriptedShell
 
 EXPECTED = {"--dbpath": "/var/lib/mongo", "--port": "27018"}

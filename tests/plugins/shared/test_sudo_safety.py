@@ -10,11 +10,11 @@ from pathlib import Path
 import pytest
 
 from console.api import Context, Permission, Use
-from plugins._shared.database_access.reader import read_access
-from plugins._shared.host.installation import LinuxInstallation
+from plugins._logs.file_reads import make_tail_argv
 from plugins._shared.host.sudo import SudoCommand, list_sudo_permissions
-from plugins._shared.logs.file_reads import make_tail_argv
 from plugins.command import CommandService
+from plugins.linux.database_access.reader import read_access
+from plugins.linux.installation import LinuxInstallation
 from tests.plugins.nodes.real_units import SITE_FILE, UNITS, open_host
 from tests.plugins.support.log_reading import Follower
 from tests.plugins.support.sudo_rules import UserShell, needs_root, needs_visudo

@@ -11,9 +11,9 @@ from typing import cast
 import pytest
 
 from console import api
+from plugins._discovery.inventory.addresses import find_virtual_addresses
 from plugins._shared.host.local import LocalShell
-from plugins._shared.inventory.addresses import find_virtual_addresses
-from plugins._shared.inventory.services import Service
+from plugins._shared.host.services import Service
 from tests.plugins.shared.scripted_shell import ScriptedShell
 
 FILES = {

@@ -8,14 +8,14 @@ from collections.abc import Iterator
 import pytest
 
 from console.api import Context
-from plugins._shared.database_access.reader import read_access
+from plugins._logs.host import LogHost
+from plugins._logs.jobs import Job
 from plugins._shared.host.connection_filter import FORMER_SED_PROGRAM, SED_PROGRAM
-from plugins._shared.host.installation import LinuxInstallation
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.sudo import make_sudoers_line
 from plugins._shared.host.textfile import TextFile
-from plugins._shared.logs.host import LogHost
-from plugins._shared.logs.jobs import Job
+from plugins.linux.database_access.reader import read_access
+from plugins.linux.installation import LinuxInstallation
 from plugins.ssh import SSH, sudo_password
 from tests.plugins.support.ssh_server import Network
 from tests.plugins.support.sudo_host import FULL_SUDO, HOSTS, USER_ID, SudoHost, run_sudo_host

@@ -43,7 +43,7 @@ class Site:
     facts: dict[str, list[str]] = field(default_factory=lambda: {role: [] for role in SUFFIX_BY_ROLE})
     """For each tier, with their sources."""
     notes: list[str] = field(default_factory=list)
-    reader: SurveysHosts = field(default_factory=lambda: get_settings().plugins.load(SURVEY_PLUGIN, "inventory")())
+    reader: SurveysHosts = field(default_factory=lambda: get_settings().plugins.load(SURVEY_PLUGIN, "survey")())
 
     def list_hosts(self, role: str) -> list[Host]:
         return [host for host in self.hosts.values() if host.role == role]
@@ -131,7 +131,7 @@ class Site:
             return await self._complete(shells, await run_together(*map(log_in, added)), asks=asks)
 
     async def read_inventories(self, hosts: Sequence[Host], program: str = "") -> None:
-        reader: type[ReadsInventory] = get_settings().plugins.load("linux", "inventory")
+        reader: type[ReadsInventory] = get_settings().plugins.load(SURVEY_PLUGIN, "inventory")
 
         async def read(host: Host) -> None:
             self.inventories[host.name] = Inventory()

@@ -1,0 +1,21 @@
+"""Reads what a host knows about the rest of its cluster. No cluster file names it: only `init` loads it."""
+
+from plugins.mongodb.survey import ReplicaSetSurvey
+
+from . import application, balancers, members, names
+from .inventory import InventoryReader
+
+
+class Survey:
+    """For Linux hosts with HAProxy or nginx, keepalived and MongoDB. It changes nothing."""
+
+    read_balancers = staticmethod(balancers.read_balancers)
+    read_peers = staticmethod(balancers.read_peers)
+    read_application = staticmethod(application.read_application)
+    read_member_tls = staticmethod(members.read_member_tls)
+    read_local_authorities = staticmethod(members.read_local_authorities)
+    look_up_addresses = staticmethod(names.look_up_addresses)
+    list_aliases = staticmethod(names.list_aliases)
+
+
+PROVIDES = {"inventory": InventoryReader, "survey": Survey, "address": ReplicaSetSurvey}

@@ -1,0 +1,3 @@
+"""The units of systemd."""
+
+JOURNAL_GROUP = "systemd-journal"

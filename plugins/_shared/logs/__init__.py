@@ -1,3 +1,0 @@
-"""Finds, reads and parses the logs of nodes."""
-
-JOURNAL_GROUP = "systemd-journal"
