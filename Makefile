@@ -41,6 +41,8 @@ lint: $(READY)  ## format, lint, spelling, types and import rules
 	$(BIN)/ruff format --check .
 	$(BIN)/ruff check .
 	$(BIN)/codespell console plugins tests themes docs README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md
+	$(BIN)/shellcheck --shell sh $$(find console plugins -name '*.sh')
+	$(BIN)/shellcheck .ci/run .ci/archive/watchkeeper
 	$(BIN)/mypy
 	$(BIN)/lint-imports
 

@@ -114,6 +114,13 @@ from console.cluster.views import (
     SpareView as SpareView,
 )
 from console.ports.compare import to_do as to_do
+from console.ports.host_commands import (
+    HasReader as HasReader,
+    HostCommand as HostCommand,
+    ReadingShell as ReadingShell,
+    send_change as send_change,
+    send_read as send_read,
+)
 from console.ports.plugins import Context as Context
 from console.ports.protocols import *  # noqa: F403 - all protocols, their types and errors
 from console.ports.protocols.written import Inventory as Inventory

@@ -12,7 +12,8 @@ from plugins._shared.disk.port import (
     CommandVolume,
     NodeDisk,
 )
-from plugins._shared.host.node_commands import CommandRunner, ReadError, make_node_runner
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import CommandRunner, make_node_runner
 from plugins._shared.host.output import MAX_EXCERPT_LENGTH, describe_failure
 from plugins._shared.host.service_processes import ServiceScope, verify_service_process
 from plugins._shared.host.sudo import SudoCommand, escape_regex

@@ -12,7 +12,8 @@ from plugins._shared.disk.port import (
     NodeDisk,
 )
 from plugins._shared.host.cgroups import MIN_SAMPLE_INTERVAL_S, CpuMeter, make_example_size, reject_config_only_fields
-from plugins._shared.host.node_commands import ReadError, make_node_runner
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import make_node_runner
 from plugins._shared.host.sudo import SudoCommand
 from plugins.systemd.boot import verify_guest_boot
 

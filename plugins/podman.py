@@ -7,7 +7,7 @@ from plugins._shared.containers.clues import read_container_clues
 from plugins._shared.containers.podman_version import MIN_VERSION_WITH_RESIZE, parse_version
 from plugins._shared.containers.service import ContainerService
 from plugins._shared.containers.sizes import ContainerResizer, get_cpu_period_us
-from plugins._shared.host.node_commands import ReadError
+from plugins._shared.host.facts import ReadError
 
 MIN_VERSION_KEEPING_OTHER_LIMITS = (5, 4)
 """The first version in which `podman update` keeps limits that are not in its options."""

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from console.cluster.text import clean, parse_digits
+from console.ports.host_commands import ReadingShell
 from console.ports.protocols import Shell, ShellError
 from console.ports.protocols.written import CONFIG_LIMIT_BYTES, Unread
 from console.system.files import read_limited
@@ -51,7 +52,7 @@ class RemoteFiles:
     def __init__(self, host: str, address: str, shell: Shell) -> None:
         self.host = host
         self.address = address
-        self._shell = shell
+        self._shell = ReadingShell(shell)
 
     async def read(self, path: str) -> str:
         size = parse_digits((await self._run(path, "stat", "-L", "-c", "%s", "--", path)).strip())

@@ -22,6 +22,7 @@ from console.inspection.hosts import (
     measure_round_trip_ms,
 )
 from console.instances.plugin_instances import PluginInstances
+from console.ports.host_commands import ReadingShell
 from console.ports.protocols import FailoverPort, Route, Shell, ShellError, Shells, TrustsHosts
 from console.system.resolver import open_connection
 from console.values.reason import Reason, ReasonCode, classify
@@ -129,7 +130,7 @@ async def _check_login(shell: Shell) -> str:
 
 async def _check_clock(shell: Shell) -> str:
     start_s = time.time()
-    remote_s = parse_digits((await shell.run(["date", "+%s"])).stdout.strip())
+    remote_s = parse_digits((await ReadingShell(shell).run(["date", "+%s"])).stdout.strip())
     if remote_s is None:
         raise CheckSkipped("not tested: `date +%s` prints no time there")
     skew_s = remote_s + 0.5 - (start_s + time.time()) / 2

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from console.cluster.identity.address import is_ip, normalize_host, split
 from console.cluster.snapshot import Snapshot
 from console.cluster.views import ResolvedHostsView
+from console.ports.host_commands import ReadingShell
 from console.ports.protocols import Shell
 from console.system.tasks import run_together
 
@@ -42,7 +43,7 @@ async def resolve_here(host: str) -> str:
 async def resolve_on_host(shell: Shell, host: str) -> str:
     """The address that programs there prefer; empty for an unknown name. Raises ShellError or TimeoutError."""
     async with asyncio.timeout(HOST_LOOKUP_TIMEOUT_S):
-        return next(filter(is_ip, (await shell.run(["getent", "ahosts", host])).stdout.split()), "")
+        return next(filter(is_ip, (await ReadingShell(shell).run(["getent", "ahosts", host])).stdout.split()), "")
 
 
 async def _resolve(host: str) -> tuple[str, ...]:

@@ -1,15 +1,15 @@
 """Finds the members that an application uses, and its health token. Its database login stays on the host."""
 
 import re
-from pathlib import Path
 from posixpath import join
 
 from console import api
 from plugins._shared.host.connection_filter import SED_PROGRAM
+from plugins._shared.host.scripts import load_script
 from plugins._shared.host.services import list_containers
 from plugins._shared.mongod_options import DEFAULT_PORT
 
-STRINGS_SCRIPT = Path(__file__).with_name("strings.sh").read_text("utf-8")
+STRINGS_SCRIPT = load_script(__file__, "strings.sh")
 CONTAINER_SCRIPT = """echo "source=the environment of the container $3"
 "$2" inspect --type container --format '{{range .Config.Env}}{{println .}}{{end}}' -- "$3" | sed -nE "$1"
 """

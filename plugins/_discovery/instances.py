@@ -6,7 +6,7 @@ from posixpath import join
 
 from console import api
 from plugins._shared.host.node_commands import CommandRunner
-from plugins._shared.host.processes import ProcessListError, list_processes
+from plugins._shared.host.processes import Processes, ProcessListError
 from plugins._shared.host.services import Service, list_containers, list_units
 
 DEADLINE_S = 10.0
@@ -55,7 +55,7 @@ async def list_instances(shell: api.Shell, program: str, service_pattern: str) -
     """`service_pattern` matches the names of its units and images. Raises ShellError."""
     processes = []
     with suppress(ProcessListError):  # the units remain
-        processes = await list_processes(CommandRunner(shell, DEADLINE_S), f"^{program}$")
+        processes = await CommandRunner(shell, DEADLINE_S).read_fact(Processes(f"^{program}$"))
     if not processes:
         units = (unit for unit in await list_units(shell, [f"{program}*"]) if unit.matches_program(service_pattern))
         return [Instance(arguments=(program, *unit.arguments)) for unit in units]

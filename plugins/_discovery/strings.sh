@@ -1,6 +1,7 @@
 # Prints the hosts of the connection strings on an application server. Their users and passwords stay on the host.
 # Arguments: the filter for sed, then the application's places: a directory, a file, or `unit:NAME`.
 # A line `rank` separates the sources, the most reliable first. Each source begins with `source=`.
+# shellcheck disable=SC2013 # lists are split into words on purpose
 filter=$1
 shift
 

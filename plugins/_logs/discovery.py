@@ -2,40 +2,24 @@
 
 import posixpath
 import re
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 from fnmatch import fnmatchcase
 
 from console.api import Immutable
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.programs import KEEPALIVED, PROGRAMS, Program, list_programs
+from plugins._shared.host.scripts import load_script
+from plugins._shared.host.units import MatchingUnits, Properties
 
+from .configured_files import LOG_FINDERS_BY_PROGRAM
 from .files import FileSource
 from .host import LogHost
 from .jobs import Job, JobOutput
 from .journals import JournalSource
-from .programs import KEEPALIVED, PROGRAMS, Program
 
-DISCOVERY_SCRIPT = r"""patterns=$1; shift
-[ -z "$WATCHKEEPER_LAB_NODE" ] || { printf 'lab\tyes\n'; exit; }
-if [ -d /run/systemd/system ]; then
-  access=denied; [ -z "$(journalctl --system --quiet --lines=1 2>/dev/null)" ] || access=readable
-  printf 'journal\t%s\n' $access
-  units=$(timeout 3 systemctl show --all --property=Id,ActiveState,UnitFileState,ExecStart -- "$@")
-  printf '%s\n' "$units" | sed 's/^/unit\t/'
-fi
-settings='^[^#]*(error_?log|slowlog|include|serverroot|define |export \w*log)|^\['
-for main in $(printf '%s\n' $patterns $(printf %s "$units" | grep -oE '/[^ ;=]+\.conf\b') | sort -u); do
-  [ -e "$main" ] || continue
-  printf 'main\t%s\n' "$main"
-  case $main in */conf/httpd.conf) cd "${main%/conf/*}" ;; *) cd "${main%/*}/" ;; esac
-  files=$main
-  for depth in 1 2 3 4 5; do
-    lines=$(grep -RIhiE -D skip -e "$settings" -- $files | grep -av '^\s*;' | head -c 100000)
-    printf '%s\n' "$lines" | main=$main awk '{ print ENVIRON["main"] "\t" $0 }'
-    files=$(printf %s "$lines" | tr -d "\"'" | grep -aoiE '(^|[;{}])\s*include(optional)?[[:space:]=]+[^;[:space:]]+' |
-      sed 's/.*[[:space:]=]//' | sort -u)
-    [ -n "$files" ] || break
-  done
-done"""
-"""Prints the units, and the lines about logs in each configuration and in the files that it includes."""
+DISCOVERY_SCRIPT = load_script(__file__, "discovery.sh")
+UNIT_PROPERTIES = ("Id", "ActiveState", "UnitFileState", "ExecStart")
+UNITS_TIMEOUT_S = 3.0
 
 
 class NodeScope(Immutable, kw_only=True):
@@ -69,22 +53,23 @@ class _Unit(Immutable, kw_only=True):
     def runs(self, program: Program) -> bool:
         executables = map(posixpath.basename, re.findall(r"path=(\S+)", self.start_command))
         names = (self.name.removesuffix(".service"), *executables)
-        return any(fnmatchcase(name, pattern) for name in names for pattern in program.name_patterns)
+        return any(fnmatchcase(name, pattern) for name in names for pattern in program.unit_patterns)
 
 
 async def discover_sources(host: LogHost, scope: NodeScope) -> NodeSources:
     """Raises ReadError."""
-    programs = [program for program in PROGRAMS if set(program.roles) & set(scope.roles)]
+    programs = list_programs(scope.roles)
     configs = [path for program in programs for path in (*program.config_patterns, *program.extra_config_patterns)]
-    unit_patterns = [f"{pattern}.service" for program in programs for pattern in program.name_patterns]
-    job = Job(DISCOVERY_SCRIPT, [" ".join(configs), *scope.units, *unit_patterns])
+    unit_patterns = [f"{pattern}.service" for program in programs for pattern in program.unit_patterns]
+    known_units = await _read_units(host, [*scope.units, *unit_patterns])
+    configs += [path for unit in known_units for path in re.findall(r"/[^ ;=]+\.conf\b", unit.start_command)]
+    job = Job(DISCOVERY_SCRIPT, [" ".join(configs)])
     [output] = await host.run([job])
     if output.get_value("lab"):
         return NodeSources(files=scope.named_files, is_lab=True)
     journal_access = output.get_value("journal")
     if "Permission denied" in output.text and (await host.read_sudo_rules()).allows_everything:
         [output] = await host.run([job.as_root()])
-    known_units = list(_parse_units(output))
     units = _select_units(known_units, programs, scope)
     files = list(scope.named_files)
     for program in programs:
@@ -102,12 +87,18 @@ async def discover_sources(host: LogHost, scope: NodeScope) -> NodeSources:
     )
 
 
-def _parse_units(output: JobOutput) -> Iterator[_Unit]:
-    for block in "\n".join(output.list_values("unit")).split("\n\n"):
-        values = dict(re.findall(r"^(\w+)=(.*)", block, re.MULTILINE))
-        if "Id" in values:
-            is_used = values.get("ActiveState") != "inactive" or values.get("UnitFileState") == "enabled"
-            yield _Unit(name=values["Id"], is_used=is_used, start_command=values.get("ExecStart", ""))
+async def _read_units(host: LogHost, patterns: Sequence[str]) -> list[_Unit]:
+    """A systemd that hangs must not hide the log files."""
+    try:
+        found = await host.commands.with_deadline(UNITS_TIMEOUT_S).read_fact(MatchingUnits(patterns, UNIT_PROPERTIES))
+    except ReadError:
+        return []
+    return [_parse_unit(properties) for properties in found if "Id" in properties]
+
+
+def _parse_unit(properties: Properties) -> _Unit:
+    is_used = properties.get("ActiveState") != "inactive" or properties.get("UnitFileState") == "enabled"
+    return _Unit(name=properties["Id"], is_used=is_used, start_command=properties.get("ExecStart", ""))
 
 
 def _select_units(units: Sequence[_Unit], programs: Sequence[Program], scope: NodeScope) -> list[_Unit]:
@@ -139,5 +130,6 @@ def _find_files(output: JobOutput, program: Program, units: Sequence[_Unit]) -> 
     mains = named or _list_configs(output, program.config_patterns)
     configs = (*mains, *_list_configs(output, program.extra_config_patterns))
     config = "\n".join(line for path in configs for line in output.list_values(path))
-    paths = (posixpath.normpath(path) for find_logs in program.log_finders for path in find_logs(config))
+    finders = LOG_FINDERS_BY_PROGRAM.get(program.name, ())
+    paths = (posixpath.normpath(path) for find_logs in finders for path in find_logs(config))
     return [FileSource(program.name, path) for path in dict.fromkeys(paths) if path.isprintable()]

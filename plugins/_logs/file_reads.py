@@ -6,11 +6,12 @@ from msgspec.structs import replace
 
 from console.api import LogExcerpt
 from plugins._shared.host.file_owners import FIND_OWNER_FUNCTION
+from plugins._shared.host.scripts import format_variables, load_script
 
 from .files import COMPRESSED_SUFFIXES, FileStatus, LogFile
 from .filters import IS_ROUTINE_FUNCTION
-from .host import DENIED_PROBLEM, ROLES_FIX, SudoRules
-from .jobs import Job, JobOutput
+from .host import ROLES_FIX, SudoRules
+from .jobs import DENIED_PROBLEM, Job, JobOutput
 from .position import Position, count_bytes, find_end
 from .reading import Reading, drop_partial_entry
 
@@ -38,28 +39,11 @@ END {{
   print "counts\t" is_cut, dropped + 0, NR - 1
 }}"""
 """Prints the newest lines that are not routine. The first line of a full window and the last line are incomplete."""
-READ_SCRIPT = rf"""{FIND_OWNER_FUNCTION}window=$1 limit=$2; export routine="$3"; shift 3
-run_as() {{ sudo -n -l -u "$@" >/dev/null 2>&1 || return 77; sudo -n -u "$@"; }}
-print_end() {{
-  access=$1 path=$2
-  case $access in
-    direct) tail -c "$window" "$path"; return ;;
-    rule) set -- tail -n {SUDO_LINE_COUNT} "$path" ;;
-    full) set -- tail -c "$window" "$path" ;;
-  esac
-  run_as "$(find_owner "$path")" "$@"; status=$?
-  [ $status != 0 ] || return 0
-  {{ [ $status = 77 ] || {{ [ "$access" = full ] && run_as root test ! -L "$path"; }}; }} && run_as root "$@"
-}}
-{{
-  {{
-    [ -z "$3" ] || print_end "$3" "$4" 2>/dev/null || printf 'failed\tprevious\n' >&2
-    print_end "$1" "$2" || printf 'failed\tcurrent\n' >&2
-  }} | tail -c "$window" | tr '\0' '\r'
-  echo
-}} | awk -v window="$window" -v limit="$limit" '{SELECT_PROGRAM}'"""
-"""A file is read as its owner, who could replace it with a link to a file of root. Earlier versions have printed a rule
-for root. After `copytruncate`, a file may begin with null bytes."""
+READ_SCRIPT = (
+    format_variables(select_program=SELECT_PROGRAM, sudo_line_count=SUDO_LINE_COUNT)
+    + FIND_OWNER_FUNCTION
+    + load_script(__file__, "file_reads.sh")
+)
 
 
 def make_tail_argv(path: str) -> tuple[str, ...]:
@@ -86,7 +70,8 @@ class FileRead:
             return None
         limits = (str(self._window_bytes), str(self._reading.limit_bytes))
         previous = (self._previous_access, self._previous.path) if self._previous else ()
-        return Job(READ_SCRIPT, [*limits, self._reading.routine_pattern, self._access, self._file.path, *previous])
+        arguments = [*limits, self._reading.routine_pattern, self._access, self._file.path, *previous]
+        return Job(READ_SCRIPT, arguments, calls_sudo=bool({self._access, self._previous_access} & {"rule", "full"}))
 
     def parse(self, output: JobOutput | None) -> LogExcerpt:
         if not self._access and not self._file.problem:

@@ -8,22 +8,13 @@ from fnmatch import fnmatchcase
 from msgspec.structs import replace
 
 from console.api import Immutable
+from plugins._shared.host.scripts import load_script
 from plugins._shared.mongod_options import STREAM_PREFIXES
 
-from .host import DENIED_PROBLEM, LogHost
-from .jobs import Job, JobOutput
+from .host import LogHost
+from .jobs import DENIED_PROBLEM, Job, JobOutput
 
-LIST_SCRIPT = r"""links=$1 folder=$2 name=$3
-list() {
-  find "$links" "$@" ! -name '*[[:cntrl:]]*' -printf 'file\t%T@\t%i\t%s\t%y\t%m\t%g\t' \
-    \( -readable -printf yes -o -printf no \) -printf '\t%f\n'
-}
-if [ -r "$folder" ]; then
-  list "$folder/" -mindepth 1 -maxdepth 1 \( -name "$name" -o -name "$name[-._][0-9]*" \) | sort -k 2,2nr | head -n 200
-else
-  [ ! -d "$folder" ] || printf 'folder\tyes\n'
-  list "$folder/$name" "$folder/$name.1" -maxdepth 0
-fi"""
+LIST_SCRIPT = load_script(__file__, "files.sh")
 ROTATION_SUFFIX_PATTERN = re.compile(r"[-._]\d[-\dT_.]*(gz|xz|bz2|zst)?")
 """Such as `.1`, `-20260131.gz`, and mongod's `.2026-01-31T00-00-00`."""
 COMPRESSED_SUFFIXES = (".gz", ".xz", ".bz2", ".zst")

@@ -5,16 +5,15 @@ import posixpath
 import time
 from collections.abc import Sequence
 
-from console.api import Immutable, Shell
+from console.api import Immutable, Shell, run_together
 from plugins._shared.host.node_commands import CommandRunner
-from plugins._shared.host.sudo import ANY_PROGRAM, needs_password
+from plugins._shared.host.sudo import ANY_PROGRAM, needs_password, read_rules
 
-from .clock import HostClock
-from .jobs import JOB_TIMEOUT_S, Job, JobOutput, run_jobs
+from .clock import HostClock, LocalTime
+from .jobs import JOB_TIMEOUT_S, Job, JobOutput, run_job
 
 CACHE_TTL_S = 60.0
 PROGRAM_FOLDERS = ("/usr/bin", "/bin", "/usr/local/bin", "/snap/bin")
-DENIED_PROBLEM = "Permission denied"
 ROLES_FIX = "`watchkeeper config roles` prints what is needed"
 
 
@@ -36,17 +35,26 @@ class LogHost:
     """Its methods raise ReadError."""
 
     def __init__(self, shell: Shell, name: str) -> None:
-        self.commands = CommandRunner(shell, JOB_TIMEOUT_S + 3, sudo=True, host=name)
+        self.commands = CommandRunner(shell, JOB_TIMEOUT_S, sudo=True, host=name)
         self.clock = HostClock()
         self._rules = SudoRules()
         self._rules_read_s = -math.inf
 
     async def run(self, jobs: Sequence[Job]) -> list[JobOutput]:
-        return await run_jobs(self.commands, self.clock, jobs)
+        """The clock is read beside them, which also tells a job that hangs from a host that does not answer."""
+        if not jobs:
+            return []
+        outputs, _ = await run_together(
+            run_together(*(run_job(self.commands, job) for job in jobs)), self._read_clock()
+        )
+        return list(outputs)
 
     async def read_sudo_rules(self) -> SudoRules:
         if time.monotonic() - self._rules_read_s > CACHE_TTL_S:
-            [output] = await self.run([Job("sudo -n -l -l")])
-            self._rules = SudoRules(output.text)
+            self._rules = SudoRules((await read_rules(self.commands)).stdout)
             self._rules_read_s = time.monotonic()
         return self._rules
+
+    async def _read_clock(self) -> None:
+        sent_s = time.time()
+        self.clock.measure(await self.commands.read_fact(LocalTime()), sent_s, time.time())

@@ -1,33 +1,20 @@
-"""Runs several scripts on a host at the same time and in one command, so that one that hangs loses no other result."""
+"""The scripts that list and read logs. Each is a read of its own, so one that hangs loses no other result."""
 
 import base64
-import re
-import secrets
-import shlex
-import time
-from collections import defaultdict
 from collections.abc import Sequence
 
+from msgspec.structs import replace
+
 from console.api import Immutable
-from plugins._shared.host.node_commands import CommandRunner, ReadError, reject_malformed
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import TRUNCATION_MARK, describe_failure, override_output_limit
 
-from .clock import CLOCK_COMMAND, HostClock
-
 JOB_TIMEOUT_S = 6
-MAX_JOB_OUTPUT_BYTES = 2**20
-START_FUNCTION = """start() {
-  number=$1 script=$2; shift 2
-  { printf '%s\\n' "$sudo_setup" |
-      timeout -k 1 "$seconds" sh -c 'IFS= read -r sudo_setup; eval "$sudo_setup"; '"$script" sh "$@" 2>&1
-    printf '\\n%s %s' "$mark" $?
-  } </dev/null | base64 -w 3000 | awk -v label="$mark $number" '{ print label, $0; fflush() }' &
-}"""
-"""Short lines are written atomically. Base64 keeps invalid bytes, and lets no log imitate the output of another job.
-
-With a sudo password, the shell plugin sets `sudo_setup` to the line that makes `sudo -n` work.
-"""
-TIMEOUT_STATUSES = ("124", "137")
+MAX_JOB_OUTPUT_BYTES = 2 * 2**20
+SHELL_ARGV = ("sh", "-s")
+OUTPUT_MARK = "output-of-job"
+DENIED_PROBLEM = "Permission denied"
 
 
 class Job(Immutable):
@@ -35,11 +22,12 @@ class Job(Immutable):
 
     script: str
     arguments: Sequence[str] = ()
+    needs_root: bool = False
+    calls_sudo: bool = False
 
     def as_root(self) -> "Job":
-        """Only for a user whom sudo allows everything. It is asked first, because the rules may have changed."""
-        script = 'script=$1; shift; sudo -n -l sh -s >/dev/null && printf %s "$script" | sudo -n sh -s -- "$@"'
-        return Job(script, [self.script, *self.arguments])
+        """Only for a user whom sudo allows everything."""
+        return replace(self, needs_root=True)
 
 
 class JobOutput(Immutable):
@@ -64,43 +52,22 @@ class JobOutput(Immutable):
         return errors[-1].rpartition(": ")[2] if errors else ""
 
 
-async def run_jobs(commands: CommandRunner, clock: HostClock, jobs: Sequence[Job]) -> list[JobOutput]:
-    """The output of each job. The same command measures the clock. Raises ReadError."""
-    if not jobs:
-        return []
-    mark = secrets.token_hex(8)  # no log has it
-    sent_s = time.time()
-    with override_output_limit(len(jobs) * MAX_JOB_OUTPUT_BYTES):
-        result = await commands.run(["sh", "-s"], stdin=_make_script(jobs, mark))
-    received_s = time.time()
-    parts = defaultdict(list)
-    for label, value in re.findall(rf"{mark} (\w+) (.*)\n", result.stdout):
-        parts[label].append(value)
-    if len(parts["clock"]) != 2 or TRUNCATION_MARK in result.stdout:
-        reason = describe_failure(result) if result.stderr.strip() else "the answer is incomplete"
-        raise ReadError(f"{commands.host_label}: {reason}")
-    with reject_malformed(f"unexpected answer of {commands.host_label}"):
-        clock.measure(parts["clock"], sent_s, received_s)
-        return [_decode(parts[str(number)], mark) for number in range(len(jobs))]
-
-
-def _make_script(jobs: Sequence[Job], mark: str) -> str:
-    """A process that waits for a disk cannot be killed. It holds only the pipe to `cat`, and not the SSH session."""
-    starts = "\n".join(shlex.join(["start", str(index), job.script, *job.arguments]) for index, job in enumerate(jobs))
-    return f"""cd /; unset TZ; mark={mark} seconds={JOB_TIMEOUT_S}
-for program in awk base64 find; do
-  command -v $program >/dev/null || {{ echo "$program is not installed" >&2; exit 1; }}
-done
-{START_FUNCTION}
-echo "$mark clock {CLOCK_COMMAND}"
-( exec 2>/dev/null
-{starts}
-) | timeout {JOB_TIMEOUT_S + 1} cat
-echo "$mark clock {CLOCK_COMMAND}"
-"""
-
-
-def _decode(parts: Sequence[str], mark: str) -> JobOutput:
-    output = base64.b64decode("".join(parts)).decode(errors="backslashreplace")
-    text, end, status = output.rpartition(f"\n{mark} ")
-    return JobOutput(text) if end and status not in TIMEOUT_STATUSES else JobOutput(is_complete=False)
+async def run_job(commands: CommandRunner, job: Job) -> JobOutput:
+    """Never raises. Base64 keeps the invalid bytes of a log, which the text of a command's output would lose."""
+    script = f"cd /; unset TZ; echo {OUTPUT_MARK}; (\n{job.script}\n) </dev/null 2>&1 | base64 && echo {OUTPUT_MARK}\n"
+    try:
+        # sudo is asked first, because the rules may have changed.
+        if job.needs_root and not await commands.is_allowed_by_sudo(SHELL_ARGV):
+            return JobOutput(DENIED_PROBLEM)
+        with override_output_limit(MAX_JOB_OUTPUT_BYTES):
+            argv = [*SHELL_ARGV, "--", *job.arguments]
+            result = await commands.run(argv, privileged=job.needs_root, stdin=script, calls_sudo=job.calls_sudo)
+    except ReadError:
+        return JobOutput(is_complete=False)
+    if TRUNCATION_MARK in result.stdout:
+        return JobOutput("the answer is too large")
+    try:
+        _, encoded, _ = result.stdout.split(OUTPUT_MARK)
+        return JobOutput(base64.b64decode(encoded).decode(errors="backslashreplace"))
+    except ValueError:
+        return JobOutput(describe_failure(result) if result.stderr.strip() else "the answer is incomplete")

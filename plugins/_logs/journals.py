@@ -10,8 +10,8 @@ from plugins._shared.host.units import JOURNAL_GROUP
 from .filters import IS_ROUTINE_FUNCTION
 from .formats import parse_journal
 from .formats.journal import list_journal_lines
-from .host import DENIED_PROBLEM, SudoRules
-from .jobs import Job, JobOutput
+from .host import SudoRules
+from .jobs import DENIED_PROBLEM, Job, JobOutput
 from .reading import Reading
 
 MAX_SEARCHED_ENTRIES = 5000

@@ -1,4 +1,4 @@
-"""Reads all logs of one node: one command lists its files, and a second reads the journals and the changed files."""
+"""Reads all logs of one node: it lists its files, and then reads the journals and the changed files."""
 
 import asyncio
 import math
@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from console import api
 from plugins._shared.containers.service import ContainerService
+from plugins._shared.host.programs import MONGOD
 from plugins._shared.host.sudo import make_sudoers_place
 from plugins._shared.host.units import JOURNAL_GROUP
 
@@ -22,7 +23,6 @@ from .filters import choose_routine_pattern
 from .host import CACHE_TTL_S, LogHost, SudoRules
 from .journals import JournalRead
 from .permissions import list_file_permissions
-from .programs import MONGOD
 from .reading import MONGOD_RECORD_PATTERN, Reading
 from .services import FOLLOWED_LINE_COUNT, MEMORY_LOCATION, read_member_memory, read_service
 

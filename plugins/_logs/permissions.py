@@ -1,5 +1,6 @@
 """What a user needs to read log files. Each rule for sudo names one file, and runs as the user who could replace it."""
 
+import posixpath
 import re
 from collections.abc import Sequence
 
@@ -10,8 +11,10 @@ from plugins._shared.host.sudo import SudoCommand, list_read_commands, make_sudo
 
 from .file_reads import make_tail_argv
 from .files import FileSource, LogFile, list_files
-from .host import DENIED_PROBLEM, LogHost
+from .host import LogHost
+from .jobs import DENIED_PROBLEM
 
+SYSTEM_LOG_FOLDER = "/var/log"
 LOG_GROUP = "adm"
 """The group that Debian has for reading logs. That of a service would also open its keys."""
 LOG_GROUP_NOTE = f"The group {LOG_GROUP} may read most files in /var/log."
@@ -40,8 +43,20 @@ async def _list_for_file(host: LogHost, file: LogFile, uses_groups: bool) -> Seq
     if file.source.is_pattern or not RULE_PATH_PATTERN.fullmatch(file.path):
         problem = f"no rule can allow only {file.source.path}: let this user read it, such as with `setfacl`"
         return [replace(make_sudoers_place(commands.host), problem=problem)]
-    current, *replaced = await list_read_commands(commands.run, argv, file.path)
+    current, *replaced = await list_read_commands(commands, argv, file.path)
     rules = await commands.list_permissions([current, *replaced])
     if not any(rule.text for rule in rules):
-        return rules
+        return [_advise_group(rule, file) for rule in rules]
     return [*rules, *await commands.list_permissions([replace(current, argv=make_tail_argv(f"{file.path}.1"))])]
+
+
+def _advise_group(rule: Permission, file: LogFile) -> Permission:
+    """No rule is safe for a file directly in Ubuntu's /var/log, which each boot makes writable for the group syslog."""
+    if not rule.problem or file.status is None or posixpath.dirname(file.path) != SYSTEM_LOG_FOLDER:
+        return rule
+    commands = f"sudo chgrp {LOG_GROUP} {file.path} && sudo chmod g+r {file.path}"
+    problem = (
+        f"no safe rule can be made for {file.path}: run `{commands}`, "
+        f"write `create 0640 root {LOG_GROUP}` into its file in /etc/logrotate.d, and add the user to that group"
+    )
+    return replace(rule, problem=problem)

@@ -1,15 +1,16 @@
 """Reads the logs of which a plugin prints the last lines: containers, commands of the site, and mongod's memory."""
 
 import asyncio
+import shlex
 from collections.abc import Sequence
 
 from msgspec.structs import replace
 
 from console import api
 from plugins._shared.host.output import TRUNCATION_MARK, override_output_limit
-from plugins._shared.host.sudo import SUDO_PREFIX
 
-from .host import DENIED_PROBLEM, ROLES_FIX, SudoRules
+from .host import ROLES_FIX, SudoRules
+from .jobs import DENIED_PROBLEM
 from .position import Position, find_end
 from .reading import Reading, drop_partial_entry
 
@@ -74,7 +75,7 @@ def _describe_failure(failure: Exception, timeout_s: float) -> str:
 
 
 def _choose_allowed_counts(service: api.TellsLog, counts: list[int], rules: SudoRules) -> list[int]:
-    prefix = f"{' '.join(SUDO_PREFIX)} "
+    prefix = shlex.join(api.HostCommand(argv=(), uses_sudo=True).full_argv)
 
     def is_allowed(count: int) -> bool:
         return rules.allows(service.log_command(count).removeprefix(prefix).split())

@@ -7,7 +7,7 @@ from itertools import pairwise
 
 from console.api import Refused
 from plugins._shared.host.node_commands import CommandRunner
-from plugins._shared.host.processes import ProcessListError, list_processes
+from plugins._shared.host.processes import Processes, ProcessListError
 
 DEFAULT_CONFIG_PATH = "/etc/mongod.conf"
 DEFAULT_DATA_PATH = "/data/db"
@@ -67,7 +67,7 @@ async def find_path_option(commands: CommandRunner, port: int, option: str) -> s
     """Of the process with this port, or of the package if none runs; empty if unknown. Raises ReadError."""
     commands = commands.with_deadline(COMMAND_TIMEOUT_S)
     try:
-        processes = await list_processes(commands, "^mongod$")
+        processes = await commands.read_fact(Processes("^mongod$"))
     except ProcessListError:
         processes = []
     processes = [p for p in processes if p.arguments and PRINTING_OPTIONS.isdisjoint(p.arguments)]

@@ -60,7 +60,7 @@ async def _read_options(shell: api.Shell, service: Service) -> tuple[dict[str, s
         return options if service.plugin == "systemd" else add_defaults(options), ""
     if not (host_path := service.to_host_path(path)):
         return options, f"{api.clean(path)} of {service.name} was not found on the host"
-    result = await shell.run(["cat", "--", host_path])
+    result = await api.ReadingShell(shell).run(["cat", "--", host_path])
     if result.status:
         return options, f"this user cannot read {host_path}"
     try:

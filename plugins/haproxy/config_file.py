@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from console.api import Backend, Completed, LineChange, Permission, Reason, ReasonCode, Refused, Shell
 from plugins._shared.host.configuration_check import HAPROXY_ERROR_PATTERN, find_error
-from plugins._shared.host.node_commands import ReadError
+from plugins._shared.host.facts import ReadError
 from plugins._shared.host.output import describe_failure
 from plugins._shared.host.sudo import SudoCommand
 from plugins._shared.host.textfile import TextFile

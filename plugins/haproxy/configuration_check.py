@@ -11,7 +11,7 @@ from plugins._shared.host.configuration_check import (
     run_configuration_test,
 )
 from plugins._shared.host.node_commands import CommandRunner
-from plugins._shared.host.processes import HostProcess, ProcessListError, list_processes
+from plugins._shared.host.processes import HostProcess, Processes, ProcessListError
 
 from .config_file import DEFAULT_CHECKER, Settings, make_check_argv
 from .workers import PROCESS_PATTERN
@@ -46,7 +46,7 @@ async def verify_configuration(shell: Shell, settings: Settings, pid: int | None
 async def list_process_files(shell: Shell, pid: int) -> list[str]:
     """The files and folders of a running HAProxy; none if its process is not seen. Raises Refused."""
     try:
-        processes = await list_processes(CommandRunner(shell, TIMEOUT_S), PROCESS_PATTERN)
+        processes = await CommandRunner(shell, TIMEOUT_S).read_fact(Processes(PROCESS_PATTERN))
     except ProcessListError:
         return []
     return next((_list_files(process) for process in processes if process.namespace_pid == pid), [])

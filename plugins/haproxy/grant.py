@@ -8,8 +8,9 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from console.api import Permission, ScriptStep, Use
-from plugins._shared.host.node_commands import CommandRunner, ReadError
-from plugins._shared.host.processes import ProcessListError, list_processes
+from plugins._shared.host.facts import LoginName, ReadError
+from plugins._shared.host.node_commands import CommandRunner
+from plugins._shared.host.processes import Processes, ProcessListError
 
 from .runtime import RuntimeApi
 from .sockets import REQUIRED_SOCKET_LEVELS
@@ -36,7 +37,7 @@ async def add_script_step(
         return tuple(permissions)
     commands = CommandRunner(runtime.file_shell, READ_TIMEOUT_S)
     try:
-        user = (await commands.read(["id", "-un"])).strip()
+        user = await commands.read_fact(LoginName())
         if await _runs_in_container(commands):
             return tuple(permissions)
     except ReadError:
@@ -52,6 +53,6 @@ async def add_script_step(
 
 async def _runs_in_container(commands: CommandRunner) -> bool:
     with suppress(ProcessListError):
-        processes = await list_processes(commands, PROCESS_PATTERN)
+        processes = await commands.read_fact(Processes(PROCESS_PATTERN))
         return bool(processes) and all(process.in_container for process in processes)
     return False

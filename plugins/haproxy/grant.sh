@@ -1,5 +1,8 @@
 # $1 is haproxy.cfg, $2 the present stats socket, and $3 the level of the new one. Each added line ends with a comment,
 # by which `remove` finds it.
+# shellcheck disable=SC2013 # lists are split into words on purpose
+# shellcheck disable=SC2016 # a text with `$` is a program for another interpreter
+# shellcheck disable=SC2154 # the variables are set by the code that runs this
 SOCKET_MARK="# watchkeeper: $GRANT"
 STATE_MARK="# watchkeeper: lasting drains"
 RELOAD_TIMEOUT_S=20
@@ -117,7 +120,7 @@ test_new_config() (
         set -- "$@" -f "$file"
     done <"$work/files"
     tr '\0' '\n' <"/proc/$master/environ" | grep -E '^[A-Z_][A-Z_0-9]*=' | grep -v ^HAPROXY_MWORKER >"$work/variables"
-    while read -r variable; do export "$variable"; done <"$work/variables"
+    while read -r variable; do export "${variable?}"; done <"$work/variables"
     cd "/proc/$master/cwd" && "$@" >"$work/test" 2>&1 && exit
     cat "$work/test" >&2
     exit 1

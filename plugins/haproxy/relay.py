@@ -10,7 +10,8 @@ import time
 from console.api import Shell, ShellError, TaskOwner, wait_for_shared
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.running_program import RunningProgram, StartsPrograms
-from plugins._shared.host.sudo import PASSWORD_FIX
+from plugins._shared.host.scripts import load_script
+from plugins._shared.host.sudo import PASSWORD_FIX, TERMINAL_ERROR, make_terminal_line, read_rules
 
 START_TIMEOUT_S = 20.0
 ANSWER_MARGIN_S = 5.0
@@ -18,15 +19,7 @@ RECHECK_INTERVAL_S = 3.0
 FAILED_INTERVAL_S = 15.0
 REFUSED_INTERVAL_S = 300.0
 """Each question to sudo adds a line to the log of the host."""
-FIND_INTERPRETER_SCRIPT = """
-[ -w "$1" ] && exit
-path=$1; until [ -e "$path" ]; do path=$(dirname "$path"); done
-[ -S "$1" ] || { [ -d "$path" ] && ! [ -x "$path" ]; } || exit
-echo closed
-/usr/bin/perl -MSocket -e 1 && echo /usr/bin/perl
-ls /usr/bin/python3 /usr/libexec/platform-python
-"""
-"""Prints nothing unless the socket or its folder is closed. Debian and SUSE always have Perl, and RHEL has Python."""
+FIND_INTERPRETER_SCRIPT = load_script(__file__, "find_interpreter.sh")
 PERL_PROGRAM = (
     r'use Socket; ($path, $seconds) = @ARGV; $| = 1; $SIG{PIPE} = "IGNORE"; $SIG{ALRM} = sub { die }; print "ready\n"; '
     r"while ($line = <STDIN>) { last unless $line =~ /\n/; $result = eval { alarm $seconds; "
@@ -138,10 +131,12 @@ class SocketRelay:
         if not interpreters:
             return "to open it with sudo, install Perl or Python 3 there"
         if not await self._commands.is_allowed_by_sudo(interpreters[:1]):
+            if TERMINAL_ERROR in (await read_rules(self._commands)).stderr:
+                return f"sudo requires a terminal: add `{await make_terminal_line(self._commands)}` to sudoers"
             return f"check your sudo rights; {PASSWORD_FIX}"
         argv = [interpreters[0], *OPTIONS_BY_INTERPRETER[interpreters[0]], self._path, str(self._deadline_s)]
         async with asyncio.timeout(START_TIMEOUT_S):
-            program = await shell.start(self._commands.make_full_argv(argv))
+            program = await shell.start(self._commands.make_command(argv))
             try:
                 while await program.read_line(self._line_limit_bytes) != b"ready":
                     pass  # a message of PAM

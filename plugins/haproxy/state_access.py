@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from console import api
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import TRUNCATION_MARK, describe_failure, override_output_limit
+from plugins._shared.host.scripts import load_script
 
 from .state_lines import OWNER_MARK
 
@@ -13,22 +14,7 @@ READ_SCRIPT = """\
 if [ -L "$1" ]; then echo link; elif [ -w "${1%/*}" ]; then echo writable; else echo read-only; fi
 cat -- "$1"
 """
-WRITE_SCRIPT = """\
-[ ! -L "$1" ] && grep -qsxF -- "$2" "$1" || { echo "it is not a file of Watchkeeper" >&2; exit 1; }
-new=$(mktemp -u "$1.XXXXXXXXXX")
-trap 'rm -f -- "$new"' EXIT
-umask 022
-set -C
-cat >"$new"
-[ "$(stat -c %s -- "$new")" = "$3" ] || { echo "its new text is incomplete" >&2; exit 1; }
-sync "$new"
-mv -fT -- "$new" "$1"
-"""
-"""Replaces the file with the input, atomically. Arguments: path, OWNER_MARK, the number of bytes.
-
-Root may run this in a folder where others can put links. So the copy gets its mode and its text from the one call that
-creates it, and `mv -T` replaces a link instead of following it.
-"""
+WRITE_SCRIPT = load_script(__file__, "write_state_file.sh")
 
 
 class StateFileAccess:

@@ -10,8 +10,10 @@ from collections.abc import Mapping
 from pathlib import PurePosixPath
 
 from console.api import Health, Reason, ReasonCode, classify
-from plugins._shared.host.node_commands import CommandRunner, ReadError
-from plugins._shared.host.processes import HostProcess, list_processes, resolve_paths
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import CommandRunner
+from plugins._shared.host.processes import HostProcess, Processes, resolve_paths
+from plugins._shared.host.scripts import load_script
 from plugins.haproxy.runtime import CommandNotSentError, RuntimeApi
 from plugins.haproxy.workers import PROCESS_PATTERN
 
@@ -19,17 +21,7 @@ CACHE_TTL_S = 3.0
 """How long a result is reused while the socket fails in the same way."""
 MIN_READ_TIMEOUT_S = 6.0
 """The shortest time limit: three commands over SSH take much longer than an answer on the socket."""
-INSPECT_SOCKET_SCRIPT = """
-[ -S "$1" ] && echo socket
-[ -w "$1" ] && echo writable
-[ -d "${1%/*}" ] && echo directory
-[ -x "${1%/*}" ] && echo searchable
-[ -e "$2" ] && echo config
-[ -x /usr/sbin/haproxy ] && echo program
-shift 2
-grep -sh ' 00010000 0001 01 ' "$@" | sort -u
-"""
-"""Prints one word for each fact about the socket file and haproxy.cfg, then the listening Unix sockets."""
+INSPECT_SOCKET_SCRIPT = load_script(__file__, "inspect_socket.sh")
 LISTENER_PATTERN = re.compile(r" 00010000 0001 01 +\d+ (.+?)(?:\.\d+\.tmp)?$", re.MULTILINE)
 """HAProxy binds to `PATH.PID.tmp` and renames that file."""
 
@@ -65,7 +57,7 @@ class ConnectFailureDiagnoser:
 
     async def _read_host(self, commands: CommandRunner, failure: CommandNotSentError) -> CommandNotSentError:
         path = self._runtime.socket.path
-        processes = await list_processes(commands, PROCESS_PATTERN)
+        processes = await commands.read_fact(Processes(PROCESS_PATTERN))
         tables = ["/proc/net/unix", *(f"/proc/{process.pid}/net/unix" for process in processes)]
         argv = ["sh", "-c", INSPECT_SOCKET_SCRIPT, "sh", path, self._config, *tables]
         output = (await commands.run(argv)).stdout

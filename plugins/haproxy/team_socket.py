@@ -7,7 +7,7 @@ first socket, so one cluster file serves administrators with sudo and every team
 import time
 from math import inf
 
-from console.api import Shell, ShellError
+from console.api import ReadingShell, Shell, ShellError
 
 TEAM_SOCKET_INFIX = ".watchkeeper-"
 SEARCH_INTERVAL_S = 3.0
@@ -40,7 +40,7 @@ async def find_team_socket(shell: Shell, address: str) -> str:
     """The path of such a socket beside `address` that this user may open; empty if none is found."""
     prefix = address + TEAM_SOCKET_INFIX
     try:
-        path = (await shell.run(["sh", "-c", FIND_SCRIPT, "sh", prefix])).stdout
+        path = (await ReadingShell(shell).run(["sh", "-c", FIND_SCRIPT, "sh", prefix])).stdout
     except ShellError:
         return ""
     return path if path.startswith(prefix) else ""

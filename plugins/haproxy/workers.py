@@ -3,8 +3,9 @@
 from collections.abc import Awaitable, Callable, Sequence
 
 from console.api import BalancerView, OldWorkers, Shell
-from plugins._shared.host.node_commands import CommandRunner, ReadError
-from plugins._shared.host.processes import HostProcess, ProcessListError, count_connections, list_processes
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import CommandRunner
+from plugins._shared.host.processes import HostProcess, Processes, ProcessListError, count_connections
 
 from .answers import ProcessInfo
 
@@ -31,7 +32,7 @@ async def read_old_workers(
         return OldWorkers(problem=NO_SHELL_REASON, reload_age_s=current.uptime_s)
     commands = CommandRunner(shell, deadline_s)
     try:
-        old = select_old_workers(await list_processes(commands, PROCESS_PATTERN), current.process_id)
+        old = select_old_workers(await commands.read_fact(Processes(PROCESS_PATTERN)), current.process_id)
         connections = await count_connections(commands, old, addresses)
     except ProcessListError as problem:
         return OldWorkers(problem=str(problem), reload_age_s=current.uptime_s)

@@ -2,7 +2,7 @@
 
 from console import api
 from plugins._shared.host.node_commands import CommandRunner
-from plugins._shared.host.processes import HostProcess, list_processes
+from plugins._shared.host.processes import HostProcess, Processes
 
 from .workers import PROCESS_PATTERN
 
@@ -53,7 +53,7 @@ class WarningPolicyReader:
     async def _read_command_line(self, pid: int | None) -> tuple[set[str], set[str]]:
         """Its arguments, and what it loads besides haproxy.cfg. Raises Refused."""
         if pid != self._pid or not self._processes:
-            processes = await list_processes(self._commands, PROCESS_PATTERN)
+            processes = await self._commands.read_fact(Processes(PROCESS_PATTERN))
             self._processes = [process for process in processes if process.namespace_pid == pid]
             self._pid = pid
         if not self._processes:

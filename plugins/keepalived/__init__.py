@@ -1,14 +1,16 @@
 """keepalived under systemd: who holds the virtual addresses, and whether they can move."""
 
 import re
-import shlex
 import time
 
 from msgspec.structs import replace
 
 from console import api
-from plugins._shared.host.node_commands import ReadError, make_node_runner
+from plugins._shared.host.facts import InterfaceAddresses, ReadError
+from plugins._shared.host.node_commands import make_node_runner
+from plugins._shared.host.scripts import load_script
 from plugins._shared.host.sudo import SudoCommand
+from plugins._shared.host.units import UnitProperties
 from plugins.systemd import SERVICE_STATES
 from plugins.systemd.boot import find_boot_problem
 from plugins.systemd.units import STOP_TIMEOUT_S, UnitSettings
@@ -18,27 +20,13 @@ from .data_file import NON_SECRET_LINE_PATTERN, parse_addresses, parse_routers
 CACHE_TTL_S = 60.0
 FAULT_STATE_CACHE_TTL_S = 10.0
 """How long the routers and the answers of sudo are reused: each read of them adds lines to the host's log."""
-READ_STATE_SCRIPT = (
-    'systemctl show "$1" --property=LoadState,ActiveState,UnitFileState,MainPID,ExecStart,BindsTo && '
-    'PATH="$PATH:/usr/sbin:/sbin" ip -o address show'
-)
+UNIT_PROPERTIES = ("LoadState", "ActiveState", "UnitFileState", "MainPID", "ExecStart", "BindsTo")
 LIST_LISTENERS_SCRIPT = 'PATH="$PATH:/usr/sbin:/sbin" ss -ltn'
 READ_SUDO_NOTE = (
     "The rule for `grep` shows the lines that match its pattern, also of any file to which a user links {path}; "
     "in /tmp, the kernel setting fs.protected_symlinks=1 prevents that."
 )
-DUMP_DATA_FILE_SCRIPT = """
-identify() {{ stat -c '%i %y' {path} 2>/dev/null; }}
-before=$(identify)
-{signal} || exit
-for _ in $(seq 40); do
-    current=$(identify)
-    sleep 0.05
-    [ "$current" != "$before" ] && [ -s {path} ] && [ "$current" = "$(identify)" ] && {{ {read}; exit; }}
-done
-echo keepalived did not write {path}': set `data_file`, and do not use PrivateTmp' >&2
-exit 1
-"""
+DUMP_DATA_FILE_SCRIPT = load_script(__file__, "dump_data_file.sh")
 
 
 class Keepalived:
@@ -74,9 +62,11 @@ class Keepalived:
     async def look(self, *, thorough: bool = False) -> api.FailoverStatus:
         view = api.FailoverStatus(node=self._commands.node, addresses=self._addresses)
         try:
-            output = await self._commands.read(["sh", "-c", READ_STATE_SCRIPT, "sh", self._settings.unit])
-            properties = dict(re.findall(r"^(\w+)=(.*)", output, re.MULTILINE))
-            present = parse_addresses(re.findall(r" inet6? (\S+)", output))
+            properties, addresses = await api.run_together(
+                self._commands.read_fact(UnitProperties(self._settings.unit, UNIT_PROPERTIES)),
+                self._commands.read_fact(InterfaceAddresses()),
+            )
+            present = parse_addresses([address.ip for address in addresses])
             view = replace(
                 view,
                 state=self._parse_state(properties),
@@ -140,17 +130,21 @@ class Keepalived:
         """Asks sudo first, because it reports a refused command to root. Raises ReadError."""
         read_argvs = await self._make_read_argvs()
         if time.monotonic() > self._allowed_until_s:
-            view = replace(view, forbidden=await self._commands.find_sudo_problem(list(self._change_argvs.values())))
-            if await self._commands.find_sudo_problem(read_argvs):
+            change_problem, read_problem = await api.run_together(
+                self._commands.find_sudo_problem(list(self._change_argvs.values())),
+                self._commands.find_sudo_problem(read_argvs),
+            )
+            view = replace(view, forbidden=change_problem)
+            if read_problem:
                 reason = "sudo does not allow reading it; `watchkeeper config roles` prints the rules"
                 return replace(view, reason=reason if view.is_running else "", forbidden=view.forbidden or reason)
             self._allowed_until_s = 0.0 if view.forbidden else time.monotonic() + CACHE_TTL_S
         if not view.is_running:
             return view
         signal, read = map(self._commands.format_command, read_argvs)
-        script = DUMP_DATA_FILE_SCRIPT.format(signal=signal, read=read, path=shlex.quote(self._settings.data_file))
+        argv = ["sh", "-c", DUMP_DATA_FILE_SCRIPT, "sh", self._settings.data_file, signal, read]
         try:
-            routers = parse_routers(await self._commands.read(["sh", "-c", script]))
+            routers = parse_routers(await self._commands.read(argv, calls_sudo=self._commands.uses_sudo))
         except ValueError as problem:
             raise ReadError(f"cannot read {self._settings.data_file}: {problem}") from None
         if ".service" in properties.get("BindsTo", ""):  # systemd stops it together with that service

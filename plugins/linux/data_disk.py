@@ -1,5 +1,6 @@
 """Measures the file system of a member's data directory, without mongod and without special rights."""
 
+import asyncio
 import math
 import re
 import time
@@ -7,27 +8,33 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from console import api
-from plugins._shared.host.node_commands import CommandRunner, ReadError
+from plugins._shared.host.facts import Fact, ReadError
+from plugins._shared.host.node_commands import CommandRunner
+from plugins._shared.host.scripts import load_script
 from plugins._shared.mongod_options import DEFAULT_PORT, find_path_option
 
+USAGE_TIMEOUT_S = 2.0
 PATH_MAX_AGE_S = 900.0
 SEARCH_RETRY_S = 60.0
 """While the directory is unknown or cannot be measured."""
-USAGE_SCRIPT = r"""path=$1
-while [ ! -e "$path" ]; do
-  [ ! -x "${path%/*}/" ] && ! grep -qF " $path " /proc/mounts || exit
-  path=${path%/*}
-done
-stat -f -c 'usage %S %b %f %a %c %d' -- "$path"
-"""
-"""A directory in a folder that this user cannot enter is on the file system of that folder, unless it is mounted."""
-DETACHED_SCRIPT = '{ timeout -s KILL 2 sh -c "$1" sh "$2" 2>/dev/null & } | timeout 2 cat'
-"""A hung disk holds only the pipe to `cat`, so it does not hide the other facts of the host."""
+USAGE_SCRIPT = load_script(__file__, "disk_usage.sh")
 USAGE_PATTERN = re.compile(r"^usage((?: \d{1,20}){6})$", re.MULTILINE)
 
 
+class DiskUsage(Fact[api.DataDiskUsage | None]):
+    """The file system of a directory; None if the answer has no numbers."""
+
+    path: str
+
+    def make_argv(self) -> Sequence[str]:
+        return "sh", "-c", USAGE_SCRIPT, "sh", self.path
+
+    def parse(self, result: api.Completed) -> api.DataDiskUsage | None:
+        return parse_usage(self.path, result.stdout)
+
+
 class DataDiskMeter:
-    """For one member. It extends the command that reads the host, because each command costs an SSH session."""
+    """For one member."""
 
     def __init__(self, node: api.NodeLine) -> None:
         self._node = node
@@ -35,7 +42,18 @@ class DataDiskMeter:
         self._searched_s = -math.inf
         self._is_measured = False
 
-    async def search_path(self, commands: CommandRunner) -> None:
+    async def measure(self, commands: CommandRunner, timeout_s: float) -> api.DataDiskUsage | None:
+        """None if the directory is unknown, or cannot be read in time."""
+        usage = None
+        with suppress(ReadError, TimeoutError):
+            async with asyncio.timeout(timeout_s):
+                await self._search_path(commands)
+                if self._path.startswith("/"):
+                    usage = await commands.with_deadline(USAGE_TIMEOUT_S).read_fact(DiskUsage(self._path))
+        self._is_measured = usage is not None
+        return usage
+
+    async def _search_path(self, commands: CommandRunner) -> None:
         """Only for a unit: the mongod.conf of the host says nothing about a container."""
         max_age_s = PATH_MAX_AGE_S if self._is_measured else SEARCH_RETRY_S
         if self._node.data_path or not self._node.service_units or time.monotonic() - self._searched_s < max_age_s:
@@ -44,18 +62,6 @@ class DataDiskMeter:
         with suppress(ReadError):
             self._path = await find_path_option(commands, port, "--dbpath")
             self._searched_s = time.monotonic()
-
-    def extend_command(self, argv: Sequence[str]) -> Sequence[str]:
-        """`argv` is `sh -c SCRIPT`."""
-        if not self._path.startswith("/"):
-            return argv
-        return *argv[:-1], f"{argv[-1]}; {DETACHED_SCRIPT}", "sh", USAGE_SCRIPT, self._path
-
-    def parse(self, output: str) -> api.DataDiskUsage | None:
-        """None if the directory is unknown or cannot be read."""
-        usage = parse_usage(self._path, output)
-        self._is_measured = usage is not None
-        return usage
 
 
 def parse_usage(path: str, output: str) -> api.DataDiskUsage | None:

@@ -10,7 +10,8 @@ import msgspec
 
 from console import api
 from plugins._shared.host.connection_filter import make_filter_argv
-from plugins._shared.host.node_commands import ReadError, make_node_runner
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import make_node_runner
 from plugins._shared.host.output import describe_failure
 from plugins._shared.host.sudo import SudoCommand, list_read_commands
 
@@ -129,12 +130,12 @@ class LinuxInstallation:
         for command in await self._list_sudo_commands(argv):
             owner = self._commands.as_user(command.run_as)
             if await owner.is_allowed_by_sudo(argv):
-                return await self._run_in_c_locale(owner.make_full_argv(argv))
+                return await owner.run(argv, privileged=True)
         raise ReadError("permission denied; `watchkeeper config roles` prints the sudo rule, or type `:sudo`")
 
     async def _list_sudo_commands(self, argv: list[str]) -> list[SudoCommand]:
         path = next(argument for argument in argv if argument.startswith("/"))
-        return await list_read_commands(self._commands.run, argv, path)
+        return await list_read_commands(self._commands, argv, path)
 
     async def _run_in_c_locale(self, argv: list[str]) -> api.Completed:
         return await self._commands.run(["env", "LC_ALL=C", *argv])

@@ -12,12 +12,11 @@ from console import api
 
 from . import driver  # noqa: F401 - before pymongo
 from . import uri as uris
-from .client import Client, Login, close_clients, log_in_meanwhile, wait_for_event
+from .client import Login, wait_for_event
 from .discovery import ReplicaSetDiscovery
 from .handover import Follower, format_step_down, prepare_sync_sources, require_primary, step_down
 from .history import read_history
 from .journal_copy import MongoJournalCopy
-from .lease import CALL_TIMEOUT_S as LEASE_TIMEOUT_S
 from .lease import MongoLease
 from .log import parse_log_line
 from .maintenance.access import MemberAccess
@@ -35,10 +34,12 @@ from .spare import SpareMemberReader, get_node_address
 from .tunnel import add_tunnel, wait_for_tunnel
 from .uri import MongoUri
 from .users import DatabaseUsers
-from .write_probe import SOCKET_TIMEOUT_S, WriteProber
+from .write_probe import WriteProber
 
 RIGHTS_POLL_INTERVAL_S = 30.0
 PRIMARY_POLL_INTERVAL_S = 0.05
+MAX_PRIMARY_WAIT_S = 0.5
+"""Before the rights are read on another member, which takes a further login."""
 
 
 class MongoDB(MaintenanceMixin, ReconfigureMixin):
@@ -76,12 +77,12 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         operator = settings.operator.login if settings.operator else Login()
         self.lease = MongoLease(
             self._find_primary,
-            partial(self._users.connect_as_operator, connect_s=LEASE_TIMEOUT_S, timeoutMS=int(LEASE_TIMEOUT_S * 1000)),
+            self._users.get_operator_client,
             operator.format_user(self._uri.options),
             partial(format_write_grant, self._users.operator_login, self._uri.options),
         )
         if settings.operator is None:
-            self.lease.set_read_only_client_factory(partial(self._users.connect_as_monitor, login=True))
+            self.lease.set_read_only_client_factory(self._users.get_monitor_client)
 
     async def follow(self) -> AsyncIterator[api.MemberView]:
         queue: asyncio.Queue[api.MemberView] = asyncio.Queue()
@@ -97,25 +98,30 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         """Read every member once, each within its own deadline, and the rights of the operator's user."""
         self._start()
         await wait_for_tunnel(self._tunnel, self._addresses)
-        await wait_for_event(self._rights_read, 2 * self._settings.deadline_s)
+        rights_read = wait_for_event(self._rights_read, 2 * self._settings.deadline_s)
+        addresses, _ = await api.run_together(self._read_members(), rights_read)
+        if self._prober:
+            await self._prober.wait_for_first_result()
+        # The answers of the others may explain a failure.
+        return tuple(self._watches[address].view for address in addresses)
+
+    async def _read_members(self) -> list[str]:
+        """Return their addresses."""
         views: dict[str, api.MemberView] = {}
         while unread := [watch for address, watch in self._watches.items() if address not in views]:
             # The configuration that these members return may contain spare members that have joined.
             views |= {view.address: view for view in await api.run_together(*(watch.refresh() for watch in unread))}
-        if self._prober:
-            await self._prober.wait_for_first_result()
-        return tuple(self._watches[address].view for address in views)  # the answers of others may explain a failure
+        return list(views)
 
     async def read_history(self) -> api.ReplicaSetHistory:
         await self.look()
-        return await read_history(self._watches.values(), partial(self._users.connect_as_monitor, login=True))
+        return await read_history(self._watches.values())
 
     def start_write_probe(self) -> None:
         if self._settings.write_probe and self._prober is None:
-            timeout_ms = int(SOCKET_TIMEOUT_S * 1000)
             self._prober = WriteProber(
                 self._find_writable,
-                partial(self._users.connect_as_operator, connect_s=LEASE_TIMEOUT_S, socketTimeoutMS=timeout_ms),
+                self._users.get_operator_client,
                 partial(format_write_grant, self._users.operator_login, self._uri.options),
             )
 
@@ -175,21 +181,13 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
     async def step_down(
         self, address: str, *, period_s: int, catch_up_s: int, term: int, follow: Sequence[tuple[str, str]] = ()
     ) -> None:
-        async with AsyncExitStack() as clients:
-
-            async def connect(member: str, timeout_s: float = self._settings.deadline_s) -> Client:
-                return await clients.enter_async_context(self._users.open_operator_client(member, timeout_s))
-
-            primary = await connect(address, catch_up_s + 5.0)
-            if follow:
-                followers = [Follower(member, source, await connect(member)) for member, source in follow]
-                observer = await connect(address)
-                others = [observer, *(follower.client for follower in followers)]
-                clients.push_async_callback(close_clients, primary, *others)
-                async with log_in_meanwhile(*others):
-                    await require_primary(primary, address, term)
-                await prepare_sync_sources(observer, followers)
-            await step_down(primary, address, period_s, catch_up_s, term)
+        make_sender = partial(self._users.make_operator_sender, timeout_s=self._settings.deadline_s)
+        if follow:
+            send_to_primary = await make_sender(address)
+            await require_primary(send_to_primary, address, term)
+            followers = [Follower(member, source, await make_sender(member)) for member, source in follow]
+            await prepare_sync_sources(send_to_primary, followers)
+        await step_down(await make_sender(address, timeout_s=catch_up_s + 5.0), address, period_s, catch_up_s, term)
 
     def step_down_command(
         self, address: str, *, period_s: int, catch_up_s: int, follow: Sequence[tuple[str, str]] = ()
@@ -206,7 +204,6 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         for watch in self._watches.values():
             watch.stop()
         async with AsyncExitStack() as rest:  # it runs in reverse order, and also after a cancellation
-            rest.callback(self._users.refuse_connections)
             rest.push_async_callback(self._close_clients)
             rest.push_async_callback(self._tasks.finish, 2 * self._settings.deadline_s)
             if self._prober:
@@ -214,7 +211,13 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
 
     async def _close_clients(self) -> None:
         watches = self._watches.values()
-        await api.run_together(self._spares.close(), self.lease.close(), *(watch.close() for watch in watches))
+        await api.run_together(self._spares.close(), self._close_lease(), *(watch.close() for watch in watches))
+
+    async def _close_lease(self) -> None:
+        try:
+            await self.lease.close()
+        finally:
+            await self._users.close()
 
     def _start(self) -> None:
         if not self._is_started and not self._closing.is_set():
@@ -277,6 +280,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         """Ask any member that answers what the operator's user may change."""
         while not self._closing.is_set():
             await wait_for_tunnel(self._tunnel, self._addresses)
+            await api.wait_until(self._is_first_contact_over, MAX_PRIMARY_WAIT_S, interval_s=PRIMARY_POLL_INTERVAL_S)
             allowed = await self._users.read_allowed_changes()
             if allowed is not None:  # a member that is too busy to answer does not change the last known rights
                 self._allowed = allowed
@@ -284,6 +288,10 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
                 watch.allowed_changes = self._allowed
             self._rights_read.set()
             await wait_for_event(self._closing, RIGHTS_POLL_INTERVAL_S if allowed is not None else 1.0)
+
+    def _is_first_contact_over(self) -> bool:
+        has_primary = any(watch.last_answered_as_primary for watch in self._watches.values())
+        return has_primary or self._users.operator_login is None or self._closing.is_set()
 
     async def rights(self) -> tuple[api.Right, ...]:
         self._start()

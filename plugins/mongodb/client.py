@@ -3,15 +3,15 @@
 import asyncio
 import logging
 import ssl
-from collections.abc import AsyncIterator, Callable, Mapping
-from contextlib import asynccontextmanager, suppress
+from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Any, Self, TypeVar
 
 from msgspec.structs import replace
 from pymongo import AsyncMongoClient, MongoClient
 from pymongo.errors import PyMongoError
 
-from console.api import Immutable, Secret, TaskOwner, run_together
+from console.api import Immutable, Secret
 
 from .errors import AUTHENTICATION_FAILED_CODE, DRIVER_ERRORS, get_error_code
 from .uri import FILE_OPTIONS
@@ -57,23 +57,6 @@ class Client(AsyncMongoClient[dict[str, Any]]):
                 await super().close()
                 return True
         return False
-
-
-@asynccontextmanager
-async def log_in_meanwhile(*clients: Client) -> AsyncIterator[None]:
-    """Connect new clients during this block, as each needs five round trips. Their next command reports a failure."""
-    logins = TaskOwner()
-    for client in clients:
-        logins.start_shared(client.admin.command("ping"))
-    try:
-        yield
-    finally:
-        await logins.finish()
-
-
-async def close_clients(*clients: Client) -> None:
-    """Side by side, as each needs a round trip. Closing one of them again sends nothing."""
-    await run_together(*(client.close() for client in clients))
 
 
 ClientOptions = Mapping[str, Any]

@@ -19,10 +19,10 @@ from pymongo.errors import PyMongoError
 
 from console.api import Refused, run_together, wait_until
 
-from .client import Client
 from .configuration import Document
 from .documents import get_term, is_writable
 from .errors import DRIVER_ERRORS, convert_step_down_error, get_error_message
+from .kept_client import CommandSender
 
 SYNC_SWITCH_TIMEOUT_S = 6.0
 """Seconds for preparing all members; after that the step-down is sent in any case."""
@@ -32,6 +32,8 @@ MAX_ATTEMPTS = 4
 """Attempts per member: one made while no member is ahead costs a second, and the next one succeeds."""
 RETRY_DELAY_S = 1.2
 """Seconds to wait for a member without progress: it may be in its one-second pause."""
+FOLLOWER_TIMEOUT_S = 3.0
+"""With its login. A member that does not answer must leave time for the others."""
 POLL_INTERVAL_S = 0.03
 SYNC_SOURCE_SETTLE_TIME_S = 0.1
 """Seconds until a new source is final: a member reports it some ms before it may reject it as not ahead."""
@@ -48,7 +50,7 @@ class Follower(msgspec.Struct):
 
     address: str
     wanted_sync_source: str
-    client: Client
+    send: CommandSender
     attempts_left: int = MAX_ATTEMPTS
     current_source: str = ""
     """The sync source that it reported last; empty if it has none."""
@@ -56,7 +58,8 @@ class Follower(msgspec.Struct):
     async def read_status(self) -> tuple[str, tuple[int, Timestamp] | None]:
         """Read its sync source and last applied write; after an error it is not queried again."""
         try:
-            status = await self.client.admin.command("replSetGetStatus")
+            async with asyncio.timeout(FOLLOWER_TIMEOUT_S):
+                status = await self.send({"replSetGetStatus": 1})
         except DRIVER_ERRORS:
             self.current_source = ""
             self.attempts_left = 0
@@ -77,14 +80,15 @@ class Follower(msgspec.Struct):
     async def send_sync_from_command(self) -> bool:
         """Send replSetSyncFrom; after a refusal it is not sent again."""
         try:
-            await self.client.admin.command("replSetSyncFrom", self.wanted_sync_source)
+            async with asyncio.timeout(FOLLOWER_TIMEOUT_S):
+                await self.send({"replSetSyncFrom": self.wanted_sync_source})
         except DRIVER_ERRORS:
             self.attempts_left = 0
             return False
         return True
 
 
-async def prepare_sync_sources(primary: Client, followers: Sequence[Follower]) -> None:
+async def prepare_sync_sources(send_to_primary: CommandSender, followers: Sequence[Follower]) -> None:
     """Set the sync sources until all members, or enough for a majority, replicate from them; never raises.
 
     Members that a majority does not need are paused when this returns, until the Primary has stepped down.
@@ -92,22 +96,25 @@ async def prepare_sync_sources(primary: Client, followers: Sequence[Follower]) -
     start_s = time.monotonic()
     deadline_s = start_s + SYNC_SWITCH_TIMEOUT_S
     with suppress(*DRIVER_ERRORS):
-        needed = min(len(followers), await _read_write_majority(primary))
+        majority, unready = await run_together(
+            _read_write_majority(send_to_primary), _list_unready(send_to_primary, followers)
+        )
+        needed = min(len(followers), majority)
         while needed and time.monotonic() < deadline_s:
-            unready = await _list_unready(primary, followers)
             chosen = _choose_next(followers, unready)
             ready = [follower for follower in followers if follower not in unready]
             if len(ready) >= needed and (chosen is None or time.monotonic() - start_s > WAIT_FOR_ALL_FOLLOWERS_S):
-                await _pause_chained(primary, ready, needed)
+                await _pause_chained(send_to_primary, ready, needed)
                 return
             # One at a time: a member may pause for a second, and the majority must continue to replicate.
             if chosen is not None:
                 await chosen.switch_source(deadline_s)
             elif not any(follower.current_source == follower.wanted_sync_source for follower in unready):
                 return
+            unready = await _list_unready(send_to_primary, followers)
 
 
-async def _pause_chained(primary: Client, ready: Sequence[Follower], majority: int) -> None:
+async def _pause_chained(send_to_primary: CommandSender, ready: Sequence[Follower], majority: int) -> None:
     """Pause members that replicate through another secondary, if the Primary has a majority without them."""
     chained = [follower for follower in ready if any(other.address == follower.wanted_sync_source for other in ready)]
     to_pause = chained[: max(0, 1 + len(ready) - majority)]
@@ -116,14 +123,14 @@ async def _pause_chained(primary: Client, ready: Sequence[Follower], majority: i
     start_s = time.monotonic()
     await run_together(*(follower.send_sync_from_command() for follower in to_pause))
     # They check their source at the next oplog entry, so write one now in case there are few writes.
-    await primary.admin.command("appendOplogNote", 1, data={"watchkeeper": OPLOG_NOOP_MESSAGE})
+    await send_to_primary({"appendOplogNote": 1, "data": {"watchkeeper": OPLOG_NOOP_MESSAGE}})
     await asyncio.sleep(start_s + STEP_DOWN_DELAY_S - time.monotonic())
 
 
-async def require_primary(client: Client, address: str, expected_term: int) -> None:
+async def require_primary(send: CommandSender, address: str, expected_term: int) -> None:
     """Raises Refused if the member is not Primary in that term."""
     try:
-        hello = await client.admin.command("hello")
+        hello = await send({"hello": 1})
     except PyMongoError as error:
         raise Refused(f"cannot query {address} before the step-down: {get_error_message(error)}") from None
     require_primary_in_hello(hello, address, expected_term)
@@ -137,11 +144,11 @@ def require_primary_in_hello(hello: Document, address: str, expected_term: int |
         raise Refused(f"{address} is now Primary in term {get_term(hello)}, not in term {expected_term}")
 
 
-async def step_down(client: Client, address: str, period_s: int, catch_up_s: int, expected_term: int) -> None:
+async def step_down(send: CommandSender, address: str, period_s: int, catch_up_s: int, expected_term: int) -> None:
     """Step down the Primary of that term. Raises Refused or Unclear."""
-    await require_primary(client, address, expected_term)
+    await require_primary(send, address, expected_term)
     try:
-        await client.admin.command({"replSetStepDown": period_s, "secondaryCatchUpPeriodSecs": catch_up_s})
+        await send({"replSetStepDown": period_s, "secondaryCatchUpPeriodSecs": catch_up_s})
     except PyMongoError as error:
         raise convert_step_down_error(error, address) from None
 
@@ -161,20 +168,21 @@ def format_step_down(address: str, period_s: int, catch_up_s: int, follow: Seque
     return "\n".join([*first, f"db.adminCommand({last})  on {address}"])
 
 
-async def _read_write_majority(primary: Client) -> int:
+async def _read_write_majority(send_to_primary: CommandSender) -> int:
     """How many members a majority write needs; 0 if every member replicates only from the Primary."""
-    config = (await primary.admin.command("replSetGetConfig"))["config"]
-    if not config.get("settings", {}).get("chainingAllowed", True):
+    answer, status = await run_together(
+        send_to_primary({"replSetGetConfig": 1}), send_to_primary({"replSetGetStatus": 1})
+    )
+    if not answer["config"].get("settings", {}).get("chainingAllowed", True):
         return 0
-    status = await primary.admin.command("replSetGetStatus")
     return int(status.get("writeMajorityCount") or len(status["members"]) // 2 + 1)
 
 
-async def _list_unready(primary: Client, followers: Sequence[Follower]) -> list[Follower]:
+async def _list_unready(send_to_primary: CommandSender, followers: Sequence[Follower]) -> list[Follower]:
     """Members that did not report their source twice, or have not applied the Primary's last write in time."""
     before = await run_together(*(follower.read_status() for follower in followers))
     await asyncio.sleep(SYNC_SOURCE_SETTLE_TIME_S)
-    last_write = _get_applied_optime(await primary.admin.command("replSetGetStatus"))
+    last_write = _get_applied_optime(await send_to_primary({"replSetGetStatus": 1}))
     await asyncio.sleep(CATCH_UP_WAIT_S)
     after = await run_together(*(follower.read_status() for follower in followers))
     return [

@@ -1,6 +1,6 @@
 """What the members remember: the oplog has the time of each election, their status the details of the latest."""
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime, timedelta
 
 from bson.errors import BSONError
@@ -24,18 +24,19 @@ ELECTION_TIMEOUT_REASON = "electionTimeout"
 IS_HANDOVER_BY_REASON = {**dict.fromkeys(PLANNED_ELECTION_REASONS, True), ELECTION_TIMEOUT_REASON: False}
 
 
-async def read_history(watches: Iterable[MemberWatcher], connect: Callable[[str], Client]) -> ReplicaSetHistory:
+async def read_history(watches: Iterable[MemberWatcher]) -> ReplicaSetHistory:
     """Uses the latest status of each member, and the oplog of the Primary or of another member."""
-    readable = [(w.view, w.timed_status) for w in watches if w.timed_status and w.view.itself.health is Health.UP]
+    readable = [(w, w.timed_status) for w in watches if w.timed_status and w.view.itself.health is Health.UP]
     if not readable:
         return ReplicaSetHistory(incomplete_reason="no member answers")
-    view, source = max(readable, key=lambda pair: (pair[0].itself.term or 0, pair[0].itself.writable))
+    watch, source = max(readable, key=lambda pair: (pair[0].view.itself.term or 0, pair[0].view.itself.writable))
+    view = watch.view
     statuses = [status for _, status in readable]
     members: tuple[MemberHistory, ...] = ()
     elections: list[PastElection] = []
     try:
         members = tuple(reconstruct_member_histories(statuses))
-        async with connect(view.address) as client:
+        async with watch.use_client() as client:
             async for last, first in find_term_changes(client):
                 if not view.write_concern or view.write_concern.w != 1:
                     last = await _read_last_committed(client, source.document, first.term) or last

@@ -1,12 +1,12 @@
 """The lease and the holds, stored in the replica set with majority writes and the server's clock."""
 
-import asyncio
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import asynccontextmanager, suppress
 from datetime import datetime
 from typing import Any, TypeVar
 
+import pymongo
 from bson.codec_options import CodecOptions
 from bson.errors import BSONError
 from msgspec import to_builtins
@@ -19,7 +19,7 @@ from pymongo.write_concern import WriteConcern
 from console import api
 
 from . import errors, shared_documents
-from .client import Client
+from .kept_client import KeptClient
 from .lease_documents import (
     APPROVAL_FIELDS,
     HOLDER_FIELDS,
@@ -40,6 +40,7 @@ RETRY_DELAY_S = 0.1
 PAUSE_AFTER_REFUSAL_S = 60.0
 """Each refusal is a line in the server's log."""
 
+ClientGetter = Callable[[str], Awaitable[KeptClient]]
 Document = dict[str, Any]
 ResultT = TypeVar("ResultT")
 
@@ -53,29 +54,23 @@ class MongoLease:
     def __init__(
         self,
         find_primary: Callable[[], Awaitable[str | None]],
-        connect: Callable[[str], Awaitable[Client]],
+        get_client: ClientGetter,
         user: str,
         build_grant: Callable[[], str],
     ) -> None:
         self._find_primary = find_primary
-        self._connect = connect
+        self._get_client = get_client
         self._user = user
         self._build_grant = build_grant
-        self._client: tuple[str, Client] | None = None
-        self._connect_lock = asyncio.Lock()
         self._reads = api.TaskOwner()
         self._reader: MongoLease | None = None
         self._reader_paused_until_s = 0.0
         self._own_rid = ""
         """The request ID of the newest lease granted to this console."""
 
-    def set_read_only_client_factory(self, connect: Callable[[str], Client]) -> None:
+    def set_read_only_client_factory(self, get_client: ClientGetter) -> None:
         """Without an operator's user, the monitoring user can still show what other consoles do."""
-
-        async def connect_reader(address: str) -> Client:
-            return connect(address)
-
-        self._reader = MongoLease(self._find_primary, connect_reader, self._user, self._build_grant)
+        self._reader = MongoLease(self._find_primary, get_client, self._user, self._build_grant)
 
     async def look(self) -> api.LeaseView:
         """The lease, holds, freezes and approvals, with one majority read; on failure, the reason.
@@ -194,14 +189,12 @@ class MongoLease:
             return await shared_documents.write_document(leases, document)
 
     async def close(self) -> None:
-        """Wait for the current reads, then close the client."""
+        """Wait for the current reads."""
         try:
             await self._reads.finish()
         finally:
             if self._reader:
                 await self._reader.close()
-            if self._client:
-                await self._client[1].close()
 
     async def _read_documents(self, read: Callable[[Collection], Awaitable[ResultT]]) -> ResultT:
         try:
@@ -241,28 +234,21 @@ class MongoLease:
         address = await self._find_primary()
         if address is None:
             raise api.Refused("no Primary found")
-        client = await self._get_client(address)
+        kept = await self._get_client(address)
+        database = kept.client.get_database(
+            DATABASE,
+            codec_options=CodecOptions(tz_aware=True),
+            read_concern=ReadConcern("majority"),
+            write_concern=WriteConcern("majority"),
+        )
         try:
-            yield client.get_database(
-                DATABASE,
-                codec_options=CodecOptions(tz_aware=True),
-                read_concern=ReadConcern("majority"),
-                write_concern=WriteConcern("majority"),
-            )[name]
+            async with kept.turns.take():
+                with pymongo.timeout(CALL_TIMEOUT_S):
+                    yield database[name]
         except (PyMongoError, RuntimeError) as error:
             raise self._convert_error(error, address, is_read) from None
         except (BSONError, *api.MALFORMED) as error:
             raise api.Unclear(f"unexpected document in {DATABASE}.{name}: {type(error).__name__}: {error}") from None
-
-    async def _get_client(self, address: str) -> Client:
-        """The client for all calls; replaced when another member becomes Primary. Raises Refused."""
-        async with self._connect_lock:
-            if self._client is None or self._client[0] != address:
-                client = await self._connect(address)
-                if self._client:
-                    await self._client[1].close()
-                self._client = (address, client)
-            return self._client[1]
 
     def _convert_error(
         self, error: PyMongoError | RuntimeError, address: str, is_read: bool

@@ -2,14 +2,15 @@
 
 import asyncio
 import time
-from collections.abc import Callable, Collection, Coroutine
-from contextlib import suppress
+from collections.abc import AsyncIterator, Callable, Collection, Coroutine
+from contextlib import asynccontextmanager, nullcontext, suppress
+from math import inf
 from typing import Any
 
 from bson.errors import BSONError
 from msgspec.structs import replace
 from pymongo import monitoring
-from pymongo.errors import PyMongoError
+from pymongo.errors import ConnectionFailure, PyMongoError
 
 from console.api import (
     MALFORMED,
@@ -46,8 +47,9 @@ from .errors import (
     get_error_code,
     is_connection_error,
 )
+from .kept_client import ConnectionTurns
 from .measurements import MEASUREMENTS
-from .member_reader import MemberReader
+from .member_reader import PRIMARY_STATE, SECONDARY_STATE, MemberReader
 from .release import describe_unsupported_version
 from .rights import AllowedChanges
 from .roles import format_monitor_grant
@@ -83,6 +85,9 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         self._publish = publish
         self._tunnel = get_tunnel(options)
         self._calls = TaskOwner()
+        self._turns = ConnectionTurns(1)
+        self._complete_read_s = -inf
+        """When the latest complete read that has ended began."""
         self._pace = AdaptiveInterval(interval_s, interval_s * BACKOFF_FACTOR)
         self._wake = asyncio.Event()
         """Set by a pushed change, and by `stop`."""
@@ -236,12 +241,11 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
 
     async def poll(self) -> None:
         """Read the status at an interval, and after each pushed change, until `stop`."""
-        self._first_read = self._calls.start_shared(self._read_and_publish())
-        before = strip_measurements(await wait_for_shared(self._first_read))
+        before = strip_measurements(await self.refresh())
         if not self._closing:
             self._wake.clear()  # the first heartbeat told nothing that this read did not
         while await self._wait_until_due():
-            now = strip_measurements(await self._calls.run_shielded(self._read_and_publish(self._current_hello)))
+            now = strip_measurements(await self._calls.run_shielded(self._read_in_turn(is_complete=False)))
             if now != before:
                 before = now
                 self._pace.record_change()
@@ -252,9 +256,22 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         self._wake.clear()
         return not self._closing
 
+    @asynccontextmanager
+    async def use_client(self) -> AsyncIterator[Client]:
+        """The open connection of this watch, for other reads. Raises ConnectionFailure after `stop`."""
+        async with self._turns.take():
+            if self._closing:
+                raise ConnectionFailure("the connections to the replica set are closed")
+            yield self._choose_client(self._hello or {})
+
     async def query(self, read: Callable[[Client], Coroutine[Any, Any, ResultT]]) -> ResultT:
-        """Read something else with the client of this watch. Raises what `read` raises."""
-        return await self._calls.run_shielded(read(self._choose_client(self._hello or {})))
+        """Like `use_client`, but a caller that gives up does not close the connection. Raises what `read` raises."""
+
+        async def read_in_turn() -> ResultT:
+            async with self.use_client() as client:
+                return await read(client)
+
+        return await self._calls.run_shielded(read_in_turn())
 
     def stop(self) -> None:
         """End `poll` after its present read."""
@@ -264,9 +281,10 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
 
     async def refresh(self) -> MemberView:
         """Read everything within the deadline, then publish and return the observation."""
-        if self._first_read and not self._first_read.done():
+        self._first_read = self._first_read or self._calls.start_shared(self._read_in_turn(is_complete=True))
+        if not self._first_read.done():
             return await wait_for_shared(self._first_read)
-        return await self._calls.run_shielded(self._read_and_publish())
+        return await self._calls.run_shielded(self._read_in_turn(is_complete=True))
 
     @property
     def _current_hello(self) -> Document | None:
@@ -276,12 +294,35 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         pushed = is_same_process and not hello.get("arbiterOnly")
         return hello if pushed and not self._unreachable and not self._status_error else None
 
-    async def _read_and_publish(self, current: Document | None = None) -> MemberView:
-        """Read everything, or with a current hello, only what it does not contain and what has changed."""
+    async def _read_in_turn(self, *, is_complete: bool) -> MemberView:
+        """Callers that have waited at the same time share one read, which is still newer than their questions."""
+        asked_s = time.monotonic()
+        is_silent = self._was_read and (self._unreachable or self._status_error)  # each of its reads would take long
+        async with nullcontext() if is_silent else self._turns.take():
+            if self._complete_read_s > asked_s or self._closing:
+                return self.view
+            began_s = time.monotonic()
+            view = await self._read_and_publish(is_complete=is_complete)
+            if is_complete:
+                self._complete_read_s = began_s
+            return view
+
+    def _contradicts_status(self, hello: Document) -> bool:
+        """The pushed hello about a change can arrive after a status that already shows it."""
+        status = self._status or {}
+        shown = status.get("myState") == PRIMARY_STATE, status.get("myState") == SECONDARY_STATE
+        is_other_config = hello.get("setVersion") != (self._config or {}).get("version")
+        return shown != (is_writable(hello), bool(hello.get("secondary"))) or is_other_config
+
+    async def _read_and_publish(self, *, is_complete: bool) -> MemberView:
+        """With a current hello, read only what it does not contain. A complete read has more recent measurements."""
+        current = self._current_hello
         hello = await self._read(current)
         if current is not None and self._status_error:
             self._publish(self.view)
             hello = await self._read()  # whether it answers at all
+        elif current is not None and is_complete and not self._unreachable and self._contradicts_status(current):
+            hello = await self._read()
         if not self._was_read and self._hello is None and self._unreachable and self._unreachable[0] is Health.UNKNOWN:
             # A first timeout at startup is more likely caused by this machine than by the member.
             hello = await self._read()
@@ -293,9 +334,9 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
             self._publish(view := self.view)
         if not hello or not self._status or self._unreachable or self._status_error:
             return view
-        if await self._scheduler.measure(self._choose_client(hello), hello, self._status, complete=current is None):
+        if await self._scheduler.measure(self._choose_client(hello), hello, self._status, complete=is_complete):
             self._publish(view := self.view)
-        return view if current else self.view
+        return self.view if is_complete else view
 
     async def _read(self, current: Document | None = None) -> Document | None:
         """The answer to hello, if any; an error is kept for the observation."""

@@ -2,18 +2,19 @@
 
 import asyncio
 import time
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 
 from pymongo.errors import OperationFailure, PyMongoError
 from pymongo.monitoring import ServerHeartbeatListener
 
 from .client import STREAMING_OPTIONS, Client, ClientOptions, Login, make_read_client
 from .configuration import Document
-from .documents import compute_clock_skew_s, get_config_version, get_process_id
+from .documents import get_config_version, get_process_id
 from .errors import AUTHENTICATION_FAILED_CODE, INVALID_CONFIG_CODE, NOT_YET_INITIALIZED_CODE, UNAUTHORIZED_CODE
 from .status_times import TimedStatus
 
 PRIMARY_STATE = 1
+SECONDARY_STATE = 2
 
 
 class MemberReader:
@@ -28,8 +29,6 @@ class MemberReader:
     ) -> None:
         self.address = address
         self.access_control: bool | None = None
-        self.clock_ahead_s: float | None = None
-        """By the local clock."""
         self.set_id: object = None
         """The replica set ID, which distinguishes sets of the same name."""
         self.timed_status: TimedStatus | None = None
@@ -60,7 +59,6 @@ class MemberReader:
 
     async def _read_hello(self) -> Document:
         start_s = time.monotonic()
-        at = datetime.now(UTC)
         client = self._choose_client(self._hello or {})
         self._login_error = None
         try:
@@ -76,7 +74,6 @@ class MemberReader:
         elapsed_s = time.monotonic() - start_s
         self._hello = hello
         self._ping_ms = 1000 * elapsed_s
-        self.clock_ahead_s = compute_clock_skew_s(hello, at + timedelta(seconds=elapsed_s / 2))
         return hello
 
     async def _switch_database(self, refused: Client) -> bool:

@@ -6,12 +6,12 @@ from typing import Any
 
 from pymongo.errors import PyMongoError
 
-from console.api import MemberConfig, Refused, to_do
+from console.api import MemberConfig, Refused, run_together, to_do
 
-from .client import Client
 from .configuration import RECONFIG_TIMEOUT_MS, format_edits, make_next_config, parse_members
 from .errors import convert_freeze_error, convert_reconfigure_error, get_error_message
 from .handover import require_primary_in_hello
+from .kept_client import CommandSender
 from .users import DatabaseUsers
 
 MemberConfigs = Sequence[MemberConfig]
@@ -35,53 +35,53 @@ class ReconfigureMixin(ABC):
         address = await self._find_primary()
         if address is None:
             raise Refused("the replica set has no Primary, and only a Primary can change the configuration")
-        async with self._users.open_operator_client(address, RECONFIG_TIMEOUT_MS / 1000 + TIMEOUT_MARGIN_S) as client:
-            hello, config = await _read_config(client, address)
-            require_primary_in_hello(hello, address, term)
-            if wanted := to_do(before, after, parse_members(config), thorough=thorough):
-                command = {"replSetReconfig": make_next_config(config, wanted), "maxTimeMS": RECONFIG_TIMEOUT_MS}
-                await _send(client, address, command)
+        send = await self._users.make_operator_sender(address, RECONFIG_TIMEOUT_MS / 1000 + TIMEOUT_MARGIN_S)
+        hello, config = await _read_config(send, address)
+        require_primary_in_hello(hello, address, term)
+        if wanted := to_do(before, after, parse_members(config), thorough=thorough):
+            command = {"replSetReconfig": make_next_config(config, wanted), "maxTimeMS": RECONFIG_TIMEOUT_MS}
+            await _send_config(send, address, command)
 
     def reconfigure_command(self, before: MemberConfigs, after: MemberConfigs) -> str:
         return _format_commands(before, after, f"maxTimeMS: {RECONFIG_TIMEOUT_MS}", "the Primary")
 
     async def force_reconfigure(self, address: str, before: MemberConfigs, after: MemberConfigs) -> None:
         """Force a configuration on one member; the only use of force. Refused if the member is or follows a Primary."""
-        async with self._users.open_operator_client(address, RECONFIG_TIMEOUT_MS / 1000 + TIMEOUT_MARGIN_S) as client:
-            hello, config = await _read_config(client, address)
-            if primary := hello.get("primary"):
-                fix = "use a normal reconfiguration instead of a forced one"
-                raise Refused(f"{address} follows a Primary, {primary}: {fix}")
-            if wanted := to_do(before, after, parse_members(config)):
-                await _send(client, address, {"replSetReconfig": make_next_config(config, wanted), "force": True})
+        send = await self._users.make_operator_sender(address, RECONFIG_TIMEOUT_MS / 1000 + TIMEOUT_MARGIN_S)
+        hello, config = await _read_config(send, address)
+        if primary := hello.get("primary"):
+            fix = "use a normal reconfiguration instead of a forced one"
+            raise Refused(f"{address} follows a Primary, {primary}: {fix}")
+        if wanted := to_do(before, after, parse_members(config)):
+            await _send_config(send, address, {"replSetReconfig": make_next_config(config, wanted), "force": True})
 
     def force_reconfigure_command(self, address: str, before: MemberConfigs, after: MemberConfigs) -> str:
         return _format_commands(before, after, "force: true", address)
 
     async def freeze(self, address: str, seconds: int) -> None:
-        async with self._users.open_operator_client(address, 5.0) as client:
-            try:
-                await client.admin.command({"replSetFreeze": seconds})
-            except PyMongoError as error:
-                raise convert_freeze_error(error, address) from None
+        send = await self._users.make_operator_sender(address, 5.0)
+        try:
+            await send({"replSetFreeze": seconds})
+        except PyMongoError as error:
+            raise convert_freeze_error(error, address) from None
 
     def freeze_command(self, address: str, seconds: int) -> str:
         return f"db.adminCommand({{replSetFreeze: {seconds}}})  on {address}"
 
 
-async def _read_config(client: Client, address: str) -> tuple[dict[str, Any], dict[str, Any]]:
+async def _read_config(send: CommandSender, address: str) -> tuple[dict[str, Any], dict[str, Any]]:
     """Its hello and its current configuration. Raises Refused, because nothing has been changed yet."""
     try:
-        hello = await client.admin.command("hello")
-        return hello, (await client.admin.command("replSetGetConfig"))["config"]
+        hello, answer = await run_together(send({"hello": 1}), send({"replSetGetConfig": 1}))
+        return hello, answer["config"]
     except PyMongoError as error:
         raise Refused(f"cannot read the configuration from {address}: {get_error_message(error)}") from None
 
 
-async def _send(client: Client, address: str, command: dict[str, Any]) -> None:
+async def _send_config(send: CommandSender, address: str, command: dict[str, Any]) -> None:
     try:
         # A concurrent change is not overwritten: it has the same version, so MongoDB refuses this one with error 103.
-        await client.admin.command(command)
+        await send(command)
     except PyMongoError as error:
         raise convert_reconfigure_error(error, address) from None
 

@@ -1,13 +1,13 @@
 """The rights of the configured users in a replica set, read from `connectionStatus` without trying anything."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any
 
 from pymongo.errors import PyMongoError
 
 from console.api import MALFORMED, Immutable, Right
 
-from .client import Client
+from .configuration import Document
 from .errors import DRIVER_ERRORS, format_grant_command, get_error_message
 from .lease import DATABASE
 
@@ -30,13 +30,14 @@ class UserGrants(Immutable, kw_only=True):
     privileges: Sequence[Mapping[str, Any]]
 
 
-async def read_grants(connect: Callable[[str], Client], addresses: Sequence[str]) -> UserGrants | PyMongoError:
-    """The authenticated user of these clients, read from the first member that answers; otherwise the last error."""
+async def read_grants(
+    send: Callable[[str, Document], Awaitable[Document]], addresses: Sequence[str]
+) -> UserGrants | PyMongoError:
+    """The authenticated user that `send` uses, read from the first member that answers; otherwise the last error."""
     problem = PyMongoError("no member answered")
     for address in addresses:
-        client = connect(address)
         try:
-            status = await client.admin.command("connectionStatus", showPrivileges=True)
+            status = await send(address, {"connectionStatus": 1, "showPrivileges": True})
             info = status["authInfo"]
             user: Mapping[str, Any] = next(iter(info["authenticatedUsers"]), {})
             return UserGrants(
@@ -48,8 +49,6 @@ async def read_grants(connect: Callable[[str], Client], addresses: Sequence[str]
             problem = error
         except (*DRIVER_ERRORS, *MALFORMED) as error:
             problem = PyMongoError(f"{type(error).__name__}: {error}")
-        finally:
-            await client.close()
     return problem
 
 

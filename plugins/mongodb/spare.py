@@ -12,7 +12,8 @@ from msgspec.structs import replace
 from pymongo.errors import OperationFailure, PyMongoError
 
 from console import api
-from plugins._shared.host.node_commands import CommandRunner, ReadError
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import CommandRunner
 
 from .client import Client
 from .configuration import Document
@@ -57,6 +58,8 @@ class SpareMemberReader:
         spares = [node for node in self._layout.role("member") if node.spare]
         self._addresses = {node.name: get_node_address(node, port) for node in spares}
         self._calls = api.TaskOwner()
+        self._clients: dict[str, Client] = {}
+        """By address, without a login."""
         self._databases: dict[str, tuple[float, api.SpareMember]] = {}
         """By name: until when the latest read of its databases is valid for the same process, and its result."""
 
@@ -83,6 +86,7 @@ class SpareMemberReader:
         members = self._list_members()
         spare = api.SpareMember(name=name, address=address)
         if address in members.values() or name in members:
+            await self._disconnect(address)
             return api.SpareView(itself=replace(spare, reason="already a member of the replica set"))
         state, reached = await api.run_together(
             self._read_with_databases(spare), self._test_connections(address, members)
@@ -115,8 +119,15 @@ class SpareMemberReader:
             return replace(spare, databases_problem=str(problem))
 
     async def close(self) -> None:
-        """Wait until every read has ended."""
-        await self._calls.finish()
+        """Wait until every read has ended, and close the connections."""
+        try:
+            await self._calls.finish()
+        finally:
+            await api.run_together(*map(self._disconnect, tuple(self._clients)))
+
+    async def _disconnect(self, address: str) -> None:
+        if client := self._clients.pop(address, None):
+            await client.close()
 
     def _list_members(self) -> dict[str, str]:
         """Name and address of the configured members, from the Primary or otherwise the newest configuration."""
@@ -131,6 +142,7 @@ class SpareMemberReader:
             async with detect_member_tunnel_failure(self._context.tunnel, spare.address):
                 return await self._query(spare)
         except DRIVER_ERRORS as error:
+            await self._disconnect(spare.address)
             if is_connection_error(error) or not isinstance(error, PyMongoError):
                 health, reason = classify_connection_error(error, self._timeout_s)
                 return replace(spare, health=health, reason=reason)
@@ -140,12 +152,14 @@ class SpareMemberReader:
             return replace(spare, health=api.Health.UNKNOWN, reason=reason)
 
     async def _query(self, spare: api.SpareMember) -> api.SpareMember:
-        async with self._connect(spare.address, False) as client:
-            start_s = time.monotonic()
-            at = datetime.now(UTC)
-            hello = await client.admin.command("hello")
-            middle = at + timedelta(seconds=(time.monotonic() - start_s) / 2)
-            version = await read_version(client) or infer_release(hello)
+        if spare.address not in self._clients:
+            self._clients[spare.address] = self._connect(spare.address, False)
+        client = self._clients[spare.address]
+        start_s = time.monotonic()
+        at = datetime.now(UTC)
+        hello, version = await api.run_together(client.admin.command("hello"), read_version(client))
+        middle = at + timedelta(seconds=(time.monotonic() - start_s) / 2)
+        version = version or infer_release(hello)
         topology = hello.get("topologyVersion") or {}
         series = ".".join(version.split(".")[:2])
         # A mongod increments this with each topology change: 0 means that it has never had a configuration.
@@ -181,7 +195,7 @@ class SpareMemberReader:
         """Clock difference to the Primary in seconds; to the local clock if there is no Primary."""
         ahead_s = compute_clock_skew_s(hello, at)
         primary = next((watch for watch in self._watches.values() if watch.view.itself.writable), None)
-        base_s = primary.clock_ahead_s if primary else 0.0
+        base_s = primary.view.itself.clock_ahead_s if primary else 0.0
         return None if ahead_s is None or base_s is None else ahead_s - base_s
 
     async def _test_connections(self, address: str, members: Mapping[str, str]) -> tuple[tuple[str, bool], ...]:

@@ -110,7 +110,8 @@ async def _run_command(
 
 
 async def _list_missing_rights(address: str, options: ClientOptions, login: Login) -> tuple[str, ...]:
-    grants = await rights.read_grants(lambda _: make_read_client(address, options, login, TIMEOUT_S), [address])
+    async with make_read_client(address, options, login, TIMEOUT_S) as client:
+        grants = await rights.read_grants(lambda _, command: client.admin.command(dict(command)), [address])
     missing = (right for right in rights.check_operator_rights(login.username, grants) if not right.granted)
     return tuple(f"for changes, {right.says}: {right.mend}" for right in missing)
 

@@ -1,7 +1,6 @@
 """The configured users of a replica set: authenticated clients, and the rights of each user."""
 
-from collections.abc import AsyncIterator, Mapping, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import Mapping, Sequence
 from functools import partial
 
 from pymongo.errors import ConnectionFailure, PyMongoError
@@ -10,6 +9,8 @@ from console.api import Health, MemberState, ReasonCode, Refused, Right, classif
 
 from . import rights
 from .client import Client, Login, make_client, make_read_client
+from .configuration import Document
+from .kept_client import CommandSender, KeptClient
 from .member import MemberWatcher
 from .settings import ReplicaSetSettings
 from .uri import MongoUri
@@ -18,6 +19,8 @@ NO_OPERATOR_USER_MESSAGE = "no operator user: add [replica_set.operator] with a 
 CLOSED_MESSAGE = "the connections to the replica set are closed"
 CHANGE_CONNECT_TIMEOUT_S = 5.0
 """Longer than the deadline of a read: a read that times out is repeated, but a change fails its whole run."""
+MAX_IDLE_MS = 60_000
+"""A firewall may forget a connection that is idle for longer, and a change over it would then get no answer."""
 
 
 class DatabaseUsers:
@@ -35,15 +38,19 @@ class DatabaseUsers:
         self._addresses = addresses
         self._watches = watches
         self._is_closed = False
+        self._connect_timeout_s = max(settings.deadline_s, CHANGE_CONNECT_TIMEOUT_S)
+        self._kept: dict[tuple[str, bool, str | None], KeptClient] = {}
+        """By address, whether it has the monitoring user, and the database of its user; None without a login."""
         self.monitor_login = settings.login.with_fallback_auth_database(uri.database, uri.options)
         operator = settings.operator
         self.operator_login = (
             operator.login.with_fallback_auth_database(uri.database, uri.options) if operator else None
         )
 
-    def refuse_connections(self) -> None:
-        """The plugin is closed, so a new client would never be closed."""
+    async def close(self) -> None:
+        """No client is made afterwards, because it would never be closed."""
         self._is_closed = True
+        await run_together(*(kept.client.close() for kept in self._kept.values()))
 
     def connect_as_monitor(self, address: str, login: bool) -> Client:
         """A client for one address, with the monitoring user's login or without a login."""
@@ -51,28 +58,28 @@ class DatabaseUsers:
         is_open = watch is not None and watch.access_control is False
         return self._connect(address, self.monitor_login if login and not is_open else None)
 
-    @asynccontextmanager
-    async def open_operator_client(self, address: str, timeout_s: float) -> AsyncIterator[Client]:
-        """A client that may change one member, open for one command. Raises Refused."""
-        # With timeoutMS, PyMongo would replace the maxTimeMS shown in the plan.
-        address = self._find_reachable_address(address)
-        timeout_ms = int(timeout_s * 1000)
-        connect_s = max(self._settings.deadline_s, min(timeout_s, CHANGE_CONNECT_TIMEOUT_S))
-        client = await self.connect_as_operator(address, connect_s, socketTimeoutMS=timeout_ms)
-        async with client:
-            yield client
+    async def make_operator_sender(self, address: str, timeout_s: float) -> CommandSender:
+        """For commands that may change a configured member; the time limit is without the login. Raises Refused."""
+        kept = await self.get_operator_client(self._find_reachable_address(address))
+        return partial(kept.send, timeout_s=self._connect_timeout_s + timeout_s)
 
-    async def connect_as_operator(self, address: str, connect_s: float, **timeouts: int) -> Client:
-        """A client that may change one member. Raises Refused if this needs a login and no operator is configured."""
+    async def get_operator_client(self, address: str) -> KeptClient:
+        """The client that may change one member. Raises Refused if this needs a login and no operator is configured."""
+        watch = self._watches.get(address)
+        login = None
+        if not self._is_closed and (watch is None or await watch.requires_login()):
+            if (login := self.operator_login) is None:
+                raise Refused(NO_OPERATOR_USER_MESSAGE)
+            await login.detect_auth_database(address, self._options, self._connect_timeout_s)
         if self._is_closed:
             raise Refused(CLOSED_MESSAGE)
-        watch = self._watches.get(address)
-        if watch and not await watch.requires_login():
-            return make_client(address, self._options, None, connect_s, **timeouts)
-        if self.operator_login is None:
-            raise Refused(NO_OPERATOR_USER_MESSAGE)
-        await self.operator_login.detect_auth_database(address, self._options, connect_s)
-        return make_client(address, self._options, self.operator_login, connect_s, **timeouts)
+        return self._get_client(address, login)
+
+    async def get_monitor_client(self, address: str) -> KeptClient:
+        """For reads of the lease, where no operator is configured. Raises Refused."""
+        if self._is_closed:
+            raise Refused(CLOSED_MESSAGE)
+        return self._get_client(address, self.monitor_login)
 
     async def read_allowed_changes(self) -> rights.AllowedChanges | None:
         """The changes that the operator may make; None if no member answers."""
@@ -119,14 +126,35 @@ class DatabaseUsers:
             )
 
     async def _read_grants(self, login: Login) -> rights.UserGrants | PyMongoError:
-        """The privileges of one user, or the error if no member answers."""
-        connect = partial(self._connect, login=login)
+        """The privileges of one user, or the error if no member answers. The lease needs the Primary anyway."""
+        send = partial(self._ask_for_grants, login)
+        primaries = [address for address, watch in self._watches.items() if watch.last_answered_as_primary]
+        addresses = list(dict.fromkeys([*primaries, *self._addresses]))
         database = login.get_auth_database(self._options)
-        grants = await rights.read_grants(connect, self._addresses)
+        grants = await rights.read_grants(send, addresses)
         if isinstance(grants, PyMongoError):
             await self.detect_auth_database(login)
         is_same_database = login.get_auth_database(self._options) == database
-        return grants if is_same_database else await rights.read_grants(connect, self._addresses)
+        return grants if is_same_database else await rights.read_grants(send, addresses)
+
+    async def _ask_for_grants(self, login: Login, address: str, command: Document) -> Document:
+        """A connection loses its login when the user is deleted, also if that user is then created again."""
+        kept = self._get_client(address, login)
+        answer = await kept.send(command, self._settings.deadline_s)
+        if answer["authInfo"]["authenticatedUsers"]:
+            return answer
+        self._kept = {key: other for key, other in self._kept.items() if other is not kept}
+        await kept.client.close()
+        return await self._get_client(address, login).send(command, self._settings.deadline_s)
+
+    def _get_client(self, address: str, login: Login | None) -> KeptClient:
+        if self._is_closed:
+            raise ConnectionFailure(CLOSED_MESSAGE)
+        key = address, login is self.monitor_login, login.get_auth_database(self._options) if login else None
+        if key not in self._kept:
+            client = make_client(address, self._options, login, self._connect_timeout_s, maxIdleTimeMS=MAX_IDLE_MS)
+            self._kept[key] = KeptClient(client)
+        return self._kept[key]
 
     def _connect(self, address: str, login: Login | None) -> Client:
         if self._is_closed:

@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 
 from bson.errors import BSONError
 from msgspec.structs import replace
@@ -10,9 +10,10 @@ from pymongo.errors import NotPrimaryError, OperationFailure, PyMongoError
 
 from console.api import MALFORMED, Refused, TaskOwner, Traffic, WriteProbe
 
-from .client import Client, wait_for_event
+from .client import wait_for_event
 from .errors import AUTHENTICATION_FAILED_CODE, DRIVER_ERRORS, UNAUTHORIZED_CODE, get_error_code, get_error_message
-from .lease import DATABASE
+from .kept_client import KeptClient
+from .lease import DATABASE, ClientGetter
 from .member import MemberWatcher
 
 WRITE_INTERVAL_S = 3.5
@@ -21,7 +22,7 @@ DELAY_AFTER_REFUSAL_S = 30.0
 """The time from one write to the next: after a success, after a failure, and if the user may not write."""
 WRITE_TIMEOUT_S = 2.5
 """The server ends a write after this time, so that blocked writes do not pile up."""
-SOCKET_TIMEOUT_S = 60.0
+ANSWER_TIMEOUT_S = 60.0
 """If the server does not, no other write is sent for this time."""
 MAX_TIME_EXPIRED_CODE = 50
 TASK_NAME = "probing writes"
@@ -50,15 +51,15 @@ class WriteProber:
     def __init__(
         self,
         find_primary: Callable[[], MemberWatcher | None],
-        connect: Callable[[str], Awaitable[Client]],
+        get_client: ClientGetter,
         build_grant: Callable[[], str],
     ) -> None:
         self._find_primary = find_primary
-        self._connect = connect
+        self._get_client = get_client
         self._build_grant = build_grant
-        self._client: tuple[str, Client] | None = None
+        self._used_client: KeptClient | None = None
+        self._written_address = ""
         self._write_task: asyncio.Task[WriteProbe | None] | None = None
-        self._connecting = asyncio.Lock()
         self._woken = asyncio.Event()
         self._has_result = asyncio.Event()
         self._tasks = TaskOwner()
@@ -78,9 +79,8 @@ class WriteProber:
         return result is not None and result.latency_ms is not None
 
     async def close(self) -> None:
-        """Send no further write, and close the connection."""
+        """Send no further write."""
         await self._tasks.close()
-        await self._disconnect()
 
     async def _run(self) -> None:
         while True:
@@ -94,10 +94,11 @@ class WriteProber:
 
     async def _probe(self, primary: MemberWatcher) -> float:
         """Write, or keep waiting for the previous write; returns the time until the next one."""
-        if self._write_task and self._client and self._client[0] != primary.address:
+        if self._write_task and self._written_address != primary.address:
             self._write_task.cancel()  # a former Primary may never answer
             self._write_task = None
         if self._write_task is None or self._write_task.done():
+            self._written_address = primary.address
             self._write_task = self._tasks.start(TASK_NAME, self._write(primary.address))
         term = primary.primary_term
         totals = primary.view.itself.write_totals
@@ -118,10 +119,13 @@ class WriteProber:
     async def _write(self, address: str) -> WriteProbe | None:
         """The result of one write; None if the member is no longer Primary."""
         try:
-            async with self._connecting:
-                database = (await self._get_client(address))[DATABASE]
+            kept = await self._get_client(address)
+            if kept is not self._used_client:
+                await kept.send({"ping": 1}, ANSWER_TIMEOUT_S)  # the login is no part of the latency
+                self._used_client = kept
             start_s = time.monotonic()
-            answer = await database.command(UPDATE_COMMAND)  # as a command, it gets no write concern from the URI
+            # As a command, it gets no write concern from the URI.
+            answer = await kept.send(UPDATE_COMMAND, ANSWER_TIMEOUT_S, DATABASE)
             if failure := next(iter(answer.get("writeErrors", ())), answer.get("writeConcernError")):
                 raise OperationFailure(failure["errmsg"], failure["code"])
         except NotPrimaryError:
@@ -129,33 +133,18 @@ class WriteProber:
         except Refused as refusal:
             return WriteProbe(refusal_reason=str(refusal))
         except (BSONError, *DRIVER_ERRORS, *MALFORMED) as error:
-            return await self._explain(error)
+            return self._explain(error)
         return WriteProbe(latency_ms=1000 * (time.monotonic() - start_s))
 
-    async def _explain(self, error: Exception) -> WriteProbe:
+    def _explain(self, error: Exception) -> WriteProbe:
         code = get_error_code(error)
         if code == MAX_TIME_EXPIRED_CODE:
             return TIMEOUT_RESULT
         if code not in (UNAUTHORIZED_CODE, AUTHENTICATION_FAILED_CODE):
             has_timed_out = isinstance(error, PyMongoError) and error.timeout
             return WriteProbe(error=get_error_message(error), has_timed_out=has_timed_out)
-        await self._disconnect()  # a restart may have changed whether the member needs a login
         if code == AUTHENTICATION_FAILED_CODE:
             return WriteProbe(refusal_reason="MongoDB refused the login in [replica_set.operator]; check its password")
         return WriteProbe(
             refusal_reason=f"the operator's user may not write. On the Primary, run `{self._build_grant()}`"
         )
-
-    async def _get_client(self, address: str) -> Client:
-        if self._client is None or self._client[0] != address:
-            await self._disconnect()
-            self._client = address, (client := await self._connect(address))
-            await client.admin.command("ping")  # the login is no part of the latency
-            return client
-        return self._client[1]
-
-    async def _disconnect(self) -> None:
-        connected = self._client
-        self._client = None
-        if connected:
-            await connected[1].close()

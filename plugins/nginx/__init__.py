@@ -12,8 +12,8 @@ import msgspec
 
 from console import api
 from plugins._shared.host.configuration_check import NGINX_ERROR_PATTERN, find_error, run_configuration_test
+from plugins._shared.host.facts import ReadError
 from plugins._shared.host.local import LocalShell
-from plugins._shared.host.node_commands import ReadError
 from plugins.nginx.stop_detection import explain_missing_master
 
 from . import edits, pools

@@ -11,7 +11,8 @@ from functools import partial
 from msgspec.structs import replace
 
 from console import api
-from plugins._shared.host.node_commands import CommandRunner, ReadError
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import TRUNCATION_MARK, describe_failure, get_first_line, override_output_limit
 from plugins._shared.host.processes import ProcessListError
 from plugins._shared.host.sudo import DENIAL_PATTERN, PASSWORD_FIX, SudoCommand, escape_regex
@@ -225,13 +226,14 @@ class ConfigManager:
         """Why no new workers started; empty: they did."""
         try:
             workers = (await self.read_processes()).worker_pids
-            for args in (("-t",), ("-s", "reload")):
-                result = await self._run_nginx(*args)
-                if result.status:
-                    return f"`nginx {' '.join(args)}` failed: {describe_failure(result)}"
+            if (test := await self._run_nginx("-t")).status:
+                return f"`nginx -t` failed: {describe_failure(test)}"
+            reload = await self.commands.with_deadline(CHECK_TIMEOUT_S).send_change(self._reload_argv)
+            if reload.status:
+                return f"`nginx -s reload` failed: {describe_failure(reload)}"
             if await api.wait_until(partial(self._are_replaced, workers), timeout_s, holds=bool, interval_s=0.1):
                 return ""
-        except ReadError as problem:
+        except (ReadError, api.Unclear) as problem:
             return str(problem)
         return f"no new worker processes started within {timeout_s:g} s of the reload"
 

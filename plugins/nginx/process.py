@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from console.api import MALFORMED, Immutable, OldWorkers, parse_digits, split
 from plugins._shared.host.node_commands import CommandRunner
-from plugins._shared.host.processes import ProcessListError, count_connections, list_processes
+from plugins._shared.host.processes import Processes, ProcessListError, count_connections
 
 from .upstreams import DEFAULT_PORT
 
@@ -79,7 +79,7 @@ def _parse_start_s(stat: str) -> float:
 
 async def read_old_workers(commands: CommandRunner, master_pid: int, addresses: Sequence[str]) -> OldWorkers:
     """The old workers, and their connections to these addresses. Raises ReadError."""
-    processes = {process.pid: process for process in await list_processes(commands, PROCESS_PATTERN)}
+    processes = {process.pid: process for process in await commands.read_fact(Processes(PROCESS_PATTERN))}
     if master_pid not in processes:
         raise ProcessListError(f"process {master_pid} of nginx cannot be identified on its host")
     # After an upgrade of the executable, the old master is the parent of the new one.

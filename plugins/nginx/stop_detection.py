@@ -5,8 +5,9 @@ import re
 from collections.abc import Sequence
 
 from console.api import Health
-from plugins._shared.host.node_commands import CommandRunner, ReadError
-from plugins._shared.host.processes import find_option_values, list_processes, resolve_paths
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import CommandRunner
+from plugins._shared.host.processes import Processes, find_option_values, resolve_paths
 from plugins.nginx.process import PROCESS_PATTERN, WORKER_PROCESS_TITLE
 
 MASTER_PROCESS_TITLE = "nginx: master process"
@@ -32,7 +33,7 @@ async def _check_stopped(commands: CommandRunner, program: Sequence[str]) -> str
     build = await commands.run([*program, "-V"])
     if build.status:
         return f"{program[0]} cannot be run: check `host` and `program` in the cluster file"
-    processes = await list_processes(commands, PROCESS_PATTERN)
+    processes = await commands.read_fact(Processes(PROCESS_PATTERN))
     masters = {process.pid: process for process in processes if process.title.startswith(MASTER_PROCESS_TITLE)}
     for process in processes:
         if process.title.startswith(WORKER_PROCESS_TITLE) and process.parent_pid not in masters:

@@ -21,7 +21,8 @@ from console.api import (
     Verification,
 )
 from plugins._shared.host.cgroups import reject_config_only_fields
-from plugins._shared.host.node_commands import ReadError, reject_malformed
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import reject_malformed
 from plugins.systemd.boot import verify_guest_boot
 
 from .disk import ProxmoxDisk

@@ -4,7 +4,7 @@ import re
 
 from console.api import Context, Permission, clean
 from plugins._shared.disk.port import NodeDisk
-from plugins._shared.host.node_commands import ReadError
+from plugins._shared.host.facts import ReadError
 
 from .guest import Guest, GuestSettings
 

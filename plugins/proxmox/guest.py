@@ -7,7 +7,8 @@ from functools import partial
 from typing import Any
 
 from console.api import Permission, Refused, Secret, Tunnel, Unclear, Use, clean, wait_until
-from plugins._shared.host.node_commands import ReadError, reject_malformed
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import reject_malformed
 from plugins._shared.http.api import ApiClient, describe_error
 from plugins._shared.http.settings import EndpointSettings, RequestError
 

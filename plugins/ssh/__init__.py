@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from console.api import Completed, Context, HostKey, Machine, Route, Shell, ShellError, Tunnel, expand_home
+from console.api import Completed, Context, HostCommand, HostKey, Machine, Route, Shell, ShellError, Tunnel, expand_home
 
 from .machine import read_machine
 from .tunnel import SSHTunnel
@@ -129,11 +129,18 @@ class _Shell:
         self._get_hosts = get_hosts
 
     async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
-        return await (await self._get_hosts()).sudo.run(self._host, argv, timeout_s, stdin)
+        """Nothing says that this command only reads, so it counts as a change."""
+        return await self.send_change(HostCommand(argv=tuple(argv), timeout_s=timeout_s, stdin=stdin))
 
-    async def start(self, argv: Sequence[str]) -> "SSHProgram":
+    async def send_read(self, command: HostCommand) -> Completed:
+        return await (await self._get_hosts()).get_reader(self._host).send_read(command)
+
+    async def send_change(self, command: HostCommand) -> Completed:
+        return await (await self._get_hosts()).get_reader(self._host).send_change(command)
+
+    async def start(self, command: HostCommand) -> "SSHProgram":
         hosts = await self._get_hosts()
-        argv, setup = await hosts.sudo.prepare(self._host, argv)
+        argv, setup = await hosts.sudo.prepare(self._host, command)
         program = await hosts.get_host_connection(self._host).start(argv)
         with suppress(ShellError):  # it has ended, and its first read reports why
             program.write(setup)

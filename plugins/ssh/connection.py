@@ -1,7 +1,6 @@
 """One host: a shared connection, and the commands and sockets that use it."""
 
 import asyncio
-import shlex
 import time
 from asyncio import StreamReader, StreamWriter
 from collections.abc import AsyncIterator, Callable, Sequence
@@ -16,10 +15,10 @@ from .keys import Client
 from .library import asyncssh
 from .markers import MarkedStream, Markers
 from .program import SSHProgram
+from .quoting import depends_on_login_shell, format_command
+from .session_queue import NoFreeSessionError, SessionQueue
 from .target import CONNECT_TIMEOUT_S, ConnectionSettings, Target, resolve_target
 
-MAX_SESSIONS = 8
-"""Concurrent sessions; sshd allows 10 per connection by default."""
 KILL_GRACE_PERIOD_S = 5
 TIMEOUT_STATUSES = (124, 125, 137, 143)
 """Of `timeout` in GNU coreutils, in older Rust coreutils, after SIGKILL, and in busybox. A command may use them too."""
@@ -29,14 +28,6 @@ MIN_BACKOFF_S = 1.0
 MAX_BACKOFF_S = 30.0
 MAX_UNREACHABLE_BACKOFF_S = 3.0
 """A host must be usable soon after its reboot. Refused logins wait longer."""
-
-
-class _SessionLimit:
-    """The sessions of one connection; each new connection starts with all permits."""
-
-    def __init__(self) -> None:
-        self.permits = asyncio.Semaphore(MAX_SESSIONS)
-        self.running = 0
 
 
 class HostConnection:
@@ -62,80 +53,82 @@ class HostConnection:
         self._backoff_s = MIN_BACKOFF_S
         self._retry_at_s = float("-inf")
         self._problem = ""
-        self._sessions = _SessionLimit()
+        self.login_count = 0
+        self.on_session_shortage: Callable[[], None] = lambda: None
+        self._sessions = SessionQueue(lambda: self.on_session_shortage())
+        self.login_shell: str | None = None
 
     async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
-        """Run one command, which the host kills after `timeout_s`. Raises ShellError."""
-        while True:
-            connection, sessions = await self._acquire_session(argv[0], timeout_s)
-            sessions.running += 1
-            refused = False
+        """Run one command in a session of its own; the host kills it after `timeout_s`. Raises ShellError.
+
+        A forced command may allow a command only without the markers. If it refused them, nothing has run yet.
+        """
+        markers = Markers()
+        limited_argv = add_time_limit(argv, timeout_s)
+        for sent_argv in (markers.wrap(limited_argv), limited_argv):
+            process, started_s = await self._open_session(sent_argv, argv[0], timeout_s)
             try:
-                return await self._run(connection, argv, stdin, timeout_s)
-            except asyncssh.ChannelOpenError as error:
-                # MaxSessions of the host may be lower. Nothing was run; use one session less on this connection.
-                refused = sessions.running > 1
-                if not refused:
-                    raise ShellError(f"{self.name}: cannot run {argv[0]}: {error.reason}") from None
+                async with self.wait_for_answer(argv[0], timeout_s):
+                    result, has_started = await _communicate(process, stdin, markers)
             finally:
-                sessions.running -= 1
-                if not refused:
-                    sessions.permits.release()
+                process.close()
+                self._sessions.release()
+            self.reject_killed(argv[0], result, started_s, timeout_s)
+            if has_started or not result.status:
+                break
+        return result
 
     async def start(self, argv: Sequence[str]) -> SSHProgram:
         """Start a program without a time limit. Raises ShellError."""
-        connection, sessions = await self._acquire_session(argv[0], CONNECT_TIMEOUT_S)
         markers = Markers()
-        command = _format_command(markers.wrap(argv))
-        process: asyncssh.SSHClientProcess[bytes] | None = None
-        try:
-            process = await connection.create_process(command, encoding=None, request_pty=False)
-        except (asyncssh.Error, OSError) as error:
-            raise ShellError(f"{self.name}: cannot run {argv[0]}: {error}") from None
-        else:
-            return SSHProgram(process, markers, sessions.permits.release)
-        finally:
-            if process is None:
-                sessions.permits.release()
+        process, _ = await self._open_session(markers.wrap(argv), argv[0], CONNECT_TIMEOUT_S)
+        return SSHProgram(process, markers, self._sessions.release)
 
-    async def _acquire_session(
-        self, program: str, timeout_s: float
-    ) -> tuple[asyncssh.SSHClientConnection, _SessionLimit]:
-        """An open connection, of whose permits the caller holds one. Raises ShellError."""
-        while True:
-            connection = await self.get_connection()
-            sessions = self._sessions
-            try:
-                async with asyncio.timeout(timeout_s):
-                    await sessions.permits.acquire()
-            except TimeoutError:
-                busy = f"other commands used all SSH sessions for {timeout_s:g} s"
-                raise ShellError(f"{self.name}: {program} was not started: {busy}") from None
-            if not connection.is_closed():
-                return connection, sessions
-            sessions.permits.release()  # for the next one that waits
-
-    async def _run(
-        self, connection: asyncssh.SSHClientConnection, argv: Sequence[str], stdin: bytes, timeout_s: float
-    ) -> Completed:
-        program = argv[0]
-        # Both GNU and busybox support `-k`.
-        limited_argv = ["timeout", "-k", str(KILL_GRACE_PERIOD_S), f"{timeout_s:g}", *argv]
-        started_s = time.monotonic()
+    @asynccontextmanager
+    async def wait_for_answer(self, program: str, timeout_s: float) -> AsyncIterator[None]:
+        """Raises ShellError if this block lasts longer than the host needs to kill the program, or loses its answer."""
         try:
             async with asyncio.timeout(timeout_s + TIMEOUT_MARGIN_S):
-                completed = await _run_marked(connection, limited_argv, stdin)
+                yield
         except TimeoutError:
             raise ShellError(f"{self.name}: {program} did not finish within {timeout_s:g} s") from None
         except (asyncssh.Error, OSError) as error:
             await asyncio.sleep(0)  # asyncssh marks a lost connection as closed in the next iteration
-            if isinstance(error, asyncssh.ChannelOpenError) and not connection.is_closed():
+            if isinstance(error, asyncssh.ChannelOpenError) and self._connection and not self._connection.is_closed():
                 raise
             lost = f"the connection was lost while {program} was running: whether it took effect is unknown"
             raise ShellError(Reason(f"{self.name}: {lost}", ReasonCode.CONNECTION_CLOSED)) from None
-        if completed.status in TIMEOUT_STATUSES and time.monotonic() - started_s >= timeout_s:
+
+    def reject_killed(self, program: str, result: Completed, started_s: float, timeout_s: float) -> None:
+        if result.status in TIMEOUT_STATUSES and time.monotonic() - started_s >= timeout_s:
             raise ShellError(f"{self.name}: {program} did not finish within {timeout_s:g} s and was killed")
-        return completed
+
+    async def _open_session(
+        self, argv: Sequence[str], program: str, timeout_s: float
+    ) -> tuple["asyncssh.SSHClientProcess[bytes]", float]:
+        """The process, and when it was sent. Release its session at its end. Raises ShellError."""
+        await self.get_connection()
+        command = format_command(argv, await self._read_login_shell() if depends_on_login_shell(argv) else "")
+
+        async def start() -> tuple["asyncssh.SSHClientProcess[bytes]", float]:
+            connection = await self.get_connection()
+            process: asyncssh.SSHClientProcess[bytes]
+            sent_s = time.monotonic()
+            async with self.wait_for_answer(program, timeout_s):
+                process = await connection.create_process(command, encoding=None, request_pty=False)
+            return process, sent_s
+
+        try:
+            return await self._sessions.open(start, timeout_s)
+        except NoFreeSessionError as error:
+            raise ShellError(f"{self.name}: {program} was not started: {error}") from None
+        except asyncssh.ChannelOpenError as error:
+            raise ShellError(f"{self.name}: cannot run {program}: {error.reason}") from None
+
+    async def _read_login_shell(self) -> str:
+        if self.login_shell is None:
+            self.login_shell = (await self.run(["printenv", "SHELL"])).stdout.strip()
+        return self.login_shell
 
     async def open_unix(self, path: str) -> tuple[StreamReader, StreamWriter]:
         connection = await self.get_connection()
@@ -193,7 +186,8 @@ class HostConnection:
             self._backoff_s = min(self._backoff_s * 2, limit_s)
             raise
         self._backoff_s = MIN_BACKOFF_S
-        self._sessions = _SessionLimit()
+        self.login_count += 1
+        self.login_shell = None
         return self._connection
 
     @asynccontextmanager
@@ -237,35 +231,21 @@ async def connect_verified(target: Target, options: dict[str, Any]) -> asyncssh.
         raise
 
 
-def _format_command(argv: Sequence[str]) -> str:
-    return shlex.join(["env", "LC_ALL=C", *argv])
+def add_time_limit(argv: Sequence[str], timeout_s: float) -> list[str]:
+    """Both GNU and busybox support `-k`."""
+    return ["timeout", "-k", str(KILL_GRACE_PERIOD_S), f"{timeout_s:g}", *argv]
 
 
-async def _run_marked(connection: asyncssh.SSHClientConnection, argv: Sequence[str], stdin: bytes) -> Completed:
-    """A forced command may allow a command only without the markers. If it refused them, nothing has run yet."""
-    markers = Markers()
-    result, has_started = await _run_command(connection, _format_command(markers.wrap(argv)), stdin, markers)
-    if result.status and not has_started:
-        result, _ = await _run_command(connection, _format_command(argv), stdin, markers)
-    return result
-
-
-async def _run_command(
-    connection: asyncssh.SSHClientConnection, command: str, stdin: bytes, markers: Markers
+async def _communicate(
+    process: "asyncssh.SSHClientProcess[bytes]", stdin: bytes, markers: Markers
 ) -> tuple[Completed, bool]:
     """The result, and whether it had a marker. Raises the errors of asyncssh, and OSError without an exit status."""
-    source = asyncssh.PIPE if stdin else asyncssh.DEVNULL
-    process: asyncssh.SSHClientProcess[bytes]
-    process = await connection.create_process(command, stdin=source, encoding=None, request_pty=False)
     streams = MarkedStream(process.stdout, markers), MarkedStream(process.stderr, markers)
-    try:
-        if stdin:
-            process.stdin.write(stdin)
-            process.stdin.write_eof()
-        stdout, stderr = await run_together(*map(read_output, streams))
-        await process.wait_closed()
-    finally:
-        process.close()
+    with suppress(BrokenPipeError):  # it has ended without reading its input
+        process.stdin.write(stdin)
+        process.stdin.write_eof()
+    stdout, stderr = await run_together(*map(read_output, streams))
+    await process.wait_closed()
     status = process.returncode
     if status is None:
         raise ConnectionAbortedError

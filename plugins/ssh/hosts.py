@@ -8,6 +8,7 @@ from console.api import HostKey, Refused, Route, ShellError, SudoPasswords, run_
 from . import trust
 from .connection import HostConnection
 from .gateway import Gateway
+from .host_reader import HostReader
 from .sudo_password import SudoAccess
 from .target import ConnectionSettings, resolve_target
 
@@ -22,9 +23,10 @@ class HostConnections:
     """Connects to each host when it is first used."""
 
     def __init__(self, settings: ConnectionSettings, sudo_passwords: SudoPasswords | None = None) -> None:
-        self.sudo = SudoAccess(sudo_passwords or SudoPasswords(), self.get_host_connection)
+        self.sudo = SudoAccess(sudo_passwords or SudoPasswords(), lambda spec: self.get_reader(spec).session)
         self._settings = settings
         self._hosts: dict[str, HostConnection] = {}
+        self._readers: dict[str, HostReader] = {}
         self._gateways: dict[str, Gateway] = {}
         self._proxy_logins = asyncio.Semaphore(MAX_PROXY_LOGINS)
 
@@ -33,6 +35,11 @@ class HostConnections:
         if spec not in self._hosts:
             self._hosts[spec] = HostConnection(spec, self._settings, self.get_host_connection, self._proxy_logins)
         return self._hosts[spec]
+
+    def get_reader(self, spec: str) -> HostReader:
+        if spec not in self._readers:
+            self._readers[spec] = HostReader(self.get_host_connection(spec), self.sudo)
+        return self._readers[spec]
 
     def get_gateway(self, spec: str) -> Gateway:
         if spec not in self._gateways:

@@ -44,8 +44,9 @@ class SSHProgram:
                 self._buffer += chunk
         except (asyncssh.Error, OSError):
             raise ShellError("the SSH session has ended") from None
-        line, _, self._buffer = self._buffer.partition(b"\n")
-        return bytes(line)
+        line = bytes(self._buffer[: self._buffer.index(b"\n")])
+        del self._buffer[: len(line) + 1]
+        return line
 
     def close(self) -> None:
         if not self._is_closed:

@@ -1,4 +1,4 @@
-"""Gives sudo the password of the operator, so that plugins write `sudo -n` with or without one.
+"""Gives sudo the password of the operator, so that a privileged command is the same with or without one.
 
 The shell that runs such a command first reads a function `sudo` and the password from its input.
 """
@@ -14,10 +14,11 @@ from functools import cache
 from itertools import takewhile
 from math import inf
 from pathlib import Path
+from typing import Protocol
 
 from msgspec.structs import replace
 
-from console.api import Completed, Secret, Shell, ShellError, SudoPasswords, TaskOwner, wait_for_shared
+from console.api import Completed, HostCommand, Secret, ShellError, SudoPasswords, TaskOwner, wait_for_shared
 from plugins._shared.host import sudo
 from plugins._shared.host.output import describe_failure
 
@@ -28,6 +29,8 @@ NOT_INSTALLED_STATUS = 127
 REQUEST_PATTERN = re.compile(r"(password|authentication) is required")
 REJECTION_PATTERN = re.compile(r"^sudo(-rs)?: .*(incorrect password|Authentication failed)", re.MULTILINE)
 NO_RULES_PATTERN = re.compile(r"may not run sudo|not in the sudoers file|not allowed to run sudo|I'm afraid")
+COUNTING_VERSION_PATTERN = re.compile(r"^sudo-rs|^Sudo version 1\.9\.9($|p)", re.MULTILINE)
+"""With `-n`, these let PAM count a failed login for each command that would need a password."""
 READ_SETUP_SCRIPT = 'IFS= read -r sudo_setup; eval "$sudo_setup"; '
 """`read` takes exactly one line, and leaves the rest of the input to the command."""
 
@@ -36,19 +39,29 @@ class UnclearTestError(ShellError):
     """The host has answered, but sudo has neither accepted nor rejected the password."""
 
 
+class RunsCommands(Protocol):
+    """A connection, or its session for reads."""
+
+    async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed: ...
+
+
 class SudoAccess:
     """sudo on all hosts. Its methods raise ShellError."""
 
-    def __init__(self, passwords: SudoPasswords, get_shell: Callable[[str], Shell]) -> None:
+    def __init__(self, passwords: SudoPasswords, get_shell: Callable[[str], RunsCommands]) -> None:
         self._passwords = passwords
         self._get_shell = get_shell
         self._needs_password: dict[str, bool] = {}
+        self._version_reads: dict[str, asyncio.Task[Completed]] = {}
         self._verified_s: defaultdict[str, float] = defaultdict(lambda: -inf)
         self._tasks = TaskOwner()
         self._verifications: dict[str, asyncio.Task[bool]] = {}
         self._sick_hosts: set[str] = set()
         """Their last test of the password had no result."""
         self._attempt_lock = asyncio.Lock()
+
+    def has_password(self, host: str) -> bool:
+        return self._passwords.get(host) is not None
 
     async def needs_password(self, host: str) -> bool:
         """Whether a password would allow more than the rules without one."""
@@ -62,6 +75,16 @@ class SudoAccess:
             self._passwords.is_needed |= self._needs_password[host]
         return self._needs_password[host]
 
+    async def counts_failures(self, host: str) -> bool:
+        if host not in self._version_reads:
+            self._version_reads[host] = self._tasks.start_shared(self._get_shell(host).run(["sudo", "--version"]))
+        try:
+            result = await wait_for_shared(self._version_reads[host])
+        except ShellError:
+            self._version_reads.pop(host, None)
+            raise
+        return COUNTING_VERSION_PATTERN.search(result.stdout + result.stderr) is not None
+
     async def verify(self, host: str) -> bool:
         """Whether the host needs and accepts the password. A caller that gives up does not lose a rejection."""
         if self._passwords.get(host) is None:
@@ -72,19 +95,21 @@ class SudoAccess:
             self._verifications[host] = self._tasks.start_shared(self._verify(host))
         return await wait_for_shared(self._verifications[host])
 
-    async def prepare(self, host: str, argv: Sequence[str]) -> tuple[Sequence[str], bytes]:
+    async def prepare(self, host: str, command: HostCommand) -> tuple[Sequence[str], bytes]:
         """For a program that keeps running: the command to start, and the beginning of its input."""
-        password = await self._find_password(host) if _uses_sudo(argv, b"") else None
-        return _add_setup(argv, password) if password else (argv, b"")
+        password = await self._find_password(host) if command.uses_sudo else None
+        return _add_setup(command.full_argv, password) if password else (command.full_argv, b"")
 
-    async def run(self, host: str, argv: Sequence[str], timeout_s: float, stdin: bytes) -> Completed:
-        shell = self._get_shell(host)
-        if not _uses_sudo(argv, stdin):
-            return await shell.run(argv, timeout_s=timeout_s, stdin=stdin)
+    async def run(self, host: str, command: HostCommand, shell: RunsCommands) -> Completed:
+        argv: Sequence[str] = command.full_argv
+        if not _needs_sudo(command):
+            return await shell.run(argv, timeout_s=command.timeout_s, stdin=command.stdin)
         password = await self._find_password(host)
         is_needed = password or self._passwords.is_needed
-        argv, setup = _add_setup(argv, password) if is_needed else (argv, b"")
-        result = await shell.run(argv, timeout_s=timeout_s, stdin=setup + stdin)
+        setup = b""
+        if is_needed or await self.counts_failures(host):
+            argv, setup = _add_setup(argv, password)
+        result = await shell.run(argv, timeout_s=command.timeout_s, stdin=setup + command.stdin)
         if password and REJECTION_PATTERN.search(result.stderr):
             self._passwords.reject(host, password)
             password = None
@@ -178,25 +203,30 @@ def _split_environment(argv: Sequence[str]) -> tuple[Sequence[str], Sequence[str
     return environment, argv[len(environment) :]
 
 
-def _uses_sudo(argv: Sequence[str], stdin: bytes) -> bool:
+def _needs_sudo(command: HostCommand) -> bool:
+    return command.uses_sudo or command.calls_sudo or _has_written_sudo(command.argv, command.stdin)
+
+
+def _has_written_sudo(argv: Sequence[str], stdin: bytes) -> bool:
+    """Commands in cluster files, and plugins that use `Shell.run`, can ask for the password only in this way."""
     _, argv = _split_environment(argv)
     match argv:
         case ["sh" | "/bin/sh", "-c", script, *_]:
             return "sudo -n " in script
         case ["sh" | "/bin/sh", "-s", *_]:
             return b"sudo -n " in stdin
-    return tuple(argv[:2]) == sudo.SUDO_PREFIX
+    return tuple(argv[:2]) == ("sudo", "-n")
 
 
 def _add_setup(argv: Sequence[str], password: Secret | None) -> tuple[Sequence[str], bytes]:
-    """A script can pass `$sudo_setup` on to another shell, as a part of its input."""
+    """The command that reads the function `sudo` first, and the line of its input that defines it."""
     variables = {"sudo_password": password.reveal() if password else "", "sudo_password_mark": sudo.PASSWORD_MARK}
     assignments = "".join(f"{name}={shlex.quote(value)}; " for name, value in variables.items())
     setup = assignments + _read_functions()
     environment, argv = _split_environment(argv)
     match argv:
         case [_, "-s", *_]:
-            setup = f'sudo_setup={shlex.quote(setup)}; eval "$sudo_setup"'
+            pass  # its input is its script
         case [program, "-c", script, *arguments]:
             argv = [program, "-c", READ_SETUP_SCRIPT + script, *arguments]
         case _:

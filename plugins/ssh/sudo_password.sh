@@ -1,5 +1,6 @@
 # Makes `sudo -n` work with a password. sudo_password.py sets the variables, which are not exported.
 # printf is part of the shell, so no process has the password in its arguments or its environment.
+# shellcheck disable=SC2154 # the variables are set by the code that runs this
 
 # Only for forms of sudo that run no command, which could read the password if sudo does not.
 ask_sudo() {
@@ -57,14 +58,18 @@ verify_password() {
   printf '%s\n' "$sudo_password" | limit_questions 1 -v
 }
 
-# With `-n`, sudo-rs 0.2.5 lets PAM count a failure.
+# With `-n`, these versions let PAM count a failure for each command that would need a password.
+counts_failures() {
+  command sudo --version 2>&1 | grep -Eq '^sudo-rs|^Sudo version 1[.]9[.]9($|p)'
+}
+
 ask_without_password() {
-  if is_sudo_rs; then true | limit_questions 0 "$@"; else command sudo -k -n "$@"; fi
+  if counts_failures; then true | limit_questions 0 "$@"; else command sudo -k -n "$@"; fi
 }
 
 # If even the list of rules needs a password, there is no rule without one.
 run_without_password() {
-  if is_sudo_rs; then ask_without_password -l >/dev/null || return 1; fi
+  if counts_failures; then true | limit_questions 0 -l >/dev/null || return 1; fi
   command sudo "$@"
 }
 

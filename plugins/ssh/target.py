@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from console.api import Immutable, ShellError, expand_home, parse_digits
 
-from . import known_hosts, openssh, reader
+from . import builtin_config, known_hosts, openssh
 from .configuration import INVALID_HOST_PATTERN, INVALID_USER_PATTERN, Configuration
 from .keys import KeySources
 from .known_hosts import KnownKeys, read_revoked_keys
@@ -155,7 +155,7 @@ async def _read_config(hop: JumpHost, settings: ConnectionSettings) -> Configura
     program = shutil.which("ssh")
     if program is None:
         return await asyncio.to_thread(
-            reader.read_config, host, settings.config_path, user=user, port=port, address=address
+            builtin_config.read_config, host, settings.config_path, user=user, port=port, address=address
         )
     config = await openssh.read_config(program, host, settings.config_path, user=user, port=port)
     if address and config.host.lower() == host.lower():

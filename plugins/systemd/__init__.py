@@ -7,7 +7,8 @@ from contextlib import suppress
 from msgspec.structs import replace
 
 from console import api
-from plugins._shared.host.node_commands import ReadError, make_node_runner
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import make_node_runner
 from plugins._shared.host.output import get_first_line
 from plugins._shared.host.service_processes import ServiceScope, verify_service_process
 from plugins._shared.host.sudo import SudoCommand, escape_regex, make_sudoers_place
@@ -56,12 +57,14 @@ class SystemdService:
         node = self._commands.node
         try:
             optional = (*RESTART_PROPERTIES, *BOOT_PROPERTIES)
-            properties = await read_properties(self._commands, self._unit, SERVICE_PROPERTIES, optional)
+            properties, forbidden = await api.run_together(
+                read_properties(self._commands, self._unit, SERVICE_PROPERTIES, optional),
+                self._commands.find_sudo_problem([self._make_argv("stop"), self._make_argv("start")]),
+            )
             state = SERVICE_STATES.get(properties["ActiveState"], api.ServiceState.UNKNOWN)
             reason = _describe_state(properties)
             if properties["ActiveState"] == "failed":
                 reason += await self._read_last_log_line()
-            forbidden = await self._commands.find_sudo_problem([self._make_argv("stop"), self._make_argv("start")])
         except ReadError as problem:
             view = api.ServiceView(node=node, state=api.ServiceState.UNKNOWN, reason=str(problem))
             return self._add_boot_problem(view, problem.properties) if isinstance(problem, UnitNotLoadedError) else view

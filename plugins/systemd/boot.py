@@ -4,17 +4,13 @@ import shlex
 from collections.abc import Mapping
 
 from console import api
-from plugins._shared.host.node_commands import ReadError, make_node_runner
-
-from .units import parse_properties
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import make_node_runner
+from plugins._shared.host.programs import KEEPALIVED, list_programs
+from plugins._shared.host.units import MatchingUnits
 
 STARTED_BY_PROPERTIES = ("WantedBy", "RequiredBy", "BoundBy", "UpheldBy", "TriggeredBy")
 BOOT_PROPERTIES = ("Id", "UnitFileState", "SourcePath", *STARTED_BY_PROPERTIES)
-GUEST_UNITS_BY_ROLE = {
-    "member": ("mongod.service", "mongod[-@]*.service", "mongodb.service"),
-    "balancer": ("haproxy.service", "nginx.service"),
-    "app": ("nginx.service", "apache2.service", "httpd.service", "*php*-fpm.service"),
-}
 GUEST_TIMEOUT_S = 4.0
 
 
@@ -53,15 +49,16 @@ async def verify_guest_boot(service: api.ServicePort, context: api.Context) -> a
     The cluster file names only the machine, so these are the running units with the usual names for its roles.
     """
     roles = [role for node in context.lines if node.name == context.name for role in node.roles]
-    units = [unit for role in roles for unit in GUEST_UNITS_BY_ROLE.get(role, ())]
+    programs = (program for program in list_programs(roles) if program is not KEEPALIVED)  # `failover` tests that
+    units = [f"{unit}.service" for program in programs for unit in program.unit_patterns]
     if not units or context.name not in context.hosts or (await service.look()).state is not api.ServiceState.RUNNING:
         return None
-    argv = ["systemctl", "show", *units, f"--property=ActiveState,{','.join(BOOT_PROPERTIES)}"]
+    fact = MatchingUnits(units, ("ActiveState", *BOOT_PROPERTIES))
     try:
-        output = await make_node_runner(context, GUEST_TIMEOUT_S).read(argv)
+        found = await make_node_runner(context, GUEST_TIMEOUT_S).read_fact(fact)
     except ReadError:  # the guest need not have systemd
         return None
-    running = (each for each in map(parse_properties, output.split("\n\n")) if each.get("ActiveState") == "active")
+    running = (each for each in found if each.get("ActiveState") == "active")
     fix_by_problem = {problem: fix for problem, fix in (find_boot_problem("", each) for each in running) if problem}
     if not fix_by_problem:
         return None

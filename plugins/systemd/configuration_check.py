@@ -9,11 +9,12 @@ from msgspec.structs import replace
 from console import api
 from plugins._shared.host import sudo
 from plugins._shared.host.configuration_check import TIMEOUT_S, find_error, judge_result
-from plugins._shared.host.node_commands import CommandRunner, ReadError
+from plugins._shared.host.facts import LoginName, ReadError
+from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import describe_failure
 
 from .loaded_files import find_changeable_path, list_loaded_files, may_contain
-from .programs import Program, find_program
+from .program_tests import TestableProgram, find_program
 from .start_command import Environment, StartCommand, expand_arguments, read_environment, read_start_command
 
 PATH_VARIABLES = ("APACHE_CONFDIR", "APACHE_ENVVARS", "HTTPD_INSTANCE", "PHPRC", "PHP_INI_SCAN_DIR")
@@ -32,7 +33,12 @@ class UnitConfigurationTest:
     """The test for one unit as it is defined now. Its methods raise ReadError."""
 
     def __init__(
-        self, commands: CommandRunner, unit: str, program: Program, start: StartCommand, environment: Environment
+        self,
+        commands: CommandRunner,
+        unit: str,
+        program: TestableProgram,
+        start: StartCommand,
+        environment: Environment,
     ) -> None:
         self._commands = commands.with_deadline(TIMEOUT_S)
         self._sudo = self._commands if start.user == "root" else self._commands.as_user(start.user)
@@ -74,7 +80,7 @@ class UnitConfigurationTest:
             correction = f"let only {self._start.user} change {changeable}"
             rule = replace(rule, problem=f"{risk}: {correction}")
             removal = f"Remove it with visudo, or {correction}"
-            rule = await sudo.add_warning_if_installed(self._commands.run, rule.host, command, rule, risk, removal)
+            rule = await sudo.add_warning_if_installed(self._commands, rule.host, command, rule, risk, removal)
         if rule.problem:
             fix = f"No rule is printed for the test of {self._unit}, because {rule.problem}"
             rule = replace(rule, text="", unix_group_template="", problem="", note=f"{fix}.")
@@ -103,7 +109,7 @@ class UnitConfigurationTest:
 
     async def _run_without_sudo(self) -> api.Verification:
         """The variables are sent as input, which no process list shows."""
-        login = (await self._commands.read(["id", "-un"])).strip()
+        login = await self._commands.read_fact(LoginName())
         # As root, the program would create log files that the user of the unit cannot open.
         switch = ("runuser", "-u", self._start.user, "--") if login == "root" != self._start.user else ()
         variables = self._environment.variables.items()
@@ -167,7 +173,7 @@ class UnitConfigurationTest:
         return await list_loaded_files(self._commands, files, join(self._start.directory, self._test.include_folder))
 
 
-def identify_program(unit: str, start: StartCommand) -> Program | None:
+def identify_program(unit: str, start: StartCommand) -> TestableProgram | None:
     """The program that a unit runs, or that its name suggests if it runs a script or a container."""
     return find_program(start.program) or find_program(unit.removesuffix(".service").partition("@")[0])
 

@@ -6,6 +6,7 @@ from posixpath import join
 
 from plugins._shared.host.file_owners import LIST_CHANGEABLE_FUNCTION
 from plugins._shared.host.node_commands import CommandRunner
+from plugins._shared.host.scripts import load_script
 
 MAX_INCLUDE_DEPTH = 8
 DIRECTIVES = "include|includeoptional|load_module|loadfile|loadmodule +[a-z0-9_]+|lua-load|lua-load-per-thread"
@@ -15,29 +16,7 @@ DIRECTIVE_PATTERN = re.compile(
     re.IGNORECASE,
 )
 SEARCH_SCRIPT = 'IFS=; pattern=$1; shift; grep -RhsIiE -- "$pattern" /dev/null $@'
-FIND_CHANGEABLE_SCRIPT = rf"""{LIST_CHANGEABLE_FUNCTION}user=$1; shift
-IFS='
-'
-list_folders() {{
-  for path; do
-    while [ -n "$path" ]; do
-      path=${{path%/*}}
-      printf '%s/\n' $path
-      case $path in *[*?[]*) ;; *) [ ! -e "$path" ] || break;; esac
-    done
-  done
-}}
-files=$(find -L $@ 2>/dev/null)
-files=$(printf '%s\n' $files; realpath -qm -- $files 2>/dev/null)
-folders=$(list_folders "$@" $files | sort -u)
-above=$(for folder in $folders; do list_changeable "$folder."; done)
-mine=-writable; [ "$(id -u)" != 0 ] || mine=-false
-find -H $files $folders $above -maxdepth 0 ! -type l ! -type c \
-  \( ! -user 0 ! -user "$user" -o -perm -002 -o -perm -020 ! -group 0 -o $mine \) 2>/dev/null | head -n 1"""
-"""Takes absolute paths with wildcards. `list_folders` prints the folders in which a new file would be loaded.
-
-The way to a folder is examined once for all of its files, because Apache loads more than a hundred.
-"""
+FIND_CHANGEABLE_SCRIPT = LIST_CHANGEABLE_FUNCTION + load_script(__file__, "find_changeable.sh")
 
 
 async def list_loaded_files(commands: CommandRunner, files: Sequence[str], include_folder: str) -> list[str]:

@@ -4,7 +4,7 @@ import math
 
 from msgspec.structs import replace
 
-from console.api import Context, Permission, Refused, Size, SizeView, Unclear, Use, parse_digits
+from console.api import Context, Permission, Refused, Size, SizeView, Unclear, Use, parse_digits, run_together
 from plugins._shared.host.cgroups import (
     CgroupMeter,
     CgroupUsage,
@@ -13,7 +13,8 @@ from plugins._shared.host.cgroups import (
     read_host_size,
     reject_config_only_fields,
 )
-from plugins._shared.host.node_commands import ReadError, make_node_runner
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import make_node_runner
 from plugins._shared.host.sudo import SudoCommand, escape_regex
 
 from .units import UnitSettings, read_properties
@@ -53,8 +54,9 @@ class SystemdResizer:
         node = self._commands.node
         live = self._settings.live
         try:
-            unit = await read_properties(self._commands, self._unit, LIMIT_PROPERTIES)
-            self._host_size = await read_host_size(self._commands)
+            unit, self._host_size = await run_together(
+                read_properties(self._commands, self._unit, LIMIT_PROPERTIES), read_host_size(self._commands)
+            )
             if unit["ActiveState"] == "active" and unit["ControlGroup"]:
                 usage = await self._meter.read(unit["ControlGroup"])
                 if usage.used_memory_bytes is None:

@@ -6,7 +6,8 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
 from console.api import Immutable
-from plugins._shared.host.node_commands import CommandRunner, ReadError
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import CommandRunner
 
 from .units import read_properties
 

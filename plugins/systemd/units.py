@@ -6,7 +6,9 @@ from datetime import UTC, datetime, timedelta
 import msgspec
 
 from console.api import AutomaticRestart, parse_digits
-from plugins._shared.host.node_commands import CommandRunner, ReadError
+from plugins._shared.host.facts import ReadError, Uptime
+from plugins._shared.host.node_commands import CommandRunner
+from plugins._shared.host.units import UnitProperties
 
 STOP_TIMEOUT_S = 90.0
 """systemd's default time in seconds for a unit to stop."""
@@ -36,20 +38,11 @@ class UnitNotLoadedError(ReadError):
         self.properties = properties
 
 
-def parse_properties(output: str) -> dict[str, str]:
-    """What `systemctl show` prints for one unit. A property that is repeated has one line for each value."""
-    properties: dict[str, str] = {}
-    for name, value in (line.split("=", 1) for line in output.splitlines() if "=" in line):
-        properties[name] = f"{properties[name]}\n{value}" if name in properties else value
-    return properties
-
-
 async def read_properties(
     commands: CommandRunner, unit: str, names: tuple[str, ...], optional: tuple[str, ...] = ()
 ) -> dict[str, str]:
     """Properties of an existing unit. Raises ReadError."""
-    output = await commands.read(["systemctl", "show", unit, f"--property={','.join(names + optional)}"])
-    properties = parse_properties(output)
+    properties = await commands.read_fact(UnitProperties(unit, names + optional))
     if properties.get("LoadState") in ("not-found", "masked", "error", "bad-setting"):
         state = properties["LoadState"].replace("-", " ")
         fix = "run `systemctl list-units --type=service` there for the names"
@@ -75,7 +68,7 @@ class AutomaticRestartReader:
             return None
         if self._latest is None or self._latest[0] != started_us:
             try:
-                uptime_s = float((await self._commands.read(["cat", "/proc/uptime"])).partition(" ")[0])
+                uptime_s = await self._commands.read_fact(Uptime())
                 booted_at = datetime.now(UTC) - timedelta(seconds=uptime_s)
                 exited_at, started_at = (booted_at + timedelta(microseconds=us) for us in (exited_us, started_us))
             except (ReadError, ValueError, OverflowError):

@@ -1,3 +1,4 @@
+# shellcheck disable=SC2034 # the functions of the steps use these variables
 fail() {
     printf 'error: %s\n' "$*" >&2
     exit 1

@@ -30,8 +30,8 @@ class InventoryReader:
 
     @staticmethod
     async def read(node: api.NodeLine, program: str, shell: api.Shell, root: api.Shell | None = None) -> api.Inventory:
-        units = await list_units(shell)
-        (containers, notes) = await list_containers(shell)
+        shell = api.ReadingShell(shell)
+        units, (containers, notes) = await api.run_together(list_units(shell), list_containers(shell))
         needs_sudo = False
         if root and not containers and not (await shell.run(["sh", "-c", FIND_CONTAINER_SCRIPT])).status:
             (containers, notes) = await list_containers(root)

@@ -4,18 +4,19 @@ import re
 from collections.abc import Sequence
 
 from console import api
-from plugins._shared.host.services import Service, read_arguments, read_command_stdout
+from plugins._shared.host.facts import InterfaceAddress, InterfaceAddresses, ReadError
+from plugins._shared.host.node_commands import CommandRunner
+from plugins._shared.host.services import DEADLINE_S, Service, read_arguments, read_command_stdout
 
 from .keepalived_config import AddressReader
 
-LIST_ADDRESSES_SCRIPT = 'PATH="$PATH:/usr/sbin:/sbin" ip -o address show'
 DEFAULT_CONFIG_PATH = "/etc/keepalived/keepalived.conf"
 CHECK_ADDRESSES_FIX = "check `addresses` in `failover`"
 
 
 async def has_address(shell: api.Shell, address: str) -> bool:
     """Whether the host itself has this name or address."""
-    own = re.findall(r"inet6? ([^\s/]+)", await read_command_stdout(shell, "sh", "-c", LIST_ADDRESSES_SCRIPT))
+    own = {found.ip for found in await _list_addresses(shell)}
     return any(ip in own or ip.startswith("127.") for ip in await _resolve(shell, address))
 
 
@@ -58,16 +59,25 @@ async def _list_additional_addresses(shell: api.Shell, own_address: str) -> list
 
     The first address of an interface is the host's own, also if it is a /32, as in a VPN.
     """
-    output = await read_command_stdout(shell, "sh", "-c", LIST_ADDRESSES_SCRIPT)
     own = await _resolve(shell, own_address)
     seen = set()
     found = []
-    for interface, address, rest in re.findall(r"^\d+: (\S+)\s+inet ([\d.]+)(/.*)", output, re.MULTILINE):
+    for own_ipv4 in (each for each in await _list_addresses(shell) if ":" not in each.ip):
+        interface = own_ipv4.interface
+        rest = own_ipv4.attributes
         is_added = interface in seen and (rest.startswith("/32 ") or " secondary " in rest)
         if (is_added or interface.startswith("vrrp")) and interface != "lo" and " dynamic " not in rest:
-            found.append(address)
+            found.append(own_ipv4.ip)
         seen.add(interface)
     return [address for address in found if address not in own]
+
+
+async def _list_addresses(shell: api.Shell) -> list[InterfaceAddress]:
+    """None on a host without `ip`. The next read reports a lost connection."""
+    try:
+        return await CommandRunner(shell, DEADLINE_S).read_fact(InterfaceAddresses())
+    except ReadError:
+        return []
 
 
 async def _resolve(shell: api.Shell, address: str) -> list[str]:

@@ -8,19 +8,9 @@ from msgspec.structs import replace
 
 from console import api
 from plugins._shared.host.output import TRUNCATION_MARK
+from plugins._shared.host.scripts import load_script
 
-READ_FILES_SCRIPT = r"""IFS=
-for file in $1; do
-  [ -e "$file" ] && [ ! -d "$file" ] || continue
-  printf '\n#%s\n' "$file"
-  sed -E -e 's/[#!].*//; s/\s+$//; s/auth_pass.*[^\\]/auth_pass/' -e "$2"'!s/=.*[^\\]/=/' \
-    -e '/^\s*(@\S+\s+)*(include|virtual_ipaddress|unicast_peer)/!s/^(\s*(@\S+\s+)*[A-Za-z_]\w*)\s.*[^\\]/\1/' \
-    "$file" || exit
-done"""
-"""Prints the files that match $1 without comments and arguments, and the value of a parameter only in line $2.
-
-So the VRRP password stays on the host, also if it is in a parameter.
-"""
+READ_FILES_SCRIPT = load_script(__file__, "keepalived_config.sh")
 NO_LINE = 999_999_999
 MAX_FILE_READS = 100
 MAX_LINE_LENGTH = 1024

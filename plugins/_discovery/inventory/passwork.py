@@ -5,6 +5,7 @@ from pathlib import PurePosixPath
 from typing import Any
 
 from console import api
+from plugins._shared.host.scripts import load_script
 from plugins._shared.host.services import Service, read_command_stdout
 
 FIND_PASSWORK_SCRIPT = """for folder in /var/www /var/www/* /var/www/html/* /opt/* /srv/*; do
@@ -12,12 +13,7 @@ FIND_PASSWORK_SCRIPT = """for folder in /var/www /var/www/* /var/www/html/* /opt
 done"""
 VERSION_6_CONFIG = "app/config/config.ini"
 """Other applications have this path too, so the script for the tasks or the section `mongo` must exist."""
-FIND_VERSION_6_SCRIPT = f"""for folder in /var/www /var/www/* /var/www/html/* /opt/* /srv/*; do
-  [ -e "$folder/{VERSION_6_CONFIG}" ] || continue
-  if [ -e "$folder/app/tools/run-scheduled-tasks.php" ] || grep -qs '^.mongo.' "$folder/{VERSION_6_CONFIG}"; then
-    echo "$folder"
-  fi
-done"""
+FIND_VERSION_6_SCRIPT = load_script(__file__, "passwork_6.sh")
 CONTAINER_KEYS_FOLDER = "conf/keys"
 CONTAINER_PATHS = {"version_file": "www/latest/.passwork_component", "tasks_directory": "log/app/tasks"}
 """On the host, below the folder of Passwork's Docker build."""

@@ -8,7 +8,8 @@ from typing import Any
 import msgspec
 
 from console import api
-from plugins._shared.host.node_commands import CommandRunner, ReadError, make_node_runner, reject_malformed
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import CommandRunner, make_node_runner, reject_malformed
 from plugins._shared.host.service_processes import ServiceScope, verify_service_process
 from plugins._shared.host.sudo import SudoCommand, escape_regex
 

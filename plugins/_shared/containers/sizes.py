@@ -22,7 +22,8 @@ from plugins._shared.host.cgroups import (
     read_host_size,
     reject_config_only_fields,
 )
-from plugins._shared.host.node_commands import ReadError, make_node_runner
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import make_node_runner
 from plugins._shared.host.sudo import SudoCommand, escape_regex
 
 COMPOSE_PROJECT_LABEL = "com.docker.compose.project"

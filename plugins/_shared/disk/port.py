@@ -7,7 +7,8 @@ from typing import Protocol
 from msgspec.structs import replace
 
 from console import api
-from plugins._shared.host.node_commands import CommandRunner, ReadError, make_node_runner
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import CommandRunner, make_node_runner
 from plugins._shared.host.services import list_containers, list_units
 from plugins._shared.host.sudo import SudoCommand, escape_regex
 from plugins._shared.mongod_service import find_mongod_service

@@ -1,11 +1,11 @@
 """Memory and CPUs of a host and of a service, whose limits and usage are read from its cgroup (v2 or v1)."""
 
-import re
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import PurePosixPath
 
-from console.api import Immutable, Refused, Size, SizeView, parse_digits
-from plugins._shared.host.node_commands import CommandRunner, ReadError, reject_malformed
+from console.api import Completed, Immutable, Refused, Size, SizeView, run_together
+from plugins._shared.host.facts import CpuCount, Fact, ReadError, TotalMemory
+from plugins._shared.host.node_commands import CommandRunner, reject_malformed
 
 CGROUP_ROOT = "/sys/fs/cgroup"
 LIMIT_FILES = (
@@ -23,7 +23,6 @@ USAGE_FILES = (
 UPTIME_FILE = "/proc/uptime"
 MIN_SAMPLE_INTERVAL_S = 1.0
 """The host's uptime has a resolution of only 0.01 s."""
-KIB = 1024
 UNLIMITED_BYTES = 2**62
 """Values from here on mean "no limit" in v1."""
 GIB = 2**30
@@ -32,12 +31,23 @@ CONFIG_ONLY_FIELDS = {"cache_bytes": "cache", "workers": "workers"}
 
 
 async def read_host_size(commands: CommandRunner) -> Size:
-    total = re.search(r"^MemTotal:\s+(\S+)", await commands.read(["cat", "/proc/meminfo"]), re.MULTILINE)
-    kib = parse_digits(total[1]) if total else None
-    cpus = parse_digits((await commands.read(["nproc", "--all"])).strip())
-    if kib is None or cpus is None:
-        raise ReadError(f"cannot read the memory and the number of CPUs of {commands.host_label}")
-    return Size(cpus=float(cpus), memory_bytes=kib * KIB)
+    """Raises ReadError."""
+    cpus, memory_bytes = await run_together(commands.read_fact(CpuCount()), commands.read_fact(TotalMemory()))
+    return Size(cpus=float(cpus), memory_bytes=memory_bytes)
+
+
+class KernelFiles(Fact[dict[str, str]]):
+    """The beginning of those of these files that exist, by path."""
+
+    paths: Sequence[str]
+
+    may_fail = True
+
+    def make_argv(self) -> Sequence[str]:
+        return "head", "-v", "-n", "100", *self.paths
+
+    def parse(self, result: Completed) -> dict[str, str]:
+        return _parse_head_output(result.stdout)
 
 
 async def find_cgroup(commands: CommandRunner, process_id: int) -> str:
@@ -109,8 +119,7 @@ class CgroupMeter:
         parents = [parent for parent in group.parents if parent.name]
         paths = [UPTIME_FILE, *_list_paths(group, LIMIT_FILES + USAGE_FILES)]
         paths += [path for parent in parents for path in _list_paths(parent, LIMIT_FILES)]
-        # Each version has only some of these files: `head` prints those that exist.
-        contents = _parse_head_output((await self._commands.run(["head", "-v", "-n", "100", *paths])).stdout)
+        contents = await self._commands.read_fact(KernelFiles(paths))  # each version has only some of them
         with reject_malformed(f"cannot read the limits of {cgroup} on {self._commands.host_label}"):
             # The limits of parent groups apply too, such as those of a systemd slice.
             limits = [_parse_limits(_select_values(level, contents)) for level in (group, *parents)]

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from console.api import Completed, Verification, clean
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import describe_failure
+from plugins._shared.host.scripts import load_script
 
 TIMEOUT_S = 20.0
 """A test resolves the host names in the configuration."""
@@ -21,20 +22,7 @@ FILE_ERROR_PATTERN = re.compile(
 )
 """Errors that do not say whether a file is missing or closed to this user."""
 PATH_PATTERN = re.compile(r"(?<![\w/.])/[^\s'\"<>()\[\],:;]*[\w*]")
-INSPECT_PATHS_SCRIPT = """is_closed() (
-  path=$(readlink -m -- "$1") || exit 0
-  if [ -e "$path" ]; then [ ! -r "$path" ]; exit; fi
-  while [ ! -e "$path" ]; do path=$(dirname -- "$path"); done
-  [ -d "$path" ] && [ ! -x "$path" ]
-)
-for named; do
-  if is_closed "$named" || is_closed "$named.key"; then echo closed
-  elif [ "$named" != "${named%.crt}" ] && is_closed "${named%.crt}.key"; then echo closed
-  elif [ ! -e "$named" ]; then echo missing
-  fi
-done"""
-"""Prints `closed` or `missing` for each path that this user cannot read. HAProxy looks for a key beside its
-certificate, and names only the certificate in its error."""
+INSPECT_PATHS_SCRIPT = load_script(__file__, "inspect_paths.sh")
 INVALID_CONFIGURATION_FIX = "correct the file first: the service would not start again"
 HAPROXY_ERROR_PATTERN = re.compile(r"^\[ALERT\][^:\n]*: (?:config : )?(.+)", re.MULTILINE)
 NGINX_ERROR_PATTERN = re.compile(r"\[emerg\] (?:\d+#\d+: )?(.+)")

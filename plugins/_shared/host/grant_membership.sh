@@ -1,5 +1,7 @@
 # $1 is a group of this host. Each added user is recorded as an empty file GROUP/USER/GRANT, so that `remove` keeps
 # the memberships that existed before, and those that another of these scripts needs.
+# shellcheck disable=SC2015 # the last command is meant for a failure of either of the others
+# shellcheck disable=SC2154 # the variables are set by the code that runs this
 MEMBERSHIPS=/var/lib/watchkeeper-memberships
 
 check_membership() {

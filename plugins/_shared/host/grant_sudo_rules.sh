@@ -1,4 +1,5 @@
 # The rules have a file of their own. They are read from the standard input.
+# shellcheck disable=SC2154 # the variables are set by the code that runs this
 
 check_sudo_rules() {
     rules_file=/etc/sudoers.d/watchkeeper-$GRANT-$HOST_NAME # a machine with two names gets two scripts

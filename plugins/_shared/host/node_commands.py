@@ -5,8 +5,7 @@ A read that fails has changed nothing, so it is a refusal. A change whose answer
 
 import asyncio
 import shlex
-import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from copy import copy
 from pathlib import Path
@@ -18,26 +17,26 @@ from console.api import (
     MALFORMED,
     Completed,
     Context,
+    HostCommand,
     Permission,
     Refused,
     ScriptStep,
     Shell,
     ShellError,
     Unclear,
+    clean,
     describe_timeout,
+    send_change,
+    send_read,
 )
 from plugins._shared.host import sudo
-from plugins._shared.host.output import describe_failure
-from plugins._shared.host.sudo import SUDO_PREFIX, SudoCommand
+from plugins._shared.host.facts import Fact, LoginName, ReadError, ValueT
+from plugins._shared.host.output import MAX_EXCERPT_LENGTH, TRUNCATION_MARK, describe_failure
+from plugins._shared.host.sudo import SudoCommand
 
 TIMEOUT_MARGIN_S = 2.0
 """Extra seconds for the host to answer after the deadline of the command."""
-SUDO_CACHE_TTL_S = 5.0
 NEW_GROUP_NOTE = "Restart consoles that are open: a new group applies from the next login."
-
-
-class ReadError(Refused, ShellError):
-    """A value could not be read; the message has the reason. Ports that may raise either base can let it pass."""
 
 
 class CommandRunner:
@@ -53,18 +52,14 @@ class CommandRunner:
         """How errors name the host."""
         self.node = node
         self._deadline_s = deadline_s
-        self._sudo_prefix: tuple[str, ...] = SUDO_PREFIX if sudo else ()
-        self._sudo_cache: dict[tuple[tuple[str, ...], ...], tuple[float, str]] = {}
-        self._has_sudo_rs: bool | None = None
-
-    @property
-    def uses_sudo(self) -> bool:
-        return bool(self._sudo_prefix)
+        self.uses_sudo = sudo
+        self._sudo_user = ""
 
     def as_user(self, user: str) -> Self:
         """The same host, where changes and privileged reads run as this user, through sudo."""
         runner = copy(self)
-        runner._sudo_prefix = (*SUDO_PREFIX, "-u", user)
+        runner.uses_sudo = True
+        runner._sudo_user = user
         return runner
 
     def with_deadline(self, deadline_s: float) -> Self:
@@ -72,30 +67,38 @@ class CommandRunner:
         runner._deadline_s = deadline_s
         return runner
 
-    async def run(self, argv: Sequence[str], *, privileged: bool = False, stdin: str = "") -> Completed:
-        """The result of a reading command, with any exit status. Raises ReadError if it did not finish."""
-        try:
-            return await self._run(self.make_full_argv(argv) if privileged else argv, stdin)
-        except TimeoutError:
-            raise ReadError(describe_timeout(self._deadline_s)) from None
-        except ShellError as problem:
-            raise ReadError(str(problem)) from None
+    async def read_fact(self, fact: Fact[ValueT]) -> ValueT:
+        """Raises ReadError if its command hangs, fails, or prints too much or something unexpected."""
+        command = replace(self.make_command(fact.make_argv(), privileged=fact.needs_root), max_age_s=fact.max_age_s)
+        result = await self._read_completely(command, None if fact.may_fail else (0,))
+        with reject_malformed(f"unexpected output of {command.argv[0]} on {self.host_label or 'the host'}"):
+            return fact.parse(result)
 
-    async def read(self, argv: Sequence[str], *, privileged: bool = False, statuses: Sequence[int] = (0,)) -> str:
+    async def run(
+        self, argv: Sequence[str], *, privileged: bool = False, stdin: str = "", calls_sudo: bool = False
+    ) -> Completed:
+        """The result of a command that changes nothing, with any exit status. Raises ReadError if it did not finish."""
+        command = self.make_command(argv, privileged=privileged, stdin=stdin)
+        return await self._read(replace(command, calls_sudo=calls_sudo))
+
+    async def read(
+        self, argv: Sequence[str], *, privileged: bool = False, statuses: Sequence[int] = (0,), calls_sudo: bool = False
+    ) -> str:
         """The output of a command. Raises ReadError with the fix if its exit status is not one of `statuses`."""
-        full_argv = self.make_full_argv(argv) if privileged else argv
-        result = await self.run(full_argv)
-        if result.status not in statuses:
-            raise ReadError(await self._describe_failure(full_argv, result))
-        return result.stdout
+        command = replace(self.make_command(argv, privileged=privileged), calls_sudo=calls_sudo)
+        return (await self._read_completely(command, statuses)).stdout
 
     async def read_log(self, argv: Sequence[str], *, privileged: bool = False) -> Completed:
         """Both outputs of a command that prints a log. Raises ReadError with the host and the fix."""
-        full_argv = self.make_full_argv(argv) if privileged else argv
-        result = await self.run(full_argv)
+        command = self.make_command(argv, privileged=privileged)
+        result = await self._read(command)
         if result.status:
-            raise ReadError(f"{self.host_label}: {await self._describe_failure(full_argv, result)}")
+            raise ReadError(f"{self.host_label}: {await self._describe_failure(command, result)}")
         return result
+
+    async def ask_sudo(self, options: Sequence[str], max_age_s: float, depends_on: str = "") -> Completed:
+        command = self.make_command(options, privileged=False)
+        return await self._read(replace(command, uses_sudo=True, max_age_s=max_age_s, depends_on=depends_on))
 
     def get_output(self, result: Completed) -> str:
         """Raises ReadError with the host and the program's own error. It suggests no sudo rule, unlike `read`."""
@@ -111,41 +114,45 @@ class CommandRunner:
         result = await self.send_change(argv, error_prefix=f"'{self.format_command(argv)}' on {self.host_label}: ")
         if result.status not in statuses:
             error = Refused if is_first else Unclear
-            raise error(f"{self.host_label}: {await self._describe_failure(self.make_full_argv(argv), result)}")
+            raise error(f"{self.host_label}: {await self._describe_failure(self.make_command(argv), result)}")
 
     async def send_change(self, argv: Sequence[str], *, stdin: str = "", error_prefix: str = "") -> Completed:
         """The result of a change, with any exit status. Raises Unclear if it did not finish."""
         try:
-            return await self._run(self.make_full_argv(argv), stdin)
+            return await self._send(send_change, self.make_command(argv, stdin=stdin))
         except TimeoutError:
             message = f"did not finish within {self._deadline_s:g} s"
             raise Unclear(f"'{self.format_command(argv)}' on {self.host_label} {message}") from None
         except ShellError as problem:
             raise Unclear(f"{error_prefix}{problem}" if error_prefix else str(problem)) from None
 
-    def make_full_argv(self, argv: Sequence[str]) -> list[str]:
-        """The command with `sudo -n` if it is configured."""
-        return [*self._sudo_prefix, *argv]
+    def make_command(self, argv: Sequence[str], *, privileged: bool = True, stdin: str = "") -> HostCommand:
+        return HostCommand(
+            argv=tuple(argv),
+            stdin=stdin.encode(),
+            timeout_s=self._deadline_s,
+            uses_sudo=privileged and self.uses_sudo,
+            sudo_user=self._sudo_user if privileged else "",
+        )
 
     def format_command(self, argv: Sequence[str]) -> str:
         """The command as typed into a shell."""
-        return shlex.join(self.make_full_argv(argv))
+        return shlex.join(self.make_command(argv).full_argv)
 
     async def can_pass_spaces(self) -> bool:
         """Whether an argument of a privileged command may contain a space; sudo-rs has no rule for it.
 
         Use another form only if it may not: installed rules name the form with spaces.
         """
-        if self.uses_sudo and self._has_sudo_rs is None:
+        if self.uses_sudo:
             with suppress(ReadError):  # the command itself then reports it
-                environment = await sudo.read_sudo_version(self.run)
-                self._has_sudo_rs = environment is not None and environment.is_sudo_rs
-        return not self._has_sudo_rs
+                environment = await self.read_fact(sudo.SudoVersion())
+                return environment is None or not environment.is_sudo_rs
+        return True
 
     async def is_allowed_by_sudo(self, argv: Sequence[str]) -> bool:
         """Ask without running the command, because sudo reports a refused one to root. Raises ReadError."""
-        user_option = self._sudo_prefix[len(SUDO_PREFIX) :]
-        return not await sudo.find_denied_command(self.run, [(*user_option, *argv)])
+        return not await sudo.find_denied_command(self, [self.make_command(argv).sudo_arguments])
 
     async def find_sudo_problem(self, argvs: Sequence[Sequence[str]], pattern: str = "") -> str:
         """Why sudo does not allow one of these commands, found without running it; empty: all are allowed.
@@ -157,12 +164,15 @@ class CommandRunner:
         """
         if not self.uses_sudo or not argvs:
             return ""
-        key = tuple(map(tuple, argvs))
-        if (cached := self._sudo_cache.get(key)) and time.monotonic() - cached[0] < SUDO_CACHE_TTL_S:
-            return cached[1]
-        refusal = await self._query_sudo(argvs, pattern)
-        self._sudo_cache[key] = (time.monotonic(), refusal)
-        return refusal
+        denied = await sudo.find_denied_command(self, argvs)
+        if denied is None:
+            return ""
+        argv, result = denied
+        if result is None:
+            return await self._describe_denial(argv, " (its rule asks for a password), or type `:sudo`", pattern)
+        if result.stderr.strip() and not sudo.DENIAL_PATTERN.search(result.stderr):
+            return await self._describe_failure(self.make_command(argv), result)
+        return await self._describe_denial(argv, pattern=pattern)
 
     async def require_sudo(self, argv: Sequence[str]) -> None:
         """Raises Refused with the fix unless this command is allowed."""
@@ -171,13 +181,13 @@ class CommandRunner:
 
     async def list_permissions(self, commands: Sequence[SudoCommand]) -> tuple[Permission, ...]:
         """The lines for sudoers that allow these commands; none if they run without sudo."""
-        return await sudo.list_sudo_permissions(self.run, self.host, commands) if self.uses_sudo else ()
+        return await sudo.list_sudo_permissions(self, self.host, commands) if self.uses_sudo else ()
 
     async def list_group_permissions(self, group: str, note: str) -> tuple[Permission, ...]:
         """The command that adds the user to a group."""
         location = f"root shell on {self.host}"
         try:
-            user = (await self.read(["id", "-un"])).strip()
+            user = await self.read_fact(LoginName())
         except ReadError as problem:
             return (Permission(where=location, problem=str(problem), host=self.host),)
         command = shlex.join(["usermod", "--append", "--groups", group, user])
@@ -197,30 +207,18 @@ class CommandRunner:
         )
         return (permission,)
 
-    async def _query_sudo(self, argvs: Sequence[Sequence[str]], pattern: str) -> str:
-        denied = await sudo.find_denied_command(self.run, argvs)
-        if denied is None:
-            return ""
-        argv, result = denied
-        if result is None:
-            return await self._describe_denial(argv, " (its rule asks for a password), or type `:sudo`", pattern)
-        if result.stderr.strip() and not sudo.DENIAL_PATTERN.search(result.stderr):
-            return await self._describe_failure([*SUDO_PREFIX, *argv], result)
-        return await self._describe_denial(argv, pattern=pattern)
-
-    async def _describe_failure(self, argv: Sequence[str], result: Completed) -> str:
+    async def _describe_failure(self, command: HostCommand, result: Completed) -> str:
         """The error of a failed command, with the fix if it is known."""
         message = describe_failure(result)
-        uses_sudo = tuple(argv[: len(SUDO_PREFIX)]) == SUDO_PREFIX
         if sudo.DENIAL_PATTERN.search(result.stderr):
-            return await self._describe_denial(argv[len(SUDO_PREFIX) :] if uses_sudo else argv)
+            return await self._describe_denial(command.argv)
         if result.status == 127 or "command not found" in result.stderr:
-            return f"{argv[0]} is not installed on {self.host_label} ({message})"
+            return f"{command.full_argv[0]} is not installed on {self.host_label} ({message})"
         return message
 
     async def _describe_denial(self, argv: Sequence[str], suffix: str = "", pattern: str = "") -> str:
         try:
-            environment = await sudo.read_sudo_environment(self.run, SudoCommand(argv))
+            environment = await sudo.read_sudo_environment(self, SudoCommand(argv))
         except ReadError:
             environment = None
         if environment is None:
@@ -233,12 +231,30 @@ class CommandRunner:
             fix = f"add to sudoers: `{environment.format_sudoers_line(argv[1:], pattern)}`"
         return f"sudo does not allow this command without a password; {fix}{suffix}"
 
-    async def _run(self, argv: Sequence[str], stdin: str) -> Completed:
+    async def _read_completely(self, command: HostCommand, statuses: Sequence[int] | None) -> Completed:
+        result = await self._read(command)
+        if statuses is not None and result.status not in statuses:
+            raise ReadError(await self._describe_failure(command, result))
+        if TRUNCATION_MARK in result.stdout:
+            raise ReadError(f"the output of {command.argv[0]} is too large")
+        return result
+
+    async def _read(self, command: HostCommand) -> Completed:
+        try:
+            return await self._send(send_read, command)
+        except TimeoutError:
+            raise ReadError(describe_timeout(self._deadline_s)) from None
+        except ShellError as problem:
+            raise ReadError(str(problem)) from None
+
+    async def _send(
+        self, send: Callable[[Shell, HostCommand], Awaitable[Completed]], command: HostCommand
+    ) -> Completed:
         async with asyncio.timeout(self._deadline_s + TIMEOUT_MARGIN_S):
-            result = await self.shell.run(argv, timeout_s=self._deadline_s, stdin=stdin.encode())
+            result = await send(self.shell, command)
         stderr = sudo.SYNTAX_WARNING_PATTERN.sub("", result.stderr)
         if result.status and stderr.rstrip().endswith(sudo.TERMINAL_ERROR):
-            stderr = f"{stderr.rstrip()}; add to sudoers: `{await sudo.make_terminal_line(self.run)}`"
+            stderr = f"{stderr.rstrip()}; add to sudoers: `{await sudo.make_terminal_line(self)}`"
         return replace(result, stderr=stderr)
 
 
@@ -261,4 +277,4 @@ def reject_malformed(subject: str) -> Iterator[None]:
     try:
         yield
     except MALFORMED as problem:
-        raise ReadError(f"{subject}: {problem}") from None
+        raise ReadError(f"{subject}: {clean(str(problem), MAX_EXCERPT_LENGTH)}") from None

@@ -10,7 +10,7 @@ from console.api import Completed, clean
 
 MAX_OUTPUT_BYTES = 256 * 1024
 TRUNCATION_MARK = "\n(truncated here: the output is larger than 256 KiB)\n"
-"""Replaces the middle of a longer output; it counts towards the limit, so a size can always be compared."""
+"""Replaces what is left out of a longer output; it counts towards the limit, so a size can always be compared."""
 CHUNK_BYTES = 64 * 1024
 MAX_EXCERPT_LENGTH = 200
 MAX_ERROR_LINES = 2
@@ -44,6 +44,10 @@ def override_output_limit(limit_bytes: int) -> Iterator[None]:
         yield
     finally:
         _limit_bytes.reset(token)
+
+
+def get_output_limit_bytes() -> int:
+    return _limit_bytes.get()
 
 
 async def read_output(stream: Stream) -> str:

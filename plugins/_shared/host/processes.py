@@ -4,20 +4,14 @@ from collections.abc import Sequence
 from ipaddress import ip_address
 from itertools import pairwise
 
-from console.api import MALFORMED, Immutable, split
-from plugins._shared.host.node_commands import CommandRunner, ReadError
+from console.api import MALFORMED, Completed, Immutable, split
+from plugins._shared.host.facts import Fact, ReadError
+from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import TRUNCATION_MARK, describe_failure
+from plugins._shared.host.scripts import load_script
 
 END_OF_LIST_MARKER = "end of list"
-LIST_PROCESSES_SCRIPT = f"""
-[ -r /proc/1/status ] || {{ echo "/proc does not show the processes of other users" >&2; exit 1; }}
-for file in $(echo /proc/[0-9]*/comm | xargs grep -slE "$1"); do
-    grep -sHE '^(State|PPid|Uid|NSpid):' "${{file%comm}}status"
-    grep -saH '' "${{file%comm}}cmdline"
-done
-echo /proc/1/comm | xargs grep -q '' && echo {END_OF_LIST_MARKER}
-"""
-"""The last line proves that the programs work: without it, an empty list would mean nothing."""
+LIST_PROCESSES_SCRIPT = load_script(__file__, "list_processes.sh")
 TCP_ESTABLISHED = "01"
 UID_COLUMN = 7
 INODE_COLUMN = 9
@@ -53,23 +47,31 @@ class HostProcess(Immutable, kw_only=True):
         return find_option_values(self.arguments, option)
 
 
-async def list_processes(commands: CommandRunner, name: str) -> list[HostProcess]:
-    """The processes whose name matches a regular expression. Raises ProcessListError or ReadError."""
-    result = await commands.run(["sh", "-c", LIST_PROCESSES_SCRIPT, "sh", name])
-    if not result.stdout.rstrip().endswith(END_OF_LIST_MARKER) or TRUNCATION_MARK in result.stdout:
-        raise ProcessListError(
-            describe_failure(result) if result.stderr.strip() else "the list of processes is incomplete"
-        )
-    fields: dict[str, dict[str, str]] = {}
-    for line in result.stdout.split("\n"):
-        if line.startswith("/proc/"):
-            pid, _, rest = line.removeprefix("/proc/").partition("/")
-            key, _, value = rest.removeprefix("status:").partition(":")
-            fields.setdefault(pid, {}).setdefault(key, value.strip())
-    try:
-        return [_parse(pid, status) for pid, status in fields.items() if not status["State"].startswith(("Z", "X"))]
-    except MALFORMED as problem:
-        raise ProcessListError(f"unexpected content of /proc: a value is missing or invalid ({problem})") from None
+class Processes(Fact[list[HostProcess]]):
+    """The processes whose name matches a regular expression. Its read can raise ProcessListError."""
+
+    name_pattern: str
+
+    may_fail = True
+
+    def make_argv(self) -> Sequence[str]:
+        return "sh", "-c", LIST_PROCESSES_SCRIPT, "sh", self.name_pattern
+
+    def parse(self, result: Completed) -> list[HostProcess]:
+        if not result.stdout.rstrip().endswith(END_OF_LIST_MARKER):
+            raise ProcessListError(
+                describe_failure(result) if result.stderr.strip() else "the list of processes is incomplete"
+            )
+        fields: dict[str, dict[str, str]] = {}
+        for line in result.stdout.split("\n"):
+            if line.startswith("/proc/"):
+                pid, _, rest = line.removeprefix("/proc/").partition("/")
+                key, _, value = rest.removeprefix("status:").partition(":")
+                fields.setdefault(pid, {}).setdefault(key, value.strip())
+        try:
+            return [_parse(pid, status) for pid, status in fields.items() if not status["State"].startswith(("Z", "X"))]
+        except MALFORMED as problem:
+            raise ProcessListError(f"unexpected content of /proc: a value is missing or invalid ({problem})") from None
 
 
 def _parse(pid: str, fields: dict[str, str]) -> HostProcess:

@@ -1,7 +1,8 @@
 """A program on a host that keeps running, and answers what is sent to it."""
 
-from collections.abc import Sequence
 from typing import Protocol, runtime_checkable
+
+from console.api import HostCommand
 
 
 class RunningProgram(Protocol):
@@ -24,5 +25,5 @@ class RunningProgram(Protocol):
 class StartsPrograms(Protocol):
     """A shell that can keep a program running."""
 
-    async def start(self, argv: Sequence[str]) -> RunningProgram:
+    async def start(self, command: HostCommand) -> RunningProgram:
         """Raises ShellError."""

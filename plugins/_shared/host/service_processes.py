@@ -3,9 +3,10 @@
 import re
 from collections.abc import Sequence
 
-from console.api import Immutable, NodeProcess, Verification, join_names, parse_digits
+from console.api import Completed, Immutable, NodeProcess, Verification, join_names, parse_digits
+from plugins._shared.host.facts import Fact, HostName
 from plugins._shared.host.node_commands import CommandRunner
-from plugins._shared.host.processes import ProcessListError, list_processes
+from plugins._shared.host.processes import Processes, ProcessListError
 
 TIMEOUT_S = 5.0
 LIST_CGROUP_SCRIPT = 'echo /proc/[0-9]*/cgroup | xargs grep -slE -- "$1" | cut -d/ -f3'
@@ -41,6 +42,23 @@ class Listener(Immutable):
     pids: frozenset[int]
 
 
+class Listeners(Fact[list[Listener]]):
+    """All listening TCP sockets."""
+
+    def make_argv(self) -> Sequence[str]:
+        return "sh", "-c", LIST_LISTENERS_SCRIPT
+
+    def parse(self, result: Completed) -> list[Listener]:
+        listeners = []
+        for line in result.stdout.splitlines():
+            port = re.search(r":(\d{1,5})\s", line)
+            cgroup = re.search(r"\scgroup:(/\S*)", line)
+            pids = frozenset(map(int, re.findall(r",pid=(\d{1,9}),", line)))
+            if port:
+                listeners.append(Listener(int(port[1]), cgroup[1] if cgroup else "", pids))
+        return listeners
+
+
 async def verify_service_process(commands: CommandRunner, scope: ServiceScope, process: NodeProcess) -> Verification:
     """Compare by process ID; where that decides nothing, by port. Raises ReadError if the host cannot be read."""
     pids = await _list_pids(commands, scope)
@@ -64,7 +82,7 @@ async def _compare_process_id(
     if process.pid is None or not pids:  # a service without processes may control them by other means
         return None
     try:
-        running = await list_processes(commands.with_deadline(TIMEOUT_S), process.program_pattern)
+        running = await commands.with_deadline(TIMEOUT_S).read_fact(Processes(process.program_pattern))
     except ProcessListError:
         return None
     matches = [candidate for candidate in running if candidate.namespace_pid == process.pid]
@@ -76,7 +94,7 @@ async def _compare_process_id(
             other = f", but PID {inside[0].pid}" if inside else ""
             return Verification(False, f"{scope.label} does not run {title}{other}", WRONG_SERVICE_FIX)
         return None
-    hostname = scope.hostname or (await commands.read(["uname", "-n"])).strip()
+    hostname = scope.hostname or await commands.read_fact(HostName())
     is_same_host = not process.hostname or _shorten(hostname) == _shorten(process.hostname)
     names = f"{scope.label} runs on {hostname}, but {title} on {process.hostname}"
     if len(matches) > 1:  # containers have the same process IDs
@@ -92,7 +110,7 @@ async def _compare_ports(
     """A port outside of the service proves nothing: a web server may pass its requests on to the service."""
     if not process.ports:
         return Verification(None, f"neither the process nor the port of {process.node} is known")
-    listeners = [] if scope.published_ports else await _list_listeners(commands)
+    listeners = [] if scope.published_ports else await commands.read_fact(Listeners())
     inside = [listener for listener in listeners if _is_inside(listener, scope, pids)]
     outside = [listener for listener in listeners if listener not in inside and listener.port in process.ports]
     ports = scope.published_ports | {listener.port for listener in inside}
@@ -115,17 +133,6 @@ def _explain_unknown_owner(scope: ServiceScope, process: NodeProcess, outside: S
 
 def _is_inside(listener: Listener, scope: ServiceScope, pids: set[int]) -> bool:
     return bool(listener.pids & pids or (scope.cgroup_pattern and re.search(scope.cgroup_pattern, listener.cgroup)))
-
-
-async def _list_listeners(commands: CommandRunner) -> list[Listener]:
-    listeners = []
-    for line in (await commands.read(["sh", "-c", LIST_LISTENERS_SCRIPT])).splitlines():
-        port = re.search(r":(\d{1,5})\s", line)
-        cgroup = re.search(r"\scgroup:(/\S*)", line)
-        pids = frozenset(map(int, re.findall(r",pid=(\d{1,9}),", line)))
-        if port:
-            listeners.append(Listener(int(port[1]), cgroup[1] if cgroup else "", pids))
-    return listeners
 
 
 def _shorten(hostname: str) -> str:

@@ -6,8 +6,20 @@ from collections.abc import Mapping, Sequence
 from pathlib import PurePosixPath
 
 from console import api
+from plugins._shared.host.node_commands import CommandRunner
+from plugins._shared.host.units import MatchingUnits
 
-UNIT_PROPERTIES = "Id,ActiveState,UnitFileState,MainPID,UID,ExecStart,MemoryMax,CPUQuotaPerSecUSec"
+DEADLINE_S = 10.0
+UNIT_PROPERTIES = (
+    "Id",
+    "ActiveState",
+    "UnitFileState",
+    "MainPID",
+    "UID",
+    "ExecStart",
+    "MemoryMax",
+    "CPUQuotaPerSecUSec",
+)
 CONTAINER_FIELDS = (
     *(".Name", ".Config.Image", ".Config.Labels", ".Args", ".Mounts"),
     *(".NetworkSettings.Ports", ".HostConfig.Memory", ".HostConfig.NanoCpus"),
@@ -57,7 +69,7 @@ class Service(api.Immutable, kw_only=True):
 
 async def read_command_stdout(shell: api.Shell, *argv: str) -> str:
     """What a command prints, with any exit status. Raises ShellError."""
-    return (await shell.run(argv)).stdout
+    return (await api.ReadingShell(shell).run(argv)).stdout
 
 
 async def read_arguments(shell: api.Shell, service: Service) -> Sequence[str]:
@@ -69,9 +81,8 @@ async def read_arguments(shell: api.Shell, service: Service) -> Sequence[str]:
 
 async def list_units(shell: api.Shell, names: Sequence[str] = ("*",)) -> list[Service]:
     """Those that run, or that are started with the host. The names may have wildcards."""
-    patterns = (f"{name}.service" for name in names)
-    text = await read_command_stdout(shell, "systemctl", "show", "--all", f"--property={UNIT_PROPERTIES}", *patterns)
-    units = (dict(line.partition("=")[::2] for line in block.splitlines()) for block in text.split("\n\n"))
+    fact = MatchingUnits([f"{name}.service" for name in names], UNIT_PROPERTIES)
+    units = await CommandRunner(shell, DEADLINE_S).read_fact(fact)
     in_use = (unit for unit in units if unit.get("ActiveState") == "active" or unit.get("UnitFileState") == "enabled")
     return sorted(map(_parse_unit, in_use), key=lambda unit: unit.name)
 
@@ -96,9 +107,9 @@ async def list_containers(shell: api.Shell) -> tuple[list[Service], list[str]]:
     """The running containers, and notes on engines that cannot be read."""
     containers: dict[str, Service] = {}  # `docker` may be another name of podman
     notes = []
-    uses_podman = (await shell.run(["sh", "-c", USES_PODMAN_SCRIPT])).status != 1
+    uses_podman = (await api.ReadingShell(shell).run(["sh", "-c", USES_PODMAN_SCRIPT])).status != 1
     for engine in ("docker", "podman") if uses_podman else ("docker",):
-        listed = await shell.run([engine, "ps", "--quiet"])
+        listed = await api.ReadingShell(shell).run([engine, "ps", "--quiet"])
         if listed.status not in (0, NOT_INSTALLED_STATUS):
             notes.append(f"`{engine} ps` fails for this user, so containers are unknown")
         if listed.status or not listed.stdout.strip():

@@ -6,18 +6,19 @@ all rules, of which the last match applies (measured with sudo 1.9.13 and sudo-r
 
 import re
 import shlex
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from fnmatch import fnmatchcase
 from pathlib import Path
 
 from msgspec.structs import replace
 
-from console.api import Completed, Immutable, Permission, ScriptStep, ShellError, clean
-from plugins._shared.host.file_owners import FIND_OWNER_FUNCTION, LIST_CHANGEABLE_FUNCTION
+from console.api import Completed, Immutable, Permission, ScriptStep, ShellError, clean, run_together
+from plugins._shared.host.facts import LASTING_MAX_AGE_S, AsksSudo, Fact, FactReader
+from plugins._shared.host.file_owners import LIST_CHANGEABLE_FUNCTION, PathOwner
+from plugins._shared.host.scripts import load_script
 
-SUDO_PREFIX = ("sudo", "-n")
-"""Fails instead of asking for a password."""
-LIST_RULES_COMMAND = (*SUDO_PREFIX, "-l", "-l")
+RULES_MAX_AGE_S = 5.0
+"""Each question to sudo adds a line to the log of the host."""
 NO_PASSWORD_OPTION = "!authenticate"
 PASSWORD_MARK = "The password of this user is available"
 """The first line of the list of rules if the shell gives sudo a password."""
@@ -37,16 +38,7 @@ SYNTAX_WARNING_PATTERN = re.compile(r"^/\S*sudoers\S*:\d+:\d+: .*\n.*\n\s*\^~*\n
 """What sudo prints before every command about a line that it skips; sudo-rs skips many that sudo accepts."""
 RULE_HEADING_PATTERN = re.compile("Sudoers entry:|LDAP Role:")
 ESCAPE_PATTERN = re.compile(r"\\(.)")
-SUDO_ENVIRONMENT_SCRIPT = f"""{LIST_CHANGEABLE_FUNCTION}id -un
-{{ sudo --version 2>/dev/null | grep . || sudo --version 2>&1 | grep ^sudo-rs; }} | head -n 1
-program=$1; shift
-for folder in /usr/local/sbin /usr/local/bin /usr/sbin /usr/bin /sbin /bin; do
-  case "$program" in /*) ;; *) [ ! -x "$folder/$program" ] || program=$folder/$program;; esac
-done
-case "$program" in /*) echo "$program";; *) exit;; esac
-for path in "$program" "$@"; do list_changeable "$path"; done | head -n 1"""
-"""Prints the user, the version of sudo, the path of a program in Debian's secure_path, and the first part of that path
-or of further ones that a user other than root can change. Before 0.2.11, sudo-rs prints its version to stderr."""
+SUDO_ENVIRONMENT_SCRIPT = LIST_CHANGEABLE_FUNCTION + load_script(__file__, "sudo_environment.sh")
 PATH_ARGUMENT_PATTERN = re.compile(r"(?:[\w-]+=)?(/(?!sys/).*)")
 SPECIAL_CHARACTERS = re.compile(r"[,:=\\#]")
 """Characters with a special meaning in the arguments of a command in sudoers."""
@@ -57,19 +49,27 @@ SUDO_RS_UNSUPPORTED_PATTERN = re.compile(r"[\s*?]|^$")
 NUMBER_PATTERN = "-?[0-9][0-9.]*"
 UNQUOTED_USER_PATTERN = re.compile(r"[\w.\\-]+")
 MIN_SUDO_VERSION_FOR_REGEX = (1, 9, 10)
-CommandExecutor = Callable[[Sequence[str]], Awaitable[Completed]]
+
+
+async def read_rules(reader: AsksSudo) -> Completed:
+    """The result of `sudo -l -l`. Raises ReadError."""
+    return await reader.ask_sudo(("-l", "-l"), RULES_MAX_AGE_S)
 
 
 async def find_denied_command(
-    run: CommandExecutor, argvs: Sequence[Sequence[str]]
+    reader: AsksSudo, argvs: Sequence[Sequence[str]]
 ) -> tuple[Sequence[str], Completed | None] | None:
     """The first command not allowed without a password, and sudo's answer if it refused; None: all are allowed.
 
-    Raises the errors of `run`.
+    Raises ReadError.
     """
-    rules = (await run(LIST_RULES_COMMAND)).stdout
-    for argv in argvs:
-        result = await run([*SUDO_PREFIX, "-l", *argv])  # the answer is the command with its full path
+    listing = await read_rules(reader)
+    rules = listing.stdout
+    if listing.status and DENIAL_PATTERN.search(listing.stderr) and argvs:
+        return argvs[0], listing
+    # Each answer is the command with its full path. It stays the same as long as the rules do.
+    results = await run_together(*(reader.ask_sudo(("-l", *argv), LASTING_MAX_AGE_S, rules) for argv in argvs))
+    for argv, result in zip(argvs, results, strict=True):
         if result.status:
             return argv, result
         if not rules.startswith(PASSWORD_MARK) and needs_password(result.stdout.strip(), rules):
@@ -182,6 +182,28 @@ class SudoEnvironment(Immutable):
         return _escape(arguments)
 
 
+class SudoProgram(Fact[SudoEnvironment | None]):
+    """What the rule for a program with these paths in its arguments depends on; None if it or sudo is missing."""
+
+    program: str = "sh"
+    paths: Sequence[str] = ()
+
+    may_fail = True
+
+    def make_argv(self) -> Sequence[str]:
+        return "sh", "-c", SUDO_ENVIRONMENT_SCRIPT, "sh", self.program, *self.paths
+
+    def parse(self, result: Completed) -> SudoEnvironment | None:
+        lines = result.stdout.splitlines()
+        return SudoEnvironment(*lines) if len(lines) in (3, 4) else None
+
+
+class SudoVersion(SudoProgram):
+    """For callers that need only the user and the version of sudo."""
+
+    max_age_s = LASTING_MAX_AGE_S
+
+
 class SudoCommand(Immutable):
     """A command that runs with sudo."""
 
@@ -220,29 +242,29 @@ def make_sudoers_place(host: str) -> Permission:
 
 
 async def list_sudo_permissions(
-    run: CommandExecutor, host: str, commands: Sequence[SudoCommand]
+    reader: FactReader, host: str, commands: Sequence[SudoCommand]
 ) -> tuple[Permission, ...]:
     """One line for each of these commands on one host, or why it is unknown or would be unsafe."""
     place = make_sudoers_place(host)
     try:
-        permissions = [await _make_permission(run, host, command, place) for command in commands]
+        permissions = [await _make_permission(reader, host, command, place) for command in commands]
         if any(permission.text for permission in permissions):
-            permissions.insert(0, await _make_terminal_permission(run, place))
+            permissions.insert(0, await _make_terminal_permission(reader, place))
     except ShellError as problem:
         return (replace(place, problem=str(problem)),)
     return tuple(permission for permission in permissions if permission != place)
 
 
-async def _make_terminal_permission(run: CommandExecutor, place: Permission) -> Permission:
+async def _make_terminal_permission(reader: FactReader, place: Permission) -> Permission:
     """The exception from `Defaults requiretty`; also if it is installed, because the output may replace that file."""
-    listing = await run(LIST_RULES_COMMAND)
+    listing = await read_rules(reader)
     if TERMINAL_ERROR not in listing.stderr and not re.search(r"\srequiretty\b", listing.stdout):
         return place
-    return replace(place, text=await make_terminal_line(run), unix_group_template="Defaults:%{group} !requiretty")
+    return replace(place, text=await make_terminal_line(reader), unix_group_template="Defaults:%{group} !requiretty")
 
 
-async def _make_permission(run: CommandExecutor, host: str, command: SudoCommand, place: Permission) -> Permission:
-    if (environment := await read_sudo_environment(run, command)) is None:
+async def _make_permission(reader: FactReader, host: str, command: SudoCommand, place: Permission) -> Permission:
+    if (environment := await read_sudo_environment(reader, command)) is None:
         return replace(place, problem=f"{command.argv[0]} or sudo is not installed on {host}")
     if risk := environment.risk:
         correction = f"let only root change {clean(environment.changeable_path)}"
@@ -252,7 +274,7 @@ async def _make_permission(run: CommandExecutor, host: str, command: SudoCommand
             fix = f"Remove it with visudo, or {correction}"
             problem = f"a rule for `{shlex.join(command.argv)}` would be unsafe, because {risk}: {correction}"
             place = replace(place, problem=problem)
-        return await add_warning_if_installed(run, host, command, place, risk, fix)
+        return await add_warning_if_installed(reader, host, command, place, risk, fix)
     if command.is_replaced:
         return place
     if problem := environment.find_unsupported_argument(command.argv[1:]):
@@ -270,13 +292,13 @@ async def _make_permission(run: CommandExecutor, host: str, command: SudoCommand
 
 
 async def add_warning_if_installed(
-    run: CommandExecutor, host: str, command: SudoCommand, permission: Permission, risk: str, fix: str
+    reader: FactReader, host: str, command: SudoCommand, permission: Permission, risk: str, fix: str
 ) -> Permission:
     """Name the installed rule for an unsafe command; a user who may run everything gains nothing by it."""
-    if (environment := await read_sudo_environment(run, command)) is None:
+    if (environment := await read_sudo_environment(reader, command)) is None:
         return permission
     text = " ".join((environment.program_path, *command.argv[1:]))
-    for rule in _parse_rules((await run(LIST_RULES_COMMAND)).stdout):
+    for rule in _parse_rules((await read_rules(reader)).stdout):
         for pattern in rule.patterns if {command.run_as, "ALL"} & set(rule.run_as) else ():
             if pattern != "ALL" and _matches_rule(text, pattern):
                 warning = f"the sudo rule `({command.run_as}) {clean(pattern)}` on {host} is unsafe, because {risk}"
@@ -284,38 +306,32 @@ async def add_warning_if_installed(
     return permission
 
 
-async def read_sudo_environment(run: CommandExecutor, command: SudoCommand) -> SudoEnvironment | None:
-    """None if sudo or the program is missing. Raises the errors of `run`."""
+async def read_sudo_environment(reader: FactReader, command: SudoCommand) -> SudoEnvironment | None:
+    """None if sudo or the program is missing. Raises ReadError."""
     program, *arguments = command.argv
     matches = map(PATH_ARGUMENT_PATTERN.fullmatch, arguments if command.checks_paths else ())
     paths = [match[1] for match in matches if match and command.run_as == "root"]
-    lines = (await run(["sh", "-c", SUDO_ENVIRONMENT_SCRIPT, "sh", program, *paths])).stdout.splitlines()
-    return SudoEnvironment(*lines) if len(lines) in (3, 4) else None
+    return await reader.read_fact(SudoProgram(program, paths))
 
 
-async def read_sudo_version(run: CommandExecutor) -> SudoEnvironment | None:
-    """The user and the version of sudo; None if sudo is missing. Raises the errors of `run`."""
-    return await read_sudo_environment(run, SudoCommand(["sh"]))
-
-
-async def make_terminal_line(run: CommandExecutor) -> str:
-    """The line for sudoers that allows sudo without a terminal. Raises the errors of `run`."""
-    environment = await read_sudo_version(run)
+async def make_terminal_line(reader: FactReader) -> str:
+    """The line for sudoers that allows sudo without a terminal. Raises ReadError."""
+    environment = await reader.read_fact(SudoVersion())
     return f"Defaults:{environment.quoted_user if environment else 'USER'} !requiretty"
 
 
-async def make_sudoers_line(run: CommandExecutor, argv: Sequence[str], pattern: str = "", run_as: str = "root") -> str:
-    """The line to add for a command; empty if the host does not answer. Raises the errors of `run`."""
-    environment = await read_sudo_environment(run, SudoCommand(argv, checks_paths=False))
+async def make_sudoers_line(reader: FactReader, argv: Sequence[str], pattern: str = "", run_as: str = "root") -> str:
+    """The line to add for a command; empty if the host does not answer. Raises ReadError."""
+    environment = await read_sudo_environment(reader, SudoCommand(argv, checks_paths=False))
     return environment.format_sudoers_line(argv[1:], pattern, run_as) if environment else ""
 
 
-async def list_read_commands(run: CommandExecutor, argv: Sequence[str], path: str) -> list[SudoCommand]:
-    """A command that reads a path as its owner, and then as root, as earlier versions did. Raises the errors of `run`.
+async def list_read_commands(reader: FactReader, argv: Sequence[str], path: str) -> list[SudoCommand]:
+    """A command that reads a path as its owner, and then as root, as earlier versions did. Raises ReadError.
 
     The owner of a folder can put a link to any file there, which root would read.
     """
-    owner = (await run(["sh", "-c", f'{FIND_OWNER_FUNCTION}find_owner "$1"', "sh", path])).stdout.strip() or "root"
+    owner = await reader.read_fact(PathOwner(path))
     if owner == "root":
         return [SudoCommand(argv)]
     return [SudoCommand(argv, run_as=owner), SudoCommand(argv, is_replaced=True)]

@@ -8,7 +8,8 @@ from pathlib import PurePosixPath
 
 from console import api
 from plugins._shared.host import sudo
-from plugins._shared.host.node_commands import CommandRunner, ReadError
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import describe_failure, override_output_limit
 from plugins._shared.host.sudo import SudoCommand
 
@@ -39,12 +40,15 @@ class TextFile(api.Immutable):
 
     async def read(self) -> str:
         """The whole text. Raises Refused if it could not be written back unchanged."""
-        size = api.parse_digits((await self._run_checked("stat", "-L", "-c", "%s", "--", self.path)).strip())
+        with override_output_limit(api.CONFIG_LIMIT_BYTES):
+            status, content = await api.run_together(
+                *(self.commands.run(argv, privileged=True) for argv in _list_read_commands(self.path))
+            )
+        size = api.parse_digits(self.commands.get_output(status).strip())
         if (size or 0) > api.CONFIG_LIMIT_BYTES:
             limit_kib = api.CONFIG_LIMIT_BYTES // 1024
             raise api.Refused(f"cannot edit {self.path} on {self.host}: it is larger than {limit_kib} KiB")
-        with override_output_limit(api.CONFIG_LIMIT_BYTES):
-            text = await self._run_checked("cat", "--", self.path)
+        text = self.commands.get_output(content)
         if "\ufffd" in text or len(text.encode()) != size:
             raise api.Refused(f"cannot edit {self.path} on {self.host}: it is not UTF-8 text, or is too large")
         return text
@@ -52,8 +56,7 @@ class TextFile(api.Immutable):
     async def find_write_problem(self) -> str:
         """Why the file cannot be replaced, from a dry run; empty: it can."""
         try:
-            target = await self._resolve_path()
-            await self.read()
+            target, _ = await api.run_together(self._resolve_path(), self.read())
             if self.sudo:
                 return await self._find_sudo_problem(target)
             for argv in (("test", "-w", target), ("test", "-w", str(PurePosixPath(target).parent))):
@@ -72,11 +75,11 @@ class TextFile(api.Immutable):
         target = await self._resolve_path()
         new, backup = _make_sibling_paths(target)
         try:
-            await self._run_checked("cp", "-p", "--", target, new)
-            await self._run_checked("cp", "-p", "--", target, backup)
-            await self._run_checked(*_make_write_argv(new), stdin=after)
+            await self._change_sibling("cp", "-p", "--", target, new)
+            await self._change_sibling("cp", "-p", "--", target, backup)
+            await self._change_sibling(*_make_write_argv(new), stdin=after)
             ownership = await self._choose_ownership_command()
-            if await self._run_checked(*ownership, new) != await self._run_checked(*ownership, target):
+            if await self._read_output(*ownership, new) != await self._read_output(*ownership, target):
                 fix = "set `sudo = true`"
                 raise api.Refused(f"the new {target} on {self.host} would have a different owner or mode: {fix}")
             if await TextFile(self.host, self.shell, new, self.sudo).read() != after:
@@ -96,7 +99,7 @@ class TextFile(api.Immutable):
         target = await self._resolve_path()
         new, backup = _make_sibling_paths(target)
         try:
-            await self._run_checked("cp", "-p", "--", backup, new)
+            await self._change_sibling("cp", "-p", "--", backup, new)
             await self._rename(new, target)
         except (api.Refused, api.Unclear) as problem:
             raise api.Unclear(f"cannot restore {target} on {self.host} from {backup}: {problem}") from None
@@ -124,10 +127,10 @@ class TextFile(api.Immutable):
         return [SudoCommand(command, note=note, checks_paths=False) for command in commands]
 
     async def _find_sudo_problem(self, target: str) -> str:
-        denied = await sudo.find_denied_command(self.commands.run, await self._list_write_commands(target))
+        denied = await sudo.find_denied_command(self.commands, await self._list_write_commands(target))
         if not denied:
             return ""
-        rule = await sudo.make_sudoers_line(self.commands.run, denied[0]) or sudo.format_sudoers_rule(denied[0])
+        rule = await sudo.make_sudoers_line(self.commands, denied[0]) or sudo.format_sudoers_rule(denied[0])
         return api.Reason(f"sudo requires a password for '{shlex.join(denied[0])}'", fix=f"add `{rule}` to sudoers")
 
     async def _list_write_commands(self, target: str) -> list[tuple[str, ...]]:
@@ -146,7 +149,7 @@ class TextFile(api.Immutable):
         return ("stat", "-c", "%u %g %a" if await self.commands.can_pass_spaces() else "%u:%g:%a", "--")
 
     async def _resolve_path(self) -> str:
-        return (await self._run_checked("readlink", "-f", "--", self.path)).rstrip("\n")
+        return (await self._read_output("readlink", "-f", "--", self.path)).rstrip("\n")
 
     async def _rename(self, new: str, target: str) -> None:
         unconfirmed = f"cannot confirm that {new} was renamed to {target} on {self.host}: "
@@ -156,12 +159,19 @@ class TextFile(api.Immutable):
             raise api.Refused(f"cannot rename {new} to {target} on {self.host}: {describe_failure(result)}")
 
     async def _remove(self, path: str) -> None:
-        with suppress(ReadError):  # the error that led here is more useful
-            await self.commands.run(("rm", "-f", "--", path), privileged=True)
+        with suppress(api.Refused):  # the error that led here is more useful
+            await self._change_sibling("rm", "-f", "--", path)
 
-    async def _run_checked(self, *argv: str, stdin: str = "") -> str:
-        """The output of a command. Raises Refused, because none of these commands changes the file itself."""
-        return self.commands.get_output(await self.commands.run(argv, privileged=True, stdin=stdin))
+    async def _read_output(self, *argv: str) -> str:
+        """Raises Refused."""
+        return self.commands.get_output(await self.commands.run(argv, privileged=True))
+
+    async def _change_sibling(self, *argv: str, stdin: str = "") -> None:
+        """Raises Refused also without an answer, because the file itself stays as it is."""
+        try:
+            self.commands.get_output(await self.commands.send_change(argv, stdin=stdin))
+        except api.Unclear as problem:
+            raise api.Refused(str(problem)) from None
 
 
 def _list_read_commands(path: str) -> list[tuple[str, ...]]:

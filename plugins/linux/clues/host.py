@@ -6,13 +6,14 @@ import re
 import secrets
 import time
 from collections.abc import Iterable, Sequence
-from pathlib import Path
 
 from console.api import Clue, ClueKind, Context
 from plugins._shared.host.event_times import SECONDS, compare_clocks
-from plugins._shared.host.node_commands import CommandRunner, ReadError
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import get_first_line, override_output_limit
-from plugins.linux.clues import programs
+from plugins._shared.host.scripts import load_script
+from plugins.linux.clues import scope
 from plugins.linux.clues.connections import list_connection_clues
 from plugins.linux.clues.file_systems import list_file_system_clues
 from plugins.linux.clues.files import list_file_clues
@@ -22,7 +23,7 @@ from plugins.linux.clues.report import Report, split_sections
 from plugins.linux.clues.unit_events import list_unit_clues
 from plugins.linux.clues.units import parse_units
 
-SCRIPT = Path(__file__).with_name("report.sh").read_text("utf-8")
+SCRIPT = load_script(__file__, "report.sh")
 DEADLINE_S = 10.0
 MAX_OUTPUT_BYTES = 1536 * 1024
 """More than all sections together, each of which the script limits."""
@@ -38,8 +39,8 @@ async def read_report(context: Context, node: str, period_s: float, paths: Seque
     arguments = [
         mark,
         str(math.ceil(period_s)),
-        "\n".join(programs.list_unit_patterns(line)),
-        _join_paths([*programs.list_path_patterns(line), *map(glob.escape, paths[1:])]),
+        "\n".join(scope.list_unit_patterns(line)),
+        _join_paths([*scope.list_path_patterns(line), *map(glob.escape, paths[1:])]),
         # With a slash, `find` follows a link to the current release.
         _join_paths(directory + end for directory in directories if directory for end in ("", "/")),
     ]

@@ -6,8 +6,8 @@ from fnmatch import fnmatchcase
 from console.api import Clue, ClueKind
 from plugins._shared.host.event_times import SECONDS, parse_time
 from plugins.linux.clues.changes import Change, describe_group, group_changes
-from plugins.linux.clues.programs import list_package_patterns
 from plugins.linux.clues.report import Report
+from plugins.linux.clues.scope import list_package_patterns
 
 MAX_GAP_S = 60.0
 """apt runs dpkg many times for one transaction, and dpkg.log does not say which runs belong together."""

@@ -1,5 +1,6 @@
 # Prints what a host reports about itself, in sections. It changes nothing and needs no root.
 # The last three arguments are lists with one item on each line.
+# shellcheck disable=SC2046,SC2086 # lists are split into words on purpose
 mark=$1
 period_s=$2
 unit_patterns=$3

@@ -9,8 +9,8 @@ from fnmatch import fnmatchcase
 import msgspec
 
 from console.api import Immutable
-from plugins.linux.clues.programs import list_unit_patterns
 from plugins.linux.clues.report import NUMBER, Report, parse_systemd_time
+from plugins.linux.clues.scope import list_unit_patterns
 
 COMMAND_PATTERN = re.compile(
     r"^(\w+)=\{ .* ignore_errors=no ; .* stop_time=\[(.*)\] ; pid=\d+ ; code=(\w+) ; status=(\d{1,3})\S* \}$",

@@ -1,6 +1,7 @@
 # Tests addresses, all at once, on a host or in a container, with whichever programs it has.
 # Arguments: a program that must be installed, then `connect=HOST:PORT` or `resolve=HOST:PORT` for each address.
 # Prints `path|ADDRESS|IPS|PORT PROBLEM` for each test with a result. The exit status is 3 if programs are missing.
+# shellcheck disable=SC2016 # a text with `$` is a program for another interpreter
 set -f
 export LC_ALL=C
 limit_s=3

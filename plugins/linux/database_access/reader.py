@@ -1,19 +1,19 @@
 """Runs report.sh on an application server, as one command, and reads its output."""
 
-import shlex
 from collections.abc import Iterator, Mapping, Sequence
-from pathlib import Path
 
 from console import api
 from plugins._shared.containers.service import ContainerService
 from plugins._shared.host.connection_filter import FORMER_SED_PROGRAM, SED_PROGRAM
+from plugins._shared.host.facts import ReadError
 from plugins._shared.host.file_owners import FIND_OWNER_FUNCTION
-from plugins._shared.host.node_commands import CommandRunner, ReadError
+from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import describe_failure
+from plugins._shared.host.scripts import format_variables, load_script
 from plugins.linux.installation import LinuxInstallation
 
-REPORT_SCRIPT = Path(__file__).with_name("report.sh").read_text("utf-8")
-PATHS_SCRIPT = Path(__file__).with_name("paths.sh").read_text("utf-8")
+REPORT_SCRIPT = load_script(__file__, "report.sh")
+PATHS_SCRIPT = load_script(__file__, "paths.sh")
 DEADLINE_S = 9.0
 DEFAULT_PORT = 27017
 PHP_OPTION = "serverSelectionTryOnce=false"
@@ -26,7 +26,7 @@ async def read_access(
     installation = next((plugin for plugin in node_plugins if isinstance(plugin, LinuxInstallation)), None)
     containers = [plugin for plugin in node_plugins if isinstance(plugin, ContainerService)]
     script = _make_script(is_running_by_address, installation, containers)
-    result = await CommandRunner(shell, DEADLINE_S).run(["sh", "-s"], stdin=script)
+    result = await CommandRunner(shell, DEADLINE_S).run(["sh", "-s"], stdin=script, calls_sudo=True)
     lines = result.stdout.splitlines()
     if "end" not in lines:
         raise ReadError(f"the test did not finish: {describe_failure(result)}")
@@ -69,7 +69,7 @@ def _make_script(
         "engine": containers[0].engine_command if containers else "",
         "containers": " ".join(service.container_name for service in containers if not service.uses_sudo),
     }
-    assignments = "".join(f"{name}={shlex.quote(value)}\n" for name, value in variables.items())
+    assignments = format_variables(**variables)
     return assignments + FIND_OWNER_FUNCTION + REPORT_SCRIPT
 
 

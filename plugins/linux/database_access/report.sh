@@ -1,5 +1,7 @@
 # Prints the connection strings of an application without their secrets, and then the results of paths.sh.
 # reader.py defines find_owner and the variables that are not set here.
+# shellcheck disable=SC2086 # lists are split into words on purpose
+# shellcheck disable=SC2154 # the variables are set by the code that runs this
 export LC_ALL=C
 
 # sudo reports a refused command to root, so ask first. With a password, the shell plugin sets sudo_password.

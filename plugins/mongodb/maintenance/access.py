@@ -1,4 +1,4 @@
-"""Reaches a member by the name of its node: its host, and new connections with each user."""
+"""Reaches a member by the name of its node: its host, and its connections with each user."""
 
 import json
 from collections.abc import AsyncIterator, Callable, Coroutine, Mapping
@@ -9,7 +9,7 @@ import pymongo
 from pymongo.errors import OperationFailure
 
 from console import api
-from plugins.mongodb.client import Client, ClientOptions, ResultT, make_read_client
+from plugins.mongodb.client import Client, ClientOptions, ResultT
 from plugins.mongodb.configuration import Document
 from plugins.mongodb.documents import get_process_id
 from plugins.mongodb.errors import (
@@ -93,13 +93,24 @@ class MemberAccess:
         return self.find_member_view(member)
 
     @asynccontextmanager
-    async def open_monitoring_client(self, member: str) -> AsyncIterator[Client]:
-        """A new connection with the monitoring user."""
-        view = await self._read_member_view(member)
-        login = None if view.access_control is False else self._users.monitor_login
+    async def use_monitoring_client(self, member: str) -> AsyncIterator[Client]:
+        """The open connection of the monitoring user."""
+        watch = self._watches[(await self._read_member_view(member)).address]
         try:
-            async with make_read_client(view.address, self.options, login, READ_TIMEOUT_S) as client:
-                yield client
+            async with watch.use_client() as client:
+                with pymongo.timeout(READ_TIMEOUT_S):
+                    yield client
+        except DRIVER_ERRORS as error:
+            raise api.Refused(_describe_error(error)) from None
+
+    @asynccontextmanager
+    async def open_new_monitoring_client(self, member: str) -> AsyncIterator[Client]:
+        """Only a new connection shows that a client can still log in, such as with a new certificate."""
+        view = await self._read_member_view(member)
+        try:
+            async with self._users.connect_as_monitor(view.address, login=True) as client:
+                with pymongo.timeout(READ_TIMEOUT_S):
+                    yield client
         except DRIVER_ERRORS as error:
             raise api.Refused(_describe_error(error)) from None
 
@@ -117,7 +128,7 @@ class MemberAccess:
             raise api.Refused(problem) from None
 
     async def read_process(self, member: str) -> MongodProcess:
-        async with self.open_monitoring_client(member) as client:
+        async with self.use_monitoring_client(member) as client:
             return await read_process(client)
 
     async def require_privilege(self, member: str, privilege: str) -> None:
@@ -137,13 +148,12 @@ class MemberAccess:
     ) -> Document:
         """Send a command with the operator's user; with `process`, only to that server process. Also raises Unclear."""
         address = (await self._read_member_view(member)).address
-        timeout_ms = int(timeout_s * 1000)
         try:
-            client = await self._users.connect_as_operator(address, READ_TIMEOUT_S, socketTimeoutMS=timeout_ms)
-            async with client:
-                if process is not None:
-                    return await _send_to_process(client, command, process)
-                return await client.admin.command(dict(command))
+            kept = await self._users.get_operator_client(address)
+            if process is None:
+                return await kept.send(command, timeout_s)
+            await kept.send({"ping": 1}, READ_TIMEOUT_S)  # the login may take long
+            return await _send_to_process(kept.client, command, process)
         except DRIVER_ERRORS as error:
             is_refusal = (
                 isinstance(error, OperationFailure) and not error.timeout and error.code != WRITE_CONCERN_FAILED_CODE
@@ -162,7 +172,6 @@ def format_command(command: Document, member: str) -> str:
 
 
 async def _send_to_process(client: Client, command: Document, process: str) -> Document:
-    await client.admin.command("ping")  # the login may take long
     # One deadline for both: a console that was suspended between them must not send to a restarted member.
     with pymongo.timeout(PROCESS_ID_CHECK_TIMEOUT_S):
         if not process or get_process_id(await client.admin.command("hello")) != process:
@@ -174,5 +183,5 @@ def _describe_error(error: BaseException) -> str:
     if get_error_code(error) == UNAUTHORIZED_CODE:
         return f"a database user lacks a privilege; {MISSING_PERMISSION_HINT}"
     if is_connection_error(error):
-        return f"a new connection failed: {classify_connection_error(error, READ_TIMEOUT_S)[1]}"
+        return f"the connection failed: {classify_connection_error(error, READ_TIMEOUT_S)[1]}"
     return f"MongoDB refused: {get_error_message(error)}"

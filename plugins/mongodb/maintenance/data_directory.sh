@@ -1,5 +1,7 @@
 # Reads, moves and deletes the files of a mongod. Each change can be repeated after an interruption.
 # Variables: task, path, old, and for some tasks pid, hostname, identity, moved_at. Exit status 3: refused, nothing has changed.
+# shellcheck disable=SC2013,SC2046,SC2086 # lists are split into words on purpose
+# shellcheck disable=SC2154 # the variables are set by the code that runs this
 set -eu
 export LC_ALL=C
 trap '' HUP PIPE

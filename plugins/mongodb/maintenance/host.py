@@ -1,11 +1,10 @@
 """The host of a member: whether its process runs there, its files, and scripts that run as its user."""
 
-import shlex
 from typing import Self
 
 from console import api
-from plugins._shared.host import sudo
 from plugins._shared.host.node_commands import CommandRunner
+from plugins._shared.host.scripts import format_variables
 from plugins._shared.host.textfile import TextFile
 from plugins._shared.mongod_options import DEFAULT_DATA_PATH
 
@@ -87,16 +86,14 @@ class MemberHost(CommandRunner):
 
     async def as_allowed_user(self, owner: str) -> Self:
         """The same host, where scripts run as this user, if sudo allows that."""
-        allowed = await self.run((*sudo.SUDO_PREFIX, "-l", "-u", owner, *SHELL_STDIN_COMMAND))
-        rules = await self.run(sudo.LIST_RULES_COMMAND)
-        if allowed.status or sudo.needs_password(shlex.join(SHELL_STDIN_COMMAND), rules.stdout):
+        if not await self.as_user(owner).is_allowed_by_sudo(SHELL_STDIN_COMMAND):
             raise api.Refused(f"sudo on {self.host} does not allow commands as {owner}; {MISSING_PERMISSION_HINT}")
         return self.as_user(owner)
 
 
 def format_script(script: str, **variables: object) -> str:
     """The script with these variables, as one block: a shell runs no part of it if the connection breaks."""
-    assignments = "".join(f"{name}={shlex.quote(str(value))}\n" for name, value in variables.items())
+    assignments = format_variables(**variables)
     return f"{{\n{assignments}{script}\n}} </dev/null\n"
 
 

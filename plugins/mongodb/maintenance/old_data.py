@@ -6,6 +6,7 @@ from contextlib import suppress
 from math import inf
 
 from console import api
+from plugins._shared.host.scripts import load_script
 
 from .access import MemberAccess
 from .data_directory import OLD_DATA_DIR_NAME
@@ -19,15 +20,7 @@ READABLE_STATES = (api.MemberState.PRIMARY, api.MemberState.SECONDARY, api.Membe
 NO_ACCESS = "no access"
 NO_OLD_DATA = "none"
 UNKNOWN_SIZE = "unknown"
-FIND_SCRIPT = f"""cd -- "$path" 2>/dev/null || {{ echo {NO_ACCESS}; exit; }}
-for folder in "$old" "$old.deleting"; do
-    [ -d "$folder" ] || continue
-    {{ head -c 20 "$old.kib" || {{ [ -r "$folder" ] && du -skx "$folder" | cut -f1; }}; }} 2>/dev/null ||
-        echo {UNKNOWN_SIZE}
-    exit
-done
-echo {NO_OLD_DATA}"""
-"""Prints the size in KiB, which data_directory.sh has written to a file that every user can read."""
+FIND_SCRIPT = load_script(__file__, "old_data.sh")
 
 
 class _Reading(api.Immutable):

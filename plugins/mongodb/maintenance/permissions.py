@@ -7,6 +7,7 @@ from msgspec.structs import replace
 from console import api
 from plugins._shared.host import sudo
 from plugins._shared.host.output import describe_failure
+from plugins._shared.host.scripts import load_script
 
 from .host import SHELL_STDIN_COMMAND, MemberHost
 
@@ -15,19 +16,7 @@ LIST_PROCESSES_SCRIPT = r"""for comm in $(grep -slx mongod /proc/[0-9]*/comm); d
 done"""
 """Prints the folder in /proc and the command line of each mongod."""
 CONFIG_OPTION_PATTERN = re.compile(r" (?:--config[= ]|-f )(/[\w./@-]+) ")
-CHECK_CONFIG_FILE_SCRIPT = r"""refuse() { echo "$*" >&2; exit 1; }
-[ -f "$1" ] || refuse "$1 is not visible on this host"
-[ "$(readlink -f -- "$1")" = "$1" ] || refuse "$1 has a symbolic link in its path, so the rules could give root access"
-grep -qsE '^(storage|replication)[:.]' "$1" || stat -c '%U %G' "$1" | grep -q mongo ||
-  refuse "$1 is not recognised as a configuration file of mongod"
-folder=$1
-while [ "$folder" != / ]; do
-  folder=$(dirname "$folder")
-  [ -n "$(find "$folder" -maxdepth 0 -user 0 ! -perm /022)" ] ||
-    refuse "users other than root can write to $folder, so the rules would give root access: move the file to /etc"
-done"""
-"""Fails unless root may safely write this file. Any user can start a process named mongod with any path, and a link in
-a writable folder would redirect the write."""
+CHECK_CONFIG_FILE_SCRIPT = load_script(__file__, "check_config_file.sh")
 REMOVE_RULES_FIX = "Remove the rules for it with visudo"
 ROOT_EQUIVALENT_GROUPS = frozenset(
     {"root", "sudo", "wheel", "admin", "docker", "lxd", "incus-admin", "libvirt", "disk"}
@@ -116,8 +105,8 @@ async def _make_permissions(
     if risk:
         omission = _describe_omission(host, rules, risk)
         example = next((command for command in commands if command.argv[0] == "dd"), commands[0])
-        return [await sudo.add_warning_if_installed(host.run, host.host, example, omission, risk, REMOVE_RULES_FIX)]
-    permissions = await sudo.list_sudo_permissions(host.run, host.host, commands)
+        return [await sudo.add_warning_if_installed(host, host.host, example, omission, risk, REMOVE_RULES_FIX)]
+    permissions = await sudo.list_sudo_permissions(host, host.host, commands)
     if missing := next((permission.problem for permission in permissions if permission.problem), ""):
         return [_describe_omission(host, rules, missing)]
     note = f"{rules.granted_access} You can leave this part out; only these are then refused: {rules.needed_by}."

@@ -190,7 +190,7 @@ class MaintenanceMixin(RunningOperationsMixin):
             facts = await inspect_unused_directory(host, await find_next_data_path(host, membership))
         timeout_s = PRIMARY_READ_TIMEOUT_S if known_path else None  # a rollback must not depend on the Primary
         with suppress(api.Refused, TimeoutError):  # the size stays unknown, which the plan reports
-            async with asyncio.timeout(timeout_s), self._access.open_monitoring_client("") as primary:
+            async with asyncio.timeout(timeout_s), self._access.use_monitoring_client("") as primary:
                 facts = replace(
                     facts, primary_data_bytes=int((await primary.admin.command("listDatabases"))["totalSize"])
                 )
@@ -198,7 +198,7 @@ class MaintenanceMixin(RunningOperationsMixin):
 
     async def _inspect_oplog(self, member: str) -> api.OplogInfo:
         await self._access.require_privilege(member, "replSetResizeOplog")
-        async with self._access.open_monitoring_client(member) as client:
+        async with self._access.use_monitoring_client(member) as client:
             process = await read_process(client)
             stats = await client["local"].command("collStats", "oplog.rs")
         facts = api.OplogInfo(
@@ -248,7 +248,7 @@ class MaintenanceMixin(RunningOperationsMixin):
 
         access = self._access
         view = self._access.find_member_view(member)
-        async with access.open_monitoring_client(member) as client:
+        async with access.open_new_monitoring_client(member) as client:
             process = await read_process(client)
             if not process.get_option("net.tls.certificateKeyFile"):
                 raise api.Refused("it does not use TLS: net.tls.certificateKeyFile is not set")

@@ -53,13 +53,13 @@ async def test_the_files_in_the_configuration(tmp_path: Path, files: dict[str, s
     programs = [
         replace(
             program,
-            name_patterns=("no-such-unit-*",),
+            unit_patterns=("no-such-unit-*",),
             config_patterns=tuple(f"{tmp_path}{path}" for path in program.config_patterns),
             extra_config_patterns=tuple(f"{tmp_path}{path}" for path in program.extra_config_patterns),
         )
         for program in discovery.PROGRAMS
     ]
-    with patch.object(discovery, "PROGRAMS", programs):
+    with patch("plugins._shared.host.programs.PROGRAMS", programs):
         sources = await discover_sources(LogHost(LocalShell(), "app1"), NodeScope(roles=["app"]))
         in_lab = await discover_sources(LogHost(LabShell(LocalShell()), "app1"), NodeScope(roles=["app"]))
     assert [file.path for file in sources.files] == expected
@@ -79,8 +79,9 @@ async def test_the_files_in_the_configuration(tmp_path: Path, files: dict[str, s
 async def test_nodes_on_one_host_have_their_own_units(scope: NodeScope, expected: list[str]) -> None:
     states = {**dict.fromkeys(("nginx", "php-fpm", "haproxy", "keepalived"), "active"), "mongod": "failed"}
     states["httpd"] = "inactive"
-    units = "".join(f"unit\tId={name}.service\nunit\tActiveState={state}\nunit\t\n" for name, state in states.items())
-    host = Mock(run=AsyncMock(return_value=[JobOutput(f"journal\treadable\n{units}")]))
+    units = [{"Id": f"{name}.service", "ActiveState": state} for name, state in states.items()]
+    host = Mock(run=AsyncMock(return_value=[JobOutput("journal\treadable\n")]))
+    host.commands.with_deadline().read_fact = AsyncMock(return_value=units)
     assert [journal.program for journal in (await discover_sources(host, scope)).journals] == [*expected, "kernel"]
 
 

@@ -16,11 +16,12 @@ from hypothesis import strategies as st
 
 from console.api import LogRecord
 from console.inspection.logs import read_log
-from plugins._logs import jobs
-from plugins._logs.clock import HostClock
+from plugins._logs.clock import HostClock, LocalTime
 from plugins._logs.position import find_end
 from plugins.command import CommandService
+from tests.contract.replay.host import said
 from tests.plugins.support.log_reading import Follower, format_errors, make_plugins
+from tests.plugins.support.ssh_server import Network
 
 pytestmark = pytest.mark.real_time
 
@@ -138,14 +139,16 @@ async def test_what_is_no_file_is_named_and_not_opened(tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
-async def test_a_read_that_hangs_does_not_hide_the_others(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(jobs, "JOB_TIMEOUT_S", 3)
+async def test_a_read_that_hangs_does_not_hide_the_others(tmp_path: Path, network: Network) -> None:
+    server = await network.server()
+    network.know(server)
+    network.alias("app1", server.port)
     for name in ("stuck.log", "good.log"):
         append(tmp_path / name, format_errors(name))
-    log = Follower(tmp_path / "stuck.log", tmp_path / "good.log")
+    log = Follower(tmp_path / "stuck.log", tmp_path / "good.log", shell=network.shells().on("app1"))
     replace_program(log, tmp_path, "tail", 'case "$*" in *stuck.log) sleep 60;; esac; exec $real "$@"')
     stuck, good = await log.read_excerpts()
-    assert (stuck.problem, len(good.entries)) == ("no answer within 3 s", 1)
+    assert (stuck.problem, len(good.entries)) == ("no answer within 6 s", 1)
 
 
 async def test_permissions_that_could_not_be_listed_are_named(path: Path) -> None:
@@ -186,7 +189,7 @@ async def test_a_file_in_utc_is_read_as_utc_on_a_host_with_another_zone(path: Pa
 
 def test_a_slow_connection_is_no_wrong_clock() -> None:
     clock, now_s = HostClock(), time.time()
-    clock.measure([f"{now_s} +0900 /usr/share/zoneinfo/Asia/Tokyo"] * 2, now_s - 5, now_s + 2)
+    clock.measure(LocalTime().parse(said(f"clock {now_s} +0900 /usr/share/zoneinfo/Asia/Tokyo")), now_s - 5, now_s + 2)
     assert (clock.offset, clock.now.astimezone(clock.zone).utcoffset()) == (timedelta(), timedelta(hours=9))
 
 

@@ -3,14 +3,13 @@
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Any, cast
+from typing import Any
 
 import pytest
 from bson import Timestamp
 from pymongo.errors import AutoReconnect, OperationFailure
 
 from plugins.mongodb import handover
-from plugins.mongodb.client import Client
 from plugins.mongodb.handover import Follower, prepare_sync_sources
 
 pytestmark = pytest.mark.virtual_time
@@ -49,11 +48,8 @@ class Mongod:
     dead: bool = False
     set: "Set | None" = None
 
-    @property
-    def admin(self) -> "Mongod":
-        return self
-
-    async def command(self, name: str, source: str = "", **_: object) -> dict[str, Any]:
+    async def send(self, command: dict[str, Any]) -> dict[str, Any]:
+        name, source = next(iter(command.items()))
         assert self.set
         if self.dead:
             raise AutoReconnect("connection closed")
@@ -103,10 +99,10 @@ class Set:
     async def line_up(self) -> dict[str, str]:
         """db2 replicates from the Primary, the others from db2; returns their final sources."""
         followers = [
-            Follower(address=m.name, wanted_sync_source="db2" if m.name != "db2" else "db1", client=cast(Client, m))
+            Follower(address=m.name, wanted_sync_source="db2" if m.name != "db2" else "db1", send=m.send)
             for m in self.others
         ]
-        await prepare_sync_sources(cast(Client, self.primary), followers)
+        await prepare_sync_sources(self.primary.send, followers)
         return {m.name: m.source for m in self.others}
 
 

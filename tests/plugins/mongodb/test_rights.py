@@ -1,6 +1,5 @@
 """The rights of the configured users, from `connectionStatus`."""
 
-from types import SimpleNamespace
 from typing import Any
 from unittest.mock import AsyncMock
 
@@ -58,16 +57,7 @@ def test_who_cannot_be_asked_is_not_taken_for_one_who_may() -> None:
 async def test_a_member_that_is_too_busy_or_answers_something_else_is_skipped() -> None:
     user = {"authenticatedUsers": [{"user": "ops", "db": "admin"}], "authenticatedUserPrivileges": [MANAGER]}
     answers = {"db1": RuntimeError("the pool timed out"), "db2": {"ok": 1}, "db3": {"authInfo": user}}
-    clients = {address: SimpleNamespace(admin=AsyncMock(), close=AsyncMock()) for address in answers}
-    for address, client in clients.items():
-        client.admin.command.side_effect = [answers[address]]
-    found = await read_grants(clients.__getitem__, list(answers))
+    found = await read_grants(AsyncMock(side_effect=answers.values()), list(answers))
     assert isinstance(found, UserGrants)
     assert found.user == "ops"
-    assert isinstance(await read_grants(lambda _: busy(), ["db1"]), PyMongoError)
-
-
-def busy() -> Any:
-    client = SimpleNamespace(admin=AsyncMock(), close=AsyncMock())
-    client.admin.command.side_effect = RuntimeError("the pool timed out")
-    return client
+    assert isinstance(await read_grants(AsyncMock(side_effect=answers["db1"]), ["db1"]), PyMongoError)

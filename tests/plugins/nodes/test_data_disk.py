@@ -2,7 +2,7 @@
 
 import os
 from pathlib import Path
-from unittest.mock import Mock, patch
+from unittest.mock import patch
 
 import pytest
 
@@ -25,13 +25,13 @@ async def test_a_directory_of_this_machine(tmp_path: Path, name: str, is_measure
 
 
 @pytest.mark.real_time
-async def test_a_member_costs_one_command_and_its_path_is_searched_once(tmp_path: Path) -> None:
+async def test_the_path_of_a_member_is_searched_once(tmp_path: Path) -> None:
     node = NodeLine(name="db1", address="db1", roles=("member",), service_units=("mongod",))
-    linux, shell = Linux(Linux.Settings(), Context("facts", lines=(node,))), Mock(wraps=LocalShell())
+    linux, shell = Linux(Linux.Settings(), Context("facts", lines=(node,))), LocalShell()
     with patch("plugins.linux.data_disk.find_path_option", return_value=str(tmp_path)) as search:
         views = [await linux.look("db1", shell) for _ in range(3)]
     assert all(view.data_disk for view in views)
-    assert (shell.run.call_count, search.call_count) == (3, 1)
+    assert search.call_count == 1
 
 
 @pytest.mark.thorough
@@ -39,7 +39,7 @@ async def test_a_member_costs_one_command_and_its_path_is_searched_once(tmp_path
 async def test_a_hung_disk_does_not_hide_the_other_facts() -> None:
     node = NodeLine(name="db1", address="db1", roles=("member",), data_path="/data")
     linux = Linux(Linux.Settings(deadline_s=30), Context("facts", lines=(node,)))
-    with patch("plugins.linux.data_disk.USAGE_SCRIPT", "sleep 60"):
+    with patch("plugins.linux.data_disk.USAGE_SCRIPT", "exec sleep 60"):
         view = await linux.look("db1", LocalShell())
     assert (view.health, view.data_disk) == (Health.UP, None)
 

@@ -11,7 +11,8 @@ from console.cluster.snapshot import Health
 from console.cluster.views import HostView
 from console.ports.plugins import Context
 from console.ports.protocols import Completed, HostFacts, Shell, ShellError
-from plugins.linux import Linux, parse_host_view
+from plugins.linux import Linux
+from plugins.linux.metrics import parse_host_view
 
 SAID = """\
 4
@@ -97,23 +98,23 @@ def test_it_is_what_reads_host_facts() -> None:
     assert isinstance(facts(), HostFacts)
 
 
-def test_every_fact_is_read_in_its_unit() -> None:
-    view = parse_host_view("app1", SAID)
+async def test_every_fact_is_read_in_its_unit() -> None:
+    view = await look(Host(SAID))
     assert (view.node, view.health, view.reason) == ("app1", Health.UP, "")
     assert (view.cpus, view.load1) == (4, 0.42)
     assert (view.memory_bytes, view.memory_used_bytes) == (8_000_000 * 1024, 2_000_000 * 1024)
     assert (view.disk_bytes, view.disk_used_bytes) == (1_000_000 * 1024, 250_000 * 1024)
 
 
-def test_a_device_with_a_space_in_its_name_moves_no_column() -> None:
-    assert parse_host_view("app1", SAID.replace("/dev/sda1", "//nas/my share")).disk_bytes == 1_000_000 * 1024
+async def test_a_device_with_a_space_in_its_name_moves_no_column() -> None:
+    assert (await look(Host(SAID.replace("/dev/sda1", "//nas/my share")))).disk_bytes == 1_000_000 * 1024
 
 
 @pytest.mark.parametrize("line", range(8))
 async def test_an_answer_without_one_of_its_lines_is_unknown_unless_nothing_needs_it(line: int) -> None:
     lines = SAID.splitlines()
     view = await look(Host("\n".join(lines[:line] + lines[line + 1 :])))
-    needed = lines[line].startswith(("4", "MemTotal", "MemAvailable", "0.42", "/dev"))
+    needed = lines[line].startswith(("4", "MemTotal", "MemAvailable", "0.42"))
     assert (view.health is Health.UNKNOWN) == needed
 
 
@@ -126,7 +127,6 @@ async def test_an_answer_without_one_of_its_lines_is_unknown_unless_nothing_need
         SAID.replace("4\n", "four\n"),
         SAID.replace("8000000 kB", "8000000 MB"),
         SAID.replace("8000000 kB", "kB"),
-        SAID.replace("250000", "-"),
         SAID.replace("0.42", "much"),
         SAID * 2,
     ],
@@ -138,6 +138,11 @@ async def test_an_answer_that_cannot_be_read_is_unknown_with_a_short_reason(said
     assert view.reason.endswith("; on stderr: df: /: broken")
     assert view.cpus is None
     assert len(view.reason) < 500
+
+
+async def test_garbage_from_df_spoils_only_the_disk() -> None:
+    view = await look(Host(SAID.replace("250000", "-")))
+    assert (view.health, view.cpus, view.disk_bytes, view.disk_used_bytes) == (Health.UP, 4, None, None)
 
 
 async def test_a_host_that_cannot_be_reached_is_unknown_in_the_words_of_the_shell() -> None:

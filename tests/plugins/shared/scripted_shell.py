@@ -11,6 +11,6 @@ class ScriptedShell:
     def __init__(self, answers: dict[str, str]) -> None:
         self._answers = answers
 
-    async def run(self, argv: Sequence[str]) -> api.Completed:
+    async def run(self, argv: Sequence[str], **_: object) -> api.Completed:
         text = next((text for key, text in self._answers.items() if key in " ".join(argv)), None)
         return api.Completed(status=127 if text is None else 0, stdout=text or "", stderr="")

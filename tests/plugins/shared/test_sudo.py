@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from plugins._shared.host.local import LocalShell
+from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.sudo import (
     DENIAL_PATTERN,
     SudoEnvironment,
@@ -158,6 +159,6 @@ def test_visudo_accepts_every_line(tmp_path: Path, user: str, arguments: list[st
 
 @pytest.mark.skipif(shutil.which("sudo") is None, reason="sudo is not installed")
 async def test_user_program_and_version_are_those_of_the_host() -> None:
-    found = await make_sudoers_line(LocalShell().run, ["env", "x"])
+    found = await make_sudoers_line(CommandRunner(LocalShell(), 30), ["env", "x"])
     assert found.startswith(f"{getpass.getuser()} ALL=(root) NOPASSWD: /")
     assert found.endswith("/env x")

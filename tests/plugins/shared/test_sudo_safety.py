@@ -11,6 +11,7 @@ import pytest
 
 from console.api import Context, Permission, Use
 from plugins._logs.file_reads import make_tail_argv
+from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.sudo import SudoCommand, list_sudo_permissions
 from plugins.command import CommandService
 from plugins.linux.database_access.reader import read_access
@@ -165,7 +166,9 @@ async def test_a_script_that_others_can_change_gets_no_rule(
 ) -> None:
     script = f"umask 022; mkdir bin; touch bin/stop; chmod 755 bin/stop; {change}"
     subprocess.run(["sh", "-ec", script], cwd=folder, check=True)  # noqa: ASYNC221
-    [rule] = await list_sudo_permissions(shell.run, "db1", [SudoCommand([*interpreter, str(folder / "bin/stop")])])
+    [rule] = await list_sudo_permissions(
+        CommandRunner(shell, 30), "db1", [SudoCommand([*interpreter, str(folder / "bin/stop")])]
+    )
     if changeable is None:
         assert (bool(rule.text), rule.problem) == (True, "")
     else:

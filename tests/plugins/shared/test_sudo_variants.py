@@ -12,7 +12,8 @@ import pytest
 
 from console import api
 from plugins._shared.containers.service import inspect_container, make_inspect_argv
-from plugins._shared.host.node_commands import CommandRunner, ReadError
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.sudo import SudoCommand
 from plugins._shared.host.textfile import TextFile
 from plugins.keepalived import Keepalived

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from console.api import Completed, Secret, ShellError, SudoPasswords
+from console.api import Completed, HostCommand, Secret, ShellError, SudoPasswords
 from plugins.ssh.sudo_password import VERIFIED_PERIOD_S, SudoAccess
 from tests.plugins.support.sick_sudo import PASSWORD, SimulatedSudoHost
 
@@ -18,7 +18,9 @@ def make_access() -> tuple[SudoAccess, SimulatedSudoHost]:
 
 async def can_use_sudo(access: SudoAccess, host: str) -> bool:
     try:
-        return (await access.run(host, ["sudo", "-n", "true"], 10, b"")).status == 0
+        return (
+            await access.run(host, HostCommand(argv=("true",), uses_sudo=True), access._get_shell(host))
+        ).status == 0
     except ShellError:
         return False
 

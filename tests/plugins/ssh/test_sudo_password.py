@@ -143,7 +143,9 @@ async def test_the_rule_for_either_filter_gives_hosts_and_no_part_of_a_password(
     shutil.chown(path, "nobody")
     shells = sudo_host.connect("")
     shell = shells.on("app1")
-    sudo_host.install(await make_sudoers_line(shell.run, ["sed", "-nE", program, str(path)], run_as="nobody"))
+    sudo_host.install(
+        await make_sudoers_line(CommandRunner(shell, 30), ["sed", "-nE", program, str(path)], run_as="nobody")
+    )
     settings = LinuxInstallation.Settings(connection_files=(str(path),))
     plugins = [LinuxInstallation(settings, Context(name="app1", shells=shells))]
     for address in ("localhost:2", "127.0.0.1:2", "[::1]:1"):

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from console.api import wait_until
 from console.ports.plugins import Context
 from console.ports.protocols import Shell, ShellError
 from plugins.ssh import SSH
@@ -111,6 +112,7 @@ class SSHServer:
 
     async def stop(self) -> None:
         self.drop_all()
+        await wait_until(lambda: not self.running, 2, interval_s=0.01)
         if self._listener:
             self._listener.close()
             await self._listener.wait_closed()
@@ -139,9 +141,10 @@ async def _run(process: asyncssh.SSHServerProcess[bytes]) -> None:
         start_new_session=True,
     )
     try:
-        stdout, stderr = await child.communicate(await process.stdin.read())
-        process.stdout.write(stdout)
-        process.stderr.write(stderr)
+        feeding = asyncio.create_task(_copy(process.stdin, child.stdin))
+        feeding.add_done_callback(lambda _: child.stdin.close())
+        await asyncio.gather(_copy(child.stdout, process.stdout), _copy(child.stderr, process.stderr), child.wait())
+        feeding.cancel()
         if child.returncode is not None and child.returncode < 0:
             process.exit_with_signal(signal.Signals(-child.returncode).name.removeprefix("SIG"))
         else:
@@ -149,6 +152,13 @@ async def _run(process: asyncssh.SSHServerProcess[bytes]) -> None:
     finally:
         with suppress(ProcessLookupError):
             os.killpg(child.pid, signal.SIGKILL)
+
+
+async def _copy(source: Any, target: Any) -> None:
+    with suppress(asyncssh.Error):
+        while chunk := await source.read(65536):
+            with suppress(OSError):
+                target.write(chunk)
 
 
 class Network:

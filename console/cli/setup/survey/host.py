@@ -1,14 +1,13 @@
 """The host of one node, and which text from a host may be used as the name of another one."""
 
 import re
-from asyncio import StreamReader, StreamWriter
-from collections.abc import Sequence
 from ipaddress import ip_address
 
 from console.cluster.identity.address import is_ip
 from console.cluster.identity.machines import Machine
 from console.cluster.layout import NodeLine
-from console.ports.protocols import Completed, Shell, Shells
+from console.ports.host_commands import ReadingShell
+from console.ports.protocols import Shell, Shells
 from console.values.immutable import Immutable
 
 NAME_PATTERN = re.compile(r"\w[\w.-]{0,252}", re.ASCII)
@@ -41,21 +40,7 @@ class Host(Immutable, kw_only=True):
 
     def get_reading_shell(self, shells: Shells) -> Shell:
         """With sudo, if this user has it."""
-        shell = shells.on(self.destination)
-        return SudoShell(shell) if self.has_sudo else shell
-
-
-class SudoShell:
-    """Runs each command as root. With `env`, a missing program has its usual exit status."""
-
-    def __init__(self, shell: Shell) -> None:
-        self._shell = shell
-
-    async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
-        return await self._shell.run(["sudo", "-n", "env", "LC_ALL=C", *argv], timeout_s=timeout_s, stdin=stdin)
-
-    async def open_unix(self, path: str) -> tuple[StreamReader, StreamWriter]:
-        return await self._shell.open_unix(path)
+        return ReadingShell(shells.on(self.destination), as_root=self.has_sudo)
 
 
 def is_plain_host(text: str) -> bool:

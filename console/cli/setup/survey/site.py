@@ -13,10 +13,11 @@ from console.cli.common.settings import UsageError, get_settings
 from console.cli.common.sudo_prompt import unlock_sudo
 from console.cli.setup.hosts import MAX_PARALLEL_LOGINS
 from console.cli.setup.sources import SHELL_PLUGIN
-from console.cli.setup.survey.host import NAME_PATTERN, Host, SudoShell, is_loopback, is_plain_host
+from console.cli.setup.survey.host import NAME_PATTERN, Host, is_loopback, is_plain_host
 from console.cli.setup.survey.login import SshShells, confirm_login, find_login, has_untrusted_key, try_login
 from console.cluster.identity.address import is_ip, normalize_host, split
 from console.config.init_template import make_unique_name
+from console.ports.host_commands import HostCommand, ReadingShell, send_read
 from console.ports.plugins import Context
 from console.ports.protocols import Shell, ShellError, Tunnel
 from console.ports.protocols.survey import SURVEY_PLUGIN, SurveysHosts
@@ -138,9 +139,10 @@ class Site:
             if not host.machine:
                 return
             shell = shells.on(host.destination)
+            root = host.get_reading_shell(shells) if host.has_sudo else None
             try:
                 async with slots:
-                    found = await reader.read(host.node, program, shell, SudoShell(shell) if host.has_sudo else None)
+                    found = await reader.read(host.node, program, shell, root)
                 self.inventories[host.name] = replace(found, host_owns_node_address=True)
             except ShellError as error:
                 self.notes.append(f"{host.name} was only read in part: {error}")
@@ -185,11 +187,15 @@ class Site:
 
 async def _add_rights(shells: SshShells, host: Host) -> Host:
     """sudo reports a refused command to root, so it is asked first."""
-    script = "id -u; sudo -n -l env >/dev/null && sudo -n env true"
     if host.machine:
+        shell = shells.on(host.destination)
         with suppress(ShellError):  # the next read reports it
-            result = await shells.on(host.destination).run(["sh", "-c", script])
-            return replace(host, has_sudo=not result.status, is_root=result.stdout.strip() == "0")
+            user, rule = await run_together(
+                send_read(shell, HostCommand(argv=("id", "-u"))),
+                send_read(shell, HostCommand(argv=("-l", "env"), uses_sudo=True)),
+            )
+            has_sudo = not rule.status and not (await ReadingShell(shell, as_root=True).run(["true"])).status
+            return replace(host, has_sudo=has_sudo, is_root=user.stdout.strip() == "0")
     return host
 
 

@@ -208,7 +208,7 @@ class FileReader(api.Immutable):
         host = self.host.as_user(self.unit.user)
         if not await host.is_allowed_by_sudo(argv := (*STAT_COMMAND, file.path)):
             return file
-        result = await host.run(("env", "LC_ALL=C", *host.make_full_argv(argv)))
+        result = await host.run(argv, privileged=True)
         return _parse_file(file, f"stat {result.stdout or ' '.join(result.stderr.split())}", account, now_s)
 
 

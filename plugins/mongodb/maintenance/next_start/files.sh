@@ -1,6 +1,9 @@
 # Describes files without changing them. No key leaves the host.
 # Variables: user and groups, or else pid; salt; requests (pairs of a kind and a path).
 # The function print_certificates comes from certificates.py.
+# shellcheck disable=SC2010 # only the mode that ls prints is searched
+# shellcheck disable=SC2046 # lists are split into words on purpose
+# shellcheck disable=SC2154 # the variables are set by the code that runs this
 export LC_ALL=C
 
 describe_account() {

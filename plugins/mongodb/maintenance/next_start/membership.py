@@ -79,7 +79,7 @@ async def read_membership(access: MemberAccess, member: str, set_name_in_uri: st
 async def _uses_tls(access: MemberAccess, member: str) -> bool | None:
     """The driver decides it, from several options. This opens no connection."""
     with suppress(api.Refused):
-        async with access.open_monitoring_client(member) as client:
+        async with access.use_monitoring_client(member) as client:
             return client.options.pool_options._ssl_context is not None  # PyMongo has no public name for it
     return None
 

@@ -7,24 +7,13 @@ from contextlib import suppress
 
 from console import api
 from plugins._shared.host.output import MAX_EXCERPT_LENGTH, describe_failure
+from plugins._shared.host.scripts import load_script
 from plugins._shared.mongod_options import parse_arguments
 
 from .files import FileReader
 
 INVALID_OPTIONS_STATUSES = (1, 2)
-RUN_MONGOD_SCRIPT = r"""refuse() { echo "$*" >&2; exit 126; }
-file=$(command -v -- "$program") && file=$(readlink -f -- "$file") || refuse "$program was not found"
-path=$file
-[ -O "/proc/$pid" ] || while [ "$path" != / ]; do
-  [ -n "$(find "$path" -maxdepth 0 -user 0 ! -perm -002 \( -group 0 -o ! -perm -020 \))" ] ||
-    refuse "users other than root can replace $file"
-  path=$(dirname "$path")
-done
-case ${file##*/} in mongod*) ;; *) refuse "$file is not mongod";; esac
-eval "set -- $arguments"
-exec "$file" "$mode" "$@"
-"""
-"""The server names the program, so no user but its own runs it unless only root can have written it."""
+RUN_MONGOD_SCRIPT = load_script(__file__, "run_mongod.sh")
 LOGGED_ERROR_PATTERN = re.compile(r'"errmsg":"((?:[^"\\]|\\.)*)"')
 FATAL_MESSAGE_PATTERN = re.compile(r'^{.*"s":"F",.*?"msg":"([^"]*)"', re.MULTILINE)
 """After some of these, the exit status is 0."""

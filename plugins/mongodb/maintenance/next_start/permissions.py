@@ -30,4 +30,4 @@ async def _list_permissions(host: MemberHost) -> tuple[api.Permission, ...]:
     paths = sorted({file.path for file in files if file.is_hidden and file.kind.is_required})
     argvs = [(*STAT_COMMAND, path) for path in paths if path.isprintable()]
     commands = [SudoCommand(argv, run_as=unit.user, note=STAT_NOTE, checks_paths=False) for argv in argvs]
-    return await list_sudo_permissions(host.run, host.host, commands)
+    return await list_sudo_permissions(host, host.host, commands)

@@ -8,6 +8,7 @@ from itertools import takewhile
 
 from console import api
 from plugins._shared.host.node_commands import CommandRunner
+from plugins._shared.host.units import UnitProperties
 
 ROOT_BY_DIRECTORY_PROPERTY = {"RuntimeDirectory": "/run", "StateDirectory": "/var/lib", "LogsDirectory": "/var/log"}
 FILE_VIEW_PROPERTIES = ("RootDirectory", "RootImage", "BindPaths", "BindReadOnlyPaths")
@@ -53,18 +54,10 @@ async def read_unit(host: CommandRunner, names: Sequence[str]) -> MongodUnit:
 async def find_unit(host: CommandRunner, names: Sequence[str]) -> MongodUnit | None:
     """None if none of these units runs mongod directly. Raises Refused if they cannot be read."""
     for name in names:
-        properties = parse_properties(
-            await host.read(["systemctl", "show", name, f"--property={','.join(PROPERTIES)}"])
-        )
+        properties = dict.fromkeys(PROPERTIES, "") | await host.read_fact(UnitProperties(name, PROPERTIES))
         if unit := parse_unit(name, properties, await _read_environment(host, properties)):
             return unit
     return None
-
-
-def parse_properties(output: str) -> dict[str, str]:
-    """A property that occurs several times has one line for each value."""
-    pairs = [line.partition("=")[::2] for line in output.splitlines()]
-    return {name: "\n".join(value for key, value in pairs if key == name) for name in PROPERTIES}
 
 
 def parse_unit(name: str, properties: Mapping[str, str], environment: Mapping[str, str]) -> MongodUnit | None:

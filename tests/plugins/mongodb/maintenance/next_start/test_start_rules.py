@@ -2,6 +2,7 @@
 
 import pytest
 
+from plugins._shared.host.units import parse_properties
 from plugins.mongodb.maintenance.next_start.addresses import list_address_defects, parse_addresses
 from plugins.mongodb.maintenance.next_start.files import list_named_files
 from plugins.mongodb.maintenance.next_start.membership import Membership, Peer, list_rejoin_defects
@@ -19,12 +20,12 @@ from plugins.mongodb.maintenance.next_start.settings import (
     flatten_options,
 )
 from plugins.mongodb.maintenance.next_start.start_rules import list_start_defects
-from plugins.mongodb.maintenance.next_start.unit import MongodUnit, parse_properties, parse_unit
+from plugins.mongodb.maintenance.next_start.unit import PROPERTIES, MongodUnit, parse_unit
 
 
 def make_unit(command: str, *lines: str, **environment: str) -> MongodUnit | None:
     output = "\n".join([f"ExecStart={{ path=x ; argv[]={command} ; ignore_errors=no ; pid=0 }}", *lines])
-    return parse_unit("mongod.service", parse_properties(output), environment)
+    return parse_unit("mongod.service", dict.fromkeys(PROPERTIES, "") | parse_properties(output), environment)
 
 
 @pytest.mark.parametrize(

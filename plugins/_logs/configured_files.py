@@ -1,10 +1,10 @@
-"""The programs that write logs: their units, their configuration on Debian and RHEL, and the log files in it."""
+"""The log files that the configuration of a program names."""
 
 import posixpath
 import re
 from collections.abc import Callable
 
-from console.api import Immutable
+from plugins._shared.host.programs import APACHE, HAPROXY, NGINX, PHP_FPM
 
 VALUE_PATTERN = r"""("[^"\n]*"|'[^'\n]*'|[^\s;]+)"""
 DATE_FORMAT_PATTERN = re.compile(r"%\w(?:[-_.]?%\w)*")
@@ -50,57 +50,10 @@ def find_php_logs(config: str) -> list[str]:
     return paths
 
 
-class Program(Immutable, kw_only=True):
-    """A program that may run on a node."""
-
-    name: str
-    roles: tuple[str, ...]
-    name_patterns: tuple[str, ...]
-    """The names of its units and of its executable."""
-    config_patterns: tuple[str, ...] = ()
-    """Its main configuration, unless its unit names another one."""
-    extra_config_patterns: tuple[str, ...] = ()
-    """What it reads without an `include`."""
-    log_finders: tuple[Callable[[str], list[str]], ...] = ()
-
-
-MONGOD = Program(name="mongod", roles=("member",), name_patterns=("mongod", "mongodb"))
-"""The plugin of the replica set finds its file, because it knows the member's port."""
-KEEPALIVED = Program(name="keepalived", roles=("balancer",), name_patterns=("keepalived",))
-PROGRAMS = (
-    Program(
-        name="nginx",
-        roles=("app", "balancer"),
-        name_patterns=("nginx",),
-        config_patterns=("/etc/nginx/nginx.conf",),
-        log_finders=(find_nginx_logs,),
-    ),
-    Program(
-        name="Apache",
-        roles=("app",),
-        name_patterns=("apache2", "httpd"),
-        config_patterns=("/etc/apache2/apache2.conf", "/etc/httpd/conf/httpd.conf"),
-        extra_config_patterns=("/etc/apache2/envvars", "/etc/php/*/apache2/php.ini", "/etc/php/*/apache2/conf.d"),
-        log_finders=(find_apache_logs, find_php_logs),
-    ),
-    Program(
-        name="PHP-FPM",
-        roles=("app",),
-        name_patterns=("php*-fpm*",),
-        config_patterns=("/etc/php/*/fpm/php-fpm.conf", "/etc/php-fpm.conf", "/etc/opt/remi/*/php-fpm.conf"),
-        extra_config_patterns=(
-            *("/etc/php/*/fpm/php.ini", "/etc/php/*/fpm/conf.d"),
-            *("/etc/php.ini", "/etc/php.d", "/etc/opt/remi/*/php.ini"),
-        ),
-        log_finders=(find_php_logs,),
-    ),
-    Program(
-        name="HAProxy",
-        roles=("balancer",),
-        name_patterns=("haproxy",),
-        config_patterns=("/etc/haproxy/haproxy.cfg",),
-        log_finders=(lambda _: ["/var/log/haproxy.log", "/var/log/haproxy/haproxy.log"],),
-    ),
-    KEEPALIVED,
-    MONGOD,
-)
+LOG_FINDERS_BY_PROGRAM: dict[str, tuple[Callable[[str], list[str]], ...]] = {
+    NGINX.name: (find_nginx_logs,),
+    APACHE.name: (find_apache_logs, find_php_logs),
+    PHP_FPM.name: (find_php_logs,),
+    HAPROXY.name: (lambda _: ["/var/log/haproxy.log", "/var/log/haproxy/haproxy.log"],),
+}
+"""The plugin of the replica set finds the file of mongod, because it knows the member's port."""

@@ -1,28 +1,10 @@
-"""The units, files and packages of the programs of each role, on Debian and RHEL."""
+"""The units, files and packages whose changes can affect a node."""
 
 import glob
 
-from console.api import Immutable, NodeLine
+from console.api import NodeLine
+from plugins._shared.host.programs import list_programs
 
-
-class Program(Immutable):
-    """Units, paths and packages are shell patterns."""
-
-    roles: tuple[str, ...]
-    units: tuple[str, ...]
-    paths: tuple[str, ...]
-    packages: tuple[str, ...]
-
-
-PHP_PATHS = ("/etc/php/*/fpm", "/etc/php/*/mods-available", "/etc/php[.-]*", "/etc/opt/remi")
-PROGRAMS = (
-    Program(("app",), ("*php*-fpm",), PHP_PATHS, ("*php*-fpm", "*php*")),
-    Program(("app", "balancer"), ("nginx",), ("/etc/nginx",), ("nginx", "*nginx*")),
-    Program(("app",), ("apache2", "httpd"), ("/etc/apache2", "/etc/httpd"), ("apache2*", "httpd*", "mod_*")),
-    Program(("balancer",), ("haproxy",), ("/etc/haproxy",), ("haproxy*",)),
-    Program(("balancer",), ("keepalived",), ("/etc/keepalived",), ("keepalived",)),
-    Program(("member",), ("mongod", "mongodb", "mongod[-@]*"), ("/etc/mongo*",), ("*mongodb*-server", "*mongodb*")),
-)
 COMMON_PATHS = (
     *("/etc/hosts", "/etc/resolv.conf", "/run/systemd/resolve/resolv.conf", "/etc/nsswitch.conf"),
     *("/etc/ssl", "/etc/pki/tls", "/etc/pki/nginx", "/etc/pki/ca-trust/source", "/etc/letsencrypt/live"),
@@ -43,13 +25,15 @@ def list_named_units(node: NodeLine) -> list[str]:
 
 def list_unit_patterns(node: NodeLine) -> list[str]:
     """A member with a named unit has no other mongod: a second one on its host is another node."""
-    programs = [program for program in _list_programs(node) if not (node.service_units and "member" in program.roles)]
-    usual = [f"{unit}.service" for program in programs for unit in program.units]
+    programs = [
+        program for program in list_programs(node.roles) if not (node.service_units and "member" in program.roles)
+    ]
+    usual = [f"{unit}.service" for program in programs for unit in program.unit_patterns]
     return list(dict.fromkeys([*list_named_units(node), *usual]))
 
 
 def list_path_patterns(node: NodeLine) -> list[str]:
-    paths = [path for program in _list_programs(node) for path in program.paths]
+    paths = [path for program in list_programs(node.roles) for path in program.folder_patterns]
     for unit in list_unit_patterns(node):
         paths += [f"{folder}/{unit}{suffix}" for folder in UNIT_FOLDERS for suffix in ("", ".d")]
         paths += [f"/etc/{folder}/{unit.removesuffix('.service')}" for folder in ("default", "sysconfig")]
@@ -59,8 +43,8 @@ def list_path_patterns(node: NodeLine) -> list[str]:
 def list_package_patterns(node: NodeLine) -> list[str]:
     """The most relevant first."""
     named = [unit.removesuffix(".service") for unit in node.service_units]
-    return [*named, *(package for program in _list_programs(node) for package in program.packages), *COMMON_PACKAGES]
-
-
-def _list_programs(node: NodeLine) -> list[Program]:
-    return [program for program in PROGRAMS if set(program.roles) & set(node.roles)]
+    return [
+        *named,
+        *(package for program in list_programs(node.roles) for package in program.package_patterns),
+        *COMMON_PACKAGES,
+    ]

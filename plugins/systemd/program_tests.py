@@ -10,6 +10,7 @@ from posixpath import basename, dirname, join
 
 from console.api import Immutable
 from plugins._shared.host.configuration_check import HAPROXY_ERROR_PATTERN, NGINX_ERROR_PATTERN
+from plugins._shared.host.programs import APACHE, HAPROXY, NGINX, PHP_FPM, Program
 
 APACHE_ERROR_PATTERN = re.compile(
     r"^(?:\S+: )?(Syntax error on line .*:\n.+|(?:Syntax error|Could not open|.*Configuration error).+)", re.MULTILINE
@@ -34,20 +35,22 @@ class ProgramTest(Immutable, kw_only=True):
     """Where it looks for an included file with a relative path."""
 
 
-class Program(Immutable):
+class TestableProgram(Immutable):
     """A program with a test."""
 
-    name: str
-    name_pattern: str
-    """Matches the names of its executables."""
+    program: Program
     error_pattern: re.Pattern[str]
     make_test: Callable[[str, Sequence[str], Mapping[str, str]], ProgramTest]
     """From the path, the arguments and the variables of the start."""
 
+    @property
+    def name(self) -> str:
+        return self.program.name.lower()
 
-def find_program(path: str) -> Program | None:
+
+def find_program(path: str) -> TestableProgram | None:
     """An init script has the name of its program, but other arguments."""
-    matching = (program for program in PROGRAMS if re.fullmatch(program.name_pattern, basename(path)))
+    matching = (testable for testable in TESTABLE_PROGRAMS if testable.program.is_run_by(path))
     return None if "/init.d/" in path else next(matching, None)
 
 
@@ -148,9 +151,9 @@ def _flatten(test_option: str, options: Options) -> list[str]:
     return [test_option, *(word for option in options for word in option)]
 
 
-PROGRAMS = (
-    Program("haproxy", "haproxy", HAPROXY_ERROR_PATTERN, _make_haproxy_test),
-    Program("nginx", "nginx(-debug)?|openresty", NGINX_ERROR_PATTERN, _make_nginx_test),
-    Program("apache", "apache2?ctl|apache2|httpd", APACHE_ERROR_PATTERN, _make_apache_test),
-    Program("php-fpm", r"php[\d.]*-fpm[\d.]*", PHP_FPM_ERROR_PATTERN, _make_php_fpm_test),
+TESTABLE_PROGRAMS = (
+    TestableProgram(HAPROXY, HAPROXY_ERROR_PATTERN, _make_haproxy_test),
+    TestableProgram(NGINX, NGINX_ERROR_PATTERN, _make_nginx_test),
+    TestableProgram(APACHE, APACHE_ERROR_PATTERN, _make_apache_test),
+    TestableProgram(PHP_FPM, PHP_FPM_ERROR_PATTERN, _make_php_fpm_test),
 )

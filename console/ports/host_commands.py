@@ -1,0 +1,76 @@
+"""A command for a host with its privilege, and the two ways to send it: as a read, or as a change."""
+
+from asyncio import StreamReader, StreamWriter
+from collections.abc import Sequence
+from typing import Protocol, runtime_checkable
+
+from console.ports.protocols import Completed, Shell
+from console.values.immutable import Immutable
+
+
+class HostCommand(Immutable, kw_only=True):
+    """A command without `sudo`: its privilege is a field, so that one place adds sudo and its password."""
+
+    argv: tuple[str, ...]
+    stdin: bytes = b""
+    timeout_s: float = 10.0
+    uses_sudo: bool = False
+    sudo_user: str = ""
+    """Empty: root."""
+    calls_sudo: bool = False
+    """It is a script that runs only some of its commands with sudo, such as the first one of a pipe."""
+    max_age_s: float = 0.0
+    """How long the answer to a read stays valid, unless the host is changed or connected again."""
+    depends_on: str = ""
+    """An earlier answer is valid only if this text was the same."""
+
+    @property
+    def full_argv(self) -> list[str]:
+        """As it is run. With `-n`, sudo fails instead of asking for a password."""
+        return ["sudo", "-n", *self.sudo_arguments] if self.uses_sudo else list(self.argv)
+
+    @property
+    def sudo_arguments(self) -> tuple[str, ...]:
+        return ("-u", self.sudo_user, *self.argv) if self.sudo_user else self.argv
+
+
+@runtime_checkable
+class HasReader(Protocol):
+    """A shell that sends reads at less cost than changes. Both methods return and raise as `Shell.run` does."""
+
+    async def send_read(self, command: HostCommand) -> Completed:
+        """Run a command that changes nothing. It may be sent together with others, and equal ones may run once."""
+
+    async def send_change(self, command: HostCommand) -> Completed:
+        """Run it exactly once, by itself. No earlier answer of the host is valid afterwards."""
+
+
+async def send_read(shell: Shell, command: HostCommand) -> Completed:
+    """Run a command that changes nothing, on any shell. Raises ShellError."""
+    return await (shell.send_read(command) if isinstance(shell, HasReader) else _run(shell, command))
+
+
+async def send_change(shell: Shell, command: HostCommand) -> Completed:
+    """Run a command that changes the host, on any shell. Raises ShellError."""
+    return await (shell.send_change(command) if isinstance(shell, HasReader) else _run(shell, command))
+
+
+async def _run(shell: Shell, command: HostCommand) -> Completed:
+    return await shell.run(command.full_argv, timeout_s=command.timeout_s, stdin=command.stdin)
+
+
+class ReadingShell:
+    """A shell for code that only reads, so that each of its commands is sent as a read."""
+
+    def __init__(self, shell: Shell, *, as_root: bool = False) -> None:
+        self._shell = shell
+        self._as_root = as_root
+
+    async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
+        # With `env`, a missing program has its usual exit status also behind sudo.
+        prefix = ("env", "LC_ALL=C") if self._as_root else ()
+        command = HostCommand(argv=(*prefix, *argv), stdin=stdin, timeout_s=timeout_s, uses_sudo=self._as_root)
+        return await send_read(self._shell, command)
+
+    async def open_unix(self, path: str) -> tuple[StreamReader, StreamWriter]:
+        return await self._shell.open_unix(path)

@@ -1,0 +1,54 @@
+"""Connections that stay open, because a login takes five round trips and much CPU time of the member."""
+
+import asyncio
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager, suppress
+from typing import Any
+
+from pymongo.errors import NetworkTimeout
+
+from .client import Client
+from .configuration import Document
+
+MAX_TURN_WAIT_S = 1.0
+OPERATOR_CONNECTIONS = 2
+"""So that the lease need not wait for the write probe."""
+
+CommandSender = Callable[[Document], Awaitable[dict[str, Any]]]
+"""Sends a command to the database `admin` of one member. Raises one of DRIVER_ERRORS."""
+
+
+class ConnectionTurns:
+    """Lets callers wait for an open connection: the driver would log in again for each that finds all of them busy."""
+
+    def __init__(self, connection_count: int) -> None:
+        self._free = asyncio.Semaphore(connection_count)
+
+    @asynccontextmanager
+    async def take(self) -> AsyncIterator[None]:
+        """After MAX_TURN_WAIT_S, the block runs without a turn, so a command that hangs does not stop the others."""
+        has_turn = False
+        with suppress(TimeoutError):
+            async with asyncio.timeout(MAX_TURN_WAIT_S):
+                has_turn = await self._free.acquire()
+        try:
+            yield
+        finally:
+            if has_turn:
+                self._free.release()
+
+
+class KeptClient:
+    """The client of one user for one member. Each use sets its own time limit."""
+
+    def __init__(self, client: Client) -> None:
+        self.client = client
+        self.turns = ConnectionTurns(OPERATOR_CONNECTIONS)
+
+    async def send(self, command: Document, timeout_s: float, database: str = "admin") -> dict[str, Any]:
+        """Raises one of DRIVER_ERRORS. PyMongo's own time limit would replace the maxTimeMS that a plan has shown."""
+        try:
+            async with self.turns.take(), asyncio.timeout(timeout_s):
+                return await self.client[database].command(dict(command))
+        except TimeoutError:
+            raise NetworkTimeout(f"timed out after {timeout_s:g} s") from None

@@ -1,0 +1,105 @@
+"""Decides which reads of a host can share an answer.
+
+1. Equal reads share one that has not been sent yet, so each answer is newer than its question.
+2. A read with a maximum age also takes an answer that was asked for within that time.
+3. A change and a new connection end the validity of all answers.
+
+Example: a server and a member on one machine both ask for its memory, and the host gets one read. A proof that asks
+while that read is on its way gets a second one.
+"""
+
+import asyncio
+import time
+from collections.abc import Hashable, Sequence
+from dataclasses import dataclass
+
+from msgspec.structs import replace
+
+from console.api import Completed, HostCommand, ShellError
+from plugins._shared.host.output import get_output_limit_bytes
+from plugins._shared.host.sudo import find_denied_command
+
+from .connection import HostConnection
+from .read_session import ReadSession
+from .sudo_password import SudoAccess
+
+PASSWORD_REQUIRED_RESULT = Completed(status=1, stdout="", stderr="sudo: a password is required\n")
+COLLECTING_PERIOD_S = 0.002
+MAX_FAILURE_AGE_S = 5.0
+"""The operator may correct the cause of a failure at once."""
+LASTING_READ_TIMEOUT_S = 10.0
+"""Callers with different deadlines share such a read, and each stops waiting at its own."""
+
+
+@dataclass
+class _Answer:
+    task: asyncio.Task[Completed]
+    max_age_s: float
+    sent_s: float | None = None
+
+    @property
+    def is_valid(self) -> bool:
+        max_age_s = self.max_age_s
+        if self.task.done():
+            if self.task.cancelled() or self.task.exception():
+                return False
+            if self.task.result().status:
+                max_age_s = min(max_age_s, MAX_FAILURE_AGE_S)
+        return self.sent_s is None or time.monotonic() - self.sent_s < max_age_s
+
+
+class HostReader:
+    """All nodes with the same SSH destination have one. Its methods raise ShellError."""
+
+    def __init__(self, connection: HostConnection, sudo: SudoAccess) -> None:
+        self.session = ReadSession(connection)
+        self._connection = connection
+        self._sudo = sudo
+        self._answers: dict[Hashable, _Answer] = {}
+
+    async def send_read(self, command: HostCommand) -> Completed:
+        return await self._avoid_failed_login(command) or await self._read(command)
+
+    async def send_change(self, command: HostCommand) -> Completed:
+        try:
+            return await self._sudo.run(self._connection.spec, command, self._connection)
+        finally:
+            self._answers.clear()
+
+    async def ask_sudo(self, options: Sequence[str], max_age_s: float, depends_on: str = "") -> Completed:
+        question = HostCommand(argv=tuple(options), uses_sudo=True, max_age_s=max_age_s, depends_on=depends_on)
+        return await self._read(question)
+
+    async def _avoid_failed_login(self, command: HostCommand) -> Completed | None:
+        """The refusal of sudo, found without an attempt, on a host where that attempt would count as a failed login."""
+        host = self._connection.spec
+        runs_program = command.uses_sudo and not command.argv[0].startswith("-")
+        if not runs_program or self._sudo.has_password(host) or not await self._sudo.counts_failures(host):
+            return None
+        if denied := await find_denied_command(self, [command.sudo_arguments]):
+            _, answer = denied
+            return answer if answer and answer.stderr else PASSWORD_REQUIRED_RESULT
+        return None
+
+    async def _read(self, command: HostCommand) -> Completed:
+        await self.session.open()
+        if command.max_age_s:
+            command = replace(command, timeout_s=LASTING_READ_TIMEOUT_S)
+        has_password = self._sudo.has_password(self._connection.spec)
+        key = command, get_output_limit_bytes(), self._connection.login_count, has_password
+        self._answers = {known: answer for known, answer in self._answers.items() if answer.is_valid}
+        task = (self._answers.get(key) or self._start_read(key, command)).task
+        await asyncio.wait([task])
+        if task.cancelled():
+            raise ShellError(f"{self._connection.name}: connection closed")
+        return task.result()
+
+    def _start_read(self, key: Hashable, command: HostCommand) -> _Answer:
+        async def read() -> Completed:
+            await asyncio.sleep(COLLECTING_PERIOD_S)
+            answer.sent_s = time.monotonic()
+            return await self._sudo.run(self._connection.spec, command, self.session)
+
+        answer = _Answer(self._connection.tasks.start_shared(read()), command.max_age_s)
+        self._answers[key] = answer
+        return answer

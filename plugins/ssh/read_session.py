@@ -1,0 +1,201 @@
+"""One SSH session that carries all reads of a host, side by side. A read then takes one round trip, and no login shell.
+
+1. Each read has its own exit status, time limit and output limit, and is answered as soon as it has ended.
+2. The session gives way when sshd refuses another one, because a change must not wait behind reads for ever.
+3. While the session cannot be used, as with a forced command, each read is a command of its own.
+"""
+
+import asyncio
+import base64
+import binascii
+import re
+import secrets
+import shlex
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+from math import inf
+
+from console.api import Completed, ShellError, parse_digits
+from plugins._shared.host.output import MAX_OUTPUT_BYTES, TRUNCATION_MARK, get_output_limit_bytes
+from plugins._shared.host.scripts import load_script
+
+from .connection import HostConnection, add_time_limit
+from .program import SSHProgram
+
+FUNCTIONS = load_script(__file__, "read_session.sh")
+START_ARGV = ("sh", "-c", 'echo "$(printf ready | tail -c 5 | base64 -w 960) $SHELL"; exec sh')
+READY_PREFIX = base64.b64encode(b"ready") + b" "
+"""It proves that the host has the programs which the functions need."""
+MAX_START_WAIT_S = 3.0
+"""A forced command may hold back all output until its command has ended."""
+RETRY_AFTER_REFUSAL_S = 60.0
+LINE_PATTERN = re.compile(rb"([0-9a-f]{16}) ([12]) (:?)(\S+)")
+MAX_ENDING_BYTES = 32
+"""More than the ID and the exit status at the end of an output."""
+
+
+class _Read:
+    """One read that has been sent, and the parts of its two outputs."""
+
+    def __init__(self) -> None:
+        self.id = secrets.token_hex(8).encode()
+        self.limit_bytes = get_output_limit_bytes()
+        self.ended = asyncio.Event()
+        self._parts: dict[bytes, list[bytes]] = {b"1": [], b"2": []}
+        self._counts: dict[bytes, bytes] = {}
+        self._received_bytes = 0
+
+    def format_request(self, argv: Sequence[str], stdin: bytes) -> bytes:
+        """In braces, so that the shell runs no part of it if the connection breaks."""
+        escaped = stdin.replace(b"\\", b"\\\\").replace(b"\0", b"\\0000").decode(errors="surrogateescape")
+        call = shlex.join(["start_read", self.id.decode(), str(self.limit_bytes + MAX_ENDING_BYTES), escaped, *argv])
+        return f"{{ {call}; }}\n".encode(errors="surrogateescape")
+
+    def add_line(self, output_number: bytes, value: bytes, *, is_last: bool) -> None:
+        self._received_bytes += len(value)
+        if is_last:
+            self._counts[output_number] = value
+        else:
+            self._parts[output_number].append(value)
+        is_flood = self._received_bytes > 3 * (self.limit_bytes + MAX_ENDING_BYTES)  # two outputs in base64 have less
+        if len(self._counts) == len(self._parts) or is_flood:
+            self.ended.set()
+
+    def make_result(self) -> Completed:
+        """Raises ConnectionAbortedError if a part is missing."""
+        (stdout, status), (stderr, _) = map(self._decode, self._parts)
+        return Completed(status=status, stdout=stdout, stderr=stderr)
+
+    def _decode(self, output_number: bytes) -> tuple[str, int]:
+        parts = self._parts[output_number]
+        try:
+            output, separator, ending = base64.b64decode(b"".join(parts)).rpartition(self.id + b" ")
+        except binascii.Error:
+            raise ConnectionAbortedError from None
+        status = parse_digits(ending.decode(errors="replace"))
+        if not separator or status is None or self._counts.get(output_number) != b"%d" % len(parts):
+            raise ConnectionAbortedError
+        if len(output) > self.limit_bytes:
+            output = TRUNCATION_MARK.encode() + output[len(TRUNCATION_MARK) - self.limit_bytes :]
+        return output.decode(errors="replace"), status
+
+
+class _RemoteShell:
+    """One running shell, and its unanswered reads."""
+
+    def __init__(self, program: SSHProgram) -> None:
+        self.has_answered = asyncio.Event()
+        """It is ready, or has ended."""
+        self.was_ready = False
+        self.login_shell = ""
+        self.is_ending = False
+        self._program = program
+        self._reads: dict[bytes, _Read] = {}
+        self._unsent: list[bytes] = []
+
+    async def run(self, argv: Sequence[str], stdin: bytes) -> Completed:
+        """Raises ConnectionAbortedError."""
+        read = _Read()
+        self._reads[read.id] = read
+        try:
+            self._send_soon(read.format_request(argv, stdin))
+            await read.ended.wait()
+            return read.make_result()
+        finally:
+            del self._reads[read.id]
+            if self.is_ending:
+                self.end_when_idle()
+
+    def end_when_idle(self) -> None:
+        self.is_ending = True
+        if not self._reads:
+            self._program.close()
+
+    async def receive(self) -> None:
+        try:
+            with suppress(ShellError):  # each of its reads reports that
+                while True:
+                    self._take_line(await self._program.read_line(MAX_OUTPUT_BYTES))
+        finally:
+            self.is_ending = True
+            self.has_answered.set()
+            self._program.close()
+            for read in self._reads.values():
+                read.ended.set()
+
+    def _take_line(self, line: bytes) -> None:
+        if not self.was_ready:
+            if not line.startswith(READY_PREFIX):
+                raise ShellError("the host cannot run the functions")
+            self._send_soon(FUNCTIONS.encode())
+            self.login_shell = line.removeprefix(READY_PREFIX).decode(errors="replace")
+            self.was_ready = True
+            self.has_answered.set()
+        elif (match := LINE_PATTERN.search(line)) and (read := self._reads.get(match[1])):
+            read.add_line(match[2], match[4], is_last=bool(match[3]))
+
+    def _send_soon(self, request: bytes) -> None:
+        """What is asked at the same time travels together."""
+        if not self._unsent:
+            asyncio.get_running_loop().call_soon(self._send)
+        self._unsent.append(request)
+
+    def _send(self) -> None:
+        with suppress(ShellError):  # `receive` notices the end
+            self._program.write(b"".join(self._unsent))
+        self._unsent.clear()
+
+
+class ReadSession:
+    """Starts the shell of one host when it is needed, and again after its end."""
+
+    def __init__(self, connection: HostConnection) -> None:
+        self._connection = connection
+        self._tasks = connection.tasks
+        self._shell: _RemoteShell | None = None
+        self._starting: asyncio.Task[None] | None = None
+        self._refusal = (0, -inf)
+        """The number of the connection on which the shell did not start, and the time."""
+        connection.on_session_shortage = self._give_way
+
+    async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
+        """Like `Shell.run`."""
+        await self.open()
+        shell = self._shell
+        if shell is None or not shell.was_ready or shell.is_ending:
+            return await self._connection.run(argv, timeout_s=timeout_s, stdin=stdin)
+        sent_s = time.monotonic()
+        async with self._connection.wait_for_answer(argv[0], timeout_s):
+            result = await shell.run(add_time_limit(argv, timeout_s), stdin)
+        self._connection.reject_killed(argv[0], result, sent_s, timeout_s)
+        return result
+
+    async def open(self) -> None:
+        """Wait for the connection, and a short time for the shell. Raises ShellError."""
+        await self._connection.get_connection()
+        if self._starting is None or self._starting.done():
+            number, refused_s = self._refusal
+            is_refused = number == self._connection.login_count and time.monotonic() < refused_s + RETRY_AFTER_REFUSAL_S
+            if is_refused or (self._shell and not self._shell.is_ending):
+                return
+            self._starting = self._tasks.start_shared(self._start())
+        await asyncio.wait([self._starting], timeout=MAX_START_WAIT_S)
+
+    async def _start(self) -> None:
+        """A failure is reported by the single command that is sent instead."""
+        shell = _RemoteShell(await self._connection.start(START_ARGV))
+        number = self._connection.login_count
+        self._shell = shell
+        self._tasks.start(f"reading {self._connection.name}", shell.receive())
+        async with asyncio.timeout(MAX_START_WAIT_S):
+            await shell.has_answered.wait()
+        if shell.was_ready:
+            self._connection.login_shell = shell.login_shell
+        else:
+            self._refusal = number, time.monotonic()
+
+    def _give_way(self) -> None:
+        """A shell that is just starting may first take the reads that wait for it."""
+        if self._shell and self._starting and self._starting.done():
+            self._shell.end_when_idle()
