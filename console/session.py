@@ -31,7 +31,7 @@ from console.change.journal.watch import UnfinishedRunWatch
 from console.change.model.action import Action, ParameterValue, ReverseAction
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.data_wait import FreshDataWaiter
-from console.change.planning.host_checks import list_further_inspections
+from console.change.planning.host_checks import list_questions
 from console.change.planning.planner import make_plan
 from console.change.planning.registry import find_action
 from console.change.reports.aftercare import Baseline, PostChangeReport, compare_with_baseline, is_change_to_blame
@@ -217,14 +217,15 @@ class Session(Monitor):
     ) -> Snapshot:
         """Read everything that a plan of this action needs. Raises PlanError for an unknown action."""
         declared = find_action(action)
-        request = declared.make_inspection_request(target, parameters)
-        await run_together(self.poller.inspect(request), self.refresh(target, for_plan=True))
+        own = declared.list_questions(target, parameters)
+        await run_together(self.poller.inspect(*own), self.refresh(target, for_plan=True))
         snapshot = self.snapshot
         try:
             draft = declared.make_plan(snapshot, target, declared.parse_parameters(parameters or {}))
         except PlanError:  # reported when the plan is made
             return snapshot
-        if (further := list_further_inspections(draft)) or request:
+        further = [question for question in list_questions(draft) if question not in own]
+        if further or own:
             self.poller.record_planning(target)  # the reads that this requests are the following ones
             await self.poller.inspect_and_refresh(*further, nodes=(target,))
         return self.snapshot
@@ -245,11 +246,11 @@ class Session(Monitor):
         """The planner of front ends, runbooks and engine, for an observed or predicted snapshot. Raises PlanError."""
         if successor := parameters.get(SUCCESSOR_PARAMETER.name):
             parameters = {**parameters, SUCCESSOR_PARAMETER.name: self._complete_successor(str(successor))}
-        if request := find_action(name).make_inspection_request(target, parameters):
-            self.poller.inspector.request(request)  # a screen plans again when its result arrives
+        for question in find_action(name).list_questions(target, parameters):
+            self.poller.inspector.request(question)  # a screen plans again when its result arrives
         plan = make_plan(self.plugins, snapshot, name, target, parameters)
-        for request in list_further_inspections(plan):
-            self.poller.inspector.request(request)
+        for question in list_questions(plan):
+            self.poller.inspector.request(question)
         if plan.effect is Effect.ADD:
             plan = replace(plan, new_node=self.reloader.applied_nodes.get(plan.target))
         if plan.parameters.get("disk"):

@@ -1,6 +1,7 @@
 """A reload needs two plugins: the load balancer and the service test the files, and the service loads them."""
 
-from console.cluster.snapshot.inspection import Inspection, InspectionRequest, StopFacts, Verification
+from console.cluster.snapshot.inspection import Inspection, StopFacts, Verification
+from console.cluster.snapshot.questions import ReloadQuestion
 from console.inspection.configuration_checks import UNSUPPORTED, read_program_name, verify_node_configuration
 from console.instances.plugin_instances import PluginInstances
 from console.ports.protocols import ChecksConfiguration, Refused, ReloadsService
@@ -48,9 +49,10 @@ class BalancerReloader:
             return None if verdict.is_passed else verdict
         return None
 
-    async def inspect(self, request: InspectionRequest) -> Inspection:
-        unchecked = await self.check_configuration(request.member)
-        await self.get_service(request.member).require_reload_permission()
+    async def inspect(self, question: ReloadQuestion) -> Inspection:
+        unchecked = await self.check_configuration(question.node)
+        await self.get_service(question.node).require_reload_permission()
         return Inspection(
-            request=request, stop=StopFacts(process=UNSUPPORTED, configuration=unchecked) if unchecked else None
+            request=question.request,
+            stop=StopFacts(process=UNSUPPORTED, configuration=unchecked) if unchecked else None,
         )

@@ -6,7 +6,8 @@ from contextlib import suppress
 from console.cluster.fault_tolerance.installations import list_differences
 from console.cluster.identity.address import is_ip, split
 from console.cluster.snapshot import Snapshot
-from console.cluster.snapshot.inspection import HostTest, Inspection, InspectionRequest
+from console.cluster.snapshot.inspection import HostTest, Inspection
+from console.cluster.snapshot.questions import NewMemberQuestion, NewServerQuestion
 from console.inspection.dns import resolve_here, resolve_on_host
 from console.inspection.machine_check import find_shell_name
 from console.instances.plugin_instances import PluginInstances
@@ -28,14 +29,15 @@ class JoinInspector:
         self._get_snapshot = get_snapshot
         self._read_installations = read_installations
 
-    async def inspect(self, request: InspectionRequest) -> Inspection:
+    async def inspect_server(self, question: NewServerQuestion) -> Inspection:
+        ips, _ = await run_together(self._resolve(question.node), self._follow_repair(question.node))
+        return Inspection(request=question.request, ip_by_balancer=ips)
+
+    async def inspect_member(self, question: NewMemberQuestion) -> Inspection:
         """Raises Refused."""
-        if request.joining_role == "app":
-            ips, _ = await run_together(self._resolve(request.member), self._follow_repair(request.member))
-            return Inspection(request=request, ip_by_balancer=ips)
         if supports(replica_set := self._plugins.replica_set, ComparesNewMembers):
-            return Inspection(request=request, preparation=await replica_set.compare_new_member(request.member))
-        return Inspection(request=request)
+            return Inspection(request=question.request, preparation=await replica_set.compare_new_member(question.node))
+        return Inspection(request=question.request)
 
     async def _follow_repair(self, name: str) -> None:
         """Files are read rarely, but an open plan must notice when wrong or unreadable ones were corrected."""

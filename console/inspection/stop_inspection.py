@@ -8,9 +8,9 @@ from msgspec.structs import replace
 from console.cluster.identity.address import split
 from console.cluster.layout import NodeLine
 from console.cluster.snapshot import Health, Node, Snapshot
-from console.cluster.snapshot.inspection import HostTest, Inspection, InspectionRequest, StopFacts, Verification
+from console.cluster.snapshot.inspection import HostTest, Inspection, StopFacts, Verification
+from console.cluster.snapshot.questions import MachineQuestion, StartQuestion, StopQuestion
 from console.inspection.configuration_checks import UNSUPPORTED, run_test, verify_node_configuration
-from console.inspection.database_access import read_database_access
 from console.inspection.machine_check import MachineCheck, find_shell_name
 from console.instances.plugin_instances import PluginInstances
 from console.ports.capabilities import supports
@@ -36,24 +36,26 @@ class StopInspector:
         self._nodes = nodes
         self._get_snapshot = get_snapshot
 
-    async def inspect(self, request: InspectionRequest) -> Inspection:
-        """Raises Refused if the test needs a service, and the node has none."""
-        if request.access_query:
-            answers = await read_database_access(self._plugins, self._get_snapshot(), request.access_query)
-            return Inspection(request=request, database_access=answers)
-        name = request.member
-        if request.host_test and request.host_test is not HostTest.CONFIGURATION:
-            return Inspection(request=request, verification=await self._verify_machine(request.host_test, name))
+    async def inspect_machine(self, question: MachineQuestion) -> Inspection:
+        result = await self._verify_machine(question.host_test, question.node)
+        return Inspection(request=question.request, verification=result)
+
+    async def inspect_start(self, question: StartQuestion) -> Inspection:
+        """Raises Refused if the node has no service."""
+        snapshot = self._get_snapshot()
+        service = self._plugins.get_service(question.node)
+        node = _require_node(snapshot, question.node)
+        programs = _drop_running_programs(snapshot, node, self._list_programs(node))
+        result = await verify_node_configuration(node.name, [*programs.values()], service, START_TEST_TIMEOUT_S)
+        return Inspection(request=question.request, verification=result)
+
+    async def inspect_stop(self, question: StopQuestion) -> Inspection:
+        """Raises Refused if the node has no service."""
+        name = question.node
         snapshot = self._get_snapshot()
         service = self._plugins.get_service(name)
-        node = snapshot.find_node(name)
-        if node is None:
-            raise Refused(f"{name} is not in the cluster file")
+        node = _require_node(snapshot, name)
         programs = self._list_programs(node)
-        if request.host_test is HostTest.CONFIGURATION:
-            programs = _drop_running_programs(snapshot, node, programs)
-            result = await verify_node_configuration(name, [*programs.values()], service, START_TEST_TIMEOUT_S)
-            return Inspection(request=request, verification=result)
         first_role = next(iter(programs), "")
         listener = self._describe_listener(snapshot, node)
         process, configuration = await run_together(
@@ -65,7 +67,7 @@ class StopInspector:
             process, configuration = await run_together(
                 _verify_process(service, listener), verify_node_configuration(name, [*programs.values()], service)
             )
-        return Inspection(request=request, stop=StopFacts(process=process, configuration=configuration))
+        return Inspection(request=question.request, stop=StopFacts(process=process, configuration=configuration))
 
     async def _verify_machine(self, test: HostTest, name: str) -> Verification | None:
         node = next((node for node in self._nodes if node.name == name), None)
@@ -99,6 +101,12 @@ class StopInspector:
         shells = self._plugins.shell_name_by_node
         has_same_shell = node.name in shells and shells[node.name] == shells.get(other.name)
         return has_same_shell or bool(node.boot_id and node.boot_id == other.boot_id)
+
+
+def _require_node(snapshot: Snapshot, name: str) -> Node:
+    if (node := snapshot.find_node(name)) is None:
+        raise Refused(f"{name} is not in the cluster file")
+    return node
 
 
 def _drop_running_programs(snapshot: Snapshot, node: Node, programs: dict[str, object]) -> dict[str, object]:

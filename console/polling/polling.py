@@ -14,13 +14,11 @@ from console.cluster.merging.pools import get_pool_member_key
 from console.cluster.observed import get_source_key, is_access_denied, is_unanswered
 from console.cluster.service.visibility import is_only_write_probe_late
 from console.cluster.snapshot import Health, Severity, Snapshot
-from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
+from console.cluster.snapshot.questions import Question
 from console.cluster.views import BalancerView, HealthView, LeaseView, MemberView, View
 from console.config.clusterfile import WatchTable
-from console.inspection.balancer_reload import BalancerReloader
 from console.inspection.dns import list_hosts_to_resolve, resolve_hosts
-from console.inspection.join_inspection import JoinInspector
-from console.inspection.stop_inspection import StopInspector
+from console.inspection.readers import InspectionReaders
 from console.instances.plugin_instances import PluginInstances
 from console.instances.prober import Prober, count_answer
 from console.polling.attention import ActivityTracker, BalancerCheckTracker
@@ -97,7 +95,7 @@ class Poller:
         self._members_requested = asyncio.Event()
         self._activated = asyncio.Event()
         self._checks = BalancerCheckTracker()
-        self.inspector = Inspector(self._find_inspected_plugin, self._put)
+        self.inspector = Inspector(lambda: self._readers, self._put)
 
     async def __aenter__(self) -> "Poller":
         self._start_tasks()
@@ -139,23 +137,13 @@ class Poller:
             for prober in plugins.probers
         ]
         self._failover = FailoverSources(plugins.failover_plugins, intervals.balancers_s, self._activity)
-        self._reload = BalancerReloader(plugins)
-        self._stops = StopInspector(plugins, self._store.layout.nodes, self.snapshot)
-        self._disks = plugins.disk_plugins
-        self._joins = JoinInspector(plugins, self.snapshot, self.read_installations)
+        self._readers = InspectionReaders(plugins, self._store.layout.nodes, self.snapshot, self.read_installations)
         self._sources += [*self._probes, *self._failover.sources]
         self._standbys = StandbySource(plugins, self._store, intervals.probes_s, self.snapshot)
         if self._standbys.prober.has_work:
             self._sources.append(self._standbys)
         stagger_reads(self._sources, self._probes)
         self._set_history = HistoryReader(plugins.replica_set, self._store.put_replica_set_history)
-
-    def _find_inspected_plugin(self, request: InspectionRequest) -> object:
-        if request.topic is InspectionTopic.STOP:
-            return self._joins if request.joining_role else self._stops
-        if request.topic is InspectionTopic.DISK:
-            return self._disks.get(request.member)
-        return self._reload if request.topic is InspectionTopic.RELOAD else self._replica_set
 
     def _start_tasks(self) -> None:
         tasks = self._tasks
@@ -290,25 +278,25 @@ class Poller:
         """Read the files of all application servers again."""
         await self._read([source for source in self._sources if source.installation_reader_node])
 
-    async def inspect(self, *requests: InspectionRequest | None) -> None:
+    async def inspect(self, *questions: Question | None) -> None:
         """Read these inspections now; before them the members and pools, whose addresses they need."""
-        if any(requests):
+        if any(questions):
             await self._read([s for s in self._sources if s.provides_balancer_counters and s.last_read_s < 0])
-            await self.inspector.read_all(requests)
+            await self.inspector.read_all(questions)
 
-    async def inspect_and_refresh(self, *requests: InspectionRequest | None, nodes: Collection[str] = ()) -> Snapshot:
+    async def inspect_and_refresh(self, *questions: Question | None, nodes: Collection[str] = ()) -> Snapshot:
         """Read inspections and states side by side, with results as recent as if one had followed the other.
 
         The inspections are repeated if they began with outdated states. The states are always the last read to end.
         """
         assumed = _summarize_states(self.snapshot())
         async with TaskOwner() as tasks:
-            inspecting = tasks.start("inspecting hosts", self.inspector.read_all(requests))
+            inspecting = tasks.start("inspecting hosts", self.inspector.read_all(questions))
             snapshot = await self.refresh(background=False, nodes=nodes)
             is_refresh_last = inspecting.done()
             await inspecting
-        if any(requests) and _summarize_states(snapshot) != assumed:
-            await self.inspector.read_all(requests)
+        if any(questions) and _summarize_states(snapshot) != assumed:
+            await self.inspector.read_all(questions)
         elif is_refresh_last:
             return snapshot
         return await self.refresh(background=False, nodes=nodes)

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Callable
 from datetime import UTC, datetime
+from itertools import chain
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -125,8 +126,8 @@ def assess_plans(session: Session) -> dict[str, Caution]:
 
 async def read_for_plans(session: Session) -> None:
     commands = ((*command.split(), parameters) for command, parameters in REQUESTS.items())
-    requests = [find_action(action).make_inspection_request(target, values) for action, target, values in commands]
-    await asyncio.gather(read_all(session), session.poller.inspect(*requests))
+    questions = [find_action(action).list_questions(target, values) for action, target, values in commands]
+    await asyncio.gather(read_all(session), session.poller.inspect(*chain(*questions)))
 
 
 def describe_state(session: Session) -> dict[str, object]:

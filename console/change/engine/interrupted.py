@@ -32,7 +32,7 @@ from console.change.planning.host_checks import list_host_inspections
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.planning.registry import find_action
 from console.cluster.snapshot import Snapshot
-from console.cluster.snapshot.inspection import HostTest, InspectionRequest
+from console.cluster.snapshot.questions import InstallationMachineQuestion, Question
 from console.polling.polling import Poller
 from console.system.waiting import wait_until
 
@@ -62,9 +62,9 @@ def load_stored_plan(state: RunState) -> Plan:
         ) from None
 
 
-async def read_for_proofs(poller: Poller, plan: Plan, *further: InspectionRequest | None) -> Snapshot:
+async def read_for_proofs(poller: Poller, plan: Plan, *further: Question | None) -> Snapshot:
     """Read what shows the state of each step, together with further inspections."""
-    await poller.inspect(*(step.proof.inspection_request for step in plan.steps), *further)
+    await poller.inspect(*(step.proof.question for step in plan.steps), *further)
     return await poller.refresh(background=False, nodes=(plan.target,))
 
 
@@ -74,15 +74,15 @@ async def read_for_recovery(poller: Poller, plan: Plan) -> Snapshot:
         await wait_until(lambda: not has_unread_balancer(poller.snapshot()), MAX_HOST_WAIT_S)
     if plan.target in poller.plugins.installation_readers:
         await poller.read_installations()
-    check_requests = (
-        find_action(plan.action).make_inspection_request(plan.target),
+    questions = (
+        *find_action(plan.action).list_questions(plan.target),
         *list_host_inspections(plan),
         *list_step_inspections(tuple(list_rollback_steps(plan, len(plan.steps)))),
         # The remaining steps may only return the node, which has tests of its own.
         *list_step_inspections([step for step in plan.steps if step.op.started_service]),
-        InspectionRequest.for_host_test(HostTest.INSTALLATION_MACHINE, plan.target),
+        InstallationMachineQuestion(plan.target),
     )
-    return await read_for_proofs(poller, plan, *check_requests)
+    return await read_for_proofs(poller, plan, *questions)
 
 
 async def reconcile_run(

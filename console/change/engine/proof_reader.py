@@ -36,8 +36,8 @@ class ProofEvaluator:
         snapshot = self._cluster.poller.snapshot()
         since_s = time.monotonic() - self._began_s
         self.snapshot = snapshot
-        if request := self._proof.inspection_request:
-            self._cluster.poller.inspector.request(request, VERIFICATION_READ_INTERVAL_S)
+        if question := self._proof.question:
+            self._cluster.poller.inspector.request(question, VERIFICATION_READ_INTERVAL_S)
         if self._monitor:
             return await self._monitor.evaluate(snapshot, since_s, sessions_ended=sessions_ended)
         result = self._proof.evaluate(snapshot, since_s)

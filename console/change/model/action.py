@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from console.change.model.plan import Check, Plan, PlanError
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import HostTest, InspectionRequest, InspectionTopic
+from console.cluster.snapshot.questions import CertificateQuestion, DataQuestion, Question, StartQuestion, StopQuestion
 from console.values import bytesize, duration
 from console.values.bytesize import ByteSize
 from console.values.duration import Duration
@@ -163,12 +163,10 @@ class Action(Immutable, kw_only=True):
     """Finds what restores the snapshot from before a completed plan; None: nothing does."""
     capabilities: tuple[type, ...] = ()
     """The protocols that the plugins of its tier must have."""
-    inspection_topic: InspectionTopic | None = None
-    """What is read from its target only for its plans."""
-    add_inspection_parameters: (
-        Callable[[InspectionRequest, Mapping[str, ParameterValue]], InspectionRequest | None] | None
-    ) = None
-    """Adds the given parameters to that request; returns None if they are invalid."""
+    question_types: tuple[type[Question], ...] = ()
+    """What is read from its target only for its plans. The tests before a start or a stop follow from its effect."""
+    make_question: Callable[[str, Mapping[str, ParameterValue]], Question | None] = lambda target, given: None
+    """A further question that depends on the given parameters; None if they are invalid."""
     needs_target: bool = True
     parameters: tuple[Parameter, ...] = ()
     list_targets: Callable[[Snapshot], tuple[str, ...]]
@@ -201,8 +199,8 @@ class Action(Immutable, kw_only=True):
     @property
     def reads_target_machine(self) -> bool:
         """Whether its plans depend on what is read through the shell of the target."""
-        topics = (InspectionTopic.DATA, InspectionTopic.CERTIFICATE)
-        return self.tier in ("node", "balancer") or bool(self.new_node_role) or self.inspection_topic in topics
+        reads_files = not {DataQuestion, CertificateQuestion}.isdisjoint(self.question_types)
+        return self.tier in ("node", "balancer") or bool(self.new_node_role) or reads_files
 
     def make_plan(self, snapshot: Snapshot, target: str, values: Mapping[str, ParameterValue]) -> Plan:
         """The plan, without the checks and commands that the planner adds to every plan. Raises PlanError."""
@@ -216,21 +214,18 @@ class Action(Immutable, kw_only=True):
         effect = Effect.OTHER if self.keeps_target_in_service(draft) else self.effect
         return replace(draft, action=self.name, effect=effect, target=target, parameters=kept, cluster=cluster)
 
-    def make_inspection_request(
-        self, target: str, given: Mapping[str, ParameterValue] | None = None
-    ) -> InspectionRequest | None:
-        """The inspection that a plan for this target needs."""
+    def list_questions(self, target: str, given: Mapping[str, ParameterValue] | None = None) -> list[Question]:
+        """The inspections that a plan for this target needs before its steps are known."""
         if self.needs_target and not target:
-            return None
-        if self.new_node_role:
-            return InspectionRequest.for_joining(self.new_node_role, target)
+            return []
+        questions = [kind(target if self.needs_target else "") for kind in self.question_types]
         if self.effect is Effect.START:
-            return InspectionRequest.for_host_test(HostTest.CONFIGURATION, target)
-        may_stop = self.effect.stops_service
-        if self.inspection_topic is None:
-            return InspectionRequest(InspectionTopic.STOP, target) if may_stop else None
-        request = InspectionRequest(self.inspection_topic, target if self.needs_target else "", includes_stop=may_stop)
-        return self.add_inspection_parameters(request, given or {}) if self.add_inspection_parameters else request
+            questions.append(StartQuestion(target))
+        if self.effect.stops_service:
+            questions.append(StopQuestion(target))
+        if further := self.make_question(target, given or {}):
+            questions.append(further)
+        return questions
 
     def list_parameters(self, snapshot: Snapshot, target: str) -> tuple[Parameter, ...]:
         """The parameters that apply to this target."""

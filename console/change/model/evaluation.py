@@ -7,15 +7,24 @@ from typing import Any, ClassVar
 from console.change.model.plan import Check, describe_blocking_checks
 from console.change.model.proof import ProofResult, is_outdated, make_no_data_result
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Snapshot
-from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic
+from console.cluster.snapshot.inspection import Inspection
+from console.cluster.snapshot.questions import (
+    BackupLockQuestion,
+    CacheQuestion,
+    CertificateQuestion,
+    DiskQuestion,
+    OperationQuestion,
+    OplogQuestion,
+    Question,
+)
 
-FACTS_BY_TOPIC: Mapping[InspectionTopic, Callable[[Inspection], object]] = {
-    InspectionTopic.OPLOG: lambda inspection: inspection.oplog,
-    InspectionTopic.CACHE: lambda inspection: inspection.cache,
-    InspectionTopic.DISK: lambda inspection: inspection.disk,
-    InspectionTopic.CERTIFICATE: lambda inspection: inspection.certificate,
-    InspectionTopic.OPERATION: lambda inspection: None if inspection.problem else inspection,
-    InspectionTopic.BACKUP_LOCK: lambda inspection: None if inspection.problem else inspection,
+FACTS_BY_QUESTION: Mapping[type[Question], Callable[[Inspection], object]] = {
+    OplogQuestion: lambda inspection: inspection.oplog,
+    CacheQuestion: lambda inspection: inspection.cache,
+    DiskQuestion: lambda inspection: inspection.disk,
+    CertificateQuestion: lambda inspection: inspection.certificate,
+    OperationQuestion: lambda inspection: None if inspection.problem else inspection,
+    BackupLockQuestion: lambda inspection: None if inspection.problem else inspection,
 }
 """What a proof compares; None if it was not read. Where absence is a fact too, it is the whole inspection."""
 
@@ -24,16 +33,16 @@ class InspectionProofMixin:
     """For a proof that compares the facts of one inspection, by default that of its `member`."""
 
     __slots__ = ()
-    topic: ClassVar[InspectionTopic]
+    question_type: ClassVar[type[Question]]
     member: str
 
     @property
-    def inspection_request(self) -> InspectionRequest:
-        return InspectionRequest(self.topic, self.member)
+    def question(self) -> Question:
+        return self.question_type(self.member)
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        inspection = snapshot.get_inspection(self.inspection_request)
-        facts = FACTS_BY_TOPIC[inspection.request.topic](inspection)
+        inspection = snapshot.get_inspection(self.question)
+        facts = FACTS_BY_QUESTION[type(self.question)](inspection)
         if facts is None or is_outdated(inspection.age_s, since_s):
             return make_failed_inspection_result(inspection)
         return self.compare(facts)

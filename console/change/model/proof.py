@@ -4,7 +4,7 @@ from abc import abstractmethod
 from typing import ClassVar, Protocol
 
 from console.cluster.snapshot import Snapshot
-from console.cluster.snapshot.inspection import InspectionRequest
+from console.cluster.snapshot.questions import Question
 from console.instances.plugin_instances import PluginInstances
 from console.values.immutable import Immutable
 
@@ -54,7 +54,7 @@ class Proof:
         """The expected state, as the plan shows it."""
 
     @property
-    def inspection_request(self) -> InspectionRequest | None:
+    def question(self) -> Question | None:
         """What must be read for it, beside the usual sources."""
         return None
 

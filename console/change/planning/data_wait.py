@@ -9,11 +9,11 @@ from msgspec.structs import replace
 from console.change.actions.sizes.cache import needs_separate_cache_resize
 from console.change.model.action import ParameterValue
 from console.change.model.plan import Plan, PlanError
-from console.change.planning.host_checks import list_unread_host_inspections
+from console.change.planning.host_checks import list_host_inspections
 from console.change.planning.registry import find_action
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import AppServer, Balancer, Member, ServiceState, Snapshot, SpareMember
-from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
+from console.cluster.snapshot.questions import CacheQuestion, Question
 from console.polling.source import READ_TIMEOUT_S
 from console.system.waiting import wait_until
 from console.values.freshness import is_fresh, is_not_read_yet
@@ -86,14 +86,25 @@ def depends_on_age(plan: Plan, snapshot: Snapshot, planner: PlanFactory) -> bool
     return not fresh.blocking_checks and _summarize(fresh) != _summarize(plan)
 
 
-def find_pending_inspection(plan: Plan, snapshot: Snapshot) -> InspectionRequest | None:
-    """The inspection that the plan needs, if its first read has not ended."""
-    request = find_action(plan.action).make_inspection_request(plan.target, plan.parameters)
+def list_unread_host_inspections(plan: Plan, snapshot: Snapshot) -> list[Question]:
+    return [question for question in list_host_inspections(plan) if not _has_answer(question, snapshot)]
+
+
+def find_pending_inspection(plan: Plan, snapshot: Snapshot) -> Question | None:
+    """A question of the plan's action that has no answer yet."""
+    action = find_action(plan.action)
     node = snapshot.find_node(plan.target)
     has_inspected_size = node is not None and (node.has_disk_config or needs_separate_cache_resize(snapshot, node))
-    if request and request.topic is InspectionTopic.SIZE and not has_inspected_size:
+    if CacheQuestion in action.question_types and not has_inspected_size:
         return None
-    return None if any(inspection.request == request for inspection in snapshot.inspections) else request
+    questions = action.list_questions(plan.target, plan.parameters)
+    return next((question for question in questions if not _has_answer(question, snapshot)), None)
+
+
+def _has_answer(question: Question, snapshot: Snapshot) -> bool:
+    """The answer for an earlier plan does not count. One for an open plan grows older during its read and the next."""
+    ages_s = (found.age_s or 0.0 for found in snapshot.inspections if found.request == question.request)
+    return any(age_s <= question.max_age_s + 2 * READ_TIMEOUT_S for age_s in ages_s)
 
 
 def _summarize(plan: Plan) -> tuple[bool, SafetyGrade, bool]:

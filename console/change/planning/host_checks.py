@@ -6,30 +6,23 @@ from console.change.model.plan import Check, Plan, merge_checks
 from console.change.planning.registry import find_action
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import HostTest, InspectionRequest
+from console.cluster.snapshot.questions import InstallationMachineQuestion, MachineQuestion, Question
 
 
-def list_host_inspections(plan: Plan) -> list[InspectionRequest]:
+def list_host_inspections(plan: Plan) -> list[Question]:
     """A plan without steps is tested too: on the wrong machine, a stopped service seems to run already."""
-    requests = list(list_step_inspections(plan.steps))
+    questions = list(list_step_inspections(plan.steps))
     if find_action(plan.action).reads_target_machine:
-        requests.insert(0, InspectionRequest.for_host_test(HostTest.MACHINE, plan.target))
+        questions.insert(0, MachineQuestion(plan.target))
     elif plan.effect is Effect.READY:  # the key of another server would always seem to be the right one
-        requests.insert(0, InspectionRequest.for_host_test(HostTest.INSTALLATION_MACHINE, plan.target))
-    return list(dict.fromkeys(requests))
+        questions.insert(0, InstallationMachineQuestion(plan.target))
+    return list(dict.fromkeys(questions))
 
 
-def list_further_inspections(plan: Plan) -> list[InspectionRequest]:
-    """Those that are not read with the inspection of its action."""
-    own = find_action(plan.action).make_inspection_request(plan.target, plan.parameters)
-    included = (own, *own.parts) if own else ()
-    return [request for request in list_host_inspections(plan) if request not in included]
-
-
-def list_unread_host_inspections(plan: Plan, snapshot: Snapshot) -> list[InspectionRequest]:
-    """Those whose first read has not ended."""
-    ended = {inspection.request for inspection in snapshot.inspections}
-    return [request for request in list_host_inspections(plan) if request not in ended]
+def list_questions(plan: Plan) -> list[Question]:
+    """All that the plan depends on, each once."""
+    own = find_action(plan.action).list_questions(plan.target, plan.parameters)
+    return list(dict.fromkeys([*own, *list_host_inspections(plan)]))
 
 
 def add_host_checks(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:

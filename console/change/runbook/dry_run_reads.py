@@ -1,16 +1,14 @@
 """Reads the inspections of a dry run, so that a console that has been open for hours predicts what a new one does."""
 
 import asyncio
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable
 
 from msgspec.structs import replace
 
-from console.change.planning.host_checks import list_further_inspections
-from console.change.planning.registry import find_action
+from console.change.planning.host_checks import list_questions
 from console.change.runbook.dry_run import DryRunStage
 from console.cluster.snapshot import Snapshot
-from console.cluster.snapshot.inspection import InspectionRequest
-from console.polling.inspector import PLANNING_READ_INTERVAL_S
+from console.cluster.snapshot.questions import Question
 from console.polling.polling import Poller
 
 
@@ -21,19 +19,13 @@ async def inspect_and_predict(
 
     The prediction runs in a thread, because a large cluster has many stages.
     """
-    recent = {found.request for found in snapshot.inspections if (found.age_s or 0.0) < PLANNING_READ_INTERVAL_S}
+    asked: set[Question] = set()
     while True:
         stages = await asyncio.to_thread(predict, snapshot)
-        missing = set(_list_requests(stages)) - recent
+        needed = {question for stage in stages if stage.plan for question in list_questions(stage.plan)}
+        missing = {question for question in needed - asked if not snapshot.has_recent_answer(question)}
         if not missing:
             return stages
         await poller.inspect(*missing)
-        recent |= missing
+        asked |= needed
         snapshot = replace(snapshot, inspections=poller.snapshot().inspections)
-
-
-def _list_requests(stages: Sequence[DryRunStage]) -> Iterator[InspectionRequest]:
-    for plan in (stage.plan for stage in stages if stage.plan):
-        if own := find_action(plan.action).make_inspection_request(plan.target, plan.parameters):
-            yield own
-        yield from list_further_inspections(plan)

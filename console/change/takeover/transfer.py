@@ -17,7 +17,7 @@ from console.change.sharing.content import SharedRunContent, decompress_content,
 from console.change.sharing.sharing import RunSharing
 from console.change.takeover.review import TakeoverReview
 from console.cluster.snapshot import Snapshot
-from console.cluster.snapshot.inspection import InspectionTopic
+from console.cluster.snapshot.questions import DataQuestion
 from console.cluster.text import clean
 from console.config.clusterfile import ClusterFile
 from console.instances.plugin_instances import PluginInstances
@@ -175,12 +175,12 @@ async def read_shared_records(board: TeamBoard, id: str, cluster: str) -> list[R
 
 async def _inspect_target(session: TakeoverSession, change: ChangeSummary) -> None:
     """Read what only the plan of this change needs."""
-    request = find_action(change.action).make_inspection_request(change.target)
-    await session.poller.inspect(request)
+    questions = find_action(change.action).list_questions(change.target)
+    await session.poller.inspect(*questions)
     # A stopped member cannot report its directory, and a shared path is not trusted.
     path = next((node.data_path for node in session.file.layout.nodes if node.name == change.target), "")
-    if request and request.topic is InspectionTopic.DATA and path:
-        await session.poller.inspect(replace(request, path=path))
+    if DataQuestion(change.target) in questions and path:
+        await session.poller.inspect(DataQuestion(change.target, path))
 
 
 async def _read_document(board: TeamBoard, id: str) -> tuple[BoardEntry, SharedRun, SharedRunContent, float]:

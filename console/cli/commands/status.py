@@ -17,7 +17,7 @@ from console.cluster.findings.console_state import detect_nodes_not_read_yet
 from console.cluster.findings.finding import sort_findings
 from console.cluster.findings.requirements import check_requirements
 from console.cluster.snapshot import Severity, Snapshot
-from console.cluster.snapshot.inspection import InspectionRequest
+from console.cluster.snapshot.questions import AccessQuestion
 from console.cluster.snapshot.replica_set import INSTABILITY_WINDOW_S
 from console.config.clusterfile import ClusterFile
 from console.monitor import Monitor
@@ -143,7 +143,7 @@ async def read_snapshot(
             monitor.investigation.observe(snapshot)  # the hosts answer while their services are read
         snapshot = await monitor.refresh(*nodes, *faulty) if faulty else snapshot
         if with_access:
-            await monitor.poller.inspector.read(InspectionRequest.for_database_access())
+            await monitor.poller.inspector.read(AccessQuestion())
             snapshot = replace(snapshot, inspections=monitor.snapshot.inspections)  # the rest would have aged
         return await monitor.investigation.wait_for_evidence(snapshot) if with_evidence else snapshot
 

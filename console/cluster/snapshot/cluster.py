@@ -6,10 +6,11 @@ from msgspec import field
 
 from console.cluster.snapshot.activity import Activity
 from console.cluster.snapshot.evidence import Evidence
-from console.cluster.snapshot.inspection import Inspection, InspectionRequest
+from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
 from console.cluster.snapshot.node import Node
 from console.cluster.snapshot.pools import AppServer, Backend, Balancer
+from console.cluster.snapshot.questions import Question
 from console.cluster.snapshot.replica_set import Member, ReplicaSet, SpareMember
 from console.cluster.snapshot.service import ConsoleState, ServiceAvailability
 from console.cluster.snapshot.states import Admin, Severity
@@ -244,10 +245,15 @@ class Snapshot(Immutable, kw_only=True):
         """The member of that name or address, or None."""
         return next((m for m in self.replica_set.members if name in (m.name, m.address)), None)
 
-    def get_inspection(self, request: InspectionRequest) -> Inspection:
-        """The latest result of a request; before the first one, an inspection without facts."""
+    def get_inspection(self, question: Question) -> Inspection:
+        """The latest answer; before the first one, an inspection without facts."""
+        request = question.request
         found = (inspection for inspection in self.inspections if inspection.request == request)
         return next(found, Inspection(request=request, problem=NOT_READ_YET_REASON))
+
+    def has_recent_answer(self, question: Question) -> bool:
+        age_s = self.get_inspection(question).age_s
+        return age_s is not None and age_s < question.max_age_s
 
     def find_evidence(self, finding: Finding) -> Evidence | None:
         """The evidence on a finding, or on its cause; None if no host was asked."""

@@ -79,7 +79,7 @@ class HostTest(StrEnum):
 
 
 class InspectionRequest(Immutable):
-    """What to read, and where."""
+    """What to read, and where: a question as plugins get it, and as it is stored. Its methods are for plugins."""
 
     topic: InspectionTopic
     member: str

@@ -10,7 +10,7 @@ import pytest
 
 from console.change.engine.service_guard import ERROR_REPORTING_DELAY_S
 from console.change.model.events import EventKind
-from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
+from console.cluster.snapshot.questions import StopQuestion
 from console.polling.polling import REFRESH_TIMEOUT_S
 from console.ports.protocols import Refused
 from console.system.waiting import POLL_INTERVAL_S
@@ -21,7 +21,7 @@ from tests.change.memory_session import memory_session
 
 pytestmark = pytest.mark.virtual_time
 
-STOP_TEST = InspectionRequest(InspectionTopic.STOP, "app2")
+STOP_TEST = StopQuestion("app2")
 
 
 def delay_calls(owner: object, method: str, delay_s: float) -> list[float]:

@@ -7,7 +7,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from console.api import Context
+from console.api import Context, NodeLine
+from console.inspection.node_logs import read_node_logs
 from plugins._logs.host import LogHost
 from plugins._logs.jobs import Job
 from plugins._shared.host.connection_filter import FORMER_SED_PROGRAM, SED_PROGRAM
@@ -17,6 +18,7 @@ from plugins._shared.host.textfile import TextFile
 from plugins.linux.database_access.reader import read_access
 from plugins.linux.installation import LinuxInstallation
 from plugins.ssh import SSH, sudo_password
+from tests.plugins.support.log_reading import make_context, make_plugins
 from tests.plugins.support.ssh_server import Network
 from tests.plugins.support.sudo_host import FULL_SUDO, HOSTS, USER_ID, SudoHost, run_sudo_host
 
@@ -106,6 +108,37 @@ async def test_a_user_without_rules_has_no_wrong_password(sudo_host: SudoHost) -
     shells = sudo_host.connect()
     assert not await shells.verify_sudo_password("lb1")
     assert not await shells.needs_sudo_password("lb1")
+
+
+@pytest.mark.parametrize("rules", [FULL_SUDO, f"{FULL_SUDO}\n{CAT_RULE}"])
+async def test_reading_without_the_password_causes_no_failed_login(sudo_host: SudoHost, rules: str) -> None:
+    sudo_host.install_with_counted_failures(rules)
+    shell = sudo_host.connect("").on("lb1")
+    commands = CommandRunner(shell, 30, sudo=True)
+    closed = sudo_host.write("closed.log", "text\n", 0o600)
+    context = make_context(shell, NodeLine(name="app1", address="app1", roles=("app",), log_files=(str(closed),)))
+    excerpts = await read_node_logs(make_plugins(context), "app1", period_s=900, problems_only=False)
+    assert [excerpt.problem for excerpt in excerpts if excerpt.location == str(closed)] == ["Permission denied"]
+    assert not await commands.is_allowed_by_sudo(["id"])
+    assert (await commands.run(["id"], privileged=True)).status == 1
+    assert (await commands.run(["cat"], privileged=True, stdin="text")).stdout == ("text" if CAT_RULE in rules else "")
+    assert sudo_host.count_failures() == 0
+    await shell.run(["nice", "sudo", "-n", "id"])
+    assert sudo_host.count_failures() > 0, "the host must count an attempt that the console does not prevent"
+
+
+@pytest.mark.parametrize("sudo_host", ["sudo"], indirect=True)
+@pytest.mark.parametrize("login_shell", ["tcsh", "fish", "zsh"])
+async def test_scripts_work_with_any_login_shell(sudo_host: SudoHost, login_shell: str) -> None:
+    sudo_host.set_login_shell(shutil.which(login_shell) or pytest.skip(f"needs {login_shell}"))
+    text = "one\n'two' !! \\\\ \\\n\\' $HOME\\"
+    argv = ["sh", "-c", '! false\nprintf %s "$0"', text]
+    shells = sudo_host.connect()
+    commands = CommandRunner(shells.on("lb1"), 30, sudo=True)
+    assert (await commands.shell.run(argv)).stdout == text
+    assert (await commands.send_change(argv)).stdout == text
+    assert await commands.read(argv, privileged=True) == text
+    assert (await shells.read_machine("lb1", [])).connected_ip == "127.0.0.1"
 
 
 async def run_everywhere(shells: SSH) -> set[int]:

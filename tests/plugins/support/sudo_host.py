@@ -64,6 +64,18 @@ class SudoHost:
         defaults = f"Defaults logfile={self.folder}/sudo.log, loglinelen=0, !syslog, !fqdn, !lecture"
         self.write("sudoers", f"{defaults if self._program == 'sudo' else ''}\n{rules}\n", 0o440)
 
+    def install_with_counted_failures(self, rules: str) -> None:
+        """sudo 1.9.9 calls PAM also with `-n`, as sudo-rs does. Later versions do that with `noninteractive_auth`."""
+        if self._program == "sudo":
+            rules = f"Defaults noninteractive_auth\n{rules}"
+            script = (
+                '#!/bin/sh\nif [ "$1" = --version ]; then echo Sudo version 1.9.9; else exec /usr/bin/sudo "$@"; fi'
+            )
+            (self.folder / "bin").mkdir()
+            self.write("bin/sudo", script, 0o755)
+            self.write(".bashrc", f"PATH={self.folder}/bin:$PATH")
+        self.install(rules)
+
     def read_log(self) -> str:
         return (self.folder / "sudo.log").read_text()
 

@@ -8,7 +8,8 @@ from console.change.model.plan import Check, PlanError
 from console.cluster.fault_tolerance.candidates import list_up_to_date_members
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
-from console.cluster.snapshot.inspection import HostTest, Inspection, InspectionRequest
+from console.cluster.snapshot.inspection import Inspection
+from console.cluster.snapshot.questions import MachineQuestion
 from console.cluster.text import join_names
 from console.values.freshness import NOT_READ_YET_REASON
 
@@ -47,7 +48,7 @@ def check_machine_is_proved(snapshot: Snapshot, member: Member) -> tuple[Check, 
 
     A running member proves its machine by its process.
     """
-    inspection = snapshot.get_inspection(InspectionRequest.for_host_test(HostTest.MACHINE, member.name))
+    inspection = snapshot.get_inspection(MachineQuestion(member.name))
     result = inspection.verification
     is_doubtful = result is not None and (result.is_assumed or result.is_passed is None)
     has_failed = inspection.problem not in ("", NOT_READ_YET_REASON)

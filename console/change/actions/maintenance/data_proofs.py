@@ -17,7 +17,8 @@ from console.cluster.fault_tolerance.reachability import is_unreachable_by_all
 from console.cluster.fault_tolerance.simulation import simulate_member_down
 from console.cluster.findings.members import describe_sync_progress, is_syncing
 from console.cluster.snapshot import Health, Member, MemberState, ServiceState, Snapshot
-from console.cluster.snapshot.inspection import DataDirectory, InspectionRequest, InspectionTopic, OldDataState
+from console.cluster.snapshot.inspection import DataDirectory, OldDataState
+from console.cluster.snapshot.questions import DataQuestion, Question
 from console.values.immutable import Immutable
 from console.values.reason import ReasonCode, classify
 
@@ -78,8 +79,8 @@ class PreResyncDataInState(Immutable, Proof, tag="HasOldData"):
     """Also, the service runs, and has started on the directory that was emptied."""
 
     @property
-    def inspection_request(self) -> InspectionRequest:
-        return InspectionRequest(InspectionTopic.DATA, self.member, self.directory.path)
+    def question(self) -> Question:
+        return DataQuestion(self.member, self.directory.path)
 
     @property
     def description(self) -> str:
@@ -88,7 +89,7 @@ class PreResyncDataInState(Immutable, Proof, tag="HasOldData"):
         return self._describe(self.state)
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        inspection = snapshot.get_inspection(self.inspection_request)
+        inspection = snapshot.get_inspection(self.question)
         if (data := inspection.data_directory) is None or is_outdated(inspection.age_s, since_s):
             return make_failed_inspection_result(inspection)
         if data.directory != self.directory:

@@ -14,7 +14,8 @@ from console.change.model.listing import format_limited_names, format_sizes
 from console.change.model.plan import Check, Plan, Step
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import DataDirectoryInfo, InspectionRequest, InspectionTopic, OldDataState
+from console.cluster.snapshot.inspection import DataDirectoryInfo, OldDataState
+from console.cluster.snapshot.questions import DataQuestion
 from console.ports.protocols import MovesDataDirectory
 from console.values.bytesize import format_bytes
 from console.values.times import format_time
@@ -25,7 +26,7 @@ DELETE_TIMEOUT_S = 600.0
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """One step, which always needs a typed confirmation; none if there is no old data."""
     member = checks.find_data_member(snapshot, target)
-    inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.DATA, target))
+    inspection = snapshot.get_inspection(DataQuestion(target))
     data = inspection.data_directory
     title = f"Delete the old data of {target}"
     access = checks.check_inspection_succeeded(inspection, data.directory.path if data else "")
@@ -81,7 +82,7 @@ ACTION = Action(
     draft_plan=make_plan,
     find_reversal=None,
     capabilities=(MovesDataDirectory,),
-    inspection_topic=InspectionTopic.DATA,
+    question_types=(DataQuestion,),
     list_targets=checks.list_data_members,
     is_destructive=True,
 )

@@ -14,7 +14,8 @@ from console.change.model.plan import Check, Plan, PlanError, Step
 from console.change.model.proof import Proof, ProofResult
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic, RunningOperation
+from console.cluster.snapshot.inspection import Inspection, RunningOperation
+from console.cluster.snapshot.questions import OperationQuestion, Question
 from console.ports.protocols import EndsOperations
 from console.values.duration import format_rounded_duration
 from console.values.immutable import Immutable
@@ -35,8 +36,8 @@ class OperationEnded(Immutable, InspectionProofMixin, Proof, tag="OperationEnded
         return f"operation {self.operation_id} no longer runs on {self.member}"
 
     @property
-    def inspection_request(self) -> InspectionRequest:
-        return InspectionRequest(InspectionTopic.OPERATION, self.member, operation=self.operation_id)
+    def question(self) -> Question:
+        return OperationQuestion(self.member, self.operation_id)
 
     def compare(self, inspection: Inspection) -> ProofResult:
         if inspection.operation:  # not `unchanged`: it may be marked, and end later
@@ -51,7 +52,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         expected = f"expected an ID such as 4711-1a2b3c4d, as `watchkeeper operations {target}` lists it"
         raise PlanError(f"{expected}, got '{operation_id}'" if operation_id else expected, parameter="id")
     proof = OperationEnded(target, operation_id)
-    inspection = snapshot.get_inspection(proof.inspection_request)
+    inspection = snapshot.get_inspection(proof.question)
     impact = checks.assess_no_downtime_change(snapshot)
     operation = inspection.operation
     title = f"End operation {operation_id} on {target}"
@@ -95,9 +96,9 @@ def _check_operation(operation: RunningOperation | None) -> Check:
     )
 
 
-def _add_id(request: InspectionRequest, parameters: Mapping[str, ParameterValue]) -> InspectionRequest | None:
+def _make_question(target: str, parameters: Mapping[str, ParameterValue]) -> Question | None:
     operation_id = str(parameters.get("id"))
-    return replace(request, operation=operation_id) if OPERATION_ID_PATTERN.fullmatch(operation_id) else None
+    return OperationQuestion(target, operation_id) if OPERATION_ID_PATTERN.fullmatch(operation_id) else None
 
 
 ACTION = Action(
@@ -108,8 +109,7 @@ ACTION = Action(
     draft_plan=make_plan,
     find_reversal=None,
     capabilities=(EndsOperations,),
-    inspection_topic=InspectionTopic.OPERATION,
-    add_inspection_parameters=_add_id,
+    make_question=_make_question,
     parameters=(Parameter(name="id", value_type=str, default="", description="Its ID in the list of operations"),),
     list_targets=checks.list_data_members,
     is_destructive=True,

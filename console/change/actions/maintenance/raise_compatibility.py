@@ -22,7 +22,7 @@ from console.change.model.plan import Check, Plan, Step
 from console.change.model.proof import Proof, ProofResult, make_no_data_result
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
+from console.cluster.snapshot.questions import CompatibilityQuestion
 from console.cluster.text import join_names
 from console.ports.protocols import SetsCompatibilityVersion
 from console.values.immutable import Immutable
@@ -81,7 +81,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     )
     if current == series or not series:
         return plan
-    problem = snapshot.get_inspection(InspectionRequest(InspectionTopic.COMPATIBILITY, "")).problem
+    problem = snapshot.get_inspection(CompatibilityQuestion("")).problem
     step = Step(
         description=f"set the feature compatibility version to {series}",
         precondition=AllMembersRunVersion(series),
@@ -133,7 +133,7 @@ ACTION = Action(
     draft_plan=make_plan,
     find_reversal=None,
     capabilities=(SetsCompatibilityVersion,),
-    inspection_topic=InspectionTopic.COMPATIBILITY,
+    question_types=(CompatibilityQuestion,),
     needs_target=False,
     list_targets=members.list_primary,
     is_destructive=True,

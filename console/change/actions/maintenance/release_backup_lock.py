@@ -14,7 +14,8 @@ from console.change.model.proof import Proof, ProofResult
 from console.cluster.fault_tolerance.write_concern import describe_blocking_locks
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic
+from console.cluster.snapshot.inspection import Inspection
+from console.cluster.snapshot.questions import BackupLockQuestion
 from console.ports.protocols import ReleasesBackupLocks
 from console.values.immutable import Immutable
 
@@ -22,7 +23,7 @@ from console.values.immutable import Immutable
 class BackupLockReleased(Immutable, InspectionProofMixin, Proof, tag="BackupLockReleased"):
     """The member no longer has this lock."""
 
-    topic = InspectionTopic.BACKUP_LOCK
+    question_type = BackupLockQuestion
     member: str
     lock_id: str = field(name="lock")
 
@@ -40,7 +41,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     """One step, which always needs a typed confirmation; none without a lock."""
     member = checks.find_data_member(snapshot, target)
     title = f"Release the backup lock of {target}"
-    inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.BACKUP_LOCK, target))
+    inspection = snapshot.get_inspection(BackupLockQuestion(target))
     lock = inspection.backup_lock_id
     check = checks.check_inspection_succeeded(inspection, "held" if lock else "none")
     check = replace(check, expected="can be released")
@@ -78,7 +79,7 @@ ACTION = Action(
     draft_plan=make_plan,
     find_reversal=None,
     capabilities=(ReleasesBackupLocks,),
-    inspection_topic=InspectionTopic.BACKUP_LOCK,
+    question_types=(BackupLockQuestion,),
     list_targets=lambda snapshot: tuple(member.name for member in snapshot.replica_set.members if member.backup_lock),
     is_destructive=True,
     repairs_replica_set=True,

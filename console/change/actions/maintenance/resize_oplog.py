@@ -24,7 +24,8 @@ from console.cluster.fault_tolerance.oplog import MIN_WINDOW_S, WINDOW_SAFETY_FA
 from console.cluster.sizing import MIB
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic, OplogInfo
+from console.cluster.snapshot.inspection import OplogInfo
+from console.cluster.snapshot.questions import OplogQuestion
 from console.cluster.text import join_names
 from console.ports.protocols import ResizesOplog
 from console.values.bytesize import ByteSize, format_bytes
@@ -56,7 +57,7 @@ PARAMETERS = (
 class HasOplogLimits(Immutable, InspectionProofMixin, Proof, tag="HasOplogLimits"):
     """A running member reports these limits; None: any."""
 
-    topic = InspectionTopic.OPLOG
+    question_type = OplogQuestion
     member: str
     size_bytes: int | None
     retention_hours: float | None = field(name="hours")
@@ -75,7 +76,7 @@ class HasOplogLimits(Immutable, InspectionProofMixin, Proof, tag="HasOplogLimits
 class OplogRetentionSaved(Immutable, InspectionProofMixin, Proof, tag="HasStoredRetention"):
     """The configuration file of a member has this retention; None: it has none."""
 
-    topic = InspectionTopic.OPLOG
+    question_type = OplogQuestion
     member: str
     hours: float | None
 
@@ -93,7 +94,7 @@ class OplogRetentionSaved(Immutable, InspectionProofMixin, Proof, tag="HasStored
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Store the retention, which a restart would forget, then change the running member."""
     member = checks.find_data_member(snapshot, target)
-    inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.OPLOG, target))
+    inspection = snapshot.get_inspection(OplogQuestion(target))
     oplog = inspection.oplog
     title = f"Resize the oplog of {target}"
     current = _format_limits(oplog.size_bytes, oplog.retention_hours) if oplog else ""
@@ -254,7 +255,7 @@ def _format_limits(size_bytes: int | None, hours: float | None) -> str:
 
 
 def _read_settings(snapshot: Snapshot, target: str, given: Mapping[str, ParameterValue]) -> CurrentParameterValues:
-    oplog = snapshot.get_inspection(InspectionRequest(InspectionTopic.OPLOG, target)).oplog
+    oplog = snapshot.get_inspection(OplogQuestion(target)).oplog
     if oplog is None:
         return {p.name: CurrentParameterValue(value="", range_hint="", display_text="unknown") for p in PARAMETERS}
     return {
@@ -280,7 +281,7 @@ ACTION = Action(
     draft_plan=make_plan,
     find_reversal=_find_reversal,
     capabilities=(ResizesOplog,),
-    inspection_topic=InspectionTopic.OPLOG,
+    question_types=(OplogQuestion,),
     parameters=PARAMETERS,
     list_targets=checks.list_data_members,
     read_current_values=_read_settings,

@@ -41,7 +41,8 @@ from console.cluster.fault_tolerance.simulation import simulate_member_down
 from console.cluster.fault_tolerance.whatif import assess_impact
 from console.cluster.snapshot import Admin, Health, Member, MemberState, Node, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import DataDirectoryInfo, InspectionRequest, InspectionTopic, OldDataState
+from console.cluster.snapshot.inspection import DataDirectoryInfo, OldDataState
+from console.cluster.snapshot.questions import DataQuestion
 from console.ports.protocols import MovesDataDirectory
 from console.values.bytesize import format_bytes
 
@@ -62,7 +63,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     """Stop, move the data aside, start, and wait for the initial sync."""
     member = find_data_member(snapshot, target)
     node = find_node(snapshot, target)
-    inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.DATA, target))
+    inspection = snapshot.get_inspection(DataQuestion(target))
     data = inspection.data_directory
     impact = assess_impact(snapshot, simulate_member_down(snapshot, target), tier="replica_set")
     usage = f"in use by {target}" if member.health is Health.UP else "not in use"
@@ -193,7 +194,7 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     """The directory must be that of the plan; the steps that stop and move check the other members themselves."""
     proof = next(step.proof for step in plan.steps if isinstance(step.proof, PreResyncDataInState))
     result = proof.evaluate(snapshot, inf)
-    data = snapshot.get_inspection(proof.inspection_request).data_directory
+    data = snapshot.get_inspection(proof.question).data_directory
     name = f"data directory of {plan.target}"
     directory = Check(
         name=name,
@@ -218,7 +219,7 @@ ACTION = Action(
     draft_plan=make_plan,
     find_reversal=None,
     capabilities=(MovesDataDirectory,),
-    inspection_topic=InspectionTopic.DATA,
+    question_types=(DataQuestion,),
     parameters=PARAMETERS,
     list_targets=list_data_members,
     is_destructive=True,

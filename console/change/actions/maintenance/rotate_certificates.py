@@ -13,7 +13,8 @@ from console.change.model.plan import Check, Plan, Step
 from console.change.model.proof import Proof, ProofResult
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import Certificate, CertificateInfo, InspectionRequest, InspectionTopic
+from console.cluster.snapshot.inspection import Certificate, CertificateInfo
+from console.cluster.snapshot.questions import CertificateQuestion
 from console.ports.protocols import RotatesCertificates
 from console.values.immutable import Immutable
 from console.values.times import format_time
@@ -25,7 +26,7 @@ STEP_TIMEOUT_S = 60.0
 class ServesCertificate(Immutable, InspectionProofMixin, Proof, tag="ServesCertificate"):
     """A new connection works, and gets this certificate; open connections work with any."""
 
-    topic = InspectionTopic.CERTIFICATE
+    question_type = CertificateQuestion
     member: str
     fingerprint: str
 
@@ -42,7 +43,7 @@ class ServesCertificate(Immutable, InspectionProofMixin, Proof, tag="ServesCerti
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Check the file, because MongoDB also loads one that every client rejects; then send one command."""
     member = checks.find_data_member(snapshot, target)
-    inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.CERTIFICATE, target))
+    inspection = snapshot.get_inspection(CertificateQuestion(target))
     facts = inspection.certificate
     state = members.check_member_state(member, checks.SERVING_STATES)
     fix = "no login is possible with an expired certificate: replace the file, and restart mongod on its host"
@@ -121,6 +122,6 @@ ACTION = Action(
     draft_plan=make_plan,
     find_reversal=None,
     capabilities=(RotatesCertificates,),
-    inspection_topic=InspectionTopic.CERTIFICATE,
+    question_types=(CertificateQuestion,),
     list_targets=checks.list_data_members,
 )

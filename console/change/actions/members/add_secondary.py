@@ -23,6 +23,7 @@ from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade
 from console.cluster.fault_tolerance.worsening import assess_member_change
 from console.cluster.snapshot import Snapshot, SpareMember
 from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.questions import NewMemberQuestion
 from console.cluster.views import MemberConfig
 from console.ports.protocols import Reconfigures
 
@@ -176,6 +177,7 @@ ACTION = Action(
     tier="replica_set",
     effect=Effect.ADD,
     new_node_role="member",
+    question_types=(NewMemberQuestion,),
     draft_plan=make_plan,
     find_reversal=make_reversal_finder("remove-member"),
     capabilities=(Reconfigures,),

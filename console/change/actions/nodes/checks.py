@@ -18,12 +18,17 @@ from console.cluster.fault_tolerance.failed_nodes import is_server_useless
 from console.cluster.fault_tolerance.reachability import is_seen_up
 from console.cluster.snapshot import Admin, AppServer, Health, Node, ServiceState, Snapshot, SuccessState
 from console.cluster.snapshot.inspection import (
-    HostTest,
     Inspection,
-    InspectionRequest,
-    InspectionTopic,
     StopFacts,
     Verification,
+)
+from console.cluster.snapshot.questions import (
+    AccessQuestion,
+    BalancerMachineQuestion,
+    MachineQuestion,
+    Question,
+    StartQuestion,
+    StopQuestion,
 )
 from console.cluster.text import join_names
 from console.values.freshness import NOT_READ_YET_REASON, describe_age
@@ -163,22 +168,22 @@ def check_hosts(snapshot: Snapshot, steps: Sequence[Step]) -> Iterator[Check]:
     yield from check_database_access(snapshot, steps)
 
 
-def check_inspections(snapshot: Snapshot, requests: Iterable[InspectionRequest], steps: Sequence[Step]) -> list[Check]:
+def check_inspections(snapshot: Snapshot, questions: Iterable[Question], steps: Sequence[Step]) -> list[Check]:
     """The results of these tests on the hosts, one for each subject."""
     checks: list[Check] = []
-    for request in requests:
-        if request.access_query:  # its result depends on the steps
+    for question in questions:
+        if isinstance(question, AccessQuestion):  # its result depends on the steps
             continue
-        inspection = snapshot.get_inspection(request)
+        inspection = snapshot.get_inspection(question)
         result = _get_test_result(inspection)
-        if request.host_test is None:
-            stays_stopped = all(step.op.started_service != request.member for step in steps)
-            ends_loop = stays_stopped and _keeps_exiting(snapshot, request.member)
+        if isinstance(question, StopQuestion):
+            stays_stopped = all(step.op.started_service != question.node for step in steps)
+            ends_loop = stays_stopped and _keeps_exiting(snapshot, question.node)
             checks += _check_stop_facts(inspection, ends_loop=ends_loop)
-        elif result and request.host_test is HostTest.CONFIGURATION:
-            checks.append(_check_configuration(request.member, result))
+        elif result and isinstance(question, StartQuestion):
+            checks.append(_check_configuration(question.node, result))
         elif result:
-            checks.append(_check_verification(f"machine of {request.member}", result, "its own"))
+            checks.append(_check_verification(f"machine of {question.node}", result, "its own"))
     return merge_checks((), checks)
 
 
@@ -210,20 +215,20 @@ def _check_configuration(name: str, result: Verification) -> Check:
     return _check_verification(f"configuration of {name}", result, "usable at the next start")
 
 
-def list_step_inspections(steps: Sequence[Step]) -> Iterator[InspectionRequest]:
+def list_step_inspections(steps: Sequence[Step]) -> Iterator[Question]:
     """What is asked of the hosts before these steps, each once. The tests of a stop include that of a start."""
     for node in filter(None, dict.fromkeys(step.op.used_machine for step in steps)):
-        yield InspectionRequest.for_host_test(HostTest.MACHINE, node)
+        yield MachineQuestion(node)
     for node in dict.fromkeys(name for step in steps for name in step.op.changed_balancers):
-        yield InspectionRequest.for_host_test(HostTest.BALANCER_MACHINE, node)
+        yield BalancerMachineQuestion(node)
     stopped = dict.fromkeys(step.op.stopped_service for step in steps)
     for node in filter(None, stopped):
-        yield InspectionRequest(InspectionTopic.STOP, node)
+        yield StopQuestion(node)
     for node in dict.fromkeys(step.op.started_service or step.op.reloaded_service for step in steps):
         if node and node not in stopped:
-            yield InspectionRequest.for_host_test(HostTest.CONFIGURATION, node)
+            yield StartQuestion(node)
     if query := make_access_query(steps):
-        yield InspectionRequest.for_database_access(query)
+        yield AccessQuestion(query=query)
 
 
 def _check_verification(name: str, result: Verification, expected: str) -> Check:

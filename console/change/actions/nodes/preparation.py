@@ -14,9 +14,9 @@ from console.change.model.plan import Check, Plan
 from console.cluster.fault_tolerance.installations import list_differences, list_servers_reporting_item
 from console.cluster.identity.shell_names import make_ssh_argv
 from console.cluster.snapshot import Health, Node, Snapshot, SpareMember
-from console.cluster.snapshot.inspection import HostTest, InspectionRequest
 from console.cluster.snapshot.installation import ComparedItemKind
 from console.cluster.snapshot.preparation import FileCopy, Instruction, Preparation
+from console.cluster.snapshot.questions import MachineQuestion, NewMemberQuestion, NewServerQuestion
 from console.cluster.text import pluralize
 from console.values.freshness import NOT_READ_YET_REASON
 from console.values.reason import ReasonCode, classify
@@ -28,10 +28,12 @@ PEERS_BY_ROLE = {"member": "members", "app": "servers"}
 def add_preparation_check(snapshot: Snapshot, plan: Plan, role: str, shell_names: Mapping[str, str]) -> Plan:
     """The check replaces those whose failures it explains. Missing permissions alone are only a warning."""
     node = snapshot.find_node(plan.target)
-    machine = snapshot.get_inspection(InspectionRequest.for_host_test(HostTest.MACHINE, plan.target)).verification
+    machine = snapshot.get_inspection(MachineQuestion(plan.target)).verification
     if node is None or (machine and machine.is_passed is False):  # the facts would be those of another host
         return plan
-    inspection = snapshot.get_inspection(InspectionRequest.for_joining(role, node.name))
+    inspection = snapshot.get_inspection(
+        NewServerQuestion(node.name) if role == "app" else NewMemberQuestion(node.name)
+    )
     if role == "member":
         found, explained = _compare_member(snapshot, node, inspection.preparation)
     else:

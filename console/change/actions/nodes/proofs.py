@@ -20,7 +20,7 @@ from console.cluster.snapshot import (
     Snapshot,
     SpareMember,
 )
-from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
+from console.cluster.snapshot.questions import StopQuestion
 from console.cluster.text import join_names, pluralize
 from console.values.bytesize import format_exact_bytes
 from console.values.immutable import Immutable
@@ -49,7 +49,7 @@ class HasServiceState(Immutable, Proof, tag="ServiceIs"):
             return ProofResult(True, message)
         if any(is_outdated(role.age_s, since_s) for role in roles):
             return make_no_data_result(f"from {self.node}")
-        facts = snapshot.get_inspection(InspectionRequest(InspectionTopic.STOP, self.node)).stop
+        facts = snapshot.get_inspection(StopQuestion(self.node)).stop
         if node.roles == ("app",) and facts and facts.process.is_port_elsewhere:
             return ProofResult(True, f"{message}; its health check is answered by another program, which keeps running")
         return ProofResult(False, f"{message}, but {self.node} still answers: check `service` in its [[nodes]] table")

@@ -20,7 +20,7 @@ from console.change.model.plan import Check, Plan, PlanError, Step
 from console.cluster.fault_tolerance.whatif import SafetyGrade, assess_impact
 from console.cluster.snapshot import Admin, Health, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
+from console.cluster.snapshot.questions import ReloadQuestion
 from console.cluster.text import join_names
 from console.cluster.views import BalancerView
 
@@ -123,7 +123,7 @@ def _check_reload(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
 
 
 def _check_configuration(snapshot: Snapshot, name: str) -> Check:
-    inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.RELOAD, name))
+    inspection = snapshot.get_inspection(ReloadQuestion(name))
     problem = inspection.problem
     check = Check(
         name=f"configuration of {name}",
@@ -210,7 +210,7 @@ ACTION = Action(
     effect=Effect.OTHER,
     draft_plan=make_plan,
     find_reversal=None,
-    inspection_topic=InspectionTopic.RELOAD,
+    question_types=(ReloadQuestion,),
     check_resume=_check_resume,
     list_targets=_list_targets,
 )

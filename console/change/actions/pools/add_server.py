@@ -20,7 +20,7 @@ from console.cluster.fault_tolerance.worsening import assess_server_change
 from console.cluster.identity.address import is_ip, join_address, split
 from console.cluster.snapshot import Admin, AppServer, Backend, Health, PoolMember, Snapshot, WrittenLine
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import InspectionRequest
+from console.cluster.snapshot.questions import NewServerQuestion
 from console.cluster.text import format_name_suggestion, join_names
 from console.ports.protocols import AddsServers
 from console.values.duration import Duration
@@ -80,7 +80,7 @@ def _list_peers(snapshot: Snapshot, balancer: str, backend: str) -> list[PoolMem
 
 
 def _get_ip_by_balancer(snapshot: Snapshot, name: str) -> dict[str, str]:
-    return dict(snapshot.get_inspection(InspectionRequest.for_joining("app", name)).ip_by_balancer)
+    return dict(snapshot.get_inspection(NewServerQuestion(name)).ip_by_balancer)
 
 
 def list_backend_notes(snapshot: Snapshot, entries: tuple[ServerSpec, ...], *, persists: bool) -> tuple[str, ...]:
@@ -243,6 +243,7 @@ ACTION = Action(
     tier="app",
     effect=Effect.ADD,
     new_node_role="app",
+    question_types=(NewServerQuestion,),
     draft_plan=skip_down_balancers(make_plan),
     find_reversal=_find_reversal,
     capabilities=(AddsServers,),

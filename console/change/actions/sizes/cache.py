@@ -7,7 +7,8 @@ from console.change.actions.sizes.proofs import HasCacheSize, HasStoredCacheSize
 from console.change.model.plan import Check, Step
 from console.cluster.sizing import compute_default_cache_bytes, compute_max_cache_bytes
 from console.cluster.snapshot import Health, Member, Node, Size, Snapshot
-from console.cluster.snapshot.inspection import CacheFacts, InspectionRequest, InspectionTopic
+from console.cluster.snapshot.inspection import CacheFacts
+from console.cluster.snapshot.questions import CacheQuestion
 from console.values.bytesize import format_exact_bytes
 from console.values.immutable import Immutable
 
@@ -38,7 +39,7 @@ def needs_separate_cache_resize(snapshot: Snapshot, node: Node) -> bool:
 
 def find_cache_bytes(snapshot: Snapshot, name: str) -> int | None:
     """The cache of a running member."""
-    if facts := snapshot.get_inspection(InspectionRequest(InspectionTopic.CACHE, name)).cache:
+    if facts := snapshot.get_inspection(CacheQuestion(name)).cache:
         return facts.size_bytes
     member = snapshot.find_member(name)
     return member.cache_bytes if member else None
@@ -50,7 +51,7 @@ def plan_cache_resize(snapshot: Snapshot, node: Node, wanted: Size) -> CacheChan
     new_bytes = wanted.cache_bytes or (wanted.memory_bytes and compute_default_cache_bytes(wanted.memory_bytes))
     if member is None or not new_bytes:
         return CacheChange()
-    inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.CACHE, node.name))
+    inspection = snapshot.get_inspection(CacheQuestion(node.name))
     facts = inspection.cache
     old_bytes = find_cache_bytes(snapshot, node.name)
     is_stored = (

@@ -11,7 +11,7 @@ from console.change.model.plan import Check, PlanError, Step
 from console.cluster.sizing import GIB, MIB
 from console.cluster.snapshot import Health, Node, Snapshot
 from console.cluster.snapshot.disk import DiskFacts, LayerKind, LayerSize
-from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
+from console.cluster.snapshot.questions import DiskQuestion
 from console.values.bytesize import format_bytes, format_exact_bytes
 from console.values.immutable import Immutable
 
@@ -52,7 +52,7 @@ def plan_disk_resize(snapshot: Snapshot, node: Node, size_bytes: int) -> DiskCha
                 ),
             )
         )
-    inspection = snapshot.get_inspection(InspectionRequest(InspectionTopic.DISK, node.name))
+    inspection = snapshot.get_inspection(DiskQuestion(node.name))
     if (facts := inspection.disk) is None:
         return DiskChange((check_inspection_succeeded(inspection, ""),))
     targets = _compute_targets(facts, size_bytes)
@@ -69,7 +69,7 @@ def plan_disk_resize(snapshot: Snapshot, node: Node, size_bytes: int) -> DiskCha
 
 def read_current_disk_size(snapshot: Snapshot, name: str) -> CurrentParameterValue:
     """The field starts empty, because even the current size can enlarge a partition."""
-    facts = snapshot.get_inspection(InspectionRequest(InspectionTopic.DISK, name)).disk
+    facts = snapshot.get_inspection(DiskQuestion(name)).disk
     if facts is None:
         return CurrentParameterValue(value="", range_hint="can only grow", display_text="unknown")
     hint = f"{format_bytes(facts.used_bytes)} in use; can only grow"

@@ -4,7 +4,8 @@ from console.change.model.evaluation import InspectionProofMixin
 from console.change.model.proof import Proof, ProofResult, is_outdated, make_no_data_result
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.disk import DiskFacts, Layer
-from console.cluster.snapshot.inspection import CacheFacts, InspectionRequest, InspectionTopic
+from console.cluster.snapshot.inspection import CacheFacts
+from console.cluster.snapshot.questions import CacheQuestion, DiskQuestion, Question
 from console.values.bytesize import format_bytes, format_exact_bytes
 from console.values.immutable import Immutable
 
@@ -12,7 +13,7 @@ from console.values.immutable import Immutable
 class HasCacheSize(Immutable, InspectionProofMixin, Proof, tag="HasCache"):
     """A running member reports this cache."""
 
-    topic = InspectionTopic.CACHE
+    question_type = CacheQuestion
     member: str
     size_bytes: int
 
@@ -28,7 +29,7 @@ class HasCacheSize(Immutable, InspectionProofMixin, Proof, tag="HasCache"):
 class HasStoredCacheSize(Immutable, InspectionProofMixin, Proof, tag="HasStoredCache"):
     """The configuration file of a member has this cache; None: it has none."""
 
-    topic = InspectionTopic.CACHE
+    question_type = CacheQuestion
     member: str
     size_bytes: int | None
 
@@ -73,8 +74,8 @@ class HasLayerSize(Immutable, InspectionProofMixin, Proof, tag="HasLayerSize"):
     min_bytes: int
 
     @property
-    def inspection_request(self) -> InspectionRequest:
-        return InspectionRequest(InspectionTopic.DISK, self.node)
+    def question(self) -> Question:
+        return DiskQuestion(self.node)
 
     @property
     def description(self) -> str:

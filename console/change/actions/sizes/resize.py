@@ -34,7 +34,7 @@ from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_i
 from console.cluster.sizing import MIB, compute_default_cache_bytes, compute_max_cache_bytes
 from console.cluster.snapshot import Node, ServiceState, Size, Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import InspectionRequest, InspectionTopic
+from console.cluster.snapshot.questions import CacheQuestion, DiskQuestion
 from console.values.bytesize import ByteSize, format_bytes, format_exact_bytes
 
 
@@ -309,7 +309,7 @@ def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     node = before.find_node(plan.target)
     size = (node.size if node else None) or Size()
     previous = {"memory": size.memory_bytes, "cpus": size.cpus, "cache": size.cache_bytes, "workers": size.workers}
-    cache = before.get_inspection(InspectionRequest(InspectionTopic.CACHE, plan.target)).cache
+    cache = before.get_inspection(CacheQuestion(plan.target)).cache
     if size.cache_bytes is None and cache and not cache.resize_problem:
         previous["cache"] = cache.size_bytes
     given = {name for name in previous if plan.parameters.get(name)}
@@ -328,7 +328,7 @@ ACTION = Action(
     draft_plan=skip_down_balancers(plan_elections(make_plan)),
     find_reversal=_find_reversal,
     check_resume=_check_resume,
-    inspection_topic=InspectionTopic.SIZE,
+    question_types=(CacheQuestion, DiskQuestion),
     parameters=PARAMETERS,
     read_current_values=read_current_values,
     list_targets=lambda snapshot: tuple(

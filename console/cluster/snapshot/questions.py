@@ -1,0 +1,151 @@
+"""What an inspection can ask: one type for each question, with the maximum age of its answer.
+
+Plugins and shared runs get a question as an `InspectionRequest`, the form that released versions can read.
+"""
+
+from typing import ClassVar
+
+from msgspec.structs import replace
+
+from console.cluster.snapshot.database_access import AccessQuery
+from console.cluster.snapshot.inspection import HostTest, InspectionRequest, InspectionTopic
+from console.values.immutable import Immutable
+
+
+class Question(Immutable):
+    """Something that is read only while a plan or a proof needs it."""
+
+    node: str = ""
+    """Empty for the whole cluster."""
+
+    max_age_s: ClassVar[float] = 5.0
+    """A plan or a dry run asks again after this time. A run always asks again, once it has the lease."""
+    topic: ClassVar[InspectionTopic] = InspectionTopic.STOP
+    """Released versions cannot read new topics, so all later questions are stored with this one."""
+    host_test: ClassVar[HostTest | None] = None
+
+    @property
+    def request(self) -> InspectionRequest:
+        return InspectionRequest(self.topic, self.node, host_test=self.host_test)
+
+
+class StopQuestion(Question):
+    """Does the service run this node, and would it start again?"""
+
+
+class StartQuestion(Question):
+    """Do the programs of the node accept the files that they are about to load?"""
+
+    host_test = HostTest.CONFIGURATION
+
+
+class MachineQuestion(Question):
+    """Does the shell of the node lead to its own machine?"""
+
+    host_test: ClassVar[HostTest] = HostTest.MACHINE
+    max_age_s = 15.0
+
+
+class BalancerMachineQuestion(MachineQuestion):
+    """The same for the shell through which a load balancer gets its commands."""
+
+    host_test = HostTest.BALANCER_MACHINE
+
+
+class InstallationMachineQuestion(MachineQuestion):
+    """The same, but only if the files of the application are read there."""
+
+    host_test = HostTest.INSTALLATION_MACHINE
+
+
+class AccessQuestion(Question):
+    """How do the application servers reach the replica set?"""
+
+    query: AccessQuery = AccessQuery()
+
+    @property
+    def request(self) -> InspectionRequest:
+        return replace(super().request, access_query=self.query)
+
+
+class NewServerQuestion(Question):
+    """Which address does each load balancer find for the name of a new server?"""
+
+    @property
+    def request(self) -> InspectionRequest:
+        return replace(super().request, joining_role="app")
+
+
+class NewMemberQuestion(Question):
+    """What does a new member lack, compared with its peers?"""
+
+    @property
+    def request(self) -> InspectionRequest:
+        return replace(super().request, joining_role="member")
+
+
+class ReloadQuestion(Question):
+    """Can a load balancer load its configuration?"""
+
+    topic = InspectionTopic.RELOAD
+
+
+class DiskQuestion(Question):
+    """Which layers are below the data of the node, and can they grow?"""
+
+    topic = InspectionTopic.DISK
+
+
+class DataQuestion(Question):
+    """What is in the data directory of a member?"""
+
+    path: str = ""
+    """The directory that a plan has identified, to read it while the member is stopped."""
+
+    topic = InspectionTopic.DATA
+
+    @property
+    def request(self) -> InspectionRequest:
+        return replace(super().request, path=self.path)
+
+
+class OplogQuestion(Question):
+    """Which limits does the oplog of a member have?"""
+
+    topic = InspectionTopic.OPLOG
+
+
+class CacheQuestion(Question):
+    """Which size does the cache of a member have, now and in its configuration file?"""
+
+    topic = InspectionTopic.CACHE
+
+
+class CertificateQuestion(Question):
+    """Which certificate does a member serve, and which one is in its file?"""
+
+    topic = InspectionTopic.CERTIFICATE
+
+
+class OperationQuestion(Question):
+    """Does this operation of a client still run?"""
+
+    operation_id: str = ""
+
+    topic = InspectionTopic.OPERATION
+
+    @property
+    def request(self) -> InspectionRequest:
+        return replace(super().request, operation=self.operation_id)
+
+
+class BackupLockQuestion(Question):
+    """Is a member locked for a backup?"""
+
+    topic = InspectionTopic.BACKUP_LOCK
+
+
+class CompatibilityQuestion(Question):
+    """May the operator change the feature compatibility version?"""
+
+    topic = InspectionTopic.COMPATIBILITY

@@ -1,0 +1,62 @@
+"""The reader for each type of question."""
+
+from collections.abc import Awaitable, Callable, Sequence
+from typing import Any
+
+from console.cluster.layout import NodeLine
+from console.cluster.snapshot import Snapshot, questions
+from console.cluster.snapshot.inspection import Inspection
+from console.inspection.balancer_reload import BalancerReloader
+from console.inspection.database_access import read_database_access
+from console.inspection.join_inspection import JoinInspector
+from console.inspection.stop_inspection import StopInspector
+from console.instances.plugin_instances import PluginInstances
+from console.ports.protocols import InspectsMembers, Refused
+from console.ports.protocols.declaration import UNSUPPORTED_REASON
+
+
+class InspectionReaders:
+    """For one version of the cluster file."""
+
+    def __init__(
+        self,
+        plugins: PluginInstances,
+        nodes: Sequence[NodeLine],
+        get_snapshot: Callable[[], Snapshot],
+        read_installations: Callable[[], Awaitable[None]],
+    ) -> None:
+        self._plugins = plugins
+        self._get_snapshot = get_snapshot
+        hosts = StopInspector(plugins, nodes, get_snapshot)
+        joins = JoinInspector(plugins, get_snapshot, read_installations)
+        self._reader_by_type: dict[type[questions.Question], Callable[[Any], Awaitable[Inspection]]] = {
+            questions.StopQuestion: hosts.inspect_stop,
+            questions.StartQuestion: hosts.inspect_start,
+            questions.MachineQuestion: hosts.inspect_machine,
+            questions.BalancerMachineQuestion: hosts.inspect_machine,
+            questions.InstallationMachineQuestion: hosts.inspect_machine,
+            questions.AccessQuestion: self._inspect_access,
+            questions.NewServerQuestion: joins.inspect_server,
+            questions.NewMemberQuestion: joins.inspect_member,
+            questions.ReloadQuestion: BalancerReloader(plugins).inspect,
+            questions.DiskQuestion: self._inspect_disk,
+        }
+        """The plugin of the replica set answers all others."""
+
+    async def read(self, question: questions.Question) -> Inspection:
+        """Raises Refused, or any error of a plugin."""
+        return await self._reader_by_type.get(type(question), self._inspect_member)(question)
+
+    async def _inspect_access(self, question: questions.AccessQuestion) -> Inspection:
+        answers = await read_database_access(self._plugins, self._get_snapshot(), question.query)
+        return Inspection(request=question.request, database_access=answers)
+
+    async def _inspect_disk(self, question: questions.DiskQuestion) -> Inspection:
+        if (disk := self._plugins.disk_plugins.get(question.node)) is None:
+            raise Refused(UNSUPPORTED_REASON)
+        return Inspection(request=question.request, disk=await disk.read_layers())
+
+    async def _inspect_member(self, question: questions.Question) -> Inspection:
+        if not isinstance(replica_set := self._plugins.replica_set, InspectsMembers):
+            raise Refused(UNSUPPORTED_REASON)
+        return await replica_set.inspect(question.request)
