@@ -35,6 +35,7 @@ class StandbySource(PolledSource):
         addresses = {node.name: node.address for node in store.layout.nodes}
         self.prober = StandbyProber(plugins, addresses, self._count_reply)
         self._store = store
+        self._is_incomplete = False
         self._get_snapshot = get_snapshot
         if self.prober.has_work:
             store.expect_standby_results()
@@ -44,15 +45,18 @@ class StandbySource(PolledSource):
         return "the standbys"
 
     def get_interval_s(self, *, is_needed_by_plan: bool) -> float:
-        """A fault is read more often too, so that its finding ends soon after the repair."""
+        """A fault, or a load balancer that could not be tested, is read more often too, to notice its repair soon."""
         if is_needed_by_plan:
             return min(self.pace.min_interval_s, MAX_ATTENTIVE_INTERVAL_S)
-        return self.pace.min_interval_s if self.prober.faulty_nodes else self.pace.interval_s
+        is_in_doubt = self.prober.faulty_nodes or self._is_incomplete
+        return self.pace.min_interval_s if is_in_doubt else self.pace.interval_s
 
     async def _probe(self) -> StandbysView:
         balancers = await wait_until(lambda: self._get_snapshot().balancers, FIRST_READ_TIMEOUT_S, holds=_are_read)
         hosts = [b.failover for b in balancers if b.failover and b.health is Health.UP]
-        return StandbysView(results=tuple(await self.prober.probe(hosts)))
+        results = tuple(await self.prober.probe(hosts))
+        self._is_incomplete = len(results) < sum(balancer.failover is not None for balancer in balancers)
+        return StandbysView(results=results)
 
     def _count_reply(self, balancer: str, reply: ProbeReply) -> None:
         self._store.add_own_requests(balancer, count_answer(reply), time.monotonic())

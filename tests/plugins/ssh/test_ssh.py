@@ -203,7 +203,7 @@ async def test_a_host_that_allows_no_session_says_so(network: Network) -> None:
     server = await network.server(most_sessions=0)
     network.know(server)
     network.alias("db1", server.port)
-    with pytest.raises(ShellError, match="db1: cannot run true: open failed"):
+    with pytest.raises(ShellError, match=r"db1: true was not started: sshd refuses every session: .*MaxSessions"):
         await network.shells().on("db1").run(["true"])
 
 
