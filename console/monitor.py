@@ -22,6 +22,7 @@ from console.cluster.sizing import Sizing
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.activity import Activity
 from console.cluster.snapshot.evidence import HostFact
+from console.cluster.snapshot.questions import ExtraReads
 from console.config.clusterfile import ClusterFile, WatchTable
 from console.config.node_names import complete_node_name
 from console.error_log import start_error_log
@@ -191,9 +192,9 @@ class Monitor:
         if supports(self.plugins.replica_set, ProbesWrites):
             self.plugins.replica_set.start_write_probe()
 
-    async def refresh(self, *nodes: str, for_plan: bool = False) -> Snapshot:
+    async def refresh(self, *nodes: str, extras: ExtraReads = ExtraReads.ALL) -> Snapshot:
         """Read every source again, within the deadlines; also services and sizes of these nodes."""
-        await run_together(self.poller.refresh_with_rates(nodes, for_plan=for_plan), self.team.refresh())
+        await run_together(self.poller.refresh_with_rates(nodes, extras=extras), self.team.refresh())
         snapshot = self.snapshot
         self._changes = self._changes or ChangeTracker(snapshot)
         if self.recorder:

@@ -165,8 +165,9 @@ class FileReloader:
         unused = await asyncio.to_thread(PluginInstances.from_file, file)
         plugins = unused
         try:
-            async with Poller(plugins, store, file.table.watch) as first_read:
-                await first_read.refresh()
+            if session.poller.has_been_refreshed:  # otherwise the first read of the session is still to come
+                async with Poller(plugins, store, file.table.watch) as first_read:
+                    await first_read.refresh()
             async with session.poller.pause():
                 if session.is_busy:
                     return False

@@ -218,7 +218,7 @@ class Session(Monitor):
         """Read everything that a plan of this action needs. Raises PlanError for an unknown action."""
         declared = find_action(action)
         own = declared.list_questions(target, parameters)
-        await run_together(self.poller.inspect(*own), self.refresh(target, for_plan=True))
+        await run_together(self.poller.inspect(*own), self.refresh(target, extras=declared.extra_reads))
         snapshot = self.snapshot
         try:
             draft = declared.make_plan(snapshot, target, declared.parse_parameters(parameters or {}))
@@ -226,13 +226,13 @@ class Session(Monitor):
             return snapshot
         further = [question for question in list_questions(draft) if question not in own]
         if further or own:
-            self.poller.record_planning(target)  # the reads that this requests are the following ones
-            await self.poller.inspect_and_refresh(*further, nodes=(target,))
+            self.poller.record_planning(target, declared.extra_reads, was_read=True)
+            await self.poller.inspect_and_refresh(*further, nodes=(target,), extras=declared.extra_reads)
         return self.snapshot
 
     def make_plan(self, action: str, target: str, parameters: Mapping[str, ParameterValue] | None = None) -> Plan:
         """What an action would do in the current state, without network access. Raises PlanError."""
-        self.poller.record_planning(target)
+        self.poller.record_planning(target, find_action(action).extra_reads)
         return self.plan_on_snapshot(self.snapshot, action, target, parameters or {})
 
     async def wait_for_plan(self, action: str, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:

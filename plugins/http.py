@@ -12,6 +12,7 @@ from urllib.parse import quote
 import msgspec
 
 from console import api
+from plugins._shared.closing import CLOSED_REASON
 from plugins._shared.http.error_text import find_error_text
 from plugins._shared.http.settings import (
     MAX_BODY_BYTES,
@@ -76,6 +77,7 @@ class HealthCheckClient:
         if self._tls and self._fingerprints:
             self._tls.check_hostname = False
             self._tls.verify_mode = ssl.CERT_NONE
+        self.is_closed = False
         self._sends_plain_secrets = has_secrets and not self._tls
         self._plain_ports: set[tuple[str, int]] = set()
         """The addresses and ports that are known to have no TLS."""
@@ -96,6 +98,8 @@ class HealthCheckClient:
 
         With `connect_to`, that host gets the request, and must have a certificate for the same name.
         """
+        if self.is_closed:
+            raise RequestError(CLOSED_REASON, api.Health.UNKNOWN, sent=False)
         settings = self._settings
         default_port = 443 if self._tls else 80
         port = port or settings.port or default_port
@@ -187,8 +191,8 @@ class HttpHealthCheck(ABC):
 
         return (await fetch_raw_document(f"{title} ({entry.address})", fetch_text, (RequestError,)),)
 
-    async def close(self) -> None:  # noqa: B027
-        """Nothing to close: every check has its own connection."""
+    async def close(self) -> None:
+        self._client.is_closed = True
 
 
 class HTTP(HttpHealthCheck):

@@ -14,6 +14,7 @@ from urllib.parse import urlsplit
 import msgspec
 
 from console.api import Context, CopiedRecord, NotKept
+from plugins._shared.closing import CLOSED_REASON
 from plugins._shared.text import format_rfc3339
 
 DEFAULT_PORT = 514
@@ -70,8 +71,11 @@ class Syslog:
 
     def __init__(self, settings: Settings, context: Context) -> None:
         self._settings = settings
+        self._is_closed = False
 
     async def keep(self, records: Sequence[CopiedRecord]) -> None:
+        if self._is_closed:
+            raise NotKept(CLOSED_REASON)
         try:
             await asyncio.to_thread(self._send, records)
         except (OSError, ValueError) as error:  # ValueError: an invalid host name or port
@@ -79,7 +83,7 @@ class Syslog:
             raise NotKept(f"cannot send to {self._settings.address}: {reason}") from None
 
     async def close(self) -> None:
-        """Nothing to close."""
+        self._is_closed = True
 
     def _send(self, records: Sequence[CopiedRecord]) -> None:
         settings = self._settings

@@ -7,6 +7,7 @@ from contextlib import suppress
 import msgspec
 
 from console.api import Context, Health, HealthView, open_connection
+from plugins._shared.closing import CLOSED_REASON
 from plugins._shared.http.settings import RequestError
 from plugins._shared.tunnel import fail_on_tunnel_loss
 from plugins.http import convert_connection_errors, make_failed_health_view
@@ -30,8 +31,11 @@ class TCP:
     def __init__(self, settings: Settings, context: Context) -> None:
         self._settings = settings
         self._tunnel = context.tunnel
+        self._is_closed = False
 
     async def look(self, server: str, address: str, port: int | None) -> HealthView:
+        if self._is_closed:
+            return HealthView(server=server, health=Health.UNKNOWN, reason=CLOSED_REASON)
         port = port or self._settings.port
         deadline_s = self._settings.deadline_s
         try:
@@ -48,7 +52,7 @@ class TCP:
         return HealthView(server=server, health=Health.UP, latency_ms=latency_ms)
 
     async def close(self) -> None:
-        """Nothing to close."""
+        self._is_closed = True
 
 
 PROVIDES = {"health": TCP}

@@ -11,6 +11,7 @@ import pytest
 
 from console.instances.plugin_instances import PluginInstances
 
+CLOSING_TIMEOUT_S = 60.0
 SOURCE_FOLDERS = tuple(str(Path(__file__).parents[1] / name) for name in ("console", "plugins"))
 
 
@@ -19,9 +20,10 @@ def list_own_tasks(loop: asyncio.AbstractEventLoop) -> list[str]:
     return [repr(task) for task, frame in frames if frame.f_code.co_filename.startswith(SOURCE_FOLDERS)]
 
 
-def is_screen_closing(loop: asyncio.AbstractEventLoop) -> bool:
-    """The full-screen console has its session in a worker, for whose end Textual does not wait."""
-    return any(task.get_coro().__qualname__ == "Worker._run" for task in asyncio.all_tasks(loop))
+def wait_for_screen(loop: asyncio.AbstractEventLoop) -> None:
+    """The full-screen console closes its session in a worker, for whose end Textual does not wait."""
+    if workers := [task for task in asyncio.all_tasks(loop) if task.get_coro().__qualname__ == "Worker._run"]:
+        loop.run_until_complete(asyncio.wait(workers, timeout=CLOSING_TIMEOUT_S))
 
 
 @pytest.fixture(autouse=True)
@@ -36,7 +38,8 @@ def _forbid_leftover_tasks() -> Iterator[None]:
         await close_plugins(plugins)
 
     def note_tasks(loop: asyncio.AbstractEventLoop) -> None:
-        if loop in loops_with_session and not is_screen_closing(loop):
+        if loop in loops_with_session:
+            wait_for_screen(loop)
             leftovers.extend(list_own_tasks(loop))
         cancel_all_tasks(loop)
 

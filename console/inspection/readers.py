@@ -57,6 +57,7 @@ class InspectionReaders:
         return Inspection(request=question.request, disk=await disk.read_layers())
 
     async def _inspect_member(self, question: questions.Question) -> Inspection:
-        if not isinstance(replica_set := self._plugins.replica_set, InspectsMembers):
+        replica_set: object = self._plugins.replica_set
+        if not isinstance(replica_set, InspectsMembers):
             raise Refused(UNSUPPORTED_REASON)
         return await replica_set.inspect(question.request)

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from console.cluster.snapshot import Health, PoolMember, Snapshot
+from console.cluster.snapshot.questions import ExtraReads
 
 PLANNING_IDLE_AFTER_S = 5.0
 """A plan on screen is made again with each new state; this long after the last time, it has been closed."""
@@ -16,16 +17,16 @@ class ActivityTracker:
     """What running changes, plans on screen and the operator depend on."""
 
     def __init__(self) -> None:
-        self._changing_nodes: list[str] = []
-        self._planned_s: dict[str, float] = {}
-        """When a plan for each node was last made."""
+        self._changes: list[tuple[str, ExtraReads]] = []
+        self._planned_s: dict[tuple[str, ExtraReads], float] = {}
+        """When a plan for each node, with these needs, was last made."""
         self._last_plan_s = float("-inf")
         self._last_activity_s = time.monotonic()
         """When the cluster last changed or had a critical finding, or an operator last used the console."""
 
     @property
     def is_change_running(self) -> bool:
-        return bool(self._changing_nodes)
+        return bool(self._changes)
 
     @property
     def is_changing_or_planning(self) -> bool:
@@ -40,24 +41,26 @@ class ActivityTracker:
         """Note that the cluster has changed or has a critical finding, or that an operator uses the console."""
         self._last_activity_s = time.monotonic()
 
-    def is_changing_node(self, node: str) -> bool:
-        return node in self._changing_nodes
+    def is_changing_node(self, node: str, needed: ExtraReads = ExtraReads.NONE) -> bool:
+        return any(name == node and needed in extras for name, extras in self._changes)
 
-    def is_planning(self, node: str) -> bool:
-        return time.monotonic() - self._planned_s.get(node, float("-inf")) < PLANNING_IDLE_AFTER_S
+    def is_planning(self, node: str, needed: ExtraReads = ExtraReads.NONE) -> bool:
+        since_s = time.monotonic() - PLANNING_IDLE_AFTER_S
+        open_plans = (plan for plan, made_s in self._planned_s.items() if made_s > since_s)
+        return any(name == node and needed in extras for name, extras in open_plans)
 
-    def record_planning(self, node: str) -> None:
-        self._planned_s[node] = time.monotonic()
-        self._last_plan_s = self._planned_s[node]
+    def record_planning(self, node: str, extras: ExtraReads) -> None:
+        self._last_plan_s = time.monotonic()
+        self._planned_s[node, extras] = self._last_plan_s
 
     @contextmanager
-    def track_change(self, node: str) -> Iterator[None]:
+    def track_change(self, node: str, extras: ExtraReads) -> Iterator[None]:
         """Within this block, a change of that node is running."""
-        self._changing_nodes.append(node)
+        self._changes.append((node, extras))
         try:
             yield
         finally:
-            self._changing_nodes.remove(node)
+            self._changes.remove((node, extras))
 
 
 class BalancerCheckTracker:

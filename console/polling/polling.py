@@ -3,10 +3,11 @@
 import asyncio
 import math
 import time
-from collections.abc import AsyncGenerator, AsyncIterator, Collection, Iterable, Iterator, Mapping
+from collections.abc import AsyncGenerator, AsyncIterator, Collection, Coroutine, Iterable, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager, suppress
 from datetime import UTC, datetime
 from functools import partial
+from typing import Any
 
 from console.cluster.history.samples import Sample
 from console.cluster.merging.observation_store import ObservationStore
@@ -14,7 +15,7 @@ from console.cluster.merging.pools import get_pool_member_key
 from console.cluster.observed import get_source_key, is_access_denied, is_unanswered
 from console.cluster.service.visibility import is_only_write_probe_late
 from console.cluster.snapshot import Health, Severity, Snapshot
-from console.cluster.snapshot.questions import Question
+from console.cluster.snapshot.questions import ExtraReads, Question
 from console.cluster.views import BalancerView, HealthView, LeaseView, MemberView, View
 from console.config.clusterfile import WatchTable
 from console.inspection.dns import list_hosts_to_resolve, resolve_hosts
@@ -80,6 +81,7 @@ class Poller:
         self._stalls = StallDetector()
         self._set_sources(plugins, intervals)
         self._requests_fail = False
+        self.has_been_refreshed = False
         self._first_read_s: float | None = None
         self._tasks = TaskOwner()
         self._view_stored = asyncio.Event()
@@ -123,7 +125,7 @@ class Poller:
             source.last_read_s = float("inf")  # nobody waits for it any longer
         self._store.switch_layout(first_read)
         self._set_sources(plugins, intervals)
-        self._read_planned_nodes()
+        self._read_planned_nodes(ExtraReads.ALL)
         self._state_changed.set()
 
     def _set_sources(self, plugins: PluginInstances, intervals: WatchTable) -> None:
@@ -255,14 +257,14 @@ class Poller:
         return True
 
     async def refresh(
-        self, *, background: bool = True, nodes: Collection[str] = (), for_plan: bool = False
+        self, *, background: bool = True, nodes: Collection[str] = (), extras: ExtraReads = ExtraReads.ALL
     ) -> Snapshot:
         """Read every source again, within REFRESH_TIMEOUT_S.
 
         Services and sizes are read only for the given nodes, because each read is a command on the host.
         """
         due = [s for s in self._sources if (s.node in nodes if s.node else background or not s.background)]
-        due = [s for s in due if s.is_used_by_plans or not for_plan]
+        due = [s for s in due if s.extra_read in extras]
         # Files change rarely, and runbooks refresh twice a second.
         due = [
             s for s in due if not s.installation_reader_node or s.installation_reader_node in nodes or s.last_read_s < 0
@@ -271,8 +273,11 @@ class Poller:
         if self._standbys.prober.has_work and self.plugins.failover_plugins.keys() & nodes:
             due.append(self._standbys)
         sources = self._sources
+        self.has_been_refreshed = True
         snapshot = await self._read([*due, *self._failover.request_full_reads(nodes)])
-        return snapshot if sources is self._sources else await self.refresh(background=background, nodes=nodes)
+        if sources is not self._sources:
+            return await self.refresh(background=background, nodes=nodes, extras=extras)
+        return snapshot
 
     async def read_installations(self) -> None:
         """Read the files of all application servers again."""
@@ -284,27 +289,36 @@ class Poller:
             await self._read([s for s in self._sources if s.provides_balancer_counters and s.last_read_s < 0])
             await self.inspector.read_all(questions)
 
-    async def inspect_and_refresh(self, *questions: Question | None, nodes: Collection[str] = ()) -> Snapshot:
+    async def inspect_and_refresh(
+        self,
+        *questions: Question | None,
+        nodes: Collection[str] = (),
+        extras: ExtraReads = ExtraReads.ALL,
+        other_reads: Iterable[Coroutine[Any, Any, None]] = (),
+    ) -> Snapshot:
         """Read inspections and states side by side, with results as recent as if one had followed the other.
 
-        The inspections are repeated if they began with outdated states. The states are always the last read to end.
+        The inspections are repeated if they began with outdated states. The states are read again if they have had to
+        wait for the rest for longer than a running change waits between two reads of the members.
         """
         assumed = _summarize_states(self.snapshot())
-        async with TaskOwner() as tasks:
-            inspecting = tasks.start("inspecting hosts", self.inspector.read_all(questions))
-            snapshot = await self.refresh(background=False, nodes=nodes)
-            is_refresh_last = inspecting.done()
-            await inspecting
+
+        async def read_states() -> float:
+            await self.refresh(background=False, nodes=nodes, extras=extras)
+            return time.monotonic()
+
+        read_s, _ = await run_together(read_states(), run_together(self.inspector.read_all(questions), *other_reads))
+        snapshot = self.snapshot()
         if any(questions) and _summarize_states(snapshot) != assumed:
             await self.inspector.read_all(questions)
-        elif is_refresh_last:
+        elif time.monotonic() - read_s < MEMBER_POLL_INTERVAL_S:
             return snapshot
-        return await self.refresh(background=False, nodes=nodes)
+        return await self.refresh(background=False, nodes=nodes, extras=extras)
 
     def request_proof_reads(self, node: str) -> None:
         """After an operation on this node, read what may show its effect, without waiting for the next interval."""
         for source in self._sources:
-            if source.provides_balancer_counters or node in filter(None, (source.node, source.server)):
+            if source.provides_balancer_counters or self._is_needed_by_change(source):
                 source.request_read()
         if self.snapshot().find_app_server(node) is None:
             self._members_requested.set()
@@ -314,10 +328,10 @@ class Poller:
         """Up to which second of the monotonic clock the totals include the requests of every load balancer."""
         return min(map(self._store.get_counted_until_s, self.plugins.balancers), default=math.inf)
 
-    async def refresh_with_rates(self, nodes: Collection[str] = (), *, for_plan: bool = False) -> Snapshot:
+    async def refresh_with_rates(self, nodes: Collection[str] = (), *, extras: ExtraReads = ExtraReads.ALL) -> Snapshot:
         """Read every source; in the first seconds, repeat that until the state of the service is known."""
         read_s = time.monotonic()
-        snapshot = await self.refresh(nodes=nodes, for_plan=for_plan)
+        snapshot = await self.refresh(nodes=nodes, extras=extras)
         self._first_read_s = self._first_read_s or time.monotonic()
         repeated = [s for s in self._sources if s in self._probes or not (s.background or s.node)]
         while (
@@ -342,44 +356,51 @@ class Poller:
                 await run_together(self._read_members(), self._wait_for_reads(start_s, due))
         return await self._resolve_snapshot()
 
-    def record_planning(self, node: str) -> None:
+    def record_planning(self, node: str, extras: ExtraReads = ExtraReads.ALL, *, was_read: bool = False) -> None:
         """Note that a change of that node is being planned: read what the plan relies on now, and then often."""
-        is_new = not self._activity.is_planning(node)
-        self._activity.record_planning(node)
+        is_new = not self._activity.is_planning(node, extras)
+        self._activity.record_planning(node, extras)
         self._activated.set()
         if is_new:
-            self._read_planned_nodes()
+            if not was_read:
+                self._read_planned_nodes(extras)
             self._reschedule()
 
-    def _read_planned_nodes(self) -> None:
+    def _read_planned_nodes(self, extras: ExtraReads) -> None:
         """Services, sizes and files are read rarely, so a console that has been open for long has old ones."""
         for source in self._sources:
             node = source.node or source.installation_reader_node
-            if (node and self._activity.is_planning(node)) or source.has_old_balancer_configuration:
+            is_due = (node and self._activity.is_planning(node)) or source.has_old_balancer_configuration
+            if is_due and source.extra_read in extras:
                 source.request_read()
         if self._failover.is_needed_by_plan:
             self._standbys.request_read()
 
     @contextmanager
-    def poll_fast(self, node: str) -> Iterator[None]:
+    def poll_fast(self, node: str, extras: ExtraReads) -> Iterator[None]:
         """Within this block, read often what the proof of a change of that node may need."""
-        with self._activity.track_change(node):
+        with self._activity.track_change(node, extras):
             self._activated.set()
             self._reschedule()
             yield
+
+    def _is_needed_by_change(self, source: PolledSource) -> bool:
+        node = source.node or source.server
+        return bool(node) and self._activity.is_changing_node(node, source.extra_read)
 
     def _get_interval_s(self, source: PolledSource) -> float:
         """How often a source is read at present."""
         activity = self._activity
         pace = source.pace
-        changed = activity.is_changing_node(source.node or source.server)
+        changed = self._is_needed_by_change(source)
         if source is self._standbys:
             return self._standbys.get_interval_s(is_needed_by_plan=self._failover.is_needed_by_plan)
         if source in self._failover.sources and self._failover.is_any_node_being_changed:
             return CHANGED_NODE_POLL_INTERVAL_S
         if source.node:
             fast_s = CHANGED_NODE_POLL_INTERVAL_S if changed else pace.min_interval_s
-            return min(pace.min_interval_s, fast_s) if changed or activity.is_planning(source.node) else pace.interval_s
+            is_planned = activity.is_planning(source.node, source.extra_read)
+            return min(pace.min_interval_s, fast_s) if changed or is_planned else pace.interval_s
         if activity.is_change_running and not source.background and (changed or not source.server):
             return min(pace.min_interval_s, FAST_POLL_INTERVAL_S)
         if self._requests_fail and source.phase is not None:  # to time the end of the interruption

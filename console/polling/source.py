@@ -16,6 +16,7 @@ from console.cluster.service.requests import has_too_few_answers
 from console.cluster.snapshot import Fault, Health, ServiceState, SpareMember, SuccessState
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.installation import Installation
+from console.cluster.snapshot.questions import ExtraReads
 from console.cluster.views import (
     BalancerView,
     HealthView,
@@ -105,15 +106,21 @@ class PolledSource:
         return isinstance(self._unknown, BalancerView) and not self.background
 
     @property
-    def has_old_balancer_configuration(self) -> bool:
-        """Too old for a new plan: the operator may have edited the file just before."""
-        is_configuration = isinstance(self._unknown, BalancerView) and self.background
-        return is_configuration and time.monotonic() - self.last_read_s >= MAX_CONFIG_AGE_FOR_PLAN_S
+    def extra_read(self) -> ExtraReads:
+        match self._unknown:
+            case SizeView():
+                return ExtraReads.SIZE
+            case BalancerView() if self.background:
+                return ExtraReads.BALANCER_FILES
+            case OldDataView():
+                return ExtraReads.OLD_DATA
+        return ExtraReads.NONE
 
     @property
-    def is_used_by_plans(self) -> bool:
-        """Old data is only reported: a plan that depends on it inspects the data directory."""
-        return not isinstance(self._unknown, OldDataView)
+    def has_old_balancer_configuration(self) -> bool:
+        """Too old for a new plan: the operator may have edited the file just before."""
+        is_old = time.monotonic() - self.last_read_s >= MAX_CONFIG_AGE_FOR_PLAN_S
+        return is_old and self.extra_read is ExtraReads.BALANCER_FILES
 
     @property
     def installation_reader_node(self) -> str:

@@ -6,6 +6,7 @@ import time
 from collections.abc import Sequence
 
 from console.api import Immutable, Shell, run_together
+from plugins._shared.host.facts import ReadError
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.sudo import ANY_PROGRAM, needs_password, read_rules
 
@@ -57,4 +58,10 @@ class LogHost:
 
     async def _read_clock(self) -> None:
         sent_s = time.time()
-        self.clock.measure(await self.commands.read_fact(LocalTime()), sent_s, time.time())
+        try:
+            host_time = await self.commands.read_fact(LocalTime())
+        except ReadError as problem:
+            if self.commands.host_label in str(problem):
+                raise
+            raise ReadError(f"{self.commands.host_label}: {problem}") from None
+        self.clock.measure(host_time, sent_s, time.time())

@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 
 from console import api
 from console.api import Reason, ReasonCode
+from plugins._shared.closing import CLOSED_REASON
 from plugins._shared.host.closed_files import ClosedFiles
 from plugins._shared.host.local import LocalShell
 from plugins._shared.tunnel import fail_on_tunnel_loss
@@ -96,6 +97,7 @@ class RuntimeApi:
         self.shell_name = parts.netloc if parts.scheme == "ssh" else ""
         self.shell: api.Shell | None = None
         self._deadline_s = deadline_s
+        self._is_closed = False
         self._host = parts.hostname or ""
         self._port = parts.port or 0
         self._tunnel = tunnel if parts.scheme == "tcp" else None
@@ -179,10 +181,13 @@ class RuntimeApi:
                 writer.close()  # without waiting: the other side may hang
 
     async def close(self) -> None:
+        self._is_closed = True
         if self._relay:
             await self._relay.close()
 
     async def _open(self) -> tuple[StreamReader, StreamWriter] | SocketRelay:
+        if self._is_closed:
+            raise CommandNotSentError(CLOSED_REASON)
         if self._relay and self._relay.is_running:
             return self._relay
         if shell := self.file_shell:

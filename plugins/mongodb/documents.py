@@ -12,6 +12,8 @@ from .configuration import Document, parse_members
 from .peers import parse_member_state, parse_peers
 from .release import get_end_of_life
 
+PRIMARY_STATE = 1
+SECONDARY_STATE = 2
 NON_MEMBER_REASONS = {
     api.MemberState.REMOVED: "REMOVED: not in the replica set configuration",
     api.MemberState.STARTUP: "STARTUP: no replica set configuration received yet",

@@ -181,6 +181,8 @@ async def _read_write_majority(send_to_primary: CommandSender) -> int:
 async def _list_unready(send_to_primary: CommandSender, followers: Sequence[Follower]) -> list[Follower]:
     """Members that did not report their source twice, or have not applied the Primary's last write in time."""
     before = await run_together(*(follower.read_status() for follower in followers))
+    if all(f.attempts_left == MAX_ATTEMPTS and f.current_source != f.wanted_sync_source for f in followers):
+        return list(followers)  # no switch has to settle
     await asyncio.sleep(SYNC_SOURCE_SETTLE_TIME_S)
     last_write = _get_applied_optime(await send_to_primary({"replSetGetStatus": 1}))
     await asyncio.sleep(CATCH_UP_WAIT_S)

@@ -8,7 +8,6 @@ from msgspec.structs import replace
 
 from console.api import MALFORMED, Health, MemberHistory, PastElection, ReplicaSetHistory
 
-from .client import Client
 from .configuration import Document
 from .documents import find_own_entry
 from .errors import DRIVER_ERRORS, get_error_message
@@ -36,15 +35,14 @@ async def read_history(watches: Iterable[MemberWatcher]) -> ReplicaSetHistory:
     elections: list[PastElection] = []
     try:
         members = tuple(reconstruct_member_histories(statuses))
-        async with watch.use_client() as client:
-            async for last, first in find_term_changes(client):
-                if not view.write_concern or view.write_concern.w != 1:
-                    last = await _read_last_committed(client, source.document, first.term) or last
-                next_term = elections[0].term if elections else None
-                if not (election := reconstruct_election(last, first, next_term, source, statuses)):
-                    problem = "the clocks of the members differ, so earlier elections cannot be dated"
-                    return ReplicaSetHistory(elections=tuple(elections), members=members, incomplete_reason=problem)
-                elections.insert(0, await _extend_to_first_write(client, election, source))
+        async for last, first in find_term_changes(watch):
+            if not view.write_concern or view.write_concern.w != 1:
+                last = await _read_last_committed(watch, source.document, first.term) or last
+            next_term = elections[0].term if elections else None
+            if not (election := reconstruct_election(last, first, next_term, source, statuses)):
+                problem = "the clocks of the members differ, so earlier elections cannot be dated"
+                return ReplicaSetHistory(elections=tuple(elections), members=members, incomplete_reason=problem)
+            elections.insert(0, await _extend_to_first_write(watch, election, source))
     except (BSONError, *DRIVER_ERRORS, *MALFORMED) as error:
         problem = f"the oplog of {view.address} cannot be read: {get_error_message(error)}"
         return ReplicaSetHistory(elections=tuple(elections), members=members, incomplete_reason=problem)
@@ -56,17 +54,17 @@ def _get_metrics(status: Document, term: int | None, role: str = "Candidate") ->
     return metrics if metrics.get("electionTerm") == term else {}
 
 
-async def _read_last_committed(client: Client, status: Document, term: int) -> OplogEntry | None:
+async def _read_last_committed(watch: MemberWatcher, status: Document, term: int) -> OplogEntry | None:
     """A Primary without a majority goes on writing to its oplog for some seconds, but acknowledges nothing."""
     position = _get_metrics(status, term).get("lastCommittedOpTimeAtElection", {}).get("ts")
-    entry = await read_entry(client, position) if position and position.time else None
+    entry = await read_entry(watch, position) if position and position.time else None
     return entry if entry and entry.timestamp == position else None
 
 
-async def _extend_to_first_write(client: Client, election: PastElection, source: TimedStatus) -> PastElection:
+async def _extend_to_first_write(watch: MemberWatcher, election: PastElection, source: TimedStatus) -> PastElection:
     metrics = _get_metrics(source.document, election.term)
     commit = get_first_commit_time_if_slow(metrics)
-    if not commit or not (write := await read_first_write_of_term(client, metrics, commit)):
+    if not commit or not (write := await watch.query(lambda client: read_first_write_of_term(client, metrics, commit))):
         return election
     return replace(election, writes_resumed_at=election.writes_resumed_at + max(timedelta(), write["wall"] - commit))
 

@@ -7,9 +7,10 @@ from typing import Any
 import msgspec
 from pymongo import WriteConcern
 from pymongo.asynchronous.collection import AsyncCollection
-from pymongo.errors import DuplicateKeyError
+from pymongo.errors import ConnectionFailure, DuplicateKeyError
 
 from console.api import Context, CopiedRecord, Forked, NotKept, Permission, Secret, Use
+from plugins._shared.closing import CLOSED_REASON
 
 from . import errors
 from . import uri as uris
@@ -50,6 +51,7 @@ class MongoJournalCopy:
 
     def __init__(self, settings: Settings, context: Context) -> None:
         self._settings = settings
+        self._is_closed = False
         self._client: Client | None = None
         self._tunnel_options = add_tunnel({}, context.tunnel)
         uri = uris.parse(settings.uri)
@@ -82,6 +84,7 @@ class MongoJournalCopy:
         return (make_journal_permission(self._login, self._options, settings.database, settings.collection),)
 
     async def close(self) -> None:
+        self._is_closed = True
         if self._client:
             await self._client.close()
 
@@ -98,6 +101,8 @@ class MongoJournalCopy:
             raise NotKept(_describe_error(error, settings)) from None
 
     def _connect(self, login: Login) -> Client:
+        if self._is_closed:
+            raise ConnectionFailure(CLOSED_REASON)
         credentials: dict[str, Any] = {}
         if login.username:
             credentials = {"username": login.username, "authSource": login.get_auth_database(self._options)}

@@ -10,7 +10,13 @@ from console.api import Connections, MemberState, Rollback
 
 from .client import Client
 from .configuration import Document
-from .documents import compute_oplog_window_s, estimate_full_oplog_window_s, is_writable, parse_write_concern
+from .documents import (
+    SECONDARY_STATE,
+    compute_oplog_window_s,
+    estimate_full_oplog_window_s,
+    is_writable,
+    parse_write_concern,
+)
 from .first_write import measure_commit_ack_delay
 from .log import find_last_rollback
 from .peers import parse_peers
@@ -21,7 +27,6 @@ MeasureFunction = Callable[[Client, MeasurementResults], Awaitable[None]]
 
 OLDEST_FIRST = 1
 NEWEST_FIRST = -1
-SECONDARY_STATE = 2
 FIRST_ROLLBACK_ID = 1
 MAX_COMMIT_POINT_STALL = timedelta(seconds=2.5)
 EXCLUDED_STATUS_SECTIONS = dict.fromkeys(
@@ -40,11 +45,12 @@ def register_measurement(
     max_age_s: float = 10.0,
     is_urgent: Callable[[MeasurementResults], bool] | None = None,
     urgent_interval_s: float = URGENT_MEASURE_INTERVAL_S,
+    depends_on_term: bool = True,
 ) -> Callable[[MeasureFunction], MeasureFunction]:
     """Declare a measurement: it is taken once a minute, and every `urgent_interval_s` while `is_urgent` is true."""
 
     def declare(read: MeasureFunction) -> MeasureFunction:
-        MEASUREMENTS.append(Measurement(read, subject, max_age_s, is_urgent, urgent_interval_s))
+        MEASUREMENTS.append(Measurement(read, subject, max_age_s, is_urgent, urgent_interval_s, depends_on_term))
         return read
 
     return declare
@@ -197,14 +203,14 @@ async def read_rollback(client: Client, results: MeasurementResults) -> None:
         results.update(rollback=logged or results.member.rollback)
 
 
-@register_measurement("feature compatibility version")
+@register_measurement("feature compatibility version", depends_on_term=False)
 async def read_compatibility_version(client: Client, results: MeasurementResults) -> None:
     """The version whose data format the member writes."""
     answer = await client.admin.command({"getParameter": 1, "featureCompatibilityVersion": 1})
     results.update(compatibility=str(answer["featureCompatibilityVersion"]["version"]))
 
 
-@register_measurement("oplog window")
+@register_measurement("oplog window", depends_on_term=False)
 async def read_oplog_window(client: Client, results: MeasurementResults) -> None:
     """The time that the oplog covers now, and once it is full."""
     local = client["local"]
@@ -220,7 +226,7 @@ async def read_oplog_window(client: Client, results: MeasurementResults) -> None
         results.update(oplog_window_s=window_s, oplog_full_s=full_s)
 
 
-@register_measurement("data size and disk")
+@register_measurement("data size and disk", depends_on_term=False)
 async def read_storage_usage(client: Client, results: MeasurementResults) -> None:
     """The size of the replicated databases without indexes, and the fullest file system that holds one of them."""
     listed = await client.admin.command("listDatabases", nameOnly=True)

@@ -3,7 +3,7 @@
 import asyncio
 import time
 from collections.abc import AsyncIterator, Callable, Collection, Coroutine
-from contextlib import asynccontextmanager, nullcontext, suppress
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext, suppress
 from math import inf
 from typing import Any
 
@@ -31,6 +31,8 @@ from console.api import (
 from .client import Client, ClientOptions, Login, ResultT, get_ping_ms, wait_for_event
 from .configuration import Document
 from .documents import (
+    PRIMARY_STATE,
+    SECONDARY_STATE,
     MemberReadings,
     add_problem_to_view,
     get_process_id,
@@ -49,7 +51,7 @@ from .errors import (
 )
 from .kept_client import ConnectionTurns
 from .measurements import MEASUREMENTS
-from .member_reader import PRIMARY_STATE, SECONDARY_STATE, MemberReader
+from .member_reader import MemberReader
 from .release import describe_unsupported_version
 from .rights import AllowedChanges
 from .roles import format_monitor_grant
@@ -86,13 +88,15 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         self._tunnel = get_tunnel(options)
         self._calls = TaskOwner()
         self._turns = ConnectionTurns(1)
+        """For a few commands each, so that nobody waits for a complete read."""
+        self._read_turns = ConnectionTurns(1)
         self._complete_read_s = -inf
         """When the latest complete read that has ended began."""
         self._pace = AdaptiveInterval(interval_s, interval_s * BACKOFF_FACTOR)
         self._wake = asyncio.Event()
         """Set by a pushed change, and by `stop`."""
         self._closing = False
-        self._scheduler = MeasurementScheduler(MEASUREMENTS, lambda: format_monitor_grant(login, options))
+        self._scheduler = MeasurementScheduler(MEASUREMENTS, lambda: format_monitor_grant(login, options), self._turns)
         self._unreachable: tuple[Health, str] | None = (Health.UNKNOWN, Reason("not read yet", ReasonCode.NOT_READ))
         self._status_error = ""
         """Why it answers hello but not replSetGetStatus."""
@@ -297,8 +301,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
     async def _read_in_turn(self, *, is_complete: bool) -> MemberView:
         """Callers that have waited at the same time share one read, which is still newer than their questions."""
         asked_s = time.monotonic()
-        is_silent = self._was_read and (self._unreachable or self._status_error)  # each of its reads would take long
-        async with nullcontext() if is_silent else self._turns.take():
+        async with self._take_turn(self._read_turns):
             if self._complete_read_s > asked_s or self._closing:
                 return self.view
             began_s = time.monotonic()
@@ -306,6 +309,12 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
             if is_complete:
                 self._complete_read_s = began_s
             return view
+
+    def _take_turn(self, turns: ConnectionTurns) -> AbstractAsyncContextManager[None]:
+        """The reads of a silent member do not wait for each other, because each of them takes long."""
+        is_refusal = classify(self._status_error).code is ReasonCode.LOGIN_REFUSED
+        is_silent = self._was_read and (self._unreachable or (self._status_error and not is_refusal))
+        return nullcontext() if is_silent else turns.take()
 
     def _contradicts_status(self, hello: Document) -> bool:
         """The pushed hello about a change can arrive after a status that already shows it."""
@@ -330,7 +339,8 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         self._publish(view := self.view)
         if hello is not None and (self._version is None or get_process_id(hello) != self._process_id):
             with suppress(*DRIVER_ERRORS):  # retried with the next read
-                await self._identify_process(hello)
+                async with self._take_turn(self._turns):
+                    await self._identify_process(hello)
             self._publish(view := self.view)
         if not hello or not self._status or self._unreachable or self._status_error:
             return view
@@ -342,7 +352,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         """The answer to hello, if any; an error is kept for the observation."""
         hello = current
         try:
-            async with detect_member_tunnel_failure(self._tunnel, self.address):
+            async with detect_member_tunnel_failure(self._tunnel, self.address), self._take_turn(self._turns):
                 deadline_s = time.monotonic() + 2 * self._timeout_s  # for all calls together; each also has its own
                 if hello is None:
                     hello = await self._calls.run_shielded(self._read_hello(), 2 * self._timeout_s)

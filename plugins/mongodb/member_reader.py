@@ -9,12 +9,9 @@ from pymongo.monitoring import ServerHeartbeatListener
 
 from .client import STREAMING_OPTIONS, Client, ClientOptions, Login, make_read_client
 from .configuration import Document
-from .documents import get_config_version, get_process_id
+from .documents import PRIMARY_STATE, get_config_version, get_process_id
 from .errors import AUTHENTICATION_FAILED_CODE, INVALID_CONFIG_CODE, NOT_YET_INITIALIZED_CODE, UNAUTHORIZED_CODE
 from .status_times import TimedStatus
-
-PRIMARY_STATE = 1
-SECONDARY_STATE = 2
 
 
 class MemberReader:

@@ -1,4 +1,7 @@
-"""Finds where terms begin in the oplog, by bisection: the work does not depend on its size."""
+"""Finds where terms begin in the oplog, by bisection: the work does not depend on its size.
+
+Each request waits for its own turn on the connection, so that the status of the member is read in between.
+"""
 
 from collections.abc import AsyncIterator
 from datetime import datetime
@@ -7,8 +10,8 @@ from bson import Timestamp
 
 from console.api import Immutable
 
-from .client import Client
 from .configuration import Document
+from .member import MemberWatcher
 
 MAX_LOOKBACK_S = 7 * 86400
 MAX_ELECTION_TERMS = 10
@@ -25,33 +28,33 @@ class OplogEntry(Immutable):
     is_noop: bool
 
 
-async def read_entry(client: Client, position: Timestamp) -> OplogEntry | None:
+async def read_entry(watch: MemberWatcher, position: Timestamp) -> OplogEntry | None:
     """The first entry at or after a position; the server seeks to it."""
-    document = await client["local"]["oplog.rs"].find_one({"ts": {"$gte": position}}, OPLOG_PROJECTION)
+    document = await _find_one(watch, {"ts": {"$gte": position}})
     return _parse_entry(document) if document else None
 
 
-async def find_term_changes(client: Client) -> AsyncIterator[tuple[OplogEntry, OplogEntry]]:
+async def find_term_changes(watch: MemberWatcher) -> AsyncIterator[tuple[OplogEntry, OplogEntry]]:
     """The last entry of a term and the first of the next, the newest pair first."""
-    document = await client["local"]["oplog.rs"].find_one({}, OPLOG_PROJECTION, sort=[("$natural", -1)])
+    document = await _find_one(watch, {}, sort=[("$natural", -1)])
     if document is None:
         return
     newest = _parse_entry(document)
-    oldest = await read_entry(client, Timestamp(max(1, newest.timestamp.time - MAX_LOOKBACK_S), 0))
+    oldest = await read_entry(watch, Timestamp(max(1, newest.timestamp.time - MAX_LOOKBACK_S), 0))
     for _ in range(MAX_ELECTION_TERMS):
         if oldest is None or newest.term <= max(1, oldest.term):
             return
-        newest, first = await _find_term_start(client, oldest, newest)
+        newest, first = await _find_term_start(watch, oldest, newest)
         if newest.term >= 1:  # otherwise the set was being initiated
             yield newest, first
 
 
-async def _find_term_start(client: Client, low: OplogEntry, high: OplogEntry) -> tuple[OplogEntry, OplogEntry]:
+async def _find_term_start(watch: MemberWatcher, low: OplogEntry, high: OplogEntry) -> tuple[OplogEntry, OplogEntry]:
     floor_s = low.timestamp.time
     ceiling_s = high.timestamp.time
     while ceiling_s - floor_s > 1:
         middle_s = (floor_s + ceiling_s) // 2
-        entry = await read_entry(client, Timestamp(middle_s, 0)) or high
+        entry = await read_entry(watch, Timestamp(middle_s, 0)) or high
         if entry.term < high.term:
             low = entry
             floor_s = max(middle_s, entry.timestamp.time)
@@ -64,8 +67,15 @@ async def _find_term_start(client: Client, low: OplogEntry, high: OplogEntry) ->
         {"$project": OPLOG_PROJECTION},
         {"$group": {"_id": {"$gte": ["$t", high.term]}, "first": {"$first": "$$ROOT"}, "last": {"$last": "$$ROOT"}}},
     ]
-    groups = {group["_id"]: group async for group in await client["local"]["oplog.rs"].aggregate(pipeline)}
+    async with watch.use_client() as client:
+        groups = {group["_id"]: group async for group in await client["local"]["oplog.rs"].aggregate(pipeline)}
     return _parse_entry(groups[False]["last"]), _parse_entry(groups[True]["first"])
+
+
+async def _find_one(
+    watch: MemberWatcher, query: Document, sort: list[tuple[str, int]] | None = None
+) -> Document | None:
+    return await watch.query(lambda client: client["local"]["oplog.rs"].find_one(query, OPLOG_PROJECTION, sort=sort))
 
 
 def _parse_entry(document: Document) -> OplogEntry:

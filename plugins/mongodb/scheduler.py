@@ -13,8 +13,9 @@ from console.api import MALFORMED, Immutable, Member, MissingPrivilege, ReplicaS
 
 from .client import Client
 from .configuration import Document
-from .documents import get_process_id
+from .documents import PRIMARY_STATE, SECONDARY_STATE, get_process_id
 from .errors import DRIVER_ERRORS, UNAUTHORIZED_CODE, get_error_code, is_connection_error
+from .kept_client import ConnectionTurns
 
 MEASURE_INTERVAL_S = 60.0
 """No result is older, and a refused command is repeated after this time: each refusal is a line in the server's log."""
@@ -57,15 +58,20 @@ class Measurement(Immutable):
     """How old its result may be in a complete read."""
     is_urgent: Callable[[MeasurementResults], bool] | None
     urgent_interval_s: float
+    depends_on_term: bool
+    """Otherwise an election does not make it due, because the proof of a step-down would wait for it."""
 
 
 class MeasurementScheduler:
     """The measurements of one member. A failure does not affect its health, and the last values are kept."""
 
-    def __init__(self, measurements: Sequence[Measurement], build_grant: Callable[[], str]) -> None:
+    def __init__(
+        self, measurements: Sequence[Measurement], build_grant: Callable[[], str], turns: ConnectionTurns
+    ) -> None:
         self.results = MeasurementResults()
         self._measurements = measurements
         self._build_grant = build_grant
+        self._turns = turns
         self._taken_s: dict[str, float] = {}
         self._paused_until_s: dict[str, float] = {}
         self._lock = asyncio.Lock()
@@ -100,7 +106,10 @@ class MeasurementScheduler:
             self._paused_until_s = {}
         results = self.results
         if any(status.get(key) != results.status.get(key) for key in ("myState", "term")):
-            self._taken_s = {}
+            is_election = {status.get("myState"), results.status.get("myState")} <= {PRIMARY_STATE, SECONDARY_STATE}
+            for measurement in self._measurements:
+                if measurement.depends_on_term or not is_election:
+                    self._taken_s.pop(measurement.subject, None)
             self._paused_until_s = {}
             results.replica_set = ReplicaSetFacts()
             results.first_write_delay = None
@@ -127,7 +136,8 @@ class MeasurementScheduler:
         now_s = time.monotonic()
         missing = [entry for entry in self.results.member.missing_privileges if entry.subject != subject]
         try:
-            await measurement.read(client, self.results)
+            async with self._turns.take():
+                await measurement.read(client, self.results)
         except (BSONError, *DRIVER_ERRORS, *MALFORMED) as error:
             if is_connection_error(error):
                 self._paused_until_s[subject] = now_s + (

@@ -178,6 +178,17 @@ class Host(Systemd):
         return await super().run(argv)
 
 
+def make_file_with_shell(cluster: str, kinds: Sequence[str] = ("service",)) -> ClusterFile:
+    text = memory.cluster_file(cluster) + '[application]\nkey_files = ["/etc/key"]\n'
+    text = text.replace(f'[facts]\nplugin = "memory"\nworld = "{cluster}"', '[facts]\nplugin = "linux"')
+    for kind in kinds:
+        text = text.replace(
+            f'{kind} = {{ plugin = "memory", world = "{cluster}" }}',
+            f'{kind} = {{ plugin = "systemd", unit = "{UNIT}", sudo = false }}',
+        )
+    return ClusterFile.decode(text, Path("shell.toml"), PluginLoader((find_bundled_dir("plugins"),)))
+
+
 def _fail_shell(*_: object, **__: object) -> None:
     raise api.ShellError(REASON)
 
@@ -186,13 +197,7 @@ def _fail_shell(*_: object, **__: object) -> None:
 async def open_site_with_shell(state_dir: Path, cluster: str) -> AsyncIterator[tuple[Session, Site]]:
     """The port `shell` is read only through other plugins: these are the real ones for hosts, services and files."""
     site = Site()
-    text = memory.cluster_file(cluster) + '[application]\nkey_files = ["/etc/key"]\n'
-    text = text.replace(f'[facts]\nplugin = "memory"\nworld = "{cluster}"', '[facts]\nplugin = "linux"')
-    text = text.replace(
-        f'service = {{ plugin = "memory", world = "{cluster}" }}',
-        f'service = {{ plugin = "systemd", unit = "{UNIT}", sudo = false }}',
-    )
-    file = ClusterFile.decode(text, Path("shell.toml"), PluginLoader((find_bundled_dir("plugins"),)))
+    file = make_file_with_shell(cluster)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(memory.MemoryShells, "on", lambda _, name: Host(name))
         patch.setattr(Host, "run", site.wrap("shell", Host.run, _fail_shell))

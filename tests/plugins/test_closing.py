@@ -1,8 +1,10 @@
 """Closed plugins leave no task, which could keep a command from ending."""
 
 import asyncio
+import getpass
 import os
 import random
+import select
 import shutil
 import socket
 import struct
@@ -16,13 +18,19 @@ import bson
 import pytest
 from pymongo.network_layer import PyMongoProtocol
 
-from console.api import ShellError
+from console.api import Context, Health, HostCommand, ShellError, send_read
 from console.config.clusterfile import ClusterFile
 from console.instances.plugin_instances import PluginInstances
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.ports.protocols import Refused
 from console.system.tasks import TaskOwner, run_together
+from plugins._shared.closing import CLOSED_REASON
+from plugins.haproxy import HAProxy
+from plugins.http import HTTP
+from plugins.tcp import TCP
 from tests.leftover_tasks import list_own_tasks
+from tests.plugins.support.ssh_daemon import sshd
+from tests.plugins.support.ssh_server import Network
 
 OP_MSG = 2013
 
@@ -44,8 +52,8 @@ def answer_as_member(command: dict, me: str, members: list[str]) -> dict:
 
 
 @asynccontextmanager
-async def open_plugins(folder: Path) -> AsyncIterator[PluginInstances]:
-    """The real plugins `mongodb` and `ssh`. The two members are mocks, and the port of SSH is reserved but closed."""
+async def open_plugins(folder: Path, ssh_config: Path | None = None) -> AsyncIterator[PluginInstances]:
+    """The real plugins `mongodb` and `ssh`. The two members are mocks. By default, the port of SSH is closed."""
     members: list[str] = []
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -70,7 +78,8 @@ async def open_plugins(folder: Path) -> AsyncIterator[PluginInstances]:
         (folder / "ssh").write_text(f"HostName 127.0.0.1\nPort {ssh_port.getsockname()[1]}\n{files}")
         text = 'name = "a"\nenvironment = "lab"\n'
         text += f'[replica_set]\nplugin = "mongodb"\nuri = "mongodb://{",".join(members)}/"\ndeadline_s = 20\n'
-        text += f'[shell]\nplugin = "ssh"\nagent = false\nconfig = "{folder}/ssh"\n'
+        text += f'[shell]\nplugin = "ssh"\nagent = false\nconfig = "{ssh_config or folder / "ssh"}"\n'
+        text += f'username = "{getpass.getuser()}"\n'
         for number, port in enumerate(ports, 1):
             text += f'[[nodes]]\nname = "db{number}"\naddress = "127.0.0.1"\nport = {port}\nroles = ["member"]\n'
         file = ClusterFile.decode(text, folder / "a.toml", PluginLoader((find_bundled_dir("plugins"),)))
@@ -109,8 +118,23 @@ async def test_closed_plugins_do_not_connect_again(tmp_path: Path) -> None:
         await plugins.replica_set.step_down(member.address, period_s=60, catch_up_s=10, term=1)
 
 
-async def close_at_random_moment(folder: Path, delay_s: float) -> None:
-    async with open_plugins(folder) as plugins, TaskOwner() as owner:
+@pytest.mark.parametrize("kind", ["tcp", "http", "haproxy"])
+async def test_a_closed_plugin_without_a_kept_connection_opens_none(kind: str) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        port = server.getsockname()[1]
+        plugin_type = {"tcp": TCP, "http": HTTP, "haproxy": HAProxy}[kind]
+        settings = {"socket": f"tcp://127.0.0.1:{port}"} if kind == "haproxy" else {"port": port}
+        plugin = plugin_type(plugin_type.Settings(**settings), Context(name="a"))
+        await plugin.close()
+        view = await (plugin.look() if kind == "haproxy" else plugin.look("a", "127.0.0.1", port))
+        assert (view.health, view.reason) == (Health.UNKNOWN, CLOSED_REASON)
+        assert not select.select([server], [], [], 0)[0]
+
+
+async def close_at_random_moment(network: Network, delay_s: float) -> None:
+    folder = Path(tempfile.mkdtemp(dir=network.folder))
+    async with open_plugins(folder, network.folder / "config") as plugins, TaskOwner() as owner:
+        owner.start_shared(send_read(plugins.shells.on("db1"), HostCommand(argv=("sleep", "0.5"))))
         plugins.replica_set.start_write_probe()
         owner.start("reading old data", plugins.replica_set.list_old_data())
         owner.start("reading the lease", plugins.replica_set.lease.look())
@@ -119,9 +143,11 @@ async def close_at_random_moment(folder: Path, delay_s: float) -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("seed", range(int(os.environ.get("ROUNDS", "2"))))
-async def test_plugins_that_are_closed_at_a_random_moment_leave_no_task(tmp_path: Path, seed: int) -> None:
+async def test_plugins_that_are_closed_at_a_random_moment_leave_no_task(network: Network, seed: int) -> None:
     """Each round closes five clusters: during the first read, or during the search that follows it."""
     chance = random.Random(seed)
     delays_s = [chance.choice((0.0, 1.0)) + chance.uniform(0.0, 0.3) for _ in range(5)]
-    await run_together(*(close_at_random_moment(Path(tempfile.mkdtemp(dir=tmp_path)), delay_s) for delay_s in delays_s))
+    with sshd(network, f"SetEnv HOME={network.folder}") as port:
+        network.alias("*", port)
+        await run_together(*(close_at_random_moment(network, delay_s) for delay_s in delays_s))
     assert list_own_tasks(asyncio.get_running_loop()) == []

@@ -65,7 +65,7 @@ class StillWatch(Poller):
     async def inspect(self, *requests: object) -> None:
         """Reads nothing."""
 
-    def record_planning(self, node: str) -> None:
+    def record_planning(self, node: str, extras: object, *, was_read: bool = False) -> None:
         """Reads nothing."""
 
     def record_user_activity(self) -> None:

@@ -6,6 +6,7 @@ from enum import Enum, auto
 from typing import Any
 
 from console.change.actions.maintenance.resync import suggest_after_failed_start
+from console.change.actions.nodes.operations import Resize
 from console.change.engine.client_meter import measure_clients
 from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.holds import record_maintenance_holds, withdraw_holds
@@ -23,6 +24,8 @@ from console.change.model.plan import Plan, PlanError
 from console.change.planning.plan_storage import encode_plan
 from console.change.sharing.content import PlanInput
 from console.change.sharing.sharing import RunTakenOver
+from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.questions import ExtraReads
 from console.ports.secrets import describe_error
 from console.values.outcome import Outcome
 
@@ -54,7 +57,7 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
         step = await _check_run(run, mode, cluster, lock)
         await cluster.record(run, _make_first_event(run.plan, mode, step, lock.fence), reason=run.confirmation.reason)
         started = True
-        with cluster.poller.poll_fast(run.plan.target):  # the proofs need new data often
+        with cluster.poller.poll_fast(run.plan.target, _list_reads_for_proofs(run.plan)):
             async with measure_clients(run, cluster.poller), runner.keep_states():
                 if mode is RunMode.ROLL_BACK:
                     outcome, message = await runner.roll_back(step)
@@ -94,6 +97,11 @@ async def _check_run(run: Run, mode: RunMode, cluster: LiveCluster, lock: Cluste
     await save_new_node(run, cluster)
     await begin_priority_hold(run, cluster)
     return 1
+
+
+def _list_reads_for_proofs(plan: Plan) -> ExtraReads:
+    changes_size = plan.effect is Effect.RESIZE or any(isinstance(step.op, Resize) for step in plan.steps)
+    return ExtraReads.SIZE if changes_size else ExtraReads.NONE
 
 
 def _make_first_event(plan: Plan, mode: RunMode, step: int, fence: int | None) -> events.RunBegin:

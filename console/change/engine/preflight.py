@@ -28,6 +28,7 @@ from console.change.model.plan import Plan, describe_blocking_checks
 from console.change.planning.data_wait import MAX_WAIT_S, depends_on_age
 from console.change.planning.host_checks import list_questions
 from console.change.planning.judgement import judge_operations
+from console.change.planning.registry import find_action
 from console.cluster.snapshot import Snapshot
 from console.system.waiting import wait_until
 
@@ -40,9 +41,12 @@ async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> Sn
     for other in cluster.journal.list_unfinished_runs():
         if other.blocks_target and (other.cluster, other.target) == (plan.cluster, plan.target) and not other.running:
             raise RunRefused(f"{other.summary}; {RECOVERY_HINT.format(other.run_id)}")
-    await _refresh_installations(plan, cluster)
-    await refresh_maintenance_holds(cluster, lock)
-    snapshot = await cluster.poller.inspect_and_refresh(*list_questions(plan), nodes=(plan.target,))
+    snapshot = await cluster.poller.inspect_and_refresh(
+        *list_questions(plan),
+        nodes=(plan.target,),
+        extras=find_action(plan.action).extra_reads,
+        other_reads=(_refresh_installations(plan, cluster), refresh_maintenance_holds(cluster, lock)),
+    )
     snapshot, fresh = await _plan_on_fresh_data(plan, snapshot, cluster)
     # The judgement makes a second plan, in which a lag that may be gone at the next read does not count.
     judged = judge_operations(replace(fresh, impact=plan.impact), fresh.steps, snapshot, cluster.planner).plan

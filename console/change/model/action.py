@@ -9,7 +9,14 @@ from msgspec.structs import replace
 from console.change.model.plan import Check, Plan, PlanError
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.questions import CertificateQuestion, DataQuestion, Question, StartQuestion, StopQuestion
+from console.cluster.snapshot.questions import (
+    CertificateQuestion,
+    DataQuestion,
+    ExtraReads,
+    Question,
+    StartQuestion,
+    StopQuestion,
+)
 from console.values import bytesize, duration
 from console.values.bytesize import ByteSize
 from console.values.duration import Duration
@@ -201,6 +208,13 @@ class Action(Immutable, kw_only=True):
         """Whether its plans depend on what is read through the shell of the target."""
         reads_files = not {DataQuestion, CertificateQuestion}.isdisjoint(self.question_types)
         return self.tier in ("node", "balancer") or bool(self.new_node_role) or reads_files
+
+    @property
+    def extra_reads(self) -> ExtraReads:
+        """A plan that starts or stops a service also compares its size, to notice a resize by someone else."""
+        uses_size = self.tier in ("node", "balancer") or self.effect.stops_service
+        size = ExtraReads.SIZE if uses_size else ExtraReads.NONE
+        return size if self.tier == "replica_set" else size | ExtraReads.BALANCER_FILES
 
     def make_plan(self, snapshot: Snapshot, target: str, values: Mapping[str, ParameterValue]) -> Plan:
         """The plan, without the checks and commands that the planner adds to every plan. Raises PlanError."""

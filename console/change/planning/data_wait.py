@@ -13,7 +13,7 @@ from console.change.planning.host_checks import list_host_inspections
 from console.change.planning.registry import find_action
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import AppServer, Balancer, Member, ServiceState, Snapshot, SpareMember
-from console.cluster.snapshot.questions import CacheQuestion, Question
+from console.cluster.snapshot.questions import CacheQuestion, ExtraReads, Question
 from console.polling.source import READ_TIMEOUT_S
 from console.system.waiting import wait_until
 from console.values.freshness import is_fresh, is_not_read_yet
@@ -128,7 +128,8 @@ def _has_unread_parts(plan: Plan, snapshot: Snapshot) -> bool:
     if node := snapshot.find_node(plan.target):
         if node.has_service and node.service_state is ServiceState.UNKNOWN and node.service_state_age_s is None:
             return True
-        if node.has_size_config and node.size is None and node.size_reading_age_s is None:
+        needs_size = node.has_size_config and ExtraReads.SIZE in find_action(plan.action).extra_reads
+        if needs_size and node.size is None and node.size_reading_age_s is None:
             return True
     hosts = (balancer.failover for balancer in snapshot.balancers if balancer.failover)
     needs_addresses = snapshot.find_balancer(plan.target) or plan.unreachable_balancers

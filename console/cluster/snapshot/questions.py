@@ -3,6 +3,7 @@
 Plugins and shared runs get a question as an `InspectionRequest`, the form that released versions can read.
 """
 
+from enum import Flag, auto
 from typing import ClassVar
 
 from msgspec.structs import replace
@@ -10,6 +11,17 @@ from msgspec.structs import replace
 from console.cluster.snapshot.database_access import AccessQuery
 from console.cluster.snapshot.inspection import HostTest, InspectionRequest, InspectionTopic
 from console.values.immutable import Immutable
+
+
+class ExtraReads(Flag):
+    """Polled sources that take several requests to a host. Only the actions that use them wait for them."""
+
+    NONE = 0
+    SIZE = auto()
+    BALANCER_FILES = auto()
+    OLD_DATA = auto()
+    """It is only reported: a plan that depends on it inspects the data directory."""
+    ALL = SIZE | BALANCER_FILES | OLD_DATA
 
 
 class Question(Immutable):

@@ -237,7 +237,7 @@ async def test_the_bytes_read_do_not_depend_on_the_size(tmp_path: Path) -> None:
     assert 256 * 1024 < totals[1] < 1.1 * totals[0] < 10**6
 
 
-async def test_following_needs_one_command_and_a_second_for_new_lines(path: Path) -> None:
+async def test_following_needs_one_read_of_the_file_and_a_second_for_new_lines(path: Path) -> None:
     append(path, format_errors("first"))
     log = Follower(path)
     await log.read()
@@ -245,7 +245,7 @@ async def test_following_needs_one_command_and_a_second_for_new_lines(path: Path
         log.shell.results.clear()
         append(path, text)
         await log.read()
-        assert len(log.shell.results) == command_count
+        assert sum(not result.stdout.startswith("clock ") for result in log.shell.results) == command_count
 
 
 async def test_logs_are_merged_by_time_with_each_event_once(tmp_path: Path) -> None:

@@ -26,7 +26,7 @@ KEEPALIVED_DATA = Path(__file__).parents[1] / "keepalived/keepalived.data"
 UNIT = "LoadState=loaded\nActiveState=active\nExecStart={ path=/usr/sbin/keepalived ; }"
 STAND_INS = {
     "docker": """echo '[{"State": {}, "HostConfig": {}}]'""",
-    "ip": "",
+    "ip": "echo '1: lo    inet 127.0.0.1/8 scope host lo'",
     "nginx": "echo '# configuration file FOLDER/private/file:'; cat FOLDER/private/file; echo",
     "systemctl": f"cd FOLDER; if [ $1 = show ]; then echo '{UNIT}'; else cp {KEEPALIVED_DATA} new; mv new data; fi",
 }

@@ -24,16 +24,19 @@ async def compare_with_members(host: MemberHost, unit: MongodUnit, membership: M
     if not membership.peers:
         raise api.Refused("no member reports its settings")
     reader = FileReader(host, unit, salt=secrets.token_hex())
-    result, version = await api.run_together(run_output_config(reader, unit.argv), read_version(reader, unit.argv[0]))
+    result, version, peer_keys = await api.run_together(
+        run_output_config(reader, unit.argv),
+        read_version(reader, unit.argv[0]),
+        api.run_together(*(read_loaded_keys(peer, reader.salt) for peer in membership.peers)),
+    )
     if is_rejected(result):
         return api.Preparation(differences=(f"mongod rejects its settings: {describe_error(result)}",))
     written = parse_printed_settings(result.stdout)
     differences = list(list_rejoin_defects(written, None, membership))
     wanted = adopt_settings(written, membership, host.node) if differences else dict(written)
-    address_defects, files, peer_keys = await api.run_together(
+    address_defects, files = await api.run_together(
         find_address_defects(host, written, None, membership),
         reader.read([] if unit.may_change_any_file else list_named_files(wanted, unit)),
-        api.run_together(*(read_loaded_keys(peer, reader.salt) for peer in membership.peers)),
     )
     if address_defects:
         differences += address_defects

@@ -1,0 +1,45 @@
+"""Counts the requests that each main action sends to hosts, so that they cannot grow unnoticed.
+
+The plugins for metrics, services, sizes and files are the real ones. That all reads of a host are one SSH command is
+tested in tests/plugins/ssh/test_reads.py.
+"""
+
+from collections import Counter
+from collections.abc import Sequence
+from functools import cache
+from pathlib import Path
+
+import pytest
+
+from console import api
+from console.session import Session
+from console.values.outcome import Outcome
+from plugins import memory
+from tests.change.engine.runs import NAMED
+from tests.change.failing_plugins import Host, make_file_with_shell
+
+pytestmark = pytest.mark.virtual_time
+
+
+@pytest.mark.parametrize(
+    ("action", "target", "max_count"),
+    [("drain", "app2", 36), ("restart", "app3", 0), ("step-down", "db1", 40), ("add-secondary", "db4", 0)],
+)
+async def test_an_action_sends_few_requests(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, action: str, target: str, max_count: int
+) -> None:
+    requests = Counter()
+
+    class CountingHost(Host):
+        async def run(self, argv: Sequence[str], **options: object) -> api.Completed:
+            requests[" ".join(argv)[:40]] += 1
+            return await super().run(argv)
+
+    monkeypatch.setattr(memory.MemoryShells, "on", staticmethod(cache(lambda name: CountingHost("with the same key"))))
+    monkeypatch.setattr("random.uniform", lambda low, high: (low + high) / 2)  # no jitter, so the count is exact
+    async with Session.open(make_file_with_shell(f"count-{action}", ("service", "size")), tmp_path) as session:
+        await session.refresh_for_plan(action, target)
+        run = session.start(await session.wait_for_plan(action, target, {}), replace(NAMED, typed_name=target))
+        assert await run.wait() is Outcome.DONE, run.events[-1].message
+    assert 0 < requests.total() <= max_count, requests
+    assert ("nproc --all" in requests) == (action == "restart"), "only a restart compares the size"
