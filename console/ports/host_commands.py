@@ -36,13 +36,13 @@ class HostCommand(Immutable, kw_only=True):
 
 @runtime_checkable
 class HasReader(Protocol):
-    """A shell that sends reads at less cost than changes. Both methods return and raise as `Shell.run` does."""
+    """A shell that sends reads at less cost than changes."""
 
     async def send_read(self, command: HostCommand) -> Completed:
-        """Run a command that changes nothing. It may be sent together with others, and equal ones may run once."""
+        """Run a command that changes nothing. Equal ones may run only once. Raises ShellError."""
 
     async def send_change(self, command: HostCommand) -> Completed:
-        """Run it exactly once, by itself. No earlier answer of the host is valid afterwards."""
+        """Run it exactly once, by itself. No earlier answer of the host is valid afterwards. Raises ShellError."""
 
 
 async def send_read(shell: Shell, command: HostCommand) -> Completed:

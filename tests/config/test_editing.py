@@ -111,7 +111,7 @@ async def test_a_name_is_written_like_the_addresses_of_the_others(path: Path, pr
 async def test_a_short_name_gets_the_domain_of_the_others_if_that_is_the_same_host(
     path: Path, full_name_ip: str, expected: str
 ) -> None:
-    async def run(argv: list[str]) -> Completed:
+    async def run(argv: list[str], **_: object) -> Completed:
         return Completed(status=0, stdout={"db4": "10.0.0.4", "db4.site.test": full_name_ip}[argv[-1]], stderr="")
 
     file = ClusterFile.decode(re.sub(r'(address = "db\d)', r"\1.site.test", TEXT), path, PluginLoader(()))

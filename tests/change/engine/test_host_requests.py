@@ -12,10 +12,10 @@ from pathlib import Path
 import pytest
 
 from console import api
+from console.change.engine.run import Confirmation
 from console.session import Session
 from console.values.outcome import Outcome
 from plugins import memory
-from tests.change.engine.runs import NAMED
 from tests.change.failing_plugins import Host, make_file_with_shell
 
 pytestmark = pytest.mark.virtual_time
@@ -23,23 +23,27 @@ pytestmark = pytest.mark.virtual_time
 
 @pytest.mark.parametrize(
     ("action", "target", "max_count"),
-    [("drain", "app2", 36), ("restart", "app3", 0), ("step-down", "db1", 40), ("add-secondary", "db4", 0)],
+    [("drain", "app2", 36), ("restart", "app3", 70), ("step-down", "db1", 40), ("add-secondary", "db4", 36)],
 )
 async def test_an_action_sends_few_requests(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, action: str, target: str, max_count: int
 ) -> None:
     requests = Counter()
+    cluster = f"count-{action}"
+    service = memory.MemoryService(memory.MemoryService.Settings(world=cluster), api.Context(name=target))
 
     class CountingHost(Host):
         async def run(self, argv: Sequence[str], **options: object) -> api.Completed:
             requests[" ".join(argv)[:40]] += 1
+            if argv[0] == "systemctl" and argv[1] in ("start", "stop"):
+                await service.turn(argv[1])
             return await super().run(argv)
 
     monkeypatch.setattr(memory.MemoryShells, "on", staticmethod(cache(lambda name: CountingHost("with the same key"))))
     monkeypatch.setattr("random.uniform", lambda low, high: (low + high) / 2)  # no jitter, so the count is exact
-    async with Session.open(make_file_with_shell(f"count-{action}", ("service", "size")), tmp_path) as session:
+    async with Session.open(make_file_with_shell(cluster, ("service", "size")), tmp_path) as session:
         await session.refresh_for_plan(action, target)
-        run = session.start(await session.wait_for_plan(action, target, {}), replace(NAMED, typed_name=target))
+        run = session.start(await session.wait_for_plan(action, target, {}), Confirmation("a test", target))
         assert await run.wait() is Outcome.DONE, run.events[-1].message
     assert 0 < requests.total() <= max_count, requests
     assert ("nproc --all" in requests) == (action == "restart"), "only a restart compares the size"

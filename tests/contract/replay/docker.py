@@ -72,7 +72,7 @@ class Docker(ReplayHost):
         return {
             "Id": "4c01db0b339c",
             "Name": f"/{NAME}",
-            "RestartCount": int(self.status == "restarting"),
+            "RestartCount": int(self.status in ("restarting", "initialized")),
             "State": {
                 "Status": self.status,
                 "Running": running,

@@ -124,3 +124,11 @@ async def test_without_access_it_is_unknown_with_the_fix(sudo_host: SudoHost, su
     log = sudo_host.read_log()
     await balancer.look()
     assert sudo_host.read_log() == log
+
+
+@pytest.mark.usefixtures("haproxy")
+async def test_a_sudo_that_needs_a_terminal_is_named(sudo_host: SudoHost) -> None:
+    sudo_host.install(f"{FULL_SUDO}\nDefaults requiretty")
+    view = await make_balancer(sudo_host, sudo_host.connect()).look()
+    assert "`Defaults:ops !requiretty`" in view.reason
+    assert "ask_sudo_password" not in view.reason

@@ -7,9 +7,11 @@ from typing import Any
 
 import pytest
 from bson import Timestamp
+from msgspec.structs import replace
 from pymongo.errors import OperationFailure
 
 from console.cluster.snapshot import MissingPrivilege, Rollback
+from plugins.mongodb.kept_client import ConnectionTurns
 from plugins.mongodb.measurements import read_commit_point, read_rollback
 from plugins.mongodb.release import get_end_of_life
 from plugins.mongodb.scheduler import Measurement, MeasurementResults, MeasurementScheduler
@@ -24,7 +26,12 @@ class Counter:
         self.runs, self.error = 0, error
         subject = "failing" if error else "working"
         self.measurement = Measurement(
-            read=self.read, subject=subject, max_age_s=complete_s, is_urgent=None, urgent_interval_s=0
+            read=self.read,
+            subject=subject,
+            max_age_s=complete_s,
+            is_urgent=None,
+            urgent_interval_s=0,
+            depends_on_term=True,
         )
 
     async def read(self, client: Any, results: MeasurementResults) -> None:
@@ -36,7 +43,7 @@ class Counter:
 
 @pytest.mark.parametrize("error", [RuntimeError("the pool timed out"), KeyError("x"), OperationFailure("no", 59)])
 async def test_a_failed_measurement_ends_neither_the_watch_nor_the_others(error: Exception) -> None:
-    measuring = MeasurementScheduler([Counter(error).measurement, Counter().measurement], str)
+    measuring = MeasurementScheduler([Counter(error).measurement, Counter().measurement], str, ConnectionTurns(1))
     for _ in range(2):
         await measuring.measure(None, {}, {}, complete=True)
     assert measuring.results.member.cache_bytes
@@ -45,7 +52,7 @@ async def test_a_failed_measurement_ends_neither_the_watch_nor_the_others(error:
 
 async def test_a_refused_command_is_reported_and_not_repeated_at_once() -> None:
     refused = Counter(OperationFailure("not authorized", 13))
-    measuring = MeasurementScheduler([refused.measurement], lambda: "grant()")
+    measuring = MeasurementScheduler([refused.measurement], lambda: "grant()", ConnectionTurns(1))
     for _ in range(3):
         await measuring.measure(None, {}, {}, complete=True)
     assert refused.runs == 1
@@ -55,12 +62,24 @@ async def test_a_refused_command_is_reported_and_not_repeated_at_once() -> None:
 
 
 async def test_a_new_state_or_process_is_measured_at_once() -> None:
-    measuring = MeasurementScheduler([Counter(complete_s=3600).measurement], str)
+    measuring = MeasurementScheduler([Counter(complete_s=3600).measurement], str, ConnectionTurns(1))
     measured = [
         await measuring.measure(None, {"topologyVersion": {"processId": process}}, {"myState": state}, complete=True)
         for process, state in (("a", 2), ("a", 2), ("a", 1), ("b", 1))
     ]
     assert measured == [True, False, True, True]
+
+
+async def test_an_election_does_not_repeat_what_it_cannot_change() -> None:
+    lasting = replace(Counter(complete_s=3600).measurement, depends_on_term=False)
+    measuring = MeasurementScheduler([lasting], str, ConnectionTurns(1))
+    initial_sync, secondary, primary = 5, 2, 1
+    states = initial_sync, secondary, primary
+    assert [await measuring.measure(None, {}, {"myState": state}, complete=True) for state in states] == [
+        True,
+        True,
+        False,
+    ]
 
 
 def at(second: int) -> datetime:

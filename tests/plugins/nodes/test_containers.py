@@ -169,9 +169,10 @@ async def test_a_size_that_would_be_lost_has_a_note(labels: dict[str, str], note
     assert list((await of(host, "size").look()).notes) == [f"The new size is lost when {note}" for note in notes]
 
 
-async def test_a_start_does_not_wait_for_the_next_attempt_of_docker() -> None:
+@pytest.mark.parametrize("status", ["restarting", "initialized"], ids=["docker", "podman"])
+async def test_a_start_does_not_wait_for_the_next_attempt_of_the_engine(status: str) -> None:
     host = Docker()
-    host.status = "restarting"
+    host.status = status
     service = of(host, "service")
     assert (await service.look()).restarting
     await service.turn("start")
@@ -184,7 +185,14 @@ async def test_the_restart_loop_of_a_real_podman_is_stopped() -> None:
         options = ("--detach", "--replace", f"--name={NAME}", "--network=none", "--restart=always", *LIMITS)
         await host.run(["podman", "run", *options, "wk-image", "/bin/sleep", "0.05"], timeout_s=60)
         service = made("podman", "service", {"container": NAME}, host)
-        assert (await wait_until(service.look, 60, holds=lambda view: view.restarting)).restarting
+
+        async def has_restarted() -> bool:
+            """The status between two starts lasts only for milliseconds, so a read may never meet it."""
+            count = await host.run(["podman", "inspect", "--format={{.RestartCount}}", NAME], timeout_s=60)
+            return int(count.stdout) > 0
+
+        assert await wait_until(has_restarted, 60)
+        assert (await service.look()).state is not ServiceState.STOPPED
         await service.turn("stop")
         assert {(await service.look()).state for _ in range(3)} == {ServiceState.STOPPED}
 

@@ -18,6 +18,7 @@ from plugins._shared.host.sudo import SudoCommand
 from plugins._shared.host.textfile import TextFile
 from plugins.keepalived import Keepalived
 from plugins.nginx.configuration import ConfigManager
+from tests.plugins.support.log_reading import Follower
 from tests.plugins.support.sudo_rules import UserShell, needs_root, needs_visudo
 
 pytestmark = [needs_visudo, needs_root, pytest.mark.thorough]
@@ -147,3 +148,16 @@ async def test_requiretty_gets_the_line_that_corrects_it(folder: Path) -> None:
     shell.install(f"Defaults requiretty\n{rules}")
     assert await host.print_rules() == rules
     await Host(folder, shell).use_everything()
+
+
+async def test_a_closed_log_in_the_log_folder_of_ubuntu_gets_advice_that_lasts(folder: Path) -> None:
+    """A group may write to /var/log there, so no sudo rule is safe."""
+    logs = folder / "log"
+    logs.mkdir()
+    shutil.chown(logs, group="daemon")
+    logs.chmod(0o775)
+    (logs / "php8.3-fpm.log").touch(mode=0o600)
+    log = Follower("/var/log/php8.3-fpm.log", shell=UserShell(folder, {"/var/log": logs}))
+    notes = " ".join(permission.note for permission in await log.list_permissions())
+    assert "sudo chgrp adm /var/log/php8.3-fpm.log" in notes
+    assert "`create 0640 root adm`" in notes
