@@ -50,7 +50,7 @@ test-thorough: $(READY)  ## the other tests that need no cluster: faults, kills,
 	$(PARALLEL_PYTEST) -m "not live and not hosts and not slow and thorough"
 
 test-live: programs  ## the tests on real mongod, haproxy, nginx and sshd processes
-	$(BIN)/pytest -m "live and not slow" --ignore tests/screens --numprocesses 2 --dist loadgroup
+	$(BIN)/pytest -m "live and not slow" --ignore tests/screens --numprocesses 2 --dist loadgroup --timeout 300
 
 test-day: programs  ## a short working day on the lab: one console in a real terminal, driven by keys
 	$(BIN)/pytest -m live tests/live/test_short_day.py

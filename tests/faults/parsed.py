@@ -35,7 +35,7 @@ from plugins.mongodb.lease_documents import parse_approval, parse_freeze, parse_
 from plugins.mongodb.log import parse_log_line
 from plugins.nginx.discovery import ConfigReader as WrittenNginx
 from plugins.nginx.upstreams import ParseError as NginxError
-from plugins.ssh import known_hosts, reader
+from plugins.ssh import builtin_config, known_hosts
 from plugins.ssh.known_hosts import read_revoked_keys
 from tests.contract.replay.dataplane import DataPlane
 from tests.contract.replay.nginx_plus import NginxPlus
@@ -190,7 +190,7 @@ PARSERS: tuple[Parser, ...] = (
     Parser(
         name="SSH configuration",
         inputs=texts([samples.SSH_CONFIG]),
-        parse=in_file(lambda path: reader.read_config("lb1", path)),
+        parse=in_file(lambda path: builtin_config.read_config("lb1", path)),
         refuses=(OSError, ValueError),
         slow=True,
     ),

@@ -19,6 +19,8 @@ ON_LAB = pytest.mark.xdist_group("lab")
 """For a test that gets the fixture `lab` only while it runs."""
 ON_OPEN_SET = pytest.mark.xdist_group("open-set")
 SHARING_GROUPS = ("lab", "open-set")
+FILES_WITH_OWN_LABS = ("test_lab", "test_lab_demo", "test_main_actions", "test_tour", "test_tutorial")
+"""Two labs with traffic overload two cores, so these run in the worker of the shared lab, before that is started."""
 
 _servers: dict[object, Any] = {}
 _server_stack = ExitStack()
@@ -41,11 +43,15 @@ def get_group(item: pytest.Item | None) -> str:
     return marker.args[0] if marker else ""
 
 
+def has_own_lab(item: pytest.Item) -> bool:
+    return item.path.parent.name == "live" and item.path.stem in FILES_WITH_OWN_LABS and "lab" not in item.fixturenames
+
+
 def assign_group(item: pytest.Item) -> None:
     """The tests of a file stay together, as they may share servers or depend on their order."""
     if get_group(item):
         return
-    if "lab" in item.fixturenames:
+    if "lab" in item.fixturenames or has_own_lab(item):
         item.add_marker(ON_LAB)
     elif item.path.parent.name != "outages":  # each has its own cluster, so they fill the time of both workers
         item.add_marker(pytest.mark.xdist_group(f"{item.path.parent.name}.{item.path.stem}"))
@@ -53,6 +59,8 @@ def assign_group(item: pytest.Item) -> None:
 
 def get_position(item: pytest.Item) -> int:
     """The groups that share a server across files come first."""
+    if has_own_lab(item):
+        return -1
     group = get_group(item)
     return SHARING_GROUPS.index(group) if group in SHARING_GROUPS else len(SHARING_GROUPS)
 

@@ -106,6 +106,7 @@ def quit_plain_demo(demo: Typist) -> None:
     assert demo.ended() == 0
 
 
+@pytest.mark.alone
 def test_a_second_terminal_finds_a_demo_without_findings_and_the_next_demo_is_clean(short_dir: Path) -> None:
     home = short_dir / "clean"
     demo = start_plain_demo(home)

@@ -42,21 +42,20 @@ class StillWatch(Poller):
     """Shows the snapshot that a test sets; reads nothing."""
 
     samples: tuple[Sample, ...] = ()
+    has_been_refreshed = True
 
     def __init__(self, picture: Snapshot) -> None:
         self.picture = picture
         self.plugins = PluginInstances(balancers={}, shell_name_by_node={})
-        self.inspector = Inspector(lambda _: None, lambda *_: asyncio.sleep(0))
+        self.inspector = Inspector(lambda: None, lambda *_: asyncio.sleep(0))
 
     def snapshot(self) -> Snapshot:
         return with_verified_services(self.picture)
 
-    async def refresh(
-        self, *, background: bool = True, nodes: Collection[str] = (), for_plan: bool = False
-    ) -> Snapshot:
+    async def refresh(self, *, background: bool = True, nodes: Collection[str] = (), extras: object = None) -> Snapshot:
         return self.picture
 
-    async def refresh_with_rates(self, nodes: Collection[str] = (), *, for_plan: bool = False) -> Snapshot:
+    async def refresh_with_rates(self, nodes: Collection[str] = (), *, extras: object = None) -> Snapshot:
         return await self.refresh(nodes=nodes)
 
     def pause(self) -> nullcontext[None]:
