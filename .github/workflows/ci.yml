@@ -63,6 +63,7 @@ jobs:
       fail-fast: false
       matrix:
         target:
+          - test-thorough
           - test-long SUITE=slow
           - test-long SUITE=model
           - test-long SUITE=faults
