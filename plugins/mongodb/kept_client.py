@@ -26,16 +26,17 @@ class ConnectionTurns:
 
     @asynccontextmanager
     async def take(self) -> AsyncIterator[None]:
-        """After MAX_TURN_WAIT_S, the block runs without a turn, so a command that hangs does not stop the others."""
-        has_turn = False
+        """After MAX_TURN_WAIT_S, the block runs anyway, so a command that hangs does not stop the others.
+
+        The driver then opens another connection, which adds a turn. Otherwise each command to a slow member would wait.
+        """
         with suppress(TimeoutError):
             async with asyncio.timeout(MAX_TURN_WAIT_S):
-                has_turn = await self._free.acquire()
+                await self._free.acquire()
         try:
             yield
         finally:
-            if has_turn:
-                self._free.release()
+            self._free.release()
 
 
 class KeptClient:

@@ -78,11 +78,17 @@ class MeasurementScheduler:
         self._is_stopped = False
 
     async def measure(self, client: Client, hello: Document, status: Document, *, complete: bool) -> bool:
-        """Take the measurements that are due; returns whether a compared value has changed."""
+        """Take the measurements that are due; returns whether a compared value has changed.
+
+        Calls that wait at the same time share each measurement, so that they do not pile up behind a slow member.
+        """
+        asked_s = time.monotonic()
         async with self._lock:  # another read waits for these values too: a plan needs them
             before = self._values
             self._store_answers(hello, status)
             for measurement in self._measurements:
+                if self._taken_s.get(measurement.subject, asked_s) > asked_s:
+                    continue
                 if self._is_due(measurement, complete) and not await self._take(measurement, client):
                     break
             return self._values != before

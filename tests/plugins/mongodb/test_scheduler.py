@@ -1,6 +1,8 @@
 """When measurements are taken, and what a failed one does."""
 
+import asyncio
 import json
+import time
 from datetime import UTC, datetime
 from types import SimpleNamespace
 from typing import Any
@@ -10,8 +12,9 @@ from bson import Timestamp
 from msgspec.structs import replace
 from pymongo.errors import OperationFailure
 
+from console.api import run_together
 from console.cluster.snapshot import MissingPrivilege, Rollback
-from plugins.mongodb.kept_client import ConnectionTurns
+from plugins.mongodb.kept_client import MAX_TURN_WAIT_S, ConnectionTurns
 from plugins.mongodb.measurements import read_commit_point, read_rollback
 from plugins.mongodb.release import get_end_of_life
 from plugins.mongodb.scheduler import Measurement, MeasurementResults, MeasurementScheduler
@@ -80,6 +83,29 @@ async def test_an_election_does_not_repeat_what_it_cannot_change() -> None:
         True,
         False,
     ]
+
+
+@pytest.mark.virtual_time
+async def test_reads_do_not_pile_up_behind_a_slow_member() -> None:
+    class SlowCounter(Counter):
+        async def read(self, client: Any, results: MeasurementResults) -> None:
+            await asyncio.sleep(1.5)
+            await super().read(client, results)
+
+    slow = SlowCounter()
+    measuring = MeasurementScheduler([slow.measurement], str, ConnectionTurns(1))
+    await run_together(*(measuring.measure(None, {}, {}, complete=True) for _ in range(20)))
+    assert slow.runs == 2
+
+
+@pytest.mark.virtual_time
+async def test_only_one_command_waits_for_one_that_hangs() -> None:
+    turns = ConnectionTurns(1)
+    began_s = time.monotonic()
+    async with turns.take():
+        for _ in range(5):
+            async with turns.take():
+                assert time.monotonic() - began_s == pytest.approx(MAX_TURN_WAIT_S, abs=0.01)
 
 
 def at(second: int) -> datetime:
