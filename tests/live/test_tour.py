@@ -20,7 +20,7 @@ from console.tui.tour import Tour
 from console.tui.tour_steps import LAST_INSTRUCTION
 from tests.tui.driver import drive, make_console
 
-pytestmark = [pytest.mark.live, pytest.mark.alone, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.live, pytest.mark.slow, pytest.mark.alone, pytest.mark.timeout(600)]
 
 KEY_NAMES = {"Enter": "enter", "Esc": "escape", "Ctrl+R": "ctrl+r"}
 NODES = ("lb1", "lb2", "app1", "app2", "app3", "db1", "db2", "db3")
