@@ -1,7 +1,7 @@
 """The commands `status`, `check` and `events`."""
 
 import asyncio
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Iterable
 from contextlib import aclosing, asynccontextmanager, suppress
 from typing import TypeVar
 
@@ -13,10 +13,12 @@ from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_LINES_OPTION, JSON_OPTION, DurationRange, get_settings, with_common_options
 from console.cli.common.sudo_prompt import ask_for_sudo_password
 from console.cli.output.tables import print_findings, print_service_status, print_snapshot
+from console.cluster.events.changes import diff_snapshots
+from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.findings.console_state import detect_nodes_not_read_yet
 from console.cluster.findings.finding import sort_findings
 from console.cluster.findings.requirements import check_requirements
-from console.cluster.snapshot import Severity, Snapshot
+from console.cluster.snapshot import Health, Severity, Snapshot
 from console.cluster.snapshot.questions import AccessQuestion
 from console.cluster.snapshot.replica_set import INSTABILITY_WINDOW_S
 from console.config.clusterfile import ClusterFile
@@ -180,15 +182,21 @@ async def _watch_status(file: ClusterFile, as_json: bool) -> None:
 
 
 async def _print_events(file: ClusterFile, as_json: bool, seconds: float | None) -> None:
+    """The first read of the hosts takes seconds, so a node that fails meanwhile is reported too."""
+
+    def print_all(events: Iterable[TimelineEntry]) -> None:
+        for event in events:
+            if as_json:
+                echo_json(change_to_json(event))
+            else:
+                echo(f"{format_time_of_day(event.at, 'milliseconds')}  {event.subject}: {event.message}")
+
     async with open_monitor(file) as monitor:
-        await monitor.refresh()
+        early_events = diff_snapshots(await monitor.refresh_nodes(), await monitor.refresh())
         period = f" for {seconds:g} s" if seconds else ""
         echo(f"watching {monitor.cluster}{period}", err=True)
+        print_all(event for event in early_events if (event.before, event.after) == (Health.UP, Health.DOWN))
         with suppress(TimeoutError):
             async with asyncio.timeout(seconds), aclosing(monitor.follow_events()) as stream:
-                async for changes in stream:
-                    for event in changes:
-                        if as_json:
-                            echo_json(change_to_json(event))
-                        else:
-                            echo(f"{format_time_of_day(event.at, 'milliseconds')}  {event.subject}: {event.message}")
+                async for events in stream:
+                    print_all(events)
