@@ -75,7 +75,7 @@ def test_nothing_is_written(tmp_path: Path, arguments: list[str], option: str, a
 @pytest.mark.parametrize(("address_there", "shell_name"), [("10.0.0.1", "10.0.0.1"), ("10.9.9.9", "")])
 async def test_an_ssh_alias_of_another_machine_is_not_used(address_there: str, shell_name: str) -> None:
     hosts = {"app1": "10.9.9.9", "10.0.0.1": address_there}
-    shells: Any = SimpleNamespace(on=lambda name: ScriptedShell({"ip -o": f"inet {hosts[name]}/24"}))
+    shells: Any = SimpleNamespace(on=lambda name: ScriptedShell({"ip -o": f"2: eth0    inet {hosts[name]}/24"}))
     with click.Context(click.Command("init")):
         survey = HostInventoryReader(shells, {}, {})
     found = await survey.read([NodeLine(name="app1", address="10.0.0.1", roles=("app",))], asks=False)

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import click
 import pytest
 
-from console.api import Machine, Secret, SudoPasswords, WrittenBalancer, WrittenServer
+from console.api import HostCommand, Machine, Secret, SudoPasswords, WrittenBalancer, WrittenServer
 from console.cli.common import sudo_prompt
 from console.cli.setup.survey import servers as survey_servers
 from console.cli.setup.survey.host import Host
@@ -34,7 +34,7 @@ def test_init_gives_the_sudo_password_only_to_hosts_of_the_cluster(
 
         def on(self, host: str) -> object:
             return SimpleNamespace(
-                run=lambda argv, timeout_s=10, stdin=b"": self.sudo.run(host, argv, timeout_s, stdin)
+                run=lambda argv, **options: self.sudo.run(host, HostCommand(argv=tuple(argv), **options), hosts[host])
             )
 
         async def route(self, host: str) -> object:
