@@ -30,9 +30,10 @@ READY_PREFIX = base64.b64encode(b"ready") + b" "
 MAX_START_WAIT_S = 3.0
 """A forced command may hold back all output until its command has ended."""
 RETRY_AFTER_REFUSAL_S = 60.0
-LINE_PATTERN = re.compile(rb"([0-9a-f]{16}) ([12]) (:?)(\S+)")
+LINE_PATTERN = re.compile(rb"([0-9a-f]{16}) ([123]) (:?)(\S+)")
+STATUS_NUMBER = b"3"
 MAX_ENDING_BYTES = 32
-"""More than the ID and the exit status at the end of an output."""
+"""More than the ID at the end of an output, and the count of its parts."""
 
 
 class _Read:
@@ -44,17 +45,20 @@ class _Read:
         self.ended = asyncio.Event()
         self._parts: dict[bytes, list[bytes]] = {b"1": [], b"2": []}
         self._counts: dict[bytes, bytes] = {}
+        self._status: int | None = None
         self._received_bytes = 0
 
     def format_request(self, argv: Sequence[str], stdin: bytes) -> bytes:
         """In braces, so that the shell runs no part of it if the connection breaks."""
         escaped = stdin.replace(b"\\", b"\\\\").replace(b"\0", b"\\0000").decode(errors="surrogateescape")
-        call = shlex.join(["start_read", self.id.decode(), str(self.limit_bytes + MAX_ENDING_BYTES), escaped, *argv])
+        call = shlex.join(["start_read", self.id.decode(), str(self.limit_bytes + 1), escaped, *argv])
         return f"{{ {call}; }}\n".encode(errors="surrogateescape")
 
     def add_line(self, output_number: bytes, value: bytes, *, is_last: bool) -> None:
         self._received_bytes += len(value)
-        if is_last:
+        if output_number == STATUS_NUMBER:  # it is sent before the outputs end
+            self._status = parse_digits(value.decode(errors="replace"))
+        elif is_last:
             self._counts[output_number] = value
         else:
             self._parts[output_number].append(value)
@@ -64,21 +68,23 @@ class _Read:
 
     def make_result(self) -> Completed:
         """Raises ConnectionAbortedError if a part is missing."""
-        (stdout, status), (stderr, _) = map(self._decode, self._parts)
-        return Completed(status=status, stdout=stdout, stderr=stderr)
+        if self._status is None:
+            raise ConnectionAbortedError
+        stdout, stderr = map(self._decode, self._parts)
+        return Completed(status=self._status, stdout=stdout, stderr=stderr)
 
-    def _decode(self, output_number: bytes) -> tuple[str, int]:
+    def _decode(self, output_number: bytes) -> str:
         parts = self._parts[output_number]
         try:
-            output, separator, ending = base64.b64decode(b"".join(parts)).rpartition(self.id + b" ")
+            output = base64.b64decode(b"".join(parts))
         except binascii.Error:
             raise ConnectionAbortedError from None
-        status = parse_digits(ending.decode(errors="replace"))
-        if not separator or status is None or self._counts.get(output_number) != b"%d" % len(parts):
+        if not output.endswith(self.id) or self._counts.get(output_number) != b"%d" % len(parts):
             raise ConnectionAbortedError
+        output = output.removesuffix(self.id)
         if len(output) > self.limit_bytes:
             output = TRUNCATION_MARK.encode() + output[len(TRUNCATION_MARK) - self.limit_bytes :]
-        return output.decode(errors="replace"), status
+        return output.decode(errors="replace")
 
 
 class _RemoteShell:

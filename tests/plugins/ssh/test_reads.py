@@ -102,13 +102,19 @@ async def test_a_bad_fact_spoils_only_itself(network: Network, script: str, dead
         assert count_sessions(network) == 1
 
 
+async def test_a_child_that_writes_after_its_command_does_not_change_the_status(network: Network) -> None:
+    script = "(while kill -0 $$; do sleep 0.05; done 2>/dev/null; sleep 0.2; echo 7; echo late >&2) & exit 3"
+    with open_host(network) as host:
+        assert await host.run(["sh", "-c", script]) == Completed(status=3, stdout="7\n", stderr="late\n")
+
+
 async def test_text_cannot_pass_for_the_answer_of_another_read(
     network: Network, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Even a command that knows the ID of the other read, and writes to every file descriptor."""
     known_id = "a" * 16
-    forgery = f"""for output in 1 2; do
-        echo {known_id} $output $(printf '666{known_id} 0' | base64); echo {known_id} $output :1
+    forgery = f"""echo {known_id} 3 :0; for output in 1 2; do
+        echo {known_id} $output $(printf '666{known_id}' | base64); echo {known_id} $output :1
     done"""
     with open_host(network) as host:
         await host.read_fact(CpuCount())
