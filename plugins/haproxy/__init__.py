@@ -96,7 +96,7 @@ class HAProxy(ServerCommands):
         async with asyncio.TaskGroup() as tasks:
             if not self._is_silent:
                 deadline_s = max(deadline_s, CHECK_TIMEOUT_S)
-                tasks.create_task(self._read_config())
+                tasks.create_task(self._read_config(deadline_s))
             await self._file.read(deadline_s, waits_for_check=True)
         return await self.look()
 
@@ -262,15 +262,15 @@ class HAProxy(ServerCommands):
 
     async def _refresh_config(self) -> None:
         if time.monotonic() >= self._config_due_s:
-            await self._read_config()
+            await self._read_config(self._settings.deadline_s)
         if self._file.outdated:
             await self._file.read(self._settings.deadline_s)
 
-    async def _read_config(self) -> None:
+    async def _read_config(self, deadline_s: float) -> None:
         if not self._settings.config:
             return
         try:
-            self._config = await read_config(self._settings.config, self._runtime, self._settings.deadline_s)
+            self._config = await read_config(self._settings.config, self._runtime, deadline_s)
             self._config_problem = ""
         except api.Refused as problem:  # outdated settings are better than none
             self._config_problem = str(problem)

@@ -1,7 +1,7 @@
 """Connections to HAProxy's socket through SSH and TCP, and the errors when they fail."""
 
 import asyncio
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from pathlib import Path
 
@@ -11,6 +11,10 @@ from console.cluster.snapshot import Admin, Health
 from console.ports.plugins import Context
 from console.ports.protocols import BalancerPort, EndsSessions, Refused, SetsAdmin, Unclear
 from plugins.haproxy import HAProxy
+from plugins.haproxy.config import read_config
+from plugins.haproxy.config_file import CHECK_TIMEOUT_S
+from plugins.haproxy.proxies import ProxyConfig
+from plugins.haproxy.runtime import RuntimeApi
 from tests.plugins.support.ssh_server import Network
 
 pytestmark = pytest.mark.virtual_time(real_waits=True)
@@ -108,6 +112,23 @@ async def test_a_configuration_that_cannot_be_read_leaves_only_what_it_tells_unk
             assert "No such file" in view.facts.config_problem
             [server] = view.servers
             assert (server.check, server.check_reads_body) == (Health.UP, None)
+
+
+async def test_the_first_read_of_the_configuration_has_time_for_a_slow_login(
+    network: Network, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    deadlines_s = []
+
+    async def record_deadline(path: str, runtime: RuntimeApi, deadline_s: float) -> Mapping[str, ProxyConfig]:
+        deadlines_s.append(deadline_s)
+        return await read_config(path, runtime, deadline_s)
+
+    monkeypatch.setattr("plugins.haproxy.read_config", record_deadline)
+    path, config = network.folder / "admin", network.folder / "haproxy.cfg"
+    config.write_text(CONFIG)
+    async with Balancer().listening(path):
+        await connect(f"ssh://lb1{path}", network, str(config)).look_at_configuration()
+    assert deadlines_s == [CHECK_TIMEOUT_S]
 
 
 async def test_a_level_is_asked_for_once_a_process(network: Network) -> None:
