@@ -37,6 +37,11 @@ class ActivityTracker:
     def is_idle(self) -> bool:
         return not self.is_changing_or_planning and time.monotonic() - self._last_activity_s >= IDLE_AFTER_S
 
+    @property
+    def targets(self) -> set[str]:
+        """The nodes whose change is running or being planned."""
+        return {node for node, _ in self._changes} | {node for node, _ in self._planned_s if self.is_planning(node)}
+
     def record_activity(self) -> None:
         """Note that the cluster has changed or has a critical finding, or that an operator uses the console."""
         self._last_activity_s = time.monotonic()

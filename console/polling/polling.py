@@ -31,7 +31,7 @@ from console.polling.source import READ_TIMEOUT_S, PolledSource, make_probe_sour
 from console.polling.standbys import StandbySource
 from console.polling.starvation import TICK_INTERVAL_S, StallDetector
 from console.ports.capabilities import supports
-from console.ports.protocols import KeepsLease, ProbeReply, ReplicaSetPort
+from console.ports.protocols import KeepsLease, LooksAtStates, ProbeReply, ReplicaSetPort
 from console.system.tasks import RESTART_DELAY_S, TaskOwner, report_failure, run_together
 from console.values.freshness import is_not_read_yet
 from console.values.reason import ReasonCode, classify
@@ -274,7 +274,8 @@ class Poller:
             due.append(self._standbys)
         sources = self._sources
         self.has_been_refreshed = True
-        snapshot = await self._read([*due, *self._failover.request_full_reads(nodes)])
+        only_states = not background and self._concerns_no_member(nodes)
+        snapshot = await self._read([*due, *self._failover.request_full_reads(nodes)], only_states=only_states)
         if sources is not self._sources:
             return await self.refresh(background=background, nodes=nodes, extras=extras)
         return snapshot
@@ -346,14 +347,14 @@ class Poller:
         """Read now what the replica set remembers."""
         await self._set_history.read()
 
-    async def _read(self, due: list[PolledSource]) -> Snapshot:
+    async def _read(self, due: list[PolledSource], *, only_states: bool = False) -> Snapshot:
         start_s = time.monotonic()
         for source in due:
             source.request_read()
         # A source that has not answered by then is unknown in the snapshot.
         with suppress(TimeoutError):
             async with asyncio.timeout(REFRESH_TIMEOUT_S):
-                await run_together(self._read_members(), self._wait_for_reads(start_s, due))
+                await run_together(self._read_members(only_states=only_states), self._wait_for_reads(start_s, due))
         return await self._resolve_snapshot()
 
     def record_planning(self, node: str, extras: ExtraReads = ExtraReads.ALL, *, was_read: bool = False) -> None:
@@ -468,14 +469,23 @@ class Poller:
             self._view_stored.clear()
             await self._view_stored.wait()
 
-    async def _read_members(self) -> None:
+    def _concerns_no_member(self, nodes: Collection[str] = ()) -> bool:
+        """Whether only servers or load balancers are changed. Their plans and proofs need only the members' states."""
+        targets = {*nodes, *self._activity.targets}
+        others = {node.name for node in self._store.layout.nodes if "member" not in node.roles}
+        return bool(targets) and targets <= others and not self._requests_fail
+
+    async def _read_members(self, *, only_states: bool) -> None:
         if replica_set := self._replica_set:
             start_s = time.monotonic()
             self._members_read_s = start_s
             self._members_requested.clear()
             try:
                 async with asyncio.timeout(READ_TIMEOUT_S):
-                    views = await replica_set.look()
+                    if only_states and supports(replica_set, LooksAtStates):
+                        views = await replica_set.look_at_states()
+                    else:
+                        views = await replica_set.look()
             except Exception as error:  # noqa: BLE001 - a plugin may raise anything; its members become UNKNOWN by age
                 report_failure("reading the replica set", error)
                 return
@@ -494,7 +504,7 @@ class Poller:
                     async with asyncio.timeout(read_s + interval_s - time.monotonic()):
                         await self._members_requested.wait()
                 if self._members_read_s == read_s:  # otherwise a refresh has begun meanwhile
-                    await self._read_members()
+                    await self._read_members(only_states=self._concerns_no_member())
             self._activated.clear()
 
     async def _resolve_hosts_again(self) -> None:

@@ -96,21 +96,28 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
 
     async def look(self) -> tuple[api.MemberView, ...]:
         """Read every member once, each within its own deadline, and the rights of the operator's user."""
+        return await self._look(is_complete=True)
+
+    async def look_at_states(self) -> tuple[api.MemberView, ...]:
+        return await self._look(is_complete=False)
+
+    async def _look(self, *, is_complete: bool) -> tuple[api.MemberView, ...]:
         self._start()
         await wait_for_tunnel(self._tunnel, self._addresses)
         rights_read = wait_for_event(self._rights_read, 2 * self._settings.deadline_s)
-        addresses, _ = await api.run_together(self._read_members(), rights_read)
+        addresses, _ = await api.run_together(self._read_members(is_complete=is_complete), rights_read)
         if self._prober:
             await self._prober.wait_for_first_result()
         # The answers of the others may explain a failure.
         return tuple(self._watches[address].view for address in addresses)
 
-    async def _read_members(self) -> list[str]:
+    async def _read_members(self, *, is_complete: bool) -> list[str]:
         """Return their addresses."""
         views: dict[str, api.MemberView] = {}
         while unread := [watch for address, watch in self._watches.items() if address not in views]:
             # The configuration that these members return may contain spare members that have joined.
-            views |= {view.address: view for view in await api.run_together(*(watch.refresh() for watch in unread))}
+            reads = (watch.refresh(is_complete=is_complete) for watch in unread)
+            views |= {view.address: view for view in await api.run_together(*reads)}
         return list(views)
 
     async def read_history(self) -> api.ReplicaSetHistory:

@@ -26,6 +26,7 @@ from console.api import (
     run_together,
     strip_measurements,
     wait_for_shared,
+    wait_until,
 )
 
 from .client import Client, ClientOptions, Login, ResultT, get_ping_ms, wait_for_event
@@ -49,7 +50,7 @@ from .errors import (
     get_error_code,
     is_connection_error,
 )
-from .kept_client import ConnectionTurns
+from .kept_client import MAX_TURN_WAIT_S, ConnectionTurns
 from .measurements import MEASUREMENTS
 from .member_reader import MemberReader
 from .release import describe_unsupported_version
@@ -90,6 +91,8 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         self._turns = ConnectionTurns(1)
         """For a few commands each, so that nobody waits for a complete read."""
         self._read_turns = ConnectionTurns(1)
+        self._refresh_count = 0
+        """How many callers wait for `refresh`."""
         self._complete_read_s = -inf
         """When the latest complete read that has ended began."""
         self._pace = AdaptiveInterval(interval_s, interval_s * BACKOFF_FACTOR)
@@ -277,18 +280,27 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
 
         return await self._calls.run_shielded(read_in_turn())
 
+    async def query_when_idle(self, read: Callable[[Client], Coroutine[Any, Any, ResultT]]) -> ResultT:
+        """Like `query`, for long series that no plan needs: between the commands of a read, they double its time."""
+        await wait_until(lambda: not self._refresh_count, MAX_TURN_WAIT_S)
+        return await self.query(read)
+
     def stop(self) -> None:
         """End `poll` after its present read."""
         self._closing = True
         self._scheduler.stop()
         self._wake.set()
 
-    async def refresh(self) -> MemberView:
-        """Read everything within the deadline, then publish and return the observation."""
+    async def refresh(self, *, is_complete: bool = True) -> MemberView:
+        """Read within the deadline, then publish and return the observation. The first read is always complete."""
         self._first_read = self._first_read or self._calls.start_shared(self._read_in_turn(is_complete=True))
         if not self._first_read.done():
             return await wait_for_shared(self._first_read)
-        return await self._calls.run_shielded(self._read_in_turn(is_complete=True))
+        self._refresh_count += 1
+        try:
+            return await self._calls.run_shielded(self._read_in_turn(is_complete=is_complete))
+        finally:
+            self._refresh_count -= 1
 
     @property
     def _current_hello(self) -> Document | None:

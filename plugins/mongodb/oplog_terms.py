@@ -75,7 +75,9 @@ async def _find_term_start(watch: MemberWatcher, low: OplogEntry, high: OplogEnt
 async def _find_one(
     watch: MemberWatcher, query: Document, sort: list[tuple[str, int]] | None = None
 ) -> Document | None:
-    return await watch.query(lambda client: client["local"]["oplog.rs"].find_one(query, OPLOG_PROJECTION, sort=sort))
+    return await watch.query_when_idle(
+        lambda client: client["local"]["oplog.rs"].find_one(query, OPLOG_PROJECTION, sort=sort)
+    )
 
 
 def _parse_entry(document: Document) -> OplogEntry:

@@ -1,7 +1,7 @@
 """How often sources are read, and when their changes are published."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import AsyncIterator, Sequence
 from contextlib import aclosing, suppress
 from dataclasses import replace
 from functools import partial
@@ -14,7 +14,7 @@ from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.observed import STALE_AFTER_INTERVALS
 from console.cluster.snapshot import Admin, Health, PoolMember
-from console.cluster.views import BalancerView, HealthView, View
+from console.cluster.views import BalancerView, HealthView, MemberView, View
 from console.config.clusterfile import WatchTable
 from console.instances.plugin_instances import PluginInstances
 from console.polling import polling as watching
@@ -143,6 +143,53 @@ async def test_old_data_is_read_again_as_soon_as_a_change_is_planned(monkeypatch
         monkeypatch.setattr(watching.time, "monotonic", lambda: now_s() + 1500.0)
         watch.record_planning("app1")
         await check.asked.wait()
+
+
+class ReplicaSet:
+    """A replica set without members that notes the kind of each read."""
+
+    def __init__(self) -> None:
+        self.reads: list[str] = []
+
+    async def look(self) -> tuple[MemberView, ...]:
+        self.reads.append("everything")
+        return ()
+
+    async def look_at_states(self) -> tuple[MemberView, ...]:
+        self.reads.append("states")
+        return ()
+
+    async def follow(self) -> AsyncIterator[MemberView]:
+        for view in await asyncio.Future[list[MemberView]]():
+            yield view
+
+    async def close(self) -> None:
+        """Nothing to close."""
+
+
+@pytest.mark.parametrize(
+    ("nodes", "planned_node", "read"),
+    [
+        (["app1"], "", "states"),
+        ([], "app1", "states"),
+        ([], "", "everything"),
+        (["both"], "", "everything"),
+        (["app1"], "both", "everything"),
+        (["unlisted:27017"], "", "everything"),
+    ],
+)
+async def test_the_states_of_the_members_are_enough_only_if_no_member_is_changed(
+    nodes: list[str], planned_node: str, read: str
+) -> None:
+    replica_set = ReplicaSet()
+    both = NodeLine(name="both", address="10.0.0.3", roles=("app", "member"))
+    store = ObservationStore(Layout(cluster="small", nodes=(*LAYOUT.nodes, both)))
+    plugins = PluginInstances(balancers={}, shell_name_by_node={}, replica_set=replica_set)
+    async with Poller(plugins, store, RARELY) as watch:
+        if planned_node:
+            watch.record_planning(planned_node)
+        await watch.refresh(background=False, nodes=nodes)
+    assert set(replica_set.reads) == {read}
 
 
 @pytest.mark.parametrize(

@@ -44,6 +44,14 @@ class StepsDown(Protocol):
 
 
 @runtime_checkable
+class LooksAtStates(Protocol):
+    """A replica set plugin that has a faster read, for changes that concern no member."""
+
+    async def look_at_states(self) -> tuple[MemberView, ...]:
+        """Like `look`, but only the states and the success of writes must be new. Never raises."""
+
+
+@runtime_checkable
 class ProbesWrites(Protocol):
     """A replica set plugin that can test writes; it reports the results in `MemberView.facts`."""
 

@@ -195,3 +195,17 @@ async def test_a_member_without_changes_gets_one_command_for_each_poll(
         assert {next(iter(command)) for command in sent.commands} == {"replSetGetStatus"}
     finally:
         await port.close()
+
+
+async def test_a_read_of_the_states_finds_a_member_that_has_just_stopped_answering(pair: MongodSet) -> None:
+    port = MongoDB(MongoDB.Settings(uri=f"mongodb://{pair.addresses[1]}/"), Context(name="rs0"))
+    try:
+        [first_view] = await port.look_at_states()
+        assert first_view.itself.health is Health.UP
+        assert first_view.itself.data_bytes is not None
+        pair.processes[1].send_signal(signal.SIGSTOP)
+        [view] = await port.look_at_states()
+        assert view.itself.health is not Health.UP
+    finally:
+        pair.processes[1].send_signal(signal.SIGCONT)
+        await port.close()
