@@ -19,7 +19,7 @@ from tests.bench.actions.network import open_distant_network
 from tests.guard import guard_this_run
 
 ACTIONS = ("drain", "resize", "step-down", "add-secondary")
-PARTS = ("near", "distant", "console")
+PARTS = ("near", "distant", "console", "distant-console")
 ROUND_TRIP_S = 0.1
 COMMAND_TIMEOUT_S = 180.0
 FOLDER = Path(__file__).parent
@@ -123,12 +123,13 @@ def _measure(cluster: BenchCluster, checkouts: Mapping[str, Path], options: argp
         near = Benchmark(cluster, cluster.file, options.rounds)
         distant = Benchmark(cluster, cluster.write_distant_file(), options.rounds, prefix)
         for part in options.parts:
+            benchmark = distant if part.startswith("distant") else near
             for action in options.actions:
-                if part == "console":
-                    result = near.time_first_operation(action)
+                if part.endswith("console"):
+                    result = benchmark.time_first_operation(action)
                 else:
-                    result = (near if part == "near" else distant).compare_commands(action, checkouts)
-                print(f"{part:<8} {action:<14} {result}   (load {os.getloadavg()[0]:.1f})", flush=True)
+                    result = benchmark.compare_commands(action, checkouts)
+                print(f"{part:<15} {action:<14} {result}   (load {os.getloadavg()[0]:.1f})", flush=True)
 
 
 def _export(commit: str) -> Path:
