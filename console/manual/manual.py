@@ -104,6 +104,8 @@ class Manual:
         sections = [*self._list_topics("how-to"), *self._list_topics("explanation")]
         words = set(list_search_words(topic.name))
         yield from (section for section in sections if words.issubset(list_search_words(section.title)))
+        listing_pages = {page_name for page_name, _ in KIND_BY_TABLE}
+        sections += (section for section in self._list_topics("reference") if section.page_name not in listing_pages)
         yield from (section for section in sections if re.search(rf"`{re.escape(topic.name)}[` ]", section.own_text))
 
     def _list_topics(self, *kinds: str) -> list[Topic]:

@@ -48,6 +48,11 @@ def test_an_action_has_its_guide_but_not_one_that_only_uses_it() -> None:
     assert "## Guide: [Recover a lost majority]" not in read("start")
 
 
+def test_a_topic_links_to_the_reference_that_names_it() -> None:
+    assert "(ssh/if-the-tunnel-is-lost)" in read("tunnel-lost")
+    assert "(permissions/maintenance)" in read("rotate-certificates")
+
+
 @pytest.mark.parametrize("typed", ["install/update", "Install#update", "docs/how-to/install.md#update"])
 def test_a_section_is_found_by_its_name_or_its_path(typed: str) -> None:
     assert read(typed).startswith("## Update\n")
