@@ -198,7 +198,10 @@ class Session(Monitor):
 
     def complete_target(self, action: str, target: str) -> str:
         """The full name of a target that a person has typed. Raises OperatorError."""
-        return complete_node_name(self.file.layout, target, new_role=find_action(action).new_node_role)
+        found = find_action(action)
+        # A load balancer may list a server that is not in the cluster file, under the name of a machine.
+        role = "" if found.tier == "app" and self.snapshot.find_app_server(target) else found.target_role
+        return complete_node_name(self.file.layout, target, new_role=found.new_node_role, role=role)
 
     def is_new_host(self, action: str, target: str) -> bool:
         """Whether the action adds hosts, and this target is not in the cluster file. Raises PlanError."""
@@ -261,7 +264,7 @@ class Session(Monitor):
 
     def _complete_successor(self, name: str) -> str:
         try:
-            return complete_node_name(self.file.layout, name)
+            return complete_node_name(self.file.layout, name, role="member")
         except AmbiguousNameError as error:
             raise PlanError(str(error), parameter=SUCCESSOR_PARAMETER.name) from None
 

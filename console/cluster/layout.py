@@ -38,6 +38,13 @@ class NodeLine(Immutable, kw_only=True):
     """The values of `unit` in the table of its service."""
     log_files: tuple[str, ...] = ()
     """More logs on the host; the name of a file may have wildcards."""
+    machine: str = ""
+    """The name of its machine if that has several roles; see identity/shared_machines.py."""
+
+    @property
+    def failure_domain(self) -> str:
+        """Without a `domain`, the roles of one machine still fail together."""
+        return self.domain or self.machine
 
     @property
     def check_port(self) -> int | None:

@@ -1,5 +1,7 @@
 """An application vendor's sizing table, by number of users; the numbers come from its plugin."""
 
+from collections.abc import Sequence
+
 from msgspec.structs import replace
 
 from console.cluster.snapshot import Node, Size
@@ -19,6 +21,11 @@ class Need(Immutable, kw_only=True):
     memory_most_bytes: int
     """The upper end where the vendor gives a range, else the same."""
     disk_bytes: int
+
+
+def add_needs(needs: Sequence[Need]) -> Need:
+    """What several nodes need on one machine."""
+    return Need(**{name: sum(getattr(need, name) for need in needs) for name in Need.__struct_fields__})
 
 
 class SizingRow(Immutable, kw_only=True):

@@ -8,8 +8,10 @@ from pathlib import Path
 from typing import Annotated, Any
 
 import msgspec
+from msgspec.structs import replace
 
 from console.cluster.identity.address import normalize_host
+from console.cluster.identity.shared_machines import assign_machines
 from console.cluster.layout import BalancerLine, Layout, NodeLine
 from console.cluster.text import sanitize
 from console.config.tables import NodeTable, RecordingTable, RolesTable
@@ -195,7 +197,7 @@ class ClusterFile:
             ),
             stale_after_s=self.table.watch.stale_after_s,
         )
-        return sanitize(layout)
+        return sanitize(replace(layout, nodes=assign_machines(layout.nodes, self.shell_hosts_by_node)))
 
     @property
     def asks_sudo_password(self) -> bool:

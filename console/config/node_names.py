@@ -10,9 +10,9 @@ class AmbiguousNameError(OperatorError):
     """A name stands for several nodes; the message lists them."""
 
 
-def complete_node_name(layout: Layout, typed: str, *, new_role: str = "") -> str:
+def complete_node_name(layout: Layout, typed: str, *, new_role: str = "", role: str = "") -> str:
     """The name in the cluster file; an unknown name is returned as it is. Raises AmbiguousNameError."""
-    names = list_named_nodes(layout, typed, new_role=new_role)
+    names = list_named_nodes(layout, typed, new_role=new_role, role=role)
     if len(names) > 1:
         raise AmbiguousNameError(f"'{typed}' is ambiguous: type {join_names(names, 'or')}")
     return names[0] if names else typed

@@ -15,6 +15,7 @@ from console.cluster.merging.pools import get_pool_member_key
 from console.cluster.observed import get_source_key, is_access_denied, is_unanswered
 from console.cluster.service.visibility import is_only_write_probe_late
 from console.cluster.snapshot import Health, Severity, Snapshot
+from console.cluster.snapshot.machines import find_shared_machine
 from console.cluster.snapshot.questions import ExtraReads, Question
 from console.cluster.views import BalancerView, HealthView, LeaseView, MemberView, View
 from console.config.clusterfile import WatchTable
@@ -553,11 +554,23 @@ class Poller:
             changed = now != before
             if changed and before is not None:  # the first reads of the hosts are spread over the first minute
                 self._activity.record_activity()
+                self._read_host_of_silent_role(view)
         # While a change is running, every value may be needed by its proof.
         if changed or self._activity.is_change_running:
             self._state_changed.set()
         self._view_stored.set()
         return changed
+
+    def _read_host_of_silent_role(self, view: View) -> None:
+        """Hosts are read rarely, but only their answer tells a machine that is off from services that hang."""
+        if not isinstance(view, HealthView | BalancerView | MemberView) or not is_unanswered(view):
+            return
+        snapshot = self._store.get_recent_snapshot(time.monotonic(), DNS_INTERVAL_S)
+        if machine := find_shared_machine(snapshot.nodes, snapshot.get_member_name(get_source_key(view)[1])):
+            names = machine.node_names
+            for source in self._sources:
+                if source.host_node in names:
+                    source.request_read()
 
     def _is_local_timeout(self, view: View, start_s: float) -> bool:
         """Whether the view only reports a deadline that this machine was too busy to keep."""

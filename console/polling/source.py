@@ -127,6 +127,11 @@ class PolledSource:
         """The server whose files it reads; empty for other sources."""
         return self._unknown.node if isinstance(self._unknown, Installation) else ""
 
+    @property
+    def host_node(self) -> str:
+        """The node whose host it reads; empty for other sources."""
+        return self._unknown.node if isinstance(self._unknown, HostView) else ""
+
     def request_read(self) -> None:
         """Read again as soon as the present read, if any, has ended."""
         self._requested = True

@@ -9,6 +9,7 @@ from console.cluster.findings.members import describe_sync_progress
 from console.cluster.snapshot import AppServer, Balancer, Member, Node, PoolMember, Route, Snapshot, SpareMember
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.installation import ComparedItemKind, Installation
+from console.cluster.snapshot.machines import MachineNodes, find_shared_machine
 from console.cluster.text import pluralize
 from console.presentation.rows import Row, Section, format_number, format_value, make_labelled_rows, make_note_row
 from console.presentation.states import (
@@ -19,6 +20,7 @@ from console.presentation.states import (
     present_peers,
     present_pool_member,
 )
+from console.presentation.tiers import sum_up_machine
 from console.values.bytesize import format_bytes
 from console.values.duration import format_rounded_duration
 from console.values.times import format_date, format_time
@@ -73,6 +75,8 @@ def _present_component(snapshot: Snapshot, tier: str, name: str) -> list[Section
             reached = make_labelled_rows(dict(spare.reached_by)) or [make_note_row("not tested yet")]
             return [_present_spare(spare), Section("Reachable from the members' hosts", reached)]
         case Node() as node:
+            if (machine := find_shared_machine(snapshot.nodes, name)) and len(machine.nodes) > 1:
+                return _present_machine(machine)
             return [_present_host(node)]
     return []
 
@@ -190,18 +194,36 @@ def _present_spare(spare: SpareMember) -> Section:
 
 
 def _present_host(node: Node) -> Section:
-    facts: dict[str, object] = {
+    return _collect_facts(node, "host", _describe_host(node) | _describe_service(node))
+
+
+def _present_machine(machine: MachineNodes) -> list[Section]:
+    """The host once, then the service of each node."""
+    host = sum_up_machine(machine)
+    sections = [_collect_facts(host, "host", {"machine": machine.name, **_describe_host(host)})]
+    for node in machine.nodes:
+        facts = {"roles": node.roles, **_describe_service(node)}
+        sections.append(Section(f"Node {node.name}", make_labelled_rows(facts)))
+    return sections
+
+
+def _describe_host(node: Node) -> dict[str, object]:
+    return {
         "roles": node.roles,
         "cpus": format_value(node.cpus),
         "load": format_number(node.load1, "{:.2f}"),
         "memory": _describe_usage(node.memory_used_bytes, node.memory_bytes),
         "disk": _describe_usage(node.disk_used_bytes, node.disk_bytes),
         **({"data disk": node.data_disk.describe()} if node.data_disk else {}),
+    }
+
+
+def _describe_service(node: Node) -> dict[str, object]:
+    return {
         "service": node.service_state_text,
         "limits": format_size(node.size) if node.size else node.size_read_error,
         "largest size": format_size(node.max_size),
     }
-    return _collect_facts(node, "host", facts)
 
 
 def _describe_usage(used_bytes: int | None, total_bytes: int | None) -> str:

@@ -87,7 +87,8 @@ def _traffic_to_json(traffic: Traffic | None) -> dict[str, Any] | None:
 
 
 def fault_tolerance_to_json(tolerance: FaultTolerance) -> dict[str, int]:
-    return {"app_servers": tolerance.app_servers, "members": tolerance.members, "balancers": tolerance.balancers}
+    counts = {"app_servers": tolerance.app_servers, "members": tolerance.members, "balancers": tolerance.balancers}
+    return counts if tolerance.machines is None else counts | {"machines": tolerance.machines}
 
 
 def finding_to_json(finding: Finding, snapshot: Snapshot) -> dict[str, Any]:
@@ -213,6 +214,7 @@ def _node_to_json(node: Node) -> dict[str, Any]:
         "address": node.address,
         "roles": list(node.roles),
         "domain": node.domain,
+        **({"machine": node.machine} if node.machine else {}),
         "cpus": node.cpus,
         "memory_bytes": node.memory_bytes,
         "disk_bytes": node.disk_bytes,

@@ -6,12 +6,17 @@ The dashboard has little room, so it shows the short form of a value. Text has t
 from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import groupby
+from operator import attrgetter
 from typing import Any, NamedTuple
+
+from msgspec.structs import replace
 
 from console.cluster.fault_tolerance.oplog import get_full_oplog_window_s
 from console.cluster.fault_tolerance.serving import find_unusual_weights, format_weight
+from console.cluster.findings.machines import SILENT_MACHINE_CODE
 from console.cluster.history.samples import sum_known_values
 from console.cluster.snapshot import Admin, AppServer, Balancer, Fault, Health, Member, Node, Snapshot, SpareMember
+from console.cluster.snapshot.machines import MachineNodes, find_shared_machine, list_machines, list_shared_machines
 from console.cluster.snapshot.outcomes import add_up
 from console.presentation.replication_tree import draw_replication_tree
 from console.presentation.rows import Status, StatusLevel, format_number, format_value
@@ -30,6 +35,7 @@ STALE_AFTER_INTERVALS = 2.0
 """Data is shown with its age if it is older than STALE_AFTER_S, and than so many intervals of its source."""
 MAX_BALANCER_COLUMNS = 4
 LAG_WARNING_S = 10
+SHORT_NOUN_BY_ROLE = {"balancer": "lb", "app": "app", "member": "db"}
 
 
 class Phrase(NamedTuple):
@@ -89,6 +95,8 @@ class TierTable(NamedTuple):
     spares: Sequence[Any]
     """Only the dashboard lists them."""
     columns: Sequence[TierColumn]
+    get_label: Callable[[Any], str] = attrgetter("name")
+    """What is shown as the name of a row."""
 
 
 AGE_COLUMN = TierColumn(long=LongForm("seen", lambda node: format_age(node.age_s)))
@@ -170,10 +178,25 @@ def present_members(snapshot: Snapshot) -> TierTable:
 
 
 def present_hosts(snapshot: Snapshot) -> TierTable:
-    """Each host with its size and load."""
+    """Each machine with its size and load. The row of a machine with several roles belongs to its main node."""
+    has_shared = bool(list_shared_machines(snapshot.nodes))
+    silent = {finding.subject for finding in snapshot.findings if finding.code == SILENT_MACHINE_CODE}
+
+    def present_health(node: Node) -> Status:
+        return Status("silent", StatusLevel.UNKNOWN) if node.name in silent else _present_host_health(node)
+
+    def describe_services(node: Node) -> str:
+        machine = find_shared_machine(snapshot.nodes, node.name)
+        if machine is None or len(machine.nodes) == 1:
+            return str(node.service_state)
+        return ", ".join(f"{other.name} {other.service_state}" for other in machine.nodes)
+
     columns = [
-        TierColumn(ShortForm("host", _present_host_health), LongForm("health", _describe_health)),
-        TierColumn(long=LongForm("roles", lambda node: format_value(node.roles))),
+        TierColumn(ShortForm("host", present_health), LongForm("health", _describe_health)),
+        TierColumn(
+            ShortForm("roles", _present_roles) if has_shared else None,
+            LongForm("roles", lambda node: format_value(node.roles)),
+        ),
         TierColumn(
             ShortForm("domain", lambda node: Phrase(node.domain or "-", StatusLevel.QUIET)),
             LongForm("domain", lambda node: node.domain or "not set"),
@@ -184,10 +207,36 @@ def present_hosts(snapshot: Snapshot) -> TierTable:
         ),
         TierColumn(ShortForm("memory", lambda node: Usage(node.memory_used_bytes, node.memory_bytes))),
         TierColumn(ShortForm("disk", _get_disk_usage)),
-        TierColumn(long=LongForm("service", lambda node: str(node.service_state))),
+        TierColumn(long=LongForm("service", describe_services)),
         AGE_COLUMN,
     ]
-    return TierTable("node", snapshot.nodes, (), columns)
+    if not has_shared:
+        return TierTable("node", snapshot.nodes, (), columns)
+    hosts = [sum_up_machine(machine) for machine in list_machines(snapshot.nodes)]
+    return TierTable("machine", hosts, (), columns, lambda node: node.machine or node.name)
+
+
+def sum_up_machine(machine: MachineNodes) -> Node:
+    """Its main node with all roles, the latest reading of the host, and the fullest of its disks."""
+    disk = max(machine.nodes, key=_compute_disk_fraction)
+    return replace(
+        machine.latest_read_node,
+        name=machine.main_node.name,
+        domain=machine.main_node.domain,
+        roles=machine.roles,
+        disk_bytes=disk.disk_bytes,
+        disk_used_bytes=disk.disk_used_bytes,
+        data_disk=disk.data_disk,
+    )
+
+
+def _compute_disk_fraction(node: Node) -> float:
+    used, total, _ = _get_disk_usage(node)
+    return (used or 0) / total if total else 0.0
+
+
+def _present_roles(node: Node) -> Phrase:
+    return Phrase(" ".join(SHORT_NOUN_BY_ROLE[role] for role in node.roles), StatusLevel.QUIET)
 
 
 TABLE_BY_TIER = {

@@ -356,7 +356,8 @@ class Navigator(ReplayNavigator):
     def _open_typed_page(self, page: str, typed: str) -> None:
         """Raises OperatorError if there is no such node, or it has no such page."""
         feed = self._app.feed
-        name = complete_node_name(feed.session.file.layout, typed) if feed.connected else typed
+        role = "member" if page == "operations" else ""
+        name = complete_node_name(feed.session.file.layout, typed, role=role) if feed.connected else typed
         if not feed.snapshot or not (row := find_row_for_finding(name, feed.snapshot)):
             raise OperatorError(f"There is no node '{typed}'")
         members = [member.name for member in feed.snapshot.replica_set.members]

@@ -19,6 +19,7 @@ from tests.model.states import (
     odd_sets,
     pools,
     sets,
+    shared_sites,
 )
 
 RANDOM_CLUSTERS = 10_000
@@ -56,6 +57,7 @@ def choose_states(limit: int | None, seed: int) -> dict[str, list[State]]:
         "pools with a lost load balancer": list(impaired_pools(2)),
         "pools that need a repair": list(broken_pools()),
         "sets that need a repair": list(broken_sets()),
+        "sites with shared machines": list(shared_sites()),
         "sites with a virtual address": [*list_sites(2), *list_sites(3)],
     }
     remainder = RANDOM_CLUSTERS

@@ -72,6 +72,9 @@ def picture(state: State) -> Snapshot:
             for number, server in enumerate((*state.servers, S()))
         ),
     )
+    hosts = tuple(
+        _node(name, role, runs, dict(state.cpus).get(name, USUAL_CPUS), *size) for name, role, runs, *size in nodes
+    )
     return Snapshot(
         cluster="model",
         at=AT,
@@ -87,9 +90,7 @@ def picture(state: State) -> Snapshot:
             has_operator_privileges=state.operable,
             write_concern=_write_concern(state),
         ),
-        nodes=tuple(
-            _node(name, role, runs, dict(state.cpus).get(name, USUAL_CPUS), *size) for name, role, runs, *size in nodes
-        ),
+        nodes=_add_machines(hosts, state),
         spare_servers=(_server(len(state.servers), S(), answering),),
         inspections=(
             Inspection(
@@ -99,6 +100,18 @@ def picture(state: State) -> Snapshot:
         ),
         spare_members=(_spare_member(len(state.members)),),
     )
+
+
+def _add_machines(nodes: tuple[Node, ...], state: State) -> tuple[Node, ...]:
+    """A load balancer gets a node only if it shares a machine."""
+    balancers = {f"lb{number + 1}": b.machine for number, b in enumerate(state.balancers) if b.machine}
+    machines = {
+        **{member_name(number): member.machine for number, member in enumerate(state.members)},
+        **{server_name(number): server.machine for number, server in enumerate(state.servers)},
+        **balancers,
+    }
+    nodes += tuple(_node(name, "balancer", ServiceState.RUNNING, USUAL_CPUS) for name in balancers)
+    return tuple(replace(node, machine=machines[node.name]) if machines.get(node.name) else node for node in nodes)
 
 
 @lru_cache(maxsize=4096)
@@ -199,7 +212,13 @@ def _node(
 
 def _member(number: int, m: M, state: State) -> Member:
     name, leads = member_name(number), number in state.primaries
-    common = {"name": name, "address": f"{name}:27017", "domain": m.domain, "hidden": m.hidden, "arbiter": m.arbiter}
+    common = {
+        "name": name,
+        "address": f"{name}:27017",
+        "domain": m.domain or m.machine,
+        "hidden": m.hidden,
+        "arbiter": m.arbiter,
+    }
     config = {"votes": int(m.votes), "priority": float(m.priority), "newly_added": m.newly_added}
     delay_s = DELAY_S if m.delayed else 0
     seen_by = tuple((member_name(peer), _seen(name, m, state.members[peer])) for peer in _peers(number, state))
@@ -265,7 +284,7 @@ def _seen(name: str, m: M, peer: M) -> PeerView:
 def _balancer(number: int, b: B) -> Balancer:
     return Balancer(
         name=f"lb{number + 1}",
-        domain=b.domain,
+        domain=b.domain or b.machine,
         health=Health.UP if b.up else Health.UNKNOWN if b.silent else Health.DOWN,
         writable=b.writable if b.up else None,
         pools=(Backend(name="app"), Backend(name="web")) if b.up else (),
@@ -293,7 +312,7 @@ def _server(number: int, s: S, answering: frozenset[str]) -> AppServer:
     return AppServer(
         name=name,
         address=f"{name}:8080",
-        domain=s.domain,
+        domain=s.domain or s.machine,
         health=Health(s.says),
         age_s=NOW_S if s.lately else OLD_S,
         entries=tuple(_pool(name, place, known=place.balancer in answering, failing=s.failing) for place in s.places),

@@ -36,6 +36,7 @@ It imports nothing of the program that it checks, and uses abstract states only.
   holds the virtual address. So only a server that is seen to fail may be stopped then.
 - A change is judged against the present state. A server that gets no clients or fails them all is no loss, and neither
   is a member that is proved to be lost. A faulty last server may be restarted.
+- All nodes of a machine are lost together, whatever their failure domain is.
 - A node in unknown state may be down, or may be the one that serves: it never counts as remaining capacity, and its
   loss always counts. A state that was read too long ago is unknown.
 """
@@ -43,6 +44,7 @@ It imports nothing of the program that it checks, and uses abstract states only.
 from collections import Counter
 from collections.abc import Callable, Set
 from dataclasses import dataclass
+from itertools import combinations
 
 from msgspec.structs import replace
 
@@ -339,6 +341,20 @@ def count_fatal_losses(state: State) -> dict[str, int]:
     return {subject: min(count, 2) for subject, count in losses.items()}
 
 
+def count_spare_machines(state: State) -> int:
+    """How many machines may be lost, whichever they are, while service and writes continue. Each node names its own."""
+    machines = {node.machine for tier in (state.members, state.servers, state.balancers) for node in tier}
+
+    def survives(lost: tuple[str, ...]) -> bool:
+        members = {number for number, m in enumerate(state.members) if m.machine in lost}
+        servers = frozenset(number for number, server in enumerate(state.servers) if server.machine in lost)
+        dead = frozenset(f"lb{number + 1}" for number, b in enumerate(state.balancers) if b.machine in lost)
+        return _left(state, members).takes_writes and _served(state, servers, dead)
+
+    counts = range(1, len(machines) + 1)
+    return next(count for count in counts if not all(map(survives, combinations(machines, count)))) - 1
+
+
 def grade_of_lost_member(state: State, target: int) -> str:
     """`safe`, `degraded` or `unsafe`: the member is down, but stays in the configuration."""
     return _grade_of_set(state, lambda gone: _left(state, {target} | gone))
@@ -398,10 +414,12 @@ def grade_of_withdrawn_server(state: State, target: int) -> str:
 
 
 def _exposes_domain(state: State, target: int) -> bool:
-    """Whether the loss of a failure domain stops the service only without this server."""
+    """Whether the loss of a failure domain or a machine stops the service only without this server."""
     for domain in _domains(state):
-        gone = frozenset(number for number, server in enumerate(state.servers) if server.domain == domain)
-        dead = frozenset(f"lb{n + 1}" for n, b in enumerate(state.balancers) if b.domain == domain)
+        gone = frozenset(
+            number for number, server in enumerate(state.servers) if domain in (server.domain, server.machine)
+        )
+        dead = frozenset(f"lb{n + 1}" for n, b in enumerate(state.balancers) if domain in (b.domain, b.machine))
         if _served(state, gone, dead) and not _served(state, gone | {target}, dead):
             return True
     return False
@@ -413,7 +431,7 @@ def _grade_of_set(state: State, left: Callable[[frozenset[int]], Left]) -> str:
     if not all(left(frozenset({other})).takes_writes for other, m in enumerate(state.members) if m.up):
         return "degraded"
     for domain in _domains(state):
-        gone = frozenset(number for number, m in enumerate(state.members) if m.domain == domain)
+        gone = frozenset(number for number, m in enumerate(state.members) if domain in (m.domain, m.machine))
         if _left(state, gone).takes_writes and not left(gone).takes_writes:
             return "degraded"
     return "safe"
@@ -616,4 +634,4 @@ def _served(state: State, gone: frozenset[int], dead: frozenset[str] = frozenset
 
 def _domains(state: State) -> set[str]:
     things: tuple[M | S | B, ...] = (*state.members, *state.servers, *state.balancers)
-    return {thing.domain for thing in things} - {""}
+    return {name for thing in things for name in (thing.domain, thing.machine)} - {""}

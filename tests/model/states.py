@@ -3,7 +3,7 @@
 import random
 from collections.abc import Iterator
 from itertools import combinations, combinations_with_replacement, product
-from typing import Literal
+from typing import Literal, TypeVar
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -68,6 +68,8 @@ class M(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=T
     cuts: frozenset[int] = frozenset()
     """Numbers of broken links: two members with the same number cannot reach each other."""
     domain: str = ""
+    machine: str = ""
+    """Empty: it has a machine of its own."""
 
 
 class Place(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=True):
@@ -99,6 +101,8 @@ class S(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=T
     """It answers every request with an error until it is restarted."""
     places: tuple[Place, ...] = ()
     domain: str = ""
+    machine: str = ""
+    """Empty: it has a machine of its own."""
 
 
 class B(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=True):
@@ -114,6 +118,11 @@ class B(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=T
     lately: bool = True
     writable: bool | None = True
     domain: str = ""
+    machine: str = ""
+    """Empty: it has a machine of its own."""
+
+
+NodeT = TypeVar("NodeT", M, S, B)
 
 
 class State(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=True):
@@ -299,6 +308,31 @@ def broken_sets() -> Iterator[State]:
     for size, count in product((3, 5), (1, 2, 3)):
         for broken in combinations_with_replacement(BROKEN, count):
             yield State(members=(FULL,) * (size - count) + broken, primaries=(0,) if 2 * count < size else ())
+
+
+def shared_sites() -> Iterator[State]:
+    """Sites whose roles share three to five machines, in one rack or in none; a server or a member may be lost."""
+    places = tuple(Place(balancer=name, backend="app") for name in ("lb1", "lb2"))
+    drained = tuple(replace(place, admin="drain") for place in places)
+    member_machines = ("123", "112", "12345", "11234", "11223")
+    server_machines = ("123", "112", "1123", "1122", "11")
+    for members, servers, balancers, domain, lost in product(
+        member_machines, server_machines, ("12", "11", "34"), ("", "rack"), ("", "server", "member")
+    ):
+        last_member = STOPPED if lost == "member" else FULL
+        last_server = S(places=drained if lost == "server" else places)
+        member_kinds = (*(FULL for _ in members[1:]), last_member)
+        server_kinds = (*(S(places=places) for _ in servers[1:]), last_server)
+        yield State(
+            members=_place_on_machines(member_kinds, members, domain),
+            primaries=(0,),
+            servers=_place_on_machines(server_kinds, servers, domain),
+            balancers=_place_on_machines((B(), B()), balancers, domain),
+        )
+
+
+def _place_on_machines(nodes: tuple[NodeT, ...], digits: str, domain: str) -> tuple[NodeT, ...]:
+    return tuple(replace(node, machine=f"pw{digit}", domain=domain) for node, digit in zip(nodes, digits, strict=True))
 
 
 def drawn(dice: random.Random) -> State:

@@ -9,6 +9,8 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from console.change.planning.registry import find_action
+from console.cluster.fault_tolerance.redundancy import measure_fault_tolerance
+from tests.model import reference
 from tests.model.__main__ import list_problems
 from tests.model.agreement import assert_agreement
 from tests.model.pictures import picture
@@ -31,6 +33,7 @@ from tests.model.states import (
     odd_sets,
     pools,
     sets,
+    shared_sites,
 )
 
 pytestmark = pytest.mark.thorough
@@ -76,6 +79,16 @@ def test_a_change_without_one_load_balancer_needs_a_typed_confirmation(name: str
 
 def test_a_part_of_the_clusters_that_need_a_repair() -> None:
     assert_agreement([*islice(broken_pools(), 0, None, 41), *islice(broken_sets(), 0, None, 17)])
+
+
+def test_a_part_of_the_sites_with_shared_machines() -> None:
+    assert_agreement(islice(shared_sites(), 0, None, 23))
+
+
+def test_the_number_of_machines_that_can_be_lost() -> None:
+    expected = {state: reference.count_spare_machines(state) for state in shared_sites()}
+    assert {state: measure_fault_tolerance(picture(state)).machines for state in expected} == expected
+    assert set(expected.values()) == {0, 1}
 
 
 def test_random_larger_clusters() -> None:

@@ -204,6 +204,11 @@ class Action(Immutable, kw_only=True):
         return self.tier not in ("app", "balancer") and not self.repairs_replica_set
 
     @property
+    def target_role(self) -> str:
+        """The role that its target must have in the cluster file; empty if any will do."""
+        return {"app": "app", "balancer": "balancer", "replica_set": "member"}.get(self.tier, "")
+
+    @property
     def reads_target_machine(self) -> bool:
         """Whether its plans depend on what is read through the shell of the target."""
         reads_files = not {DataQuestion, CertificateQuestion}.isdisjoint(self.question_types)

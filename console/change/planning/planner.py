@@ -14,6 +14,7 @@ from console.change.journal.record import format_user_at_host
 from console.change.model.action import ParameterValue, ReverseAction
 from console.change.model.plan import Check, Plan, PlanError
 from console.change.planning.host_checks import add_host_checks
+from console.change.planning.other_roles import suggest_node_of_same_machine
 from console.change.planning.registry import find_action
 from console.change.planning.unread import check_unread_data
 from console.cluster.fault_tolerance.serving import group_by_backend
@@ -37,7 +38,12 @@ def make_plan(
     action = find_action(name)
     if not target and action.needs_target:
         raise PlanError(f"{name} needs a target; there are: {', '.join(action.list_targets(snapshot)) or 'none'}")
-    plan = action.make_plan(snapshot, target, action.parse_parameters(parameters))
+    try:
+        plan = action.make_plan(snapshot, target, action.parse_parameters(parameters))
+    except PlanError as error:
+        if error.unknown_name == target and (suggestion := suggest_node_of_same_machine(snapshot, action, target)):
+            raise PlanError(suggestion, unknown_name=target) from None
+        raise
     checks = add_host_checks(snapshot, plan)
     checks += tuple(check_start_at_boot(snapshot, plan))
     checks += (*check_capabilities(snapshot, plan, action.capabilities), *_check_common(snapshot, plan))

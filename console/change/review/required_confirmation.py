@@ -36,7 +36,8 @@ class RequiredConfirmation(Immutable, kw_only=True):
         plan = self.plan
         if self.layout is None or plan.cluster in (typed_text, plan.target):
             return typed_text
-        return plan.target if list_named_nodes(self.layout, typed_text) == [plan.target] else typed_text
+        role = find_action(plan.action).target_role
+        return plan.target if list_named_nodes(self.layout, typed_text, role=role) == [plan.target] else typed_text
 
     def accepts(self, typed_text: str) -> bool:
         return self.text_to_type in (None, self.complete(typed_text))

@@ -42,7 +42,7 @@ def operations(member: str, as_json: bool) -> None:
 
 
 async def _read(file: ClusterFile, member: str) -> list[MemberOperations]:
-    member = complete_node_name(file.layout, member)
+    member = complete_node_name(file.layout, member, role="member")
     async with open_monitor(file, once=True) as monitor:
         return await read_operations(monitor.plugins, await monitor.refresh_nodes(), member)
 

@@ -11,6 +11,7 @@ from console.change.journal import list_past_changes
 from console.change.journal.past_changes import read_all_records, read_unfinished_records
 from console.change.journal.stage_numbers import format_stage_number
 from console.change.model.action import ParameterValue
+from console.change.planning.registry import ACTIONS
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.approval import answer_approval
 from console.change.runbook.batch import make_batch_runbook
@@ -141,7 +142,8 @@ def run(
     given = dict(_parse_param(text) for text in params)
     if targets:
         file = get_settings().read_cluster_file()
-        names = [complete_node_name(file.layout, target) for target in targets]
+        role = next((action.target_role for action in ACTIONS if action.name == name), "")
+        names = [complete_node_name(file.layout, target, role=role) for target in targets]
         book = make_batch_runbook(run_blocking(read_snapshot(file)), name, names)
     else:
         book = load_runbook(name, get_settings().config_dir)

@@ -51,8 +51,10 @@ def enable_plain_output() -> None:
 
 def describe_tolerance(snapshot: Snapshot) -> str:
     """How many nodes can be lost; scripts get the label that they know."""
-    label = "can lose" if sys.stdout.isatty() else "tolerates the loss of"
-    return f"{label}: {snapshot.fault_tolerance.description}"
+    tolerance = snapshot.fault_tolerance
+    if not sys.stdout.isatty():
+        return f"tolerates the loss of: {tolerance.description}"
+    return f"can lose: {tolerance.description if tolerance.machines is None else tolerance.short_description}"
 
 
 def print_snapshot(snapshot: Snapshot) -> None:
@@ -83,7 +85,10 @@ def print_tier(snapshot: Snapshot, tier: str, pattern: str = "") -> None:
     """Print the table of a tier; only matching rows if a pattern is given."""
     table = TABLE_BY_TIER[tier](snapshot)
     columns = [column.long for column in table.columns if column.long]
-    rows = ([make_text(node.name), *(_make_cell(column.read(node)) for column in columns)] for node in table.nodes)
+    rows = (
+        [make_text(table.get_label(node)), *(_make_cell(column.read(node)) for column in columns)]
+        for node in table.nodes
+    )
     print_rows(table.noun, [column.title for column in columns], rows, pattern)
 
 

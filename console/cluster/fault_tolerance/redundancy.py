@@ -1,12 +1,14 @@
 """The numbers that decide whether service and writes continue, now and after a loss."""
 
-from collections.abc import Sequence
+from collections.abc import Sequence, Set
+from itertools import combinations
 
 from msgspec import field
 from msgspec.structs import asdict, replace
 
 from console.cluster.fault_tolerance.candidates import list_electable_members, predict_primary
 from console.cluster.fault_tolerance.capacity import PeakLoad, estimate_peak_load
+from console.cluster.fault_tolerance.machine_loss import count_spare_machines_for_service, group_running_members
 from console.cluster.fault_tolerance.reachability import find_broken_links, list_members_receiving_writes
 from console.cluster.fault_tolerance.serving import ServerEntry, count_serving_by_backend, group_by_backend, is_serving
 from console.cluster.fault_tolerance.write_concern import (
@@ -15,6 +17,7 @@ from console.cluster.fault_tolerance.write_concern import (
     measure_write_concern_margin,
 )
 from console.cluster.snapshot import AppServer, FaultTolerance, Health, ReplicaSet, Snapshot
+from console.cluster.snapshot.machines import list_shared_machines
 from console.values.identity_cache import cache_by_identity
 from console.values.immutable import Immutable
 
@@ -80,12 +83,13 @@ class Redundancy(Quorum, kw_only=True, tag="Standing"):
 
 
 def measure_fault_tolerance(snapshot: Snapshot) -> FaultTolerance:
-    """How many load balancers, servers and members may be lost, one at a time; 0 if unknown."""
+    """How many load balancers, servers, members and machines may be lost, one at a time; 0 if unknown."""
     balancers = sum(balancer.health is Health.UP and balancer.can_take_over for balancer in snapshot.balancers)
     return FaultTolerance(
         balancers=max(0, balancers - 1),
         app_servers=max(0, count_serving_servers(snapshot) - 1),
         members=measure_quorum(snapshot.replica_set).tolerated_losses,
+        machines=_count_spare_machines(snapshot) if list_shared_machines(snapshot.nodes) else None,
     )
 
 
@@ -112,7 +116,7 @@ def measure_quorum(replica_set: ReplicaSet) -> Quorum:
     quorum = _count_quorum(replica_set)
     if quorum.tolerated_losses and find_broken_links(replica_set):
         # Now it matters which member is lost. Each single loss is tried, and no second one is promised.
-        losses = (_count_quorum(_with_member_down(replica_set, m.name)) for m in replica_set.members if m.up)
+        losses = (_count_quorum(_with_members_down(replica_set, {m.name})) for m in replica_set.members if m.up)
         return replace(quorum, tolerated_losses=int(all(left.can_write for left in losses)))
     return quorum
 
@@ -124,6 +128,29 @@ def count_serving_servers(snapshot: Snapshot, without: str = "") -> int:
         lost |= {balancer.name for balancer in snapshot.balancers if not balancer.can_take_over}
     counts = count_serving_by_backend(snapshot, without)
     return min((count for (balancer, _), count in counts.items() if balancer not in lost), default=0)
+
+
+def _count_spare_machines(snapshot: Snapshot) -> int:
+    """A tier that the cluster file does not have sets no limit."""
+    limits = []
+    if snapshot.balancers or snapshot.app_servers:
+        limits.append(count_spare_machines_for_service(snapshot))
+    if snapshot.replica_set.members:
+        limits.append(_count_spare_machines_for_writes(snapshot))
+    return min(limits, default=0)
+
+
+def _count_spare_machines_for_writes(snapshot: Snapshot) -> int:
+    replica_set = snapshot.replica_set
+    spare_members = measure_quorum(replica_set).tolerated_losses
+    groups = group_running_members(snapshot)
+    if all(len(names) == 1 for names in groups):
+        return spare_members
+    for count in range(1, spare_members + 1):
+        losses = (set[str]().union(*lost) for lost in combinations(groups, count))
+        if not all(_count_quorum(_with_members_down(replica_set, names)).can_write for names in losses):
+            return count - 1
+    return spare_members
 
 
 def _count_quorum(replica_set: ReplicaSet) -> Quorum:
@@ -162,8 +189,8 @@ def _is_acknowledged(replica_set: ReplicaSet) -> bool | None:
     return False if explain_unmet_concern(replica_set) else None
 
 
-def _with_member_down(replica_set: ReplicaSet, name: str) -> ReplicaSet:
-    members = (replace(m, health=Health.DOWN) if m.name == name else m for m in replica_set.members)
+def _with_members_down(replica_set: ReplicaSet, names: Set[str]) -> ReplicaSet:
+    members = (replace(m, health=Health.DOWN) if m.name in names else m for m in replica_set.members)
     return replace(replica_set, members=tuple(members))
 
 

@@ -6,7 +6,7 @@ servers work while one serves in every backend, and the replica set works while 
 1. The change is unsafe if the tier would not work after it.
 2. It is degraded if the tier would not work after the worst further loss.
 3. It is also degraded if the peak load would overload a server, at once or after that loss; if the loss of one failure
-   domain would newly stop the tier; or if the oplog is too short for a member's absence.
+   domain or machine would newly stop the tier; or if the oplog is too short for a member's absence.
 4. Otherwise it is safe. An action may adjust the grade: because it deletes data, or because it makes nothing worse
    (worsening.py).
 
@@ -24,6 +24,7 @@ from msgspec.structs import replace
 from console.cluster.fault_tolerance import oplog
 from console.cluster.fault_tolerance.candidates import Criterion
 from console.cluster.fault_tolerance.capacity import PeakLoad
+from console.cluster.fault_tolerance.machine_loss import does_service_survive
 from console.cluster.fault_tolerance.reachability import describe_broken_links
 from console.cluster.fault_tolerance.redundancy import (
     Redundancy,
@@ -34,6 +35,7 @@ from console.cluster.fault_tolerance.redundancy import (
 from console.cluster.fault_tolerance.serving import group_by_backend, is_serving
 from console.cluster.fault_tolerance.simulation import simulate_member_absence, simulate_server_in_maint
 from console.cluster.snapshot import AppServer, Balancer, Member, ReplicaSet, Snapshot
+from console.cluster.snapshot.machines import MachineNodes, list_shared_machines
 from console.cluster.text import format_count_with_verb, inflect, join_names, pluralize
 from console.values.duration import format_duration, format_rounded_duration
 from console.values.immutable import Immutable
@@ -188,10 +190,14 @@ def _grade(after: Redundancy, further: Redundancy, tier: str, *, exposed: bool) 
 
 
 def describe_domain_risks(before: Snapshot, after: Snapshot, tier: str) -> tuple[str, ...]:
-    """What the loss of one failure domain would stop after the change, but not before."""
+    """What the loss of one failure domain or machine would stop after the change, but not before."""
     parts: list[AppServer | Balancer | Member] = [*after.balancers, *after.app_servers, *after.replica_set.members]
     domains = {part.domain for part in parts if part.domain}
     fatal = [d for d in domains if not _survives_domain_loss(after, tier, d) and _survives_domain_loss(before, tier, d)]
+    for machine in list_shared_machines(after.nodes):
+        if not _survives_machine_loss(after, tier, machine) and _survives_machine_loss(before, tier, machine):
+            # A domain that is already named includes its machines.
+            fatal += [] if machine.main_node.domain in fatal else [machine.name]
     return (f"the loss of {join_names(fatal, 'or')} would then stop {OUTAGE_SUBJECT_BY_TIER[tier]}",) if fatal else ()
 
 
@@ -201,6 +207,12 @@ def _survives_domain_loss(snapshot: Snapshot, tier: str, domain: str) -> bool:
         return count_serving_servers(snapshot, without=domain) > 0
     members = {m.name for m in snapshot.replica_set.members if m.domain == domain}
     return measure_quorum(simulate_member_absence(snapshot.replica_set, members)).can_write
+
+
+def _survives_machine_loss(snapshot: Snapshot, tier: str, machine: MachineNodes) -> bool:
+    if tier == "app":
+        return does_service_survive(snapshot, machine.node_names)
+    return measure_quorum(simulate_member_absence(snapshot.replica_set, machine.node_names)).can_write
 
 
 def describe_servers(after: Redundancy) -> str:

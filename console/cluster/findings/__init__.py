@@ -16,6 +16,7 @@ from console.cluster.findings.finding import (
     sort_findings,
 )
 from console.cluster.findings.history import FindingHistory
+from console.cluster.findings.machines import fold_into_silent_machines
 from console.cluster.findings.silent_members import fold_stalls
 from console.cluster.findings.slow_requests import fold_into_slowdowns
 from console.cluster.service.visibility import is_caused_by_console, is_console_impaired
@@ -33,6 +34,7 @@ def diagnose(snapshot: Snapshot, history: FindingHistory | None = None) -> tuple
     findings = [finding for finding in findings if not _is_misleading(finding, snapshot)]
     history = history or FindingHistory()
     findings = fold_consequences(findings, snapshot, history)
+    findings = fold_into_silent_machines(findings, snapshot)
     findings = fold_into_slowdowns(findings, snapshot, history)
     findings = fold_stalls(findings, snapshot, history)
     findings = history.shared_faults.fold(findings, snapshot)

@@ -1,6 +1,6 @@
 """Findings on hosts, and on the names of nodes."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from console.cluster.findings.finding import FindingRank, Layer, make_info, make_warning, register_diagnosis
 from console.cluster.findings.steps import (
@@ -13,6 +13,7 @@ from console.cluster.findings.steps import (
 from console.cluster.sizing import GIB, MIB, compute_default_cache_bytes, get_effective_size
 from console.cluster.snapshot import Finding, Health, Member, MemberState, Node, Snapshot
 from console.cluster.snapshot.disk import DISK_LIMIT_PERCENT
+from console.cluster.snapshot.machines import get_machine_name
 from console.values.bytesize import format_bytes
 from console.values.freshness import get_reason, is_not_read_yet
 
@@ -28,9 +29,9 @@ DOCS_SECTION_TITLE = "Nodes"
 )
 def detect_host_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """This console cannot read the host; its services may work."""
-    for node in snapshot.nodes:
-        if node.has_shell and node.health is Health.UNKNOWN and not is_not_read_yet(node):
-            yield make_info(node.name, f"The state of the host of {node.name} is unknown: {get_reason(node)}.")
+    unknown = (node for node in snapshot.nodes if node.has_shell and node.health is Health.UNKNOWN)
+    for node in _keep_one_per_machine(node for node in unknown if not is_not_read_yet(node)):
+        yield make_info(node.name, f"The state of the host of {node.name} is unknown: {get_reason(node)}.")
 
 
 @register_diagnosis(
@@ -42,9 +43,17 @@ def detect_host_unknown(snapshot: Snapshot) -> Iterator[Finding]:
 )
 def detect_host_down(snapshot: Snapshot) -> Iterator[Finding]:
     """The host is down."""
-    for node in snapshot.nodes:
-        if node.health is Health.DOWN:
-            yield make_warning(node.name, f"The host of {node.name} is down: {get_reason(node)}.")
+    for node in _keep_one_per_machine(node for node in snapshot.nodes if node.health is Health.DOWN):
+        yield make_warning(node.name, f"The host of {node.name} is down: {get_reason(node)}.")
+
+
+def _keep_one_per_machine(nodes: Iterable[Node]) -> Iterable[Node]:
+    """The node with the name of its machine, or else the first."""
+    by_machine: dict[str, Node] = {}
+    for node in nodes:
+        if node.name == node.machine or node.machine not in by_machine:
+            by_machine[node.machine or node.name] = node
+    return by_machine.values()
 
 
 @register_diagnosis(
@@ -75,6 +84,7 @@ def detect_nearly_full_disk(snapshot: Snapshot) -> Iterator[Finding]:
     # A node has the fuller one of its disks; a member need not be a node.
     owners: dict[str, Member | Node] = {member.name: member for member in snapshot.replica_set.members}
     owners |= {node.name: node for node in snapshot.nodes if node.data_disk or not node.disk_usage_is_for_data_dir}
+    reported_machines = set()
     for name, owner in owners.items():
         if has_full_data_disk(snapshot, name):
             continue
@@ -89,8 +99,9 @@ def detect_nearly_full_disk(snapshot: Snapshot) -> Iterator[Finding]:
         if isinstance(owner, Member) or owner.disk_usage_is_for_data_dir:
             fix = "mongod stops when it is full. Enlarge it, or delete other files; deleting documents frees no space."
             yield make_warning(name, f"The data disk of {name} is {usage}. {fix}")
-        else:
-            yield make_warning(name, f"The disk of {name} is {usage}.")
+        elif (machine := get_machine_name(snapshot.nodes, name)) not in reported_machines:
+            reported_machines.add(machine)
+            yield make_warning(name, f"The disk of {machine} is {usage}.")
 
 
 @register_diagnosis(

@@ -1,6 +1,6 @@
 """The requirements of a fault-tolerant deployment; each one that is not met is a finding."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from console.cluster.findings.finding import (
     DiagnosisScope,
@@ -15,6 +15,7 @@ from console.cluster.findings.finding import (
 from console.cluster.findings.pools import join_backend_names
 from console.cluster.findings.steps import suggest_adding_member, suggest_adding_server
 from console.cluster.snapshot import Finding, Health, ReplicaSet, Snapshot
+from console.cluster.snapshot.machines import get_machine_name
 from console.cluster.text import format_count_with_verb, inflect, join_names, pluralize
 
 DOCS_SECTION_TITLE = "Requirements"
@@ -76,6 +77,31 @@ def detect_too_few_members(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 @register_diagnosis(
+    "requires-machines",
+    title="The {subject} are on too few machines",
+    warning=FindingRank.NOT_FAULT_TOLERANT + 45,
+    step="move one of the {subject} to another machine",
+    scope=DiagnosisScope.REQUIREMENT,
+    advice="move one of them to another machine",
+)
+def detect_too_few_machines(snapshot: Snapshot) -> Iterator[Finding]:
+    """A tier has enough nodes, but they share machines: servers and load balancers need two, and members three."""
+    servers = [server.name for server in snapshot.app_servers if server.entries]
+    members = [member.name for member in snapshot.replica_set.members if member.voting and member.data_bearing]
+    yield from _check_machine_count(snapshot, "application servers", servers, MIN_SERVERS)
+    yield from _check_machine_count(snapshot, "load balancers", [b.name for b in snapshot.balancers], MIN_BALANCERS)
+    yield from _check_machine_count(snapshot, "voting members", members, MIN_MEMBERS)
+
+
+def _check_machine_count(snapshot: Snapshot, tier: str, names: Sequence[str], minimum: int) -> Iterator[Finding]:
+    machines = {get_machine_name(snapshot.nodes, name) for name in names}
+    if len(machines) < minimum <= len(names):
+        where = f"{pluralize(len(machines), 'machine')} ({join_names(machines)})"
+        text = f"The {len(names)} {tier} are on {where}: {minimum} machines are needed to tolerate the loss of one."
+        yield make_warning(tier, text)
+
+
+@register_diagnosis(
     "requires-odd-votes",
     warning=FindingRank.NOT_FAULT_TOLERANT + 70,
     step="add a member, or remove one",
@@ -111,7 +137,7 @@ def detect_arbiter(snapshot: Snapshot) -> Iterator[Finding]:
 )
 def detect_missing_failure_domains(snapshot: Snapshot) -> Iterator[Finding]:
     """A node has no failure domain in the cluster file."""
-    missing = [node.name for node in snapshot.nodes if not node.domain]
+    missing = {node.machine or node.name for node in snapshot.nodes if not node.domain}
     if missing:
         tables = inflect(len(missing), "its [[nodes]] table", "their [[nodes]] tables")
         text = f"No failure domain is set for {join_names(missing)}. Add `domain` to {tables}."
@@ -213,7 +239,7 @@ def _suggest_adding_shell(_: Finding, snapshot: Snapshot) -> NextStep | None:
 )
 def detect_unmonitored_hosts(snapshot: Snapshot) -> Iterator[Finding]:
     """There is a host that this console cannot read."""
-    unknown = [node.name for node in snapshot.nodes if node.health is not Health.UP]
+    unknown = {node.machine or node.name for node in snapshot.nodes if node.health is not Health.UP}
     if unknown:
         text = f"This console cannot read the {inflect(len(unknown), 'host', 'hosts')} of {join_names(unknown)}."
         yield make_info(snapshot.cluster, text)

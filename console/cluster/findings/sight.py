@@ -8,7 +8,7 @@ from console.values.identity_cache import cache_by_identity
 ClusterComponent = AppServer | Balancer | Member | Node
 HEALTH_CHECK_FINDING_CODES = ("server-down", "opinions-differ")
 """Other findings on an application server come from the load balancers."""
-HOST_FINDING_CODES = ("host-down", "disk-nearly-full", "data-disk-full")
+HOST_FINDING_CODES = ("machine-silent", "host-down", "disk-nearly-full", "data-disk-full")
 
 
 @cache_by_identity

@@ -30,6 +30,7 @@ from console.cluster.findings.shared_faults import (
     fold_below,
 )
 from console.cluster.snapshot import Finding, Health, Member, Node, Snapshot
+from console.cluster.snapshot.machines import find_shared_machine
 from console.values.reason import ReasonCode, classify
 
 DOCS_SECTION_TITLE = "Requests"
@@ -88,7 +89,9 @@ def _is_member_silent(name: str, snapshot: Snapshot) -> bool:
 
 def _find_start_of_silence(silent: Finding, snapshot: Snapshot, history: FindingHistory) -> datetime:
     """After a planned stop, the member is down long before its host is switched off."""
-    return history.onsets.get(("host-unknown", silent.subject)) or history.get_onset(silent, snapshot.at)
+    machine = find_shared_machine(snapshot.nodes, silent.subject)
+    host = machine.main_node.name if machine else silent.subject
+    return history.onsets.get(("host-unknown", host)) or history.get_onset(silent, snapshot.at)
 
 
 def list_stalls(findings: Sequence[Finding], snapshot: Snapshot, *, has_just_stalled: bool) -> list[Finding]:

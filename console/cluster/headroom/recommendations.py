@@ -3,6 +3,8 @@
 from collections.abc import Iterable, Iterator
 from math import ceil
 
+from msgspec.structs import replace
+
 from console.cluster.fault_tolerance.candidates import MAX_CAUGHT_UP_LAG_S
 from console.cluster.fault_tolerance.redundancy import count_serving_servers
 from console.cluster.findings.requirements import MIN_BALANCERS, MIN_MEMBERS, MIN_SERVERS, find_critical_domains
@@ -12,8 +14,17 @@ from console.cluster.headroom.headroom import (
     estimate_cpu_use,
     list_unmeasured_nodes,
 )
-from console.cluster.sizing import GIB, Sizing, format_gb, is_size_unknown, list_undersized_resources
+from console.cluster.sizing import (
+    GIB,
+    Sizing,
+    SizingRow,
+    add_needs,
+    format_gb,
+    is_size_unknown,
+    list_undersized_resources,
+)
 from console.cluster.snapshot import Health, Member, Node, Snapshot
+from console.cluster.snapshot.machines import list_machines, list_shared_machines
 from console.cluster.snapshot.traffic import DiskGrowth
 from console.cluster.text import inflect, join_names, pluralize
 from console.values.bytesize import format_bytes
@@ -202,15 +213,17 @@ def _advise_adding(snapshot: Snapshot, number: int, alternative: str, *reasons: 
 
 def _advise_on_memory(snapshot: Snapshot) -> Iterator[Advice]:
     """More memory for hosts that have hardly any left."""
-    for node in snapshot.nodes:
+    for machine in list_machines(snapshot.nodes):
+        node = machine.latest_read_node
         used = node.memory_used_bytes
         total = node.memory_bytes
-        if used and total and used > MAX_MEMORY_USAGE * total and node.health is Health.UP and not node.is_spare:
+        if used and total and used > MAX_MEMORY_USAGE * total and node.health is Health.UP and not machine.is_spare:
             wanted = format_gb(used / MAX_CAPACITY_USAGE)
             usage = f"{format_gb(used)} of {format_gb(total)} are in use"
-            message = f"Give {node.name} {wanted} of memory."
+            message = f"Give {machine.name} {wanted} of memory."
             reason = f"{usage}; with {wanted} the usage would be {MAX_CAPACITY_USAGE:.0%}"
-            yield Advice(node.name, message, reasons=(reason,), action=_suggest_resize(node))
+            action = "" if len(machine.nodes) > 1 else _suggest_resize(node)  # it would resize only one service
+            yield Advice(machine.name, message, reasons=(reason,), action=action)
 
 
 def _advise_on_cache(snapshot: Snapshot) -> Iterator[Advice]:
@@ -248,6 +261,19 @@ def _advise_on_vendor_sizing(snapshot: Snapshot, sizing: Sizing | None, users: i
                 yield Advice(node.name, message, reasons=(reason,), action=_suggest_resize(node))
             elif is_size_unknown(node):
                 yield Advice(node.name, f"The size of {node.name} cannot be read: compare it by hand.")
+        yield from _advise_on_shared_machines(snapshot, row, sizing.source)
+
+
+def _advise_on_shared_machines(snapshot: Snapshot, row: SizingRow, source: str) -> Iterator[Advice]:
+    """A machine needs what all its servers and members need together."""
+    need_by_role = {"app": row.app, "member": row.member}
+    for machine in list_shared_machines(snapshot.nodes):
+        needs = [need_by_role[role] for node in machine.nodes for role in node.roles if role in need_by_role]
+        host = replace(machine.latest_read_node, size=None, disk_bytes=None)  # its roles may have disks of their own
+        if len(needs) > 1 and (shortfalls := list_undersized_resources(host, add_needs(needs))):
+            message = f"Enlarge the machine {machine.name}: it has {', '.join(shortfalls)}."
+            reason = f"the vendor requires this for its roles together, for up to {row.users} users: {source}"
+            yield Advice(machine.name, message, reasons=(reason,))
 
 
 def _advise_on_disks(snapshot: Snapshot) -> Iterator[Advice]:

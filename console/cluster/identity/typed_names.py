@@ -4,7 +4,27 @@ from console.cluster.identity.address import is_ip, normalize_host
 from console.cluster.layout import Layout
 
 
-def list_named_nodes(layout: Layout, typed: str, *, new_role: str = "") -> list[str]:
+def list_named_nodes(layout: Layout, typed: str, *, new_role: str = "", role: str = "") -> list[str]:
+    """The nodes that a name can mean. With `role`, the name or address of a machine means its nodes with that role."""
+    names = _list_by_name(layout, typed, new_role)
+    in_role = {node.name: node.machine for node in layout.role(role)}
+    if len(names) == 1 and names[0] in in_role:
+        return names
+    machine = _find_machine(layout, typed, names)
+    return [name for name, own in in_role.items() if machine and own == machine] or names
+
+
+def _find_machine(layout: Layout, typed: str, names: list[str]) -> str:
+    """The machine with this name, or with all of several nodes that have this address; empty if there is none."""
+    machines = {node.name: node.machine for node in layout.nodes if node.machine}
+    if len(names) > 1:
+        of_names = {machines.get(name, "") for name in names}
+        return of_names.pop() if len(of_names) == 1 else ""
+    host = normalize_host(names[0] if names else typed)
+    return next((machine for machine in machines.values() if normalize_host(machine) == host), "")
+
+
+def _list_by_name(layout: Layout, typed: str, new_role: str) -> list[str]:
     """The node or load balancer with exactly this name; otherwise all with this short name, or host name as address.
 
     With `new_role`, it may be a new host for that role: only the names of the nodes of that role count.

@@ -9,12 +9,13 @@ from msgspec.structs import replace
 from console.cluster.events.kinds import SERVING_STATES
 from console.cluster.findings.app import has_exited, is_stalled
 from console.cluster.findings.history import ELECTION_CODE
+from console.cluster.findings.machines import SILENT_MACHINE_CODE
 from console.cluster.findings.shared_faults import SHARED_FAULT_CODE
 from console.cluster.findings.sight import index_components, is_finding_source_unreadable
 from console.cluster.findings.silent_members import SILENT_MEMBER_CODE
 from console.cluster.findings.slow_requests import list_servers_of_slow_backends
 from console.cluster.incidents.incident import CauseLayer, Problem
-from console.cluster.snapshot import AppServer, Finding, Health, Member, Severity, Snapshot
+from console.cluster.snapshot import AppServer, Finding, Health, Member, Node, Severity, Snapshot
 from console.values.reason import ReasonCode, classify
 
 
@@ -26,6 +27,7 @@ class _ProblemType(NamedTuple):
 
 
 PROBLEM_TYPES = {
+    SILENT_MACHINE_CODE: _ProblemType(CauseLayer.NODE, "node", "the machine of {} did not answer"),
     "host-down": _ProblemType(CauseLayer.NODE, "node", "the host of {} failed"),
     "backup-lock": _ProblemType(CauseLayer.NODE, "replica_set", "a backup locked {}", needs_critical=True),
     "certificate-expired": _ProblemType(CauseLayer.NODE, "replica_set", "the certificate of {} expired"),
@@ -167,7 +169,10 @@ def _convert_finding(finding: Finding, snapshot: Snapshot) -> Iterator[Problem]:
         problem = replace(problem, message_template="all servers of {} failed")
     if code == "address-failing" and finding.nodes:
         problem = replace(problem, message_template=f"{finding.nodes[0]} answered probes of {{}} with errors")
-    yield replace(problem, domain=part.domain if part else "")
+    domain = part.domain if part else ""
+    if code == SILENT_MACHINE_CODE and isinstance(part, Node):
+        domain = domain or part.machine
+    yield replace(problem, domain=domain)
 
 
 def is_problem_resolved(problem: Problem, snapshot: Snapshot) -> bool:

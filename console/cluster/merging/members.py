@@ -181,7 +181,13 @@ def _list_other_members(
             address = join_address(node.address, node.port)
             reason = roster.identity_problems.get(node.name, NOT_READ_YET_REASON)
             members.append(
-                Member(name=node.name, address=address, domain=node.domain, reason=reason, configured=not has_config)
+                Member(
+                    name=node.name,
+                    address=address,
+                    domain=node.failure_domain,
+                    reason=reason,
+                    configured=not has_config,
+                )
             )
     return tuple(members)
 
@@ -190,7 +196,7 @@ def _merge_other_member(witness: _Witness, node: NodeLine | None, *, has_config:
     """While no configuration could be read, a member is outside only if it reports that itself."""
     configured = not has_config and (not witness.is_up or bool(witness.view.set_name))
     address = witness.view.address
-    domain = node.domain if node else ""
+    domain = node.failure_domain if node else ""
     reported = _make_own_report(address, witness)
     return replace(reported, name=witness.name, address=address, domain=domain, configured=configured)
 
@@ -207,7 +213,7 @@ def _merge_member(entry: MemberConfig, roster: MemberDirectory, reports: _Report
         reported,
         name=node.name if node else entry.address,
         address=entry.address,
-        domain=node.domain if node else "",
+        domain=node.failure_domain if node else "",
         votes=entry.votes,
         priority=entry.priority,
         hidden=entry.hidden,
@@ -297,5 +303,5 @@ def _merge_spare(
     reported = observed.view.itself if observed else SpareMember(name=node.name, address=node.address)
     aged = assess_health(observed, reported.health, reported.reason, now_s, stale_after_s)
     return replace(
-        reported, name=node.name, domain=node.domain, health=aged.health, reason=aged.reason, age_s=aged.age_s
+        reported, name=node.name, domain=node.failure_domain, health=aged.health, reason=aged.reason, age_s=aged.age_s
     )

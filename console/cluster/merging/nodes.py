@@ -112,6 +112,7 @@ def _merge_host(config: NodeLine, seen: Observation[HostView] | None, now_s: flo
         address=config.address,
         roles=config.roles,
         domain=config.domain,
+        machine=config.machine,
         has_shell=config.shell,
         is_spare=config.spare,
         has_service=config.service,

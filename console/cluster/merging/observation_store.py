@@ -12,6 +12,7 @@ from console.cluster.history.samples import History, Sample
 from console.cluster.identity.address import ResolvedHosts
 from console.cluster.identity.nodes import NodeIndex
 from console.cluster.identity.servers import match_pool_members
+from console.cluster.identity.shared_machines import MachineTracker
 from console.cluster.layout import Layout
 from console.cluster.merging.carry_over import carry_over
 from console.cluster.merging.elections import ElectionCounter, PrimaryGapTimer
@@ -91,6 +92,9 @@ class ObservationStore:
     def __init__(self, layout: Layout) -> None:
         self.layout = layout
         self._latest = LatestObservations()
+        self._machines = MachineTracker()
+        self._merged_layout = layout
+        """With the machines that SSH has found; the mergers keep results for it."""
         self._nodes = NodeMerger()
         self._servers = AppServerMerger()
         self._newest: tuple[float, Snapshot] | None = None
@@ -165,8 +169,7 @@ class ObservationStore:
         unchanged = {node.name for node in {*self.layout.nodes} & {*first_read.layout.nodes}}
         self._latest.merge_after_layout_change(first_read._latest, unchanged)
         self.layout = first_read.layout
-        self._nodes = NodeMerger()
-        self._servers = AppServerMerger()
+        self._reset_mergers(self.layout)
         self._diagnosed = None
 
     def add_own_requests(self, balancer: str, outcomes: Traffic, at_s: float) -> None:
@@ -243,10 +246,18 @@ class ObservationStore:
         is_recent = 0 <= now_s - made_s < max_age_s
         return snapshot if snapshot and is_recent else self._merge(now_s, datetime.now(UTC))
 
+    def _reset_mergers(self, layout: Layout) -> None:
+        self._merged_layout = layout
+        self._nodes = NodeMerger()
+        self._servers = AppServerMerger()
+
     def _merge(self, now_s: float, at: datetime) -> Snapshot:
         """One snapshot of all observations; old observations count as unknown."""
-        layout = self.layout
         get_all = self._latest.get_all
+        boot_ids = {name: seen.view.boot_id for name, seen in get_all(HostView).items()}
+        layout = self._machines.add_machines(self.layout, boot_ids)
+        if layout is not self._merged_layout:
+            self._reset_mergers(layout)
         stale_after_s = self.layout.stale_after_s
         resolved = _index_ips(*(names.view for names in get_all(ResolvedHostsView).values()))
         member_nodes = _index_nodes(layout, "member", resolved)

@@ -147,7 +147,7 @@ def _merge_server(
     return AppServer(
         name=name,
         address=join_address(node.address, node.port),
-        domain=node.domain,
+        domain=node.failure_domain,
         health=aged.health,
         reason=aged.reason,
         latency_ms=view.latency_ms if aged.health is Health.UP else None,
@@ -180,7 +180,7 @@ def _merge_balancer(
         name=config.name,
         plugin=config.plugin,
         address=node.address if node else "",
-        domain=node.domain if node else "",
+        domain=node.failure_domain if node else "",
         health=aged.health,
         reason=aged.reason,
         version=view.version,

@@ -52,14 +52,20 @@ class FaultTolerance(Immutable, kw_only=True):
     app_servers: int = 0
     members: int = 0
     balancers: int = 0
+    machines: int | None = None
+    """Whole machines, whichever they are; None if each machine has one role."""
 
     @property
     def description(self) -> str:
         counts = {"application server": self.app_servers, "member": self.members, "load balancer": self.balancers}
+        if self.machines is not None:
+            counts["machine"] = self.machines
         return ", ".join(pluralize(count, noun) for noun, count in counts.items())
 
     @property
     def short_description(self) -> str:
+        if self.machines is not None:
+            return pluralize(self.machines, "machine")
         return f"{self.balancers} lb, {self.app_servers} app, {self.members} db"
 
 

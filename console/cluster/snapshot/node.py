@@ -94,6 +94,8 @@ class Node(Immutable, kw_only=True):
     """The fields of `size` that have no limit now, if a limit can later be changed but not removed."""
     service_memory_bytes: Uncompared[int | None] = None
     age_s: Uncompared[float | None] = None
+    machine: str = ""
+    """The name of its machine if that has several roles."""
 
     @property
     def is_in_restart_loop(self) -> bool:

@@ -108,7 +108,10 @@ def _describe_service(service: ServiceAvailability, figures: bool) -> list[Cell]
 
 
 def _describe_losses(limit: FaultTolerance) -> list[Cell]:
-    """All tiers, and only the weakest one."""
+    """All tiers, and only the weakest one; or the machines, if they have several roles."""
+    if limit.machines is not None:
+        text = f"can lose {pluralize(limit.machines, 'machine')}" if limit.machines else "cannot lose another machine"
+        return [Cell(text, styles.MUTED)]
     counts = {"balancer": limit.balancers, "server": limit.app_servers, "member": limit.members}
     forms = counts, [min(reversed(counts), key=counts.__getitem__)]
     return [

@@ -1,6 +1,6 @@
 """The checks before a node gets another size."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
@@ -9,12 +9,16 @@ from console.change.actions.nodes.proofs import format_size
 from console.change.actions.sizes.cache import CacheChange
 from console.change.model.plan import Check
 from console.change.model.proof import is_outdated
-from console.cluster.sizing import MIN_CACHE_BYTES, MONGOD_OVERHEAD_BYTES
-from console.cluster.snapshot import Node, Size
+from console.cluster.sizing import GIB, MIN_CACHE_BYTES, MONGOD_OVERHEAD_BYTES
+from console.cluster.snapshot import Node, Size, Snapshot
+from console.cluster.snapshot.machines import find_shared_machine
+from console.cluster.text import join_names
 from console.values.bytesize import format_bytes
 
 MAX_SIZE_READING_AGE_S = 90.0
 """This can be long, because a size does not change by itself."""
+MIN_MEMORY_FOR_OTHER_ROLES_BYTES = GIB
+"""For the system and the other roles of a machine, if they use less now or their use is unknown."""
 
 
 def check_resize_allowed(node: Node, wanted: Size, cache: CacheChange | None = None) -> tuple[Check, ...]:
@@ -53,6 +57,39 @@ def check_memory_in_use(node: Node, memory_bytes: int, freed_bytes: int = 0) -> 
         expected=f"at most {format_bytes(memory_bytes)}, the new size",
         fix=UNREAD_FIX if used is None else fix,
     )
+
+
+def check_memory_of_machine(snapshot: Snapshot, node: Node, wanted: Size) -> Iterator[Check]:
+    """The new size leaves the other nodes of its machine what they use now. A limit is no reservation, so it warns."""
+    machine = find_shared_machine(snapshot.nodes, node.name)
+    others = [other for other in machine.nodes if other.name != node.name] if machine else []
+    total = node.memory_bytes
+    if not others or not total:
+        return
+    if wanted.memory_bytes:
+        claimed = wanted.memory_bytes
+    elif wanted.cache_bytes:
+        claimed = wanted.cache_bytes + MONGOD_OVERHEAD_BYTES
+    else:
+        return
+    if wanted.memory_bytes and wanted.memory_bytes > total:
+        return  # the machine itself grows, or the check of the largest size refuses
+    needed = max(MIN_MEMORY_FOR_OTHER_ROLES_BYTES, _measure_memory_of_others(node, others))
+    yield Check(
+        name=f"memory left on {node.machine} for {join_names(other.name for other in others)}",
+        ok=total - claimed >= needed,
+        actual=f"{format_bytes(max(0, total - claimed))} of {format_bytes(total)}",
+        expected=f"at least {format_bytes(needed)}",
+        fix="choose less, or give the machine more memory",
+        is_warning_only=True,
+    )
+
+
+def _measure_memory_of_others(node: Node, others: Sequence[Node]) -> int:
+    """All that the machine uses besides this node; without its own use, what the other services report."""
+    if node.memory_used_bytes and node.service_memory_bytes is not None:
+        return node.memory_used_bytes - node.service_memory_bytes
+    return sum(other.service_memory_bytes or 0 for other in others)
 
 
 def _check_size_known(node: Node) -> Check:

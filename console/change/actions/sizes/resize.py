@@ -17,7 +17,7 @@ from console.change.actions.sizes.cache import (
     needs_separate_cache_resize,
     plan_cache_resize,
 )
-from console.change.actions.sizes.checks import check_memory_in_use, check_resize_allowed
+from console.change.actions.sizes.checks import check_memory_in_use, check_memory_of_machine, check_resize_allowed
 from console.change.actions.sizes.disk import plan_disk_resize, read_current_disk_size
 from console.change.actions.sizes.proofs import CacheWithinLimit
 from console.change.model.abridged import Abridged
@@ -125,6 +125,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=f"Resize {target}" + (f" to {', '.join(str(size) for size in sizes if size)}" if any(sizes) else ""),
         checks=(
             *(() if is_only_disk else check_resize_allowed(node, wanted, cache)),
+            *check_memory_of_machine(snapshot, node, wanted),
             *disk.checks,
             *(check_stop(snapshot, roles, parameters) if restart else check_backup_lock(snapshot.find_member(target))),
         ),

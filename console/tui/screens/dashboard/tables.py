@@ -52,6 +52,7 @@ COLUMN_BY_TITLE = {
         Column("lag", 6, 6, align_right=True, priority=8),
         Column("oplog", 6, 6, align_right=True, priority=4),
         Column("host", 9),
+        Column("roles", 9, 9, priority=8),
         Column("domain", 4, 10, priority=3),
         Column("load per cpu", USAGE_METER_WIDTH, align_right=True, priority=6),
         Column("memory", USAGE_METER_WIDTH, align_right=True, priority=7),
@@ -87,8 +88,8 @@ def make_member_table(snapshot: Snapshot) -> TableData:
 
 
 def make_node_table(snapshot: Snapshot) -> TableData:
-    summary = _count_healthy(snapshot.nodes, "seen")
-    return _make_table(present_hosts(snapshot), "HOSTS", summary, 12, "no nodes configured")
+    table = present_hosts(snapshot)
+    return _make_table(table, "HOSTS", _count_healthy(table.nodes, "seen"), 12, "no nodes configured")
 
 
 TABLE_BUILDERS: dict[str, Callable[[Snapshot], TableData]] = {
@@ -107,7 +108,7 @@ def _make_table(table: TierTable, title: str, summary: Cell, name_width: int, em
     nodes = (*table.nodes, *table.spares)
     names = [node.name for node in nodes]
     rows = LazyRows(names, lambda index: _make_row(table, nodes[index]))
-    width = _choose_name_width(names, name_width)
+    width = _choose_name_width(list(map(table.get_label, nodes)), name_width)
     data = TableData(title, summary, (Column("name", width, width), *columns), rows, empty_text)
     return replace(data, title_columns=2 if titles[0] else 3) if len(nodes) <= MAX_ROWS_BELOW_ONE_LINE else data
 
@@ -123,7 +124,7 @@ def _choose_name_width(names: list[str], usual_limit: int) -> int:
 
 def _make_row(table: TierTable, node: Any) -> Row:
     cells = (make_cell(column.short.read(node)) for column in table.columns if column.short)
-    return Row(node.name, (Cell(node.name), *cells))
+    return Row(node.name, (Cell(table.get_label(node)), *cells))
 
 
 def make_cell(value: TableValue | Cell) -> Cell:

@@ -1,0 +1,42 @@
+"""What is left when whole machines are lost, where machines have several roles."""
+
+from collections import defaultdict
+from collections.abc import Set
+
+from console.cluster.fault_tolerance.serving import (
+    BackendKey,
+    count_serving_by_backend,
+    group_by_backend,
+    is_serving,
+)
+from console.cluster.snapshot import Health, Snapshot
+from console.cluster.snapshot.machines import get_machine_name
+
+
+def count_spare_machines_for_service(snapshot: Snapshot) -> int:
+    """How many machines may be lost, whichever they are, with a load balancer and a server in each backend left."""
+    standbys = (b.name for b in snapshot.balancers if b.health is Health.UP and b.can_take_over)
+    pools = ([s.name for s, entry in pool if is_serving(s, entry)] for pool in group_by_backend(snapshot).values())
+    counts = (len({get_machine_name(snapshot.nodes, name) for name in names}) for names in (standbys, *pools))
+    return max(0, min(counts) - 1)
+
+
+def group_running_members(snapshot: Snapshot) -> list[set[str]]:
+    """The names of the members that are up, for each machine."""
+    by_machine: defaultdict[str, set[str]] = defaultdict(set)
+    for member in snapshot.replica_set.members:
+        if member.up:
+            by_machine[get_machine_name(snapshot.nodes, member.name)].add(member.name)
+    return list(by_machine.values())
+
+
+def does_service_survive(snapshot: Snapshot, lost_nodes: Set[str]) -> bool:
+    """Whether each backend keeps a server on the load balancers that are left and can take clients."""
+    lost_balancers = lost_nodes | {balancer.name for balancer in snapshot.balancers if not balancer.can_take_over}
+    counts = count_serving_by_backend(snapshot)
+    left: dict[BackendKey, int] = {key: count for key, count in counts.items() if key[0] not in lost_balancers}
+    for server in filter(None, map(snapshot.find_app_server, lost_nodes)):
+        for entry in server.known_pool_entries:
+            if (entry.balancer, entry.backend) in left and is_serving(server, entry):
+                left[entry.balancer, entry.backend] -= 1
+    return min(left.values(), default=0) > 0

@@ -1,0 +1,124 @@
+"""Makes one finding of a machine with several roles that does not answer.
+
+Invariant: a machine is called silent only if nothing on it gives any sign of life.
+
+1. Each of its roles has been read, and SSH too if it has a shell. At least one of these got no answer.
+2. None of them works or has answered. A refused connection and a refused login are answers.
+3. No other member reaches its member, and no load balancer's check of its server passes.
+
+Example: sshd on pw1 is stopped. Its load balancer cannot be read, but the connection is refused and its member works,
+so pw1 is not silent.
+"""
+
+from collections.abc import Iterator, Sequence
+
+from msgspec.structs import replace
+
+from console.cluster.findings.finding import (
+    FINDING_TYPES,
+    DiagnosisScope,
+    FindingRank,
+    Layer,
+    affects_verdict,
+    get_layer,
+    make_warning,
+    register_diagnosis,
+)
+from console.cluster.findings.replica_set import find_peers_that_reach_member
+from console.cluster.findings.shared_faults import fold_below
+from console.cluster.service.visibility import is_console_impaired, is_console_offline
+from console.cluster.snapshot import Admin, AppServer, Balancer, Finding, Health, Member, Node, Severity, Snapshot
+from console.cluster.snapshot.machines import NOUN_BY_ROLE, MachineNodes, list_shared_machines
+from console.cluster.text import join_names
+from console.values.freshness import is_not_read_yet
+from console.values.reason import ReasonCode, classify
+
+DOCS_SECTION_TITLE = "Nodes"
+SILENT_MACHINE_CODE = "machine-silent"
+UNANSWERED_CODES = (
+    ReasonCode.NO_ANSWER,
+    ReasonCode.OTHER,
+    ReasonCode.OUTDATED,
+    ReasonCode.NOT_READ,
+    ReasonCode.UNRESOLVED_NAME,
+    ReasonCode.CONNECTION_CLOSED,
+    ReasonCode.TUNNEL_LOST,
+)
+"""Every other failure needs a machine that runs."""
+
+ReadPart = AppServer | Balancer | Member | Node
+
+
+def fold_into_silent_machines(findings: list[Finding], snapshot: Snapshot) -> list[Finding]:
+    """The findings, with those on the roles of each silent machine as consequences of one finding on it."""
+    for machine in list_shared_machines(snapshot.nodes):
+        names = machine.node_names
+        symptoms = [finding for finding in findings if finding.subject in names and _may_follow_silence(finding)]
+        if symptoms and is_machine_silent(machine, snapshot):
+            [cause] = report_silent_machine(machine, symptoms)
+            findings = fold_below(cause, symptoms, findings)
+    return findings
+
+
+@register_diagnosis(
+    SILENT_MACHINE_CODE,
+    critical=FindingRank.OUTAGE,
+    warning=FindingRank.REDUNDANCY - 2,
+    info=FindingRank.NOTICE + 10,
+    layer=Layer.HOST,
+    step="check its power and network",
+    scope=DiagnosisScope.ON_DEMAND,
+    is_based_on_timeouts=True,
+)
+def report_silent_machine(machine: MachineNodes, symptoms: Sequence[Finding]) -> Iterator[Finding]:
+    """Nothing answers on a machine with several roles. It is as severe as the worst finding on these roles."""
+    nouns = [NOUN_BY_ROLE[role] for role in machine.roles]
+    roles = f"{', '.join(nouns[:-1])} and {nouns[-1]}" if len(nouns) > 1 else "".join(nouns)
+    message = f"The machine {machine.name} does not answer: {roles}. It runs {join_names(machine.node_names)}."
+    severities = (symptom.severity for symptom in symptoms if affects_verdict(symptom))
+    severity = min(severities, key=list(Severity).index, default=Severity.INFO)
+    yield replace(make_warning(machine.main_node.name, message), severity=severity)
+
+
+def is_machine_silent(machine: MachineNodes, snapshot: Snapshot) -> bool:
+    """The rules of this module; False if this console's own network or load may be the reason."""
+    parts = list(_list_read_parts(machine, snapshot))
+    if any(map(_has_answered, parts)) or not any(map(_has_no_answer, parts)):
+        return False
+    # A server without a health check is never read.
+    if any(is_not_read_yet(part) for part in parts if not isinstance(part, AppServer)):
+        return False
+    if any(_is_reached_by_others(part, snapshot) for part in parts):
+        return False
+    return not (is_console_offline(snapshot) or is_console_impaired(snapshot))
+
+
+def _may_follow_silence(finding: Finding) -> bool:
+    return get_layer(finding) is not None or FINDING_TYPES[finding.code].is_based_on_timeouts
+
+
+def _list_read_parts(machine: MachineNodes, snapshot: Snapshot) -> Iterator[ReadPart]:
+    if any(node.has_shell for node in machine.nodes):
+        yield machine.latest_read_node
+    for name in machine.node_names:
+        yield from filter(None, (snapshot.find_balancer(name), snapshot.find_app_server(name)))
+        if (member := snapshot.find_member(name)) and member.configured:
+            yield member
+
+
+def _has_answered(part: ReadPart) -> bool:
+    if part.health is Health.UP or classify(part.reason).code not in UNANSWERED_CODES:
+        return True
+    # A member is also down if the others miss it, and a host if its hypervisor reports that.
+    return isinstance(part, AppServer | Balancer) and part.health is Health.DOWN and not _has_no_answer(part)
+
+
+def _has_no_answer(part: ReadPart) -> bool:
+    return classify(part.reason).code is ReasonCode.NO_ANSWER
+
+
+def _is_reached_by_others(part: ReadPart, snapshot: Snapshot) -> bool:
+    if isinstance(part, Member):
+        return bool(find_peers_that_reach_member(snapshot, part))
+    entries = part.known_pool_entries if isinstance(part, AppServer) else ()
+    return any(entry.checked and entry.check is Health.UP and entry.admin is not Admin.MAINT for entry in entries)

@@ -1,0 +1,159 @@
+"""Decides which nodes share a machine, and names it. Nothing else may decide that.
+
+Two nodes are on one machine if
+
+1. SSH has the same destination for both, whatever the user;
+2. they have the same address, one of them has no shell, and nothing suggests a gateway: no role occurs twice at that
+   address, and it has at most one SSH destination; or
+3. they have a common address, and SSH has once reached the same running system for both.
+
+The address alone is no evidence, because a gateway may forward its ports to several machines. Neither is the boot ID
+alone, because containers share it. Loopback addresses are no evidence at all: tunnels and test clusters use them.
+
+Example: pw1, pw1-app and pw1-db have `ssh = "pw1"`, so they are on the machine pw1 by rule 1, also while it is off.
+"""
+
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from ipaddress import ip_address
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from console.cluster.identity.address import is_ip, normalize_host, split
+from console.cluster.layout import Layout, NodeLine
+
+DEFAULT_SSH_PORT = 22
+
+
+class _Destination(NamedTuple):
+    jump_hosts: str
+    host: str
+    port: int
+
+
+def assign_machines(nodes: Sequence[NodeLine], shell_name_by_node: Mapping[str, str]) -> tuple[NodeLine, ...]:
+    """The nodes, with `machine` set where a machine has several roles, by rules 1 and 2."""
+    destinations = {name: _parse_destination(shell_name) for name, shell_name in shell_name_by_node.items()}
+    links: defaultdict[Hashable, list[str]] = defaultdict(list)
+    for name, destination in destinations.items():
+        if destination.jump_hosts or not _is_loopback(destination.host):
+            links[destination].append(name)
+    for host, hosted in _group_by_address(nodes).items():
+        if _is_address_enough(hosted, destinations):
+            links[host] = [node.name for node in hosted]
+    return _join_nodes(nodes, links.values(), {name: destination.host for name, destination in destinations.items()})
+
+
+class MachineTracker:
+    """Adds rule 3 to a layout. It remembers what SSH has reached, so a machine that is off keeps its nodes."""
+
+    def __init__(self) -> None:
+        self._links: set[frozenset[str]] = set()
+        self._layout: Layout | None = None
+        self._result: Layout | None = None
+        self._candidates: list[list[str]] = []
+        """Nodes with a common address that the cluster file does not put on one machine."""
+
+    def add_machines(self, layout: Layout, boot_id_by_node: Mapping[str, str]) -> Layout:
+        """The same object as before, unless the layout is new or more nodes have turned out to share a machine."""
+        if layout is not self._layout:
+            self._switch_layout(layout)
+        for names in self._candidates:
+            for boot_id in {boot_id_by_node.get(name, "") for name in names} - {""}:
+                link = frozenset(name for name in names if boot_id_by_node.get(name) == boot_id)
+                if len(link) > 1 and link not in self._links:
+                    self._links.add(link)
+                    self._result = None
+        if self._result is None:
+            self._result = self._apply_links(layout) if self._links else layout
+        return self._result
+
+    def _switch_layout(self, layout: Layout) -> None:
+        """What is known about a node ends when its table in the cluster file changes."""
+        unchanged = {node.name for node in {*layout.nodes} & {*self._layout.nodes}} if self._layout else set()
+        self._links = {link & unchanged for link in self._links if len(link & unchanged) > 1}
+        self._layout = layout
+        self._result = None
+        self._candidates = [
+            [node.name for node in hosted]
+            for hosted in _group_by_address(layout.nodes, with_aliases=True).values()
+            if len({node.machine or node.name for node in hosted}) > 1
+        ]
+
+    def _apply_links(self, layout: Layout) -> Layout:
+        known: defaultdict[str, list[str]] = defaultdict(list)
+        for node in layout.nodes:
+            if node.machine:
+                known[node.machine].append(node.name)
+        return replace(layout, nodes=_join_nodes(layout.nodes, (*known.values(), *self._links), {}))
+
+
+def _parse_destination(shell_name: str) -> _Destination:
+    jump_hosts, _, login = shell_name.rpartition(",")
+    host, port = split(login.removeprefix("ssh://").rpartition("@")[2])
+    return _Destination(jump_hosts, normalize_host(host), port or DEFAULT_SSH_PORT)
+
+
+def _group_by_address(nodes: Iterable[NodeLine], *, with_aliases: bool = False) -> dict[str, list[NodeLine]]:
+    """The nodes at each address that has several."""
+    by_host: defaultdict[str, list[NodeLine]] = defaultdict(list)
+    for node in nodes:
+        addresses = (node.address, *node.also) if with_aliases else (node.address,)
+        for host in {normalize_host(split(address)[0]) for address in addresses}:
+            by_host[host].append(node)
+    return {host: hosted for host, hosted in by_host.items() if len(hosted) > 1 and not _is_loopback(host)}
+
+
+def _is_address_enough(hosted: Sequence[NodeLine], destinations: Mapping[str, _Destination]) -> bool:
+    """Rule 2."""
+    roles = [role for node in hosted for role in node.roles]
+    reached = {destinations[node.name] for node in hosted if node.name in destinations}
+    return len(roles) == len(set(roles)) and len(reached) <= 1
+
+
+def _is_loopback(host: str) -> bool:
+    return ip_address(host).is_loopback if is_ip(host) else host in ("localhost", "")
+
+
+def _join_nodes(
+    nodes: Sequence[NodeLine], links: Iterable[Iterable[str]], ssh_host_by_node: Mapping[str, str]
+) -> tuple[NodeLine, ...]:
+    """A node without a `domain` gets that of another node of its machine."""
+    groups = [group for group in _group_linked_nodes(nodes, links) if len(group) > 1 or len(group[0].roles) > 1]
+    proposals = [_propose_name(group, ssh_host_by_node) for group in groups]
+    uses = Counter(proposals)
+    node_names = {node.name for node in nodes}
+    joined = {}
+    for group, proposal in zip(groups, proposals, strict=True):
+        names = [node.name for node in group]
+        is_free = proposal and uses[proposal] == 1 and proposal not in node_names
+        machine = proposal if is_free or proposal in names else min(names, key=len)
+        domain = next((node.domain for node in group if node.domain), "")
+        joined |= {node.name: replace(node, machine=machine, domain=node.domain or domain) for node in group}
+    return tuple(joined.get(node.name, node) for node in nodes)
+
+
+def _group_linked_nodes(nodes: Sequence[NodeLine], links: Iterable[Iterable[str]]) -> Iterator[list[NodeLine]]:
+    """Each group is in the order of the cluster file."""
+    linked = {node.name: frozenset({node.name}) for node in nodes}
+    for link in links:
+        group = frozenset[str]().union(*{linked[name] for name in link})
+        linked |= dict.fromkeys(group, group)
+    groups: defaultdict[frozenset[str], list[NodeLine]] = defaultdict(list)
+    for node in nodes:
+        groups[linked[node.name]].append(node)
+    return iter(groups.values())
+
+
+def _propose_name(group: Sequence[NodeLine], ssh_host_by_node: Mapping[str, str]) -> str:
+    """The name that it already has, or else the short name of its host; empty if it only has IP addresses."""
+    if len(group) == 1:
+        return group[0].name
+    if known := next((node.machine for node in group if node.machine), ""):
+        return known
+    hosts = [ssh_host_by_node[node.name] for node in group if node.name in ssh_host_by_node]
+    hosts += [normalize_host(split(node.address)[0]) for node in group]
+    host = next((host for host in hosts if not is_ip(host)), "")
+    short_name = host.partition(".")[0]
+    return next((node.name for node in group if normalize_host(node.name) in (host, short_name)), short_name)

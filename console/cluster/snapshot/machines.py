@@ -1,0 +1,77 @@
+"""The nodes of a snapshot, grouped by the machine on which they run."""
+
+from collections.abc import Mapping, Sequence
+
+from console.cluster.snapshot.node import Node
+from console.values.identity_cache import cache_by_identity
+from console.values.immutable import Immutable
+
+NOUN_BY_ROLE = {"balancer": "load balancer", "app": "server", "member": "member"}
+"""In the order of a request's path."""
+
+
+class MachineNodes(Immutable):
+    """One machine, and its nodes in the order of the cluster file."""
+
+    name: str
+    nodes: tuple[Node, ...]
+
+    @property
+    def is_shared(self) -> bool:
+        """It has several roles, or one role several times."""
+        return bool(self.nodes[0].machine)
+
+    @property
+    def is_spare(self) -> bool:
+        return all(node.is_spare for node in self.nodes)
+
+    @property
+    def node_names(self) -> set[str]:
+        return {node.name for node in self.nodes}
+
+    @property
+    def main_node(self) -> Node:
+        """The node that stands for it in rows and findings: the one with its name, or else the first."""
+        return next((node for node in self.nodes if node.name == self.name), self.nodes[0])
+
+    @property
+    def latest_read_node(self) -> Node:
+        """Each node reads the host for itself, so their readings differ in age."""
+        read = (node for node in self.nodes if node.age_s is not None)
+        return min(read, key=lambda node: node.age_s or 0.0, default=self.main_node)
+
+    @property
+    def roles(self) -> tuple[str, ...]:
+        return tuple(role for role in NOUN_BY_ROLE if any(role in node.roles for node in self.nodes))
+
+
+@cache_by_identity
+def list_machines(nodes: tuple[Node, ...]) -> Sequence[MachineNodes]:
+    """Every machine; one with a single role has the name of its node."""
+    groups: dict[str, list[Node]] = {}
+    for node in nodes:
+        groups.setdefault(node.machine or node.name, []).append(node)
+    return [MachineNodes(name, tuple(group)) for name, group in groups.items()]
+
+
+@cache_by_identity
+def list_shared_machines(nodes: tuple[Node, ...]) -> Sequence[MachineNodes]:
+    if not any(node.machine for node in nodes):
+        return ()
+    return [machine for machine in list_machines(nodes) if machine.is_shared]
+
+
+def find_shared_machine(nodes: tuple[Node, ...], node_name: str) -> MachineNodes | None:
+    """The machine of this node; None if that has no other role."""
+    return _index_shared_machines(nodes).get(node_name)
+
+
+def get_machine_name(nodes: tuple[Node, ...], node_name: str) -> str:
+    """A name that is no node counts as a machine of its own."""
+    machine = find_shared_machine(nodes, node_name)
+    return machine.name if machine else node_name
+
+
+@cache_by_identity
+def _index_shared_machines(nodes: tuple[Node, ...]) -> Mapping[str, MachineNodes]:
+    return {node.name: machine for machine in list_shared_machines(nodes) for node in machine.nodes}
