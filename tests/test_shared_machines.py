@@ -7,14 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from console import api
 from console.change.model.plan import PlanError
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.presentation.card import list_causes
 from console.session import Session
 from plugins.memory import cluster_file, world
-from plugins.memory.nodes import MemoryHostFacts
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]
 
@@ -32,18 +30,8 @@ async def session(tmp_path: Path) -> AsyncIterator[Session]:
         yield opened
 
 
-async def test_a_power_cut_is_one_finding_and_one_incident_long_before_the_hosts_are_due(
-    session: Session, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    off: set[str] = set()
-    look = MemoryHostFacts.look
-
-    async def look_unless_off(facts: MemoryHostFacts, node: str, shell: api.Shell) -> api.HostView:
-        if node in off:
-            return api.HostView(node=node, health=api.Health.UNKNOWN, reason=api.describe_timeout(5))
-        return await look(facts, node, shell)
-
-    monkeypatch.setattr(MemoryHostFacts, "look", look_unless_off)
+async def test_a_power_cut_is_one_finding_and_one_incident_before_the_hosts_are_due(session: Session) -> None:
+    off = world("shop").silent_hosts
     await asyncio.sleep(120)
     assert session.snapshot.fault_tolerance.machines == 1
     off |= {"lb2", "app2", "db2"}

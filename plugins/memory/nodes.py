@@ -188,6 +188,8 @@ class MemoryHostFacts(MemoryPort):
     """Reports CPUs, memory, load, logs and clues of simulated hosts."""
 
     async def look(self, node: str, shell: api.Shell) -> api.HostView:
+        if node in self.world.silent_hosts:
+            return api.HostView(node=node, health=api.Health.UNKNOWN, reason=api.describe_timeout(5))
         return api.HostView(
             node=node,
             health=api.Health.UP,

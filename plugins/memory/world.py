@@ -98,6 +98,8 @@ class World(ReplicaSetState):
     """Latency of the health checks of a server in ms, if not 3 ms."""
     stopped_nodes: set[str] = field(default_factory=set)
     """Nodes with a stopped service."""
+    silent_hosts: set[str] = field(default_factory=set)
+    """Nodes whose host does not answer when it is read."""
     unstartable_nodes: set[str] = field(default_factory=set)
     damaged_members: set[str] = field(default_factory=set)
     """They exit at each start, until their data is moved aside."""

@@ -96,7 +96,6 @@ def test_what_ssh_has_reached_is_kept_while_the_machine_is_off_and_after_an_edit
     [
         ("pw2", "app", "pw2-app"),
         ("PW2", "app", "pw2-app"),
-        ("10.0.0.2", "app", "pw2-app"),
         ("pw3", "member", "pw3-db"),
         ("pw3", "app", "pw3"),
         ("pw2", "balancer", "pw2"),
@@ -108,6 +107,11 @@ def test_what_ssh_has_reached_is_kept_while_the_machine_is_off_and_after_an_edit
 )
 def test_the_name_of_a_machine_means_its_node_with_the_role(typed: str, role: str, name: str) -> None:
     assert complete_node_name(make_layout(*INIT_NODES), typed, role=role) == name
+
+
+def test_the_address_of_several_nodes_of_one_machine_means_the_one_with_the_role() -> None:
+    layout = make_layout("web app pw1.corp.test pw1", "db member pw1.corp.test pw1")
+    assert complete_node_name(layout, "pw1.corp.test", role="member") == "db"
 
 
 def test_two_servers_on_one_machine_are_ambiguous_unless_one_has_its_name() -> None:

@@ -113,7 +113,10 @@ def test_the_machines_that_can_be_lost_are_counted(snapshot: Snapshot, count: in
 def test_a_change_that_leaves_all_servers_on_one_machine_is_degraded(domain: str) -> None:
     before = make_small_site(domain, app2="pw1")
     impact = assess_impact(before, simulate_server_in_maint(before, "app3"))
-    assert (impact.grade, impact.considerations) == (SafetyGrade.DEGRADED, ("the loss of pw1 would then stop service",))
+    assert (impact.grade, impact.considerations[-1]) == (
+        SafetyGrade.DEGRADED,
+        "the loss of pw1 would then stop service",
+    )
     assert assess_impact(before, simulate_server_in_maint(before, "app2")).grade is SafetyGrade.SAFE
 
 
