@@ -38,10 +38,9 @@ class ClusterStatus(Immutable, kw_only=True):
         """Sort key, the worst first; an unreadable cluster counts as critical, one that was not read yet comes last."""
         if self.snapshot is None:
             return (0, 0, self.name) if self.problem else (4, 0, self.name)
-        tolerance = self.snapshot.fault_tolerance
         severity = list(Severity).index(self.worst_finding.severity) if self.worst_finding else 3
         rank = 0 if self.snapshot.availability.is_failing else severity
-        return rank, min(tolerance.app_servers, tolerance.members), self.name
+        return rank, self.snapshot.fault_tolerance.lowest_count, self.name
 
 
 class Fleet:

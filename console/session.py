@@ -190,18 +190,26 @@ class Session(Monitor):
         ask: HostQuestion | None = None,
     ) -> str:
         """Read what a plan needs, and return the name of its target, which may be a new host. Raises OperatorError."""
-        target = self.complete_target(action.name, target)
-        if action.new_node_role and target:
-            target = await self.reloader.propose_node(action.new_node_role, target, domain, ask)
-        await self.refresh_for_plan(action.name, target, parameters)
-        return target
+        name = self.complete_target(action.name, target)
+        if action.new_node_role and name:
+            name = await self.reloader.propose_node(action.new_node_role, name, domain, ask)
+        await self.refresh_for_plan(action.name, name, parameters)
+        if name != target and self._is_listed_server(action, target):  # a new session has only now read the pools
+            name = target
+            await self.refresh_for_plan(action.name, name, parameters)
+        return name
 
     def complete_target(self, action: str, target: str) -> str:
         """The full name of a target that a person has typed. Raises OperatorError."""
         found = find_action(action)
-        # A load balancer may list a server that is not in the cluster file, under the name of a machine.
-        role = "" if found.tier == "app" and self.snapshot.find_app_server(target) else found.target_role
+        role = "" if self._is_listed_server(found, target) else found.target_role
         return complete_node_name(self.file.layout, target, new_role=found.new_node_role, role=role)
+
+    def _is_listed_server(self, action: Action, name: str) -> bool:
+        """A load balancer may list a server that is not in the cluster file, under the name of a machine."""
+        if action.tier != "app" or action.new_node_role or not self.file.layout.has_shared_machines:
+            return False
+        return self.snapshot.find_app_server(name) is not None
 
     def is_new_host(self, action: str, target: str) -> bool:
         """Whether the action adds hosts, and this target is not in the cluster file. Raises PlanError."""

@@ -8,11 +8,14 @@ from pathlib import Path
 import pytest
 
 from console.change.model.plan import PlanError
+from console.change.planning.registry import find_action
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.presentation.card import list_causes
 from console.session import Session
 from plugins.memory import cluster_file, world
+from tests.tui.driver import drive
+from tests.tui.fakes import console_on
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]
 
@@ -20,12 +23,15 @@ SSH_BY_NUMBER = {"1": "pw1", "2": "lb2", "3": "pw3"}
 """The second machine has the name of its load balancer, as `init` names it."""
 
 
+def make_file() -> ClusterFile:
+    text = re.sub(r'domain = "rack-."\n', "", cluster_file("shop", failover=True))
+    text = re.sub(r'address = "[a-z]+([123])"\n', lambda line: f'{line[0]}ssh = "{SSH_BY_NUMBER[line[1]]}"\n', text)
+    return ClusterFile.decode(text, Path("shop.toml"), PluginLoader((find_bundled_dir("plugins"),)))
+
+
 @pytest.fixture
 async def session(tmp_path: Path) -> AsyncIterator[Session]:
-    text = re.sub(r'domain = "rack-."\n', "", cluster_file("shop"))
-    text = re.sub(r'address = "[a-z]+([123])"\n', lambda line: f'{line[0]}ssh = "{SSH_BY_NUMBER[line[1]]}"\n', text)
-    file = ClusterFile.decode(text, Path("shop.toml"), PluginLoader((find_bundled_dir("plugins"),)))
-    async with Session.open(file, tmp_path, record=True) as opened:
+    async with Session.open(make_file(), tmp_path, record=True) as opened:
         await opened.refresh()
         yield opened
 
@@ -50,6 +56,39 @@ async def test_a_power_cut_is_one_finding_and_one_incident_before_the_hosts_are_
     [incident] = session.recorder.recording.read_incidents()
     assert incident.cause.code == "machine-silent"
     assert all(problem.ended_at for problem in incident.problems)
+
+
+async def test_a_power_cut_of_the_primary_with_the_virtual_address_is_one_finding(session: Session) -> None:
+    await asyncio.sleep(40)
+    for name in ("lb1", "app1", "db1"):
+        world("shop").silent_hosts.add(name)
+        world("shop").pause(name)
+    await asyncio.sleep(15)
+    assert [finding.key for finding in list_causes(session.snapshot)] == [("machine-silent", "app1")]
+
+
+async def test_a_machine_whose_sshd_alone_is_down_is_not_called_silent(session: Session) -> None:
+    """Its load balancer is read through SSH."""
+    world("shop").silent_hosts |= {"lb2", "app2", "db2"}
+    world("shop").pause("lb2")
+    await asyncio.sleep(70)
+    codes = [finding.code for finding in session.snapshot.findings]
+    assert (codes.count("host-unknown"), codes.count("machine-silent")) == (1, 0)
+
+
+async def test_a_listed_server_with_the_name_of_a_machine_keeps_its_meaning_in_a_new_session(tmp_path: Path) -> None:
+    for balancer in world("shop").balancers.values():
+        balancer.add(("app", "pw1"), "10.9.9.9:8080", 100)
+    async with Session.open(make_file(), tmp_path) as session:
+        assert await session.resolve_and_refresh_target(find_action("drain"), "pw1") == "pw1"
+        assert await session.resolve_and_refresh_target(find_action("drain"), "pw3") == "app3"
+
+
+@pytest.mark.real_time
+async def test_the_finder_takes_the_name_of_a_machine(session: Session, tmp_path: Path) -> None:
+    async with drive(console_on(session, tmp_path)) as pilot:
+        await pilot.press(":", *"drain lb2", "enter")
+        await pilot.until(lambda: pilot.lines[0].strip().startswith("Drain app2"))
 
 
 @pytest.mark.parametrize(

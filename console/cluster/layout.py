@@ -76,6 +76,10 @@ class Layout(Immutable, kw_only=True):
         """Those of the nodes and load balancers, each once."""
         return list(dict.fromkeys([node.name for node in self.nodes] + [line.name for line in self.balancers]))
 
+    @property
+    def has_shared_machines(self) -> bool:
+        return any(node.machine for node in self.nodes)
+
     def role(self, role: str) -> tuple[NodeLine, ...]:
         """The nodes that have the role `app`, `balancer` or `member`."""
         return tuple(node for node in self.nodes if role in node.roles)

@@ -15,7 +15,6 @@ from console.cluster.merging.pools import get_pool_member_key
 from console.cluster.observed import get_source_key, is_access_denied, is_unanswered
 from console.cluster.service.visibility import is_only_write_probe_late
 from console.cluster.snapshot import Health, Severity, Snapshot
-from console.cluster.snapshot.machines import find_shared_machine
 from console.cluster.snapshot.questions import ExtraReads, Question
 from console.cluster.views import BalancerView, HealthView, LeaseView, MemberView, View
 from console.config.clusterfile import WatchTable
@@ -565,9 +564,7 @@ class Poller:
         """Hosts are read rarely, but only their answer tells a machine that is off from services that hang."""
         if not isinstance(view, HealthView | BalancerView | MemberView) or not is_unanswered(view):
             return
-        snapshot = self._store.get_recent_snapshot(time.monotonic(), DNS_INTERVAL_S)
-        if machine := find_shared_machine(snapshot.nodes, snapshot.get_member_name(get_source_key(view)[1])):
-            names = machine.node_names
+        if names := self._store.list_nodes_on_same_machine(get_source_key(view)[1], time.monotonic()):
             for source in self._sources:
                 if source.host_node in names:
                     source.request_read()

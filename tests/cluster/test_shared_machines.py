@@ -46,7 +46,7 @@ def test_the_file_that_init_writes_has_three_machines() -> None:
     [
         ("web app a ann@PW1.corp.test", "db member b ssh://bob@pw1.corp.test.:22", "pw1"),
         ("web app 10.0.0.1 10.0.0.1", "db member 10.0.0.1 10.0.0.1", "db"),
-        ("web app a bastion,localhost:2201", "db member b bastion,localhost:2201", "localhost"),
+        ("web app a bastion,localhost:2201", "db member b bastion,localhost:2201", "a"),
         ("web app pw1 -", "db member pw1 -", "pw1"),
         ("web app 10.0.0.1", "db member 10.0.0.1 -", "web"),
         ("web app gateway gateway:2201", "db member gateway gateway:2202", ""),

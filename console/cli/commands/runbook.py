@@ -143,8 +143,11 @@ def run(
     if targets:
         file = get_settings().read_cluster_file()
         role = next((action.target_role for action in ACTIONS if action.name == name), "")
-        names = [complete_node_name(file.layout, target, role=role) for target in targets]
-        book = make_batch_runbook(run_blocking(read_snapshot(file)), name, names)
+        snapshot = run_blocking(read_snapshot(file))
+        # A load balancer may list a server that is not in the cluster file, under the name of a machine.
+        listed = {server.name for server in snapshot.app_servers} if role == "app" else set()
+        names = [complete_node_name(file.layout, typed, role="" if typed in listed else role) for typed in targets]
+        book = make_batch_runbook(snapshot, name, names)
     else:
         book = load_runbook(name, get_settings().config_dir)
     if rehearse:

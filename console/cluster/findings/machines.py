@@ -4,7 +4,8 @@ Invariant: a machine is called silent only if nothing on it gives any sign of li
 
 1. Each of its roles has been read, and SSH too if it has a shell. At least one of these got no answer.
 2. None of them works or has answered. A refused connection and a refused login are answers.
-3. No other member reaches its member, and no load balancer's check of its server passes.
+3. No other member reaches its member, no load balancer's check of its server passes, and no probe of its load balancer
+   succeeds. These signs do not depend on its sshd, through which this console may read all its roles.
 
 Example: sshd on pw1 is stopped. Its load balancer cannot be read, but the connection is refused and its member works,
 so pw1 is not silent.
@@ -27,7 +28,18 @@ from console.cluster.findings.finding import (
 from console.cluster.findings.replica_set import find_peers_that_reach_member
 from console.cluster.findings.shared_faults import fold_below
 from console.cluster.service.visibility import is_console_impaired, is_console_offline
-from console.cluster.snapshot import Admin, AppServer, Balancer, Finding, Health, Member, Node, Severity, Snapshot
+from console.cluster.snapshot import (
+    Admin,
+    AppServer,
+    Balancer,
+    Finding,
+    Health,
+    Member,
+    Node,
+    Severity,
+    Snapshot,
+    SuccessState,
+)
 from console.cluster.snapshot.machines import NOUN_BY_ROLE, MachineNodes, list_shared_machines
 from console.cluster.text import join_names
 from console.values.freshness import is_not_read_yet
@@ -72,9 +84,7 @@ def fold_into_silent_machines(findings: list[Finding], snapshot: Snapshot) -> li
 )
 def report_silent_machine(machine: MachineNodes, symptoms: Sequence[Finding]) -> Iterator[Finding]:
     """Nothing answers on a machine with several roles. It is as severe as the worst finding on these roles."""
-    nouns = [NOUN_BY_ROLE[role] for role in machine.roles]
-    roles = f"{', '.join(nouns[:-1])} and {nouns[-1]}" if len(nouns) > 1 else "".join(nouns)
-    message = f"The machine {machine.name} does not answer: {roles}. It runs {join_names(machine.node_names)}."
+    message = f"The machine {machine.name} does not answer. It runs {join_names(map(_describe_node, machine.nodes))}."
     severities = (symptom.severity for symptom in symptoms if affects_verdict(symptom))
     severity = min(severities, key=list(Severity).index, default=Severity.INFO)
     yield replace(make_warning(machine.main_node.name, message), severity=severity)
@@ -91,6 +101,11 @@ def is_machine_silent(machine: MachineNodes, snapshot: Snapshot) -> bool:
     if any(_is_reached_by_others(part, snapshot) for part in parts):
         return False
     return not (is_console_offline(snapshot) or is_console_impaired(snapshot))
+
+
+def _describe_node(node: Node) -> str:
+    nouns = [noun for role, noun in NOUN_BY_ROLE.items() if role in node.roles]
+    return f"{node.name} ({', '.join(nouns)})" if nouns else node.name
 
 
 def _may_follow_silence(finding: Finding) -> bool:
@@ -120,5 +135,9 @@ def _has_no_answer(part: ReadPart) -> bool:
 def _is_reached_by_others(part: ReadPart, snapshot: Snapshot) -> bool:
     if isinstance(part, Member):
         return bool(find_peers_that_reach_member(snapshot, part))
+    if isinstance(part, Balancer):
+        # An address of the whole site can only lead to this load balancer if there is no other.
+        owners = (part.name, "") if len(snapshot.balancers) == 1 else (part.name,)
+        return any(probe.balancer in owners and probe.result is SuccessState.YES for probe in snapshot.probes)
     entries = part.known_pool_entries if isinstance(part, AppServer) else ()
     return any(entry.checked and entry.check is Health.UP and entry.admin is not Admin.MAINT for entry in entries)

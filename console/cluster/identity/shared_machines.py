@@ -154,6 +154,6 @@ def _propose_name(group: Sequence[NodeLine], ssh_host_by_node: Mapping[str, str]
         return known
     hosts = [ssh_host_by_node[node.name] for node in group if node.name in ssh_host_by_node]
     hosts += [normalize_host(split(node.address)[0]) for node in group]
-    host = next((host for host in hosts if not is_ip(host)), "")
+    host = next((host for host in hosts if not is_ip(host) and not _is_loopback(host)), "")
     short_name = host.partition(".")[0]
     return next((node.name for node in group if normalize_host(node.name) in (host, short_name)), short_name)

@@ -59,6 +59,7 @@ from console.cluster.snapshot import (
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
+from console.cluster.snapshot.machines import find_shared_machine
 from console.cluster.snapshot.past import ReplicaSetHistory
 from console.cluster.text import sanitize
 from console.cluster.views import (
@@ -245,6 +246,14 @@ class ObservationStore:
         made_s, snapshot = self._newest or (now_s, None)
         is_recent = 0 <= now_s - made_s < max_age_s
         return snapshot if snapshot and is_recent else self._merge(now_s, datetime.now(UTC))
+
+    def list_nodes_on_same_machine(self, source_name: str, now_s: float) -> set[str]:
+        """For the name of a node or the address of a member; empty if its machine has one role."""
+        if not self._merged_layout.has_shared_machines:
+            return set()
+        snapshot = self.get_recent_snapshot(now_s)
+        machine = find_shared_machine(snapshot.nodes, snapshot.get_member_name(source_name))
+        return machine.node_names if machine else set()
 
     def _reset_mergers(self, layout: Layout) -> None:
         self._merged_layout = layout

@@ -56,6 +56,11 @@ class FaultTolerance(Immutable, kw_only=True):
     """Whole machines, whichever they are; None if each machine has one role."""
 
     @property
+    def lowest_count(self) -> int:
+        """Of servers, members and machines; load balancers count only as part of a machine."""
+        return min(count for count in (self.app_servers, self.members, self.machines) if count is not None)
+
+    @property
     def description(self) -> str:
         counts = {"application server": self.app_servers, "member": self.members, "load balancer": self.balancers}
         if self.machines is not None:

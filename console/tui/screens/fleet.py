@@ -104,9 +104,7 @@ def _make_cells(state: ClusterStatus, current: str) -> tuple[Cell, ...]:
     primary = snapshot.replica_set.primary
     status = CELL_BY_SEVERITY[state.worst_finding.severity] if state.worst_finding else Cell("● ok", styles.UP)
     status = CELL_BY_SEVERITY[Severity.CRITICAL] if snapshot.availability.is_failing else status
-    can_lose = Cell(
-        tolerance.short_description, styles.UP if tolerance.app_servers and tolerance.members else styles.DOWN
-    )
+    can_lose = Cell(tolerance.short_description, styles.UP if tolerance.lowest_count else styles.DOWN)
     message = Cell(state.worst_finding.message if state.worst_finding else "")
     missing = (
         Cell("none", styles.DOWN) if snapshot.replica_set.has_primary is False else Cell("unknown", styles.UNKNOWN)

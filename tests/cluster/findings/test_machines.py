@@ -5,11 +5,13 @@ from msgspec.structs import replace
 
 from console.cluster.fault_tolerance.simulation import simulate_server_in_maint
 from console.cluster.fault_tolerance.whatif import SafetyGrade, assess_impact
+from console.cluster.findings.machines import is_machine_silent
 from console.cluster.findings.requirements import check_requirements
 from console.cluster.findings.titles import make_title
 from console.cluster.headroom.recommendations import advise
 from console.cluster.sizing import GB, Need, Sizing, SizingRow
-from console.cluster.snapshot import Admin, Health, Severity, Snapshot
+from console.cluster.snapshot import Admin, Health, Probe, Severity, Snapshot, SuccessState
+from console.cluster.snapshot.machines import list_machines
 from console.cluster.verdict.next_step import suggest_next_step
 from console.presentation.card import list_causes
 from console.presentation.status_json import status_to_json
@@ -28,9 +30,7 @@ def list_codes(snapshot: Snapshot) -> list[str]:
 
 def test_a_machine_that_is_off_is_one_finding_that_names_its_roles() -> None:
     [cause] = (finding for finding in OFF.findings if not finding.cause)
-    assert (
-        cause.message == "The machine pw2 does not answer: load balancer, server and member. It runs app2, db2 and lb2."
-    )
+    assert cause.message.endswith("does not answer. It runs app2 (server), db2 (member) and lb2 (load balancer).")
     assert (cause.severity, make_title(cause)) == (Severity.WARNING, "The machine pw2 does not answer")
     assert suggest_next_step(cause, OFF).label == "check its power and network"
     assert {"app2", "db2", "lb2"} <= {finding.subject for finding in OFF.findings if finding.cause}
@@ -52,6 +52,21 @@ def test_a_machine_that_is_off_is_one_finding_that_names_its_roles() -> None:
 )
 def test_a_machine_with_any_sign_of_life_is_not_called_off(snapshot: Snapshot) -> None:
     assert "machine-silent" not in list_codes(snapshot)
+
+
+@pytest.mark.parametrize(
+    ("probed", "balancers", "is_silent"),
+    [("lb2", {"lb1", "lb2"}, False), ("lb1", {"lb1", "lb2"}, True), ("", {"lb1", "lb2"}, True), ("", {"lb2"}, False)],
+)
+def test_a_probe_is_a_sign_of_life_if_only_this_machine_can_have_answered_it(
+    probed: str, balancers: set[str], is_silent: bool
+) -> None:
+    snapshot = replace(
+        OFF,
+        balancers=tuple(balancer for balancer in OFF.balancers if balancer.name in balancers),
+        probes=(Probe(name="site", balancer=probed, result=SuccessState.YES),),
+    )
+    assert is_machine_silent(list_machines(snapshot.nodes)[1], snapshot) is is_silent
 
 
 def test_an_older_answer_of_the_host_is_no_sign_of_life() -> None:
@@ -107,6 +122,7 @@ def test_a_full_root_disk_is_reported_once_and_the_row_shows_the_fullest_disk() 
 def test_the_machines_that_can_be_lost_are_counted(snapshot: Snapshot, count: int | None) -> None:
     assert snapshot.fault_tolerance.machines == count
     assert status_to_json(snapshot)["tolerates"].get("machines") == count
+    assert snapshot.fault_tolerance.lowest_count == (1 if count is None else count)
 
 
 @pytest.mark.parametrize("domain", ["", "rack-a"])
