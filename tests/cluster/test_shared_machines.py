@@ -9,6 +9,9 @@ from console.cluster.identity.shared_machines import MachineTracker
 from console.cluster.layout import Layout, NodeLine
 from console.config.clusterfile import ClusterFile
 from console.config.node_names import AmbiguousNameError, complete_node_name
+from console.lab.files import write_lab_files
+from console.lab.layout import Layout as LabLayout
+from console.lab.layout import Ports
 from console.ports.plugins import PluginLoader, find_bundled_dir
 
 INIT_NODES = (
@@ -119,3 +122,11 @@ def test_two_servers_on_one_machine_are_ambiguous_unless_one_has_its_name() -> N
     with pytest.raises(AmbiguousNameError, match="type pw2-api or pw2-app"):
         complete_node_name(layout, "pw2", role="app")
     assert complete_node_name(layout, "pw3", role="app") == "pw3"
+
+
+def test_the_hosts_of_the_lab_stay_separate(tmp_path: Path) -> None:
+    write_lab_files(LabLayout("lab", str(tmp_path), str(tmp_path), "127.12.34", Ports()), "haproxy")
+    path = tmp_path / "cluster.toml"
+    layout = ClusterFile.decode(path.read_text(), path, PluginLoader((find_bundled_dir("plugins"),))).layout
+    boot_ids = dict.fromkeys(layout.names, "the same system")
+    assert set(list_machine_names(MachineTracker().add_machines(layout, boot_ids))) == {""}
