@@ -124,7 +124,7 @@ def _join_nodes(
     proposals = [_propose_name(group, ssh_host_by_node) for group in groups]
     uses = Counter(proposals)
     node_names = {node.name for node in nodes}
-    joined = {}
+    joined: dict[str, NodeLine] = {}
     for group, proposal in zip(groups, proposals, strict=True):
         names = [node.name for node in group]
         is_free = proposal and uses[proposal] == 1 and proposal not in node_names
