@@ -30,6 +30,7 @@ from console.change.journal.store import read_first_version
 from console.change.journal.watch import UnfinishedRunWatch
 from console.change.model.action import Action, ParameterValue, ReverseAction
 from console.change.model.plan import Plan, PlanError
+from console.change.node_shell import ProgramRunner, find_shell_refusal, open_shell
 from console.change.planning.data_wait import FreshDataWaiter
 from console.change.planning.host_checks import list_questions
 from console.change.planning.planner import make_plan
@@ -56,6 +57,7 @@ from console.instances.sudo_password import HostQuestion
 from console.monitor import Monitor, create_plugins, start_polling
 from console.polling.polling import Poller
 from console.recording.growth import list_disk_growth_notes
+from console.system.error import OperatorError
 from console.system.tasks import TaskOwner, run_together
 from console.values.outcome import Outcome
 
@@ -150,6 +152,19 @@ class Session(Monitor):
     @property
     def read_only_refusal(self) -> str:
         return f"No changes possible: {self.journal_problem}" if self.read_only else ""
+
+    @property
+    def shell_refusal(self) -> str:
+        """Why no shell can be opened on a node; empty if one can."""
+        return find_shell_refusal(self.file, self.journal_problem)
+
+    async def open_shell(self, node: str, run: ProgramRunner) -> str:
+        """Let the operator work on a node, and return how the shell has ended. Raises OperatorError."""
+        if self.shell_refusal or self.journal is None:
+            raise OperatorError(self.shell_refusal)
+        if node in self.reloader.applied_nodes:  # the operator has typed its address
+            raise OperatorError(f"Cannot open a shell on {node}: it is not in the cluster file yet. Add it first")
+        return await open_shell(node, self.plugins, self.journal, run)
 
     @property
     def active_run(self) -> Run | None:

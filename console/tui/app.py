@@ -221,6 +221,8 @@ class Console(FailSafeApp):
         return not action.startswith("replay_") or (self.replay is not None and not isinstance(self.focused, Input))
 
     def is_action_offered(self, action: str, parameters: tuple[object, ...]) -> bool:
+        if action == "open_shell":
+            return self.feed.connected and not self.feed.session.shell_refusal
         if self.replay is None:
             return action != "leave_dashboard"
         if action == "open_view":
@@ -449,6 +451,8 @@ class Console(FailSafeApp):
     def _tick(self) -> None:
         if self.live_feed.charts.is_outdated:
             self.run_worker(self.live_feed.load_charts())
+        if self.is_terminal_lent:  # notices would expire unseen
+            return
         run = self.live_feed.run
         if run is not None and run.outcome is not None and run.id != self._reported_run:
             self._reported_run = run.id

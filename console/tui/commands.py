@@ -16,6 +16,7 @@ PRIORITY_BINDING_ACTIONS = (
     "navigator.open_finder",
     "screen.open_match",
     "screen.open_menu",
+    "screen.open_shell",
     "screen.toggle_details",
     "screen.show_options",
 )
@@ -33,6 +34,7 @@ LAST_EVENT_HELP = "Replay the newest event of this screen"
 GO_BACK_HELP = "Return to the previous screen"
 FIND_HELP = "Find a task, a node, a runbook or an incident, or type a command"
 VERIFY_HELP = "Check that no record of the journal was altered"
+SHELL_HELP = "Open a shell on the selected node, if the cluster file allows it"
 CANCEL_HELP = "Close without changing anything"
 
 
@@ -101,7 +103,7 @@ FORM_SCREENS = ("plan", "reading")
 next field, however busy this machine is."""
 NEXT_FIELD_ACTION = "app.focus_next"
 PREVIOUS_FIELD_ACTION = "app.focus_previous"
-DASHBOARD_VIEW_COMMANDS = ("view.findings", "view.timeline", "view.runbooks", "view.command")
+DASHBOARD_VIEW_COMMANDS = ("view.findings", "view.timeline", "view.runbooks", "view.shell", "view.command")
 """The commands of all views that are in the key bar of the dashboard."""
 
 
@@ -142,6 +144,7 @@ COMMANDS = (
     _make_view_command("timeline", "e,3", "Show incidents, changes and events", title="history"),
     _make_view_command("runbooks", "r,5", "Read, start or return to a runbook"),
     _make_view_command("journal", "6", "Show who changed what, and why"),
+    Command("view.shell", "S", "shell", SHELL_HELP, "screen.open_shell"),
     Command("view.command", "colon", "find", FIND_HELP, "navigator.open_finder", False),
     Command("view.mark", "space", "mark", "Mark the row, for one action on several rows", "screen.mark"),
     _make_view_command("headroom", "h,7", "Show whether to scale out or up"),

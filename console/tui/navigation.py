@@ -20,12 +20,13 @@ from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import order_for_fewest_elections
 from console.cluster.findings.finding import NextStep
 from console.cluster.snapshot import Finding
-from console.cluster.text import join_names
+from console.cluster.text import clean, join_names
 from console.cluster.verdict.next_step import find_row_for_finding, suggest_next_step
 from console.config.clusterfile import ClusterFile
 from console.config.node_names import complete_node_name
 from console.instances.sudo_password import require_sudo_passwords
 from console.presentation import search
+from console.presentation.lines import capitalize
 from console.presentation.search import Entry
 from console.system.error import OperatorError
 from console.tui import create_manual_screen, quitting
@@ -72,6 +73,7 @@ class Navigator(ReplayNavigator):
     def __init__(self, app: Console) -> None:
         super().__init__(app)
         self.runbook_driver = RunbookDriver(app)
+        self._has_shell = False
         app.dashboard.follow_runbook(self.runbook_driver)
 
     def create_view(self, name: str) -> Screen[Any]:
@@ -158,6 +160,27 @@ class Navigator(ReplayNavigator):
         elif self._app.check_connected():
             feed = self._app.feed
             self._app.push_screen(RawOutputScreen(feed, tier, name) if page == "raw" else OperationsScreen(feed, name))
+
+    def open_shell(self, node: str) -> None:
+        """Give the terminal to a shell on a node; the screens stay as they are, and are drawn again after it."""
+        if self._has_shell or not self._app.check_connected():
+            return
+        if refusal := self._app.feed.session.shell_refusal:
+            self._app.show_notice(refusal, "warning")
+        elif not node:
+            self._app.show_notice("To open a shell, select a node on the dashboard first")
+        else:
+            self._has_shell = True
+            self._app.run_worker(self._run_shell(node))
+
+    async def _run_shell(self, node: str) -> None:
+        greeting = clean(f"Shell on {node}. Watchkeeper keeps running; type exit to return.", 400)
+        try:
+            with show_errors(self._app):
+                result = await self._app.live_feed.session.open_shell(node, partial(self._app.run_login, greeting))
+                self._app.show_notice(capitalize(result))
+        finally:
+            self._has_shell = False
 
     def open_errors(self, finding: Finding | None = None) -> None:
         """Show the errors of all nodes; new is what began with this finding, by default with that of the card."""
@@ -322,6 +345,8 @@ class Navigator(ReplayNavigator):
             command = COMMANDS_BY_ID.get(text) or parse_command(text, tuple(self._faults))
             if isinstance(command, Command) and command.id == "dashboard.logs":
                 self.open_errors()  # as on the command line, `logs` without a node means all
+            elif isinstance(command, Command) and command.id == "view.shell":
+                self.open_shell(getattr(self._app.screen, "shell_node", ""))  # unlike the key, it says why it cannot
             elif isinstance(command, Command):
                 if command.scope == "dashboard":
                     self._app.action_open_view("dashboard")

@@ -34,6 +34,7 @@ class Navigation(Protocol):
 
     def create_view(self, name: str) -> Screen[Any]: ...
     def open_page(self, page: str, tier: str, name: str) -> None: ...
+    def open_shell(self, node: str) -> None: ...
     def open_errors(self) -> None: ...
     def open_action_menu(self, names: tuple[str, ...]) -> None: ...
     def open_plan(self, action: str, target: str, values: Mapping[str, str] | None = None) -> None: ...
@@ -111,6 +112,14 @@ class View(Screen[ScreenResultType]):
         """The text for the clipboard; by default the selected name."""
         return (self.current_table.selected_key or "") if self.current_table else ""
 
+    @property
+    def shell_node(self) -> str:
+        """The node on which a shell would be opened; empty on a screen that is not about nodes."""
+        return ""
+
+    def action_open_shell(self) -> None:
+        get_navigator(self.app).open_shell(self.shell_node)
+
     def action_filter(self) -> None:
         """Open the prompt for a filter of this table."""
         self._prompt_table = self.current_table
@@ -152,6 +161,8 @@ class View(Screen[ScreenResultType]):
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Disable filters on pages of text, marks where there are no actions, and a filter in an input field."""
+        if action == "open_shell":  # otherwise its key sorts a table
+            return cast(Any, self.app).is_action_offered(action, parameters) and bool(self.shell_node)
         if action == "filter":
             return not isinstance(self.focused, Input) and self.current_table is not None
         return action != "mark" or hasattr(self, "action_mark")
@@ -192,6 +203,10 @@ class NodesView(View[None]):
         """Tier and name of the selected row."""
         table = self.current_table
         return (table.id or "", table.selected_key) if table is not None and table.selected_key is not None else None
+
+    @property
+    def shell_node(self) -> str:
+        return self.selected_node[1] if self.selected_node else ""
 
     @property
     def marked_names(self) -> tuple[str, ...]:

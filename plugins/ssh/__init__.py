@@ -43,6 +43,8 @@ class SSH:
         """Host names and IP addresses that are reached without the tunnel."""
         ask_sudo_password: bool = False
         """At a terminal, ask once for the password of sudo if a host needs it."""
+        interactive: bool = False
+        """A key of the full-screen UI opens a shell on the selected node."""
 
         def __post_init__(self) -> None:
             if isinstance(self.tunnel, str) and self.tunnel.lower() in ("true", "false", "yes", "no", "on", "off"):
@@ -74,6 +76,9 @@ class SSH:
 
     async def route(self, host: str) -> Route:
         return await (await self._get_hosts()).resolve_route(host)
+
+    async def make_login_argv(self, host: str) -> Sequence[str]:
+        return await (await self._get_hosts()).make_login_argv(host)
 
     async def shown(self, host: str) -> HostKey:
         """The host key of a host, read through its jump hosts, which must already be trusted. Raises ShellError."""

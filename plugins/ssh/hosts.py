@@ -5,7 +5,7 @@ import logging
 
 from console.api import HostKey, Refused, Route, ShellError, SudoPasswords, run_together
 
-from . import trust
+from . import login, trust
 from .connection import HostConnection
 from .gateway import Gateway
 from .host_reader import HostReader
@@ -59,6 +59,9 @@ class HostConnections:
             jumps=target.proxy_jump_chain,
             has_proxy=target.proxy_command is not None,
         )
+
+    async def make_login_argv(self, host: str) -> list[str]:
+        return await login.make_login_argv(host, self._settings)
 
     async def fetch_host_key(self, host: str) -> HostKey:
         return await trust.fetch_host_key(self.get_host_connection(host))

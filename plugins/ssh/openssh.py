@@ -24,7 +24,7 @@ async def read_config(
 
     Raises ValueError with the error of ssh.
     """
-    argv = [program, "-G", *_make_config_option(config)]
+    argv = [program, "-G", *make_config_option(config)]
     argv += ["-l", user] if user else []
     argv += ["-p", str(port)] if port else []
     argv += ["-o", f"HostName={address.replace('%', '%%')}"] if address else []
@@ -48,7 +48,7 @@ def parse_options(text: str) -> dict[str, tuple[str, ...]]:
     return options
 
 
-def _make_config_option(config: Path) -> list[str]:
+def make_config_option(config: Path) -> list[str]:
     """The option for the file; without `-F`, ssh also reads the system-wide configuration."""
     if config == get_home() / DEFAULT_CONFIG_PATH:
         return []

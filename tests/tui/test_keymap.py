@@ -28,8 +28,8 @@ SCREENS_WITH_OWN_KEYS = (
     "unfinished",
 )
 """The pagers, and the screens that ask a question and name the key of each answer. All others are main screens."""
-EXEMPT_COMMANDS = ("runbooks.agree", "runbooks.refuse", "journal.verify")
-"""The answers to a request for approval, and a second key for the records of a change."""
+EXEMPT_COMMANDS = ("runbooks.agree", "runbooks.refuse", "journal.verify", "view.shell")
+"""The answers to a request for approval, a second key for the records of a change, and a key that is off by default."""
 
 
 def test_no_declared_key_is_one_that_tmux_screen_or_a_shell_takes() -> None:

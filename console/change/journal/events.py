@@ -234,6 +234,15 @@ class ApprovalGiven(JournalEvent, tag="approval.given"):
 class HostKeyAccepted(JournalEvent, tag="host.key_accepted"): ...
 
 
+class ShellOpened(JournalEvent, tag="shell.opened"):
+    """Written before the operator gets a shell on a node."""
+
+    command: str = ""
+
+
+class ShellClosed(JournalEvent, tag="shell.closed"): ...
+
+
 class PluginTried(JournalEvent, tag="plugin.tried"):
     plugin: str = ""
 

@@ -18,6 +18,7 @@ from console.change.journal.body import to_json_value
 from console.change.journal.events import KIND_KEY, JournalEvent, RunbookJournalEvent, decode_event
 from console.cluster.snapshot.activity import Effect, read_effect
 from console.cluster.text import clean
+from console.system.browser import get_browser_login
 from console.system.error import OperatorError
 from console.system.process import RECORD_ORIGIN_KEY, identify_process
 from console.values.immutable import Immutable
@@ -217,7 +218,7 @@ def identify_writer() -> Mapping[str, Any]:
         fields["user.sudo"] = sudo
     if connection := os.environ.get("SSH_CONNECTION", "").split():
         fields["source.ip"] = connection[0]
-    if login := os.environ.get("WATCHKEEPER_WEB_LOGIN"):
+    if login := get_browser_login():
         fields["web.login"] = login
     elif name := os.environ.get("WATCHKEEPER_OPERATOR", "").strip():
         fields["user.stated"] = clean(name, MAX_USER_NAME_LENGTH)

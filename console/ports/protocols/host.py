@@ -67,6 +67,14 @@ class UsesSudoPassword(Protocol):
 
 
 @runtime_checkable
+class OpensLogins(Protocol):
+    """Shells on whose hosts the operator can work at the terminal, if their table has `interactive = true`."""
+
+    async def make_login_argv(self, host: str) -> Sequence[str]:
+        """Return the command that logs in there; it must give no access to this machine. Raises ShellError."""
+
+
+@runtime_checkable
 class UsesShell(Protocol):
     """A load balancer whose settings name the host that gets its commands."""
 

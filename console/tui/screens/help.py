@@ -1,6 +1,6 @@
 """The help: the keys of the screen below it, then all others."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from textual.content import Content
 
@@ -21,7 +21,8 @@ class HelpScreen(TextScreen):
     """Every key of this console's keymap; the filter searches as the finder does."""
 
     def __init__(self, keymap: Keymap, feed: SnapshotFeed, scopes: Sequence[str]) -> None:
-        super().__init__("Help", lambda width: draw_help(width, keymap, scopes, self._query), feed)
+        hidden = () if feed.connected and not feed.session.shell_refusal else ("view.shell",)
+        super().__init__("Help", lambda width: draw_help(width, keymap, scopes, self._query, hidden), feed)
         self.key_titles = {"view.filter": "search"}
         self._query = ""
 
@@ -42,13 +43,16 @@ class HelpScreen(TextScreen):
             self.dismiss()
 
 
-def draw_help(width: int, keymap: Keymap, first_scopes: Sequence[str] = (), query: str = "") -> list[Content]:
-    """The commands that match, by screen, and the signs in tables."""
+def draw_help(
+    width: int, keymap: Keymap, first_scopes: Sequence[str] = (), query: str = "", hidden: Collection[str] = ()
+) -> list[Content]:
+    """The commands that match, by screen and without the `hidden` ids, and the signs in tables."""
     lines = []
     for scope in dict.fromkeys(scope for scope in (*first_scopes, "table", *SCREEN_TITLES) if scope):
         rows = [
             draw_paragraph((Cell(f"  {keys:<12}", styles.KEY_HINT), Cell(f"{c.title:<16}", "bold")), c.help, width)
             for keys, c in keymap.list_commands(scope)
+            if c.id not in hidden
             if query in keys.split() or rank_match(query, c.title, f"{c.help} {SCREEN_TITLES[scope]}") is not None
         ]
         lines += [draw_heading(SCREEN_TITLES[scope], width), *rows, Content("")] if rows else []

@@ -2,11 +2,13 @@
 
 import asyncio
 import base64
+import errno
 import os
 import signal
 import termios
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
+import tty
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager, suppress
 from typing import Any
 
 from rich.console import COLOR_SYSTEMS, Console, RenderableType
@@ -17,6 +19,7 @@ from textual.geometry import Size
 from textual.screen import Screen
 from textual.timer import Timer
 
+from console.tui.terminal.foreground import run_in_foreground, wait_for_enter
 from console.tui.terminal.framebuffer import FrameBuffer
 from console.tui.terminal.glyphs import CharacterSet
 from console.tui.terminal.internals import CompositorUpdate
@@ -34,6 +37,11 @@ RESET_SEQUENCE = (
     + b"\x1b[?2004l\x1b[?7h\x1b[?1000l\x1b[?1003l\x1b[?1015l\x1b[?1006l\x1b[<u\x1b[?1049l\x1b[?25h\x1b[?1004l"
 )
 """Resets all modes that textual's driver sets: paste, mouse, keys, alternate screen and hidden cursor."""
+RESET_DRAWING = "\x1b[m\x1b[r\x1b(B"
+"""Resets what a program whose connection was cut may have left: colours, scroll region and character set."""
+CONNECTION_FAILED_STATUS = 255
+"""The exit status of ssh for its own errors."""
+RETURN_PROMPT = "\r\nPress Enter to return to Watchkeeper.\r\n"
 
 
 class NonBlockingDriver(LinuxDriver):
@@ -43,6 +51,39 @@ class NonBlockingDriver(LinuxDriver):
     """What the terminal shows; None if unknown."""
     _terminal_settings: list[Any] | None = None
     """As termios has them while the console uses the terminal."""
+    is_lent = False
+    """Another program has the terminal: the console neither reads it nor writes to it."""
+
+    def write(self, data: str) -> None:
+        if not self.is_lent:
+            super().write(data)
+
+    @asynccontextmanager
+    async def lend_terminal(self, greeting: str) -> AsyncIterator[list[Any]]:
+        """Leave the terminal, raw, to this block, which gets its original settings.
+
+        Textual's own `suspend` waits for its threads in the event loop, and so for a terminal that stalls.
+        """
+        original = self.attrs_before or termios.tcgetattr(self.fileno)
+        with self.no_automatic_restart():
+            self.exit_event.set()
+            if self._key_thread is not None:
+                await asyncio.to_thread(self._key_thread.join)
+            self.exit_event.clear()
+            self.stop_application_mode()
+            self.write(f"{greeting}\r\n")
+            self.is_lent = True
+            try:
+                tty.setraw(self.fileno, termios.TCSANOW)  # Ctrl+C must not end the console
+                await asyncio.to_thread(self.close)
+                yield original
+            finally:
+                with suppress(termios.error):
+                    termios.tcsetattr(self.fileno, termios.TCSANOW, original)
+                if not self._app._exit:
+                    self.is_lent = False
+                    self.start_application_mode()
+                    self.write(RESET_DRAWING)
 
     def start_application_mode(self) -> None:
         """Take over the terminal."""
@@ -80,8 +121,9 @@ class NonBlockingDriver(LinuxDriver):
 
     def stop_application_mode(self) -> None:
         """Clear and release the terminal: without an alternate screen, the last frame would stay visible."""
-        self.write(CLEAR_SCREEN)
-        super().stop_application_mode()
+        if not self.is_lent:
+            self.write(CLEAR_SCREEN)
+            super().stop_application_mode()
 
     def run_input_thread(self) -> None:
         """Read keys, and ignore input that is not valid UTF-8."""
@@ -147,6 +189,29 @@ class TerminalApp(App[int]):
         if isinstance(self._driver, NonBlockingDriver):
             self._driver.reset_framebuffer()
         self.screen.refresh()
+
+    @property
+    def is_terminal_lent(self) -> bool:
+        return isinstance(self._driver, NonBlockingDriver) and self._driver.is_lent
+
+    async def run_login(self, greeting: str, argv: Sequence[str]) -> int:
+        """Give the terminal to a program that logs in to a host, and return its exit status. Raises OSError.
+
+        After a failed or lost connection it waits for Enter, so that the error can be read, and keys that were meant
+        for the shell do not reach the console.
+        """
+        driver = self._driver
+        if not isinstance(driver, NonBlockingDriver) or not driver.input_tty:
+            raise OSError(errno.ENOTTY, "this console has no terminal")
+        try:
+            async with driver.lend_terminal(greeting) as settings:
+                status = await run_in_foreground(argv, settings)
+                if status == CONNECTION_FAILED_STATUS:
+                    await asyncio.to_thread(os.write, 2, RETURN_PROMPT.encode())
+                    await wait_for_enter()
+                return status
+        finally:
+            self.refresh(layout=True)
 
     def _display(self, screen: Screen[Any], renderable: RenderableType | CompositorUpdate | None) -> None:
         driver = self._driver

@@ -129,7 +129,8 @@ class Dashboard(NodesView):
                 await self._mount_parts()
             self._parts.fill_tables(snapshot)
             redraw_text_blocks(self, "header", "standing")
-            key_state = self._feed.run, self._feed.last_change_reversal, self.key_titles
+            has_shell = self.check_action("open_shell", ())
+            key_state = self._feed.run, self._feed.last_change_reversal, self.key_titles, has_shell
             if key_state != self._key_state or self._feed.is_replay:
                 self._key_state = key_state
                 self.query_one(KeyBar).redraw()

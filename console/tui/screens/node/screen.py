@@ -88,6 +88,10 @@ class DetailScreen(View[None]):
         get_navigator(self.app).open_page(page, self._tier, self._node_name)
 
     @property
+    def shell_node(self) -> str:
+        return self._node_name
+
+    @property
     def clipboard_text(self) -> str:
         """The name of the row."""
         return self._node_name

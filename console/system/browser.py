@@ -1,0 +1,11 @@
+"""Whether this console is shown in a browser."""
+
+import os
+
+LOGIN_ENV_VAR = "WATCHKEEPER_WEB_LOGIN"
+"""`serve` passes the login method to each console that it starts."""
+
+
+def get_browser_login() -> str:
+    """How the user of the browser has logged in; empty at a terminal."""
+    return os.environ.get(LOGIN_ENV_VAR, "")
