@@ -22,6 +22,7 @@ from console.change.engine.reconcile import StepObservation, observe_steps
 from console.change.engine.recovery_plan import judge_recovery
 from console.change.engine.run import Confirmation, Run, RunExecutor
 from console.change.engine.state_keeper import restore_held_servers
+from console.change.file_update import FileUpdate, draft_file_update, save_file_update
 from console.change.journal import Journal, JournalCopier, JournalCopyStatus, JournalError, RunState
 from console.change.journal.opening import open_journal
 from console.change.journal.run_state import list_unfinished_runs
@@ -232,6 +233,29 @@ class Session(Monitor):
         snapshot = self.snapshot
         is_known = snapshot.find_node(target) or target in adding.list_targets(snapshot)
         return bool(adding.new_node_role) and (not is_known or target in self.reloader.applied_nodes)
+
+    def draft_file_update(self, node: str) -> FileUpdate:
+        """The edit with which the cluster file follows this node. Raises OperatorError."""
+        return draft_file_update(self.file, self.snapshot, node)
+
+    def find_update_after(self, run: Run) -> FileUpdate | None:
+        """The edit to offer when this run has removed its target."""
+        if run.plan.effect is Effect.REMOVE and run.outcome is Outcome.DONE and not (self.is_busy or self.read_only):
+            with suppress(OperatorError):  # the findings lead on, for example to stop a member first
+                return self.draft_file_update(run.plan.target)
+        return None
+
+    async def save_file_update(self, shown: FileUpdate) -> None:
+        """Make a confirmed edit if it is still the right one, and use the new file. Raises OperatorError."""
+        if self.journal is None:
+            raise OperatorError(self.read_only_refusal)
+        await self.refresh(shown.node)
+        if self.is_busy:
+            raise OperatorError("A change or runbook is running in this console: edit the file after it has ended")
+        if self.draft_file_update(shown.node).new_text != shown.new_text:
+            raise OperatorError("The cluster or its file has changed since this edit was shown. Open it again")
+        await save_file_update(shown, self.journal)
+        await self.reloader.reload()
 
     def discard_unused_hosts(self) -> None:
         """Stop watching the new hosts whose plan was not started."""

@@ -166,6 +166,8 @@ class ServiceView(Immutable, kw_only=True):
     """Why it would not start at boot; empty if it would, or if that is unknown."""
     boot_fix: str = ""
     """What to do about that on its host."""
+    renamed_units: tuple[tuple[str, str], ...] = ()
+    """Each of its units that does not exist, with the name that it seems to have now."""
 
 
 class SizeView(Immutable, kw_only=True):

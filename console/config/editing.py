@@ -2,8 +2,8 @@
 
 import fcntl
 import os
-from collections.abc import Mapping
-from contextlib import suppress
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -43,11 +43,11 @@ class NewNode(Immutable, kw_only=True):
 def format_node_table(settings: Mapping[str, Any]) -> str:
     table = load_tomlkit().table()
     for key, value in settings.items():
-        table[key] = _make_inline_table(value) if isinstance(value, dict) else value
+        table[key] = make_inline_table(value) if isinstance(value, dict) else value
     return f"[[nodes]]\n{table.as_string()}"
 
 
-def _make_inline_table(values: Mapping[str, Any]) -> Any:
+def make_inline_table(values: Mapping[str, Any]) -> Any:
     table = load_tomlkit().inline_table()
     table.update(values)
     return table
@@ -61,7 +61,7 @@ def append_node(text: str, lines: str) -> str:
         parse_toml(extended)
         return extended
     document = load_tomlkit().parse(text)  # the nodes are written as `nodes = [{…}, …]`
-    document["nodes"].append(_make_inline_table(parse_toml(lines)["nodes"][0]))
+    document["nodes"].append(make_inline_table(parse_toml(lines)["nodes"][0]))
     return str(document.as_string())
 
 
@@ -76,7 +76,7 @@ def change_settings(text: str, settings: Mapping[str, Any]) -> str:
         if value is None:
             table.pop(key, None)
         else:
-            table[key] = _make_inline_table(value) if isinstance(value, dict) else value
+            table[key] = make_inline_table(value) if isinstance(value, dict) else value
     return str(document.as_string())
 
 
@@ -101,14 +101,43 @@ def find_unwritable_reason(path: Path) -> str:
 
 def save_node(node: NewNode, *, spare: bool = False) -> None:
     """Add the node to the file as it is now, or remove its `spare` there. Raises ClusterFileError."""
-    path = Path(node.cluster_file_path).resolve()
+    with _lock_file(Path(node.cluster_file_path), f"Cannot add {node.name} to {node.cluster_file_path}") as path:
+        _add_to_file(path, node, spare=spare)
+
+
+def read_editable_text(path: Path) -> str:
+    """The text with its own line ends and comments, in any encoding. Raises OSError or ValueError."""
+    if not path.is_file():  # a pipe cannot be read again
+        raise ValueError("it is no regular file")
+    return _decode(read_limited(path, MAX_FILE_BYTES))[0]
+
+
+def replace_text(file: Path, old_text: str, new_text: str) -> None:
+    """Write a new text, unless somebody else has changed the old one. Raises ClusterFileError."""
+    with _lock_file(file, f"Cannot change {file}") as path:
+        text, mark, encoding = _decode(read_limited(path, MAX_FILE_BYTES))
+        if text != old_text:
+            raise ValueError("it was changed in the meantime. Try again")
+        write_atomically(path, mark + new_text.encode(encoding, "surrogateescape"), keep_permissions=True)
+
+
+def _decode(content: bytes) -> tuple[str, bytes, str]:
+    """The text, its byte order mark, and its encoding."""
+    mark, encoding = next((pair for pair in BYTE_ORDER_MARKS if content.startswith(pair[0])), (b"", "utf-8"))
+    return content.removeprefix(mark).decode(encoding, "surrogateescape"), mark, encoding
+
+
+@contextmanager
+def _lock_file(file: Path, failure: str) -> Iterator[Path]:
+    """Let the block change the file, whose real path it gets. Its errors become a ClusterFileError."""
+    path = file.resolve()
     try:
         if problem := find_unwritable_reason(path):
             raise ValueError(problem)
         folder = os.open(path.parent, os.O_RDONLY)
         try:
             fcntl.flock(folder, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            _add_to_file(path, node, spare=spare)
+            yield path
             os.fsync(folder)
         finally:
             os.close(folder)
@@ -120,7 +149,7 @@ def save_node(node: NewNode, *, spare: bool = False) -> None:
         reason = str(error)
     else:
         return
-    raise ClusterFileError(f"Cannot add {node.name} to {node.cluster_file_path}: {reason}")
+    raise ClusterFileError(f"{failure}: {reason}")
 
 
 def _add_to_file(path: Path, node: NewNode, *, spare: bool) -> None:
@@ -134,8 +163,7 @@ def _add_to_file(path: Path, node: NewNode, *, spare: bool) -> None:
         return
     if not is_spare and any(isinstance(other, dict) and other.get("name") == node.name for other in listed):
         raise ValueError("it now has another node with this name")
-    mark, encoding = next((pair for pair in BYTE_ORDER_MARKS if content.startswith(pair[0])), (b"", "utf-8"))
-    text = content.removeprefix(mark).decode(encoding, "surrogateescape")
+    text, mark, encoding = _decode(content)
     if is_spare:
         text = _remove_spare_setting(text, node)
     else:

@@ -25,6 +25,7 @@ from console.instances.plugin_instances import PluginInstances
 from console.ports.host_commands import ReadingShell
 from console.ports.protocols import FailoverPort, Route, Shell, ShellError, Shells, TrustsHosts
 from console.system.resolver import open_connection
+from console.system.tasks import run_together
 from console.values.reason import Reason, ReasonCode, classify
 
 MISSING_RIGHTS_FIX = (
@@ -143,9 +144,17 @@ async def _check_clock(shell: Shell) -> str:
 async def _check_rights(plugins: PluginInstances, nodes: tuple[str, ...]) -> str:
     if not any(node in plugins.services or node in plugins.size_plugins for node in nodes):
         raise CheckSkipped("not needed: the cluster file has no `service` and no `size` for it")
-    if missing := await find_missing_rights(plugins, nodes):
+    missing, _ = await run_together(find_missing_rights(plugins, nodes), _check_unit_names(plugins, nodes))
+    if missing:
         raise CheckFailed("; ".join(missing), MISSING_RIGHTS_FIX)
     return "the user can run every command that plans need"
+
+
+async def _check_unit_names(plugins: PluginInstances, nodes: tuple[str, ...]) -> None:
+    """The rights for a unit that does not exist cannot be tested."""
+    for view in await run_together(*(plugins.services[node].look() for node in nodes if node in plugins.services)):
+        if names := "; ".join(f"unit {old} is now {new}" for old, new in view.renamed_units):
+            raise CheckFailed(names, f"Run `watchkeeper config update {view.node}`")
 
 
 async def _check_failover(port: FailoverPort) -> str:

@@ -53,6 +53,7 @@ class ServiceGroup:
             automatic_restart=max(restarts, key=lambda restart: restart.started_at, default=None),
             boot_problem="; ".join(view.boot_problem for view in views if view.boot_problem),
             boot_fix="; ".join(view.boot_fix for view in views if view.boot_fix),
+            renamed_units=tuple(names for view in views for names in view.renamed_units),
         )
 
     async def turn(self, verb: Verb) -> None:

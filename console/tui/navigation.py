@@ -36,6 +36,7 @@ from console.tui.commands import COMMANDS_BY_ID, Command
 from console.tui.replay_navigation import ReplayNavigator
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.connections import ConnectionsScreen
+from console.tui.screens.file_update import FileUpdateDialog
 from console.tui.screens.finder import Finder
 from console.tui.screens.findings import FindingsScreen
 from console.tui.screens.headroom import draw_headroom
@@ -241,6 +242,10 @@ class Navigator(ReplayNavigator):
             self._app.action_open_view("unfinished")
         elif step.member_to_adopt:
             self._app.push_screen(AdoptMemberDialog(self._app.feed.session, step.member_to_adopt))
+        elif step.node_to_update:
+            session = self._app.feed.session
+            with show_errors(self._app):
+                self._app.push_screen(FileUpdateDialog(session, session.draft_file_update(step.node_to_update)))
         elif step.runbook:
             self.open_runbook(load_runbook(step.runbook, self._app.config_dir))
         elif row:
@@ -300,7 +305,12 @@ class Navigator(ReplayNavigator):
         if run is not None:
             self._clear_marks()
             # Not `feed.run`: another one may be running; then this one is refused.
-            self._app.push_screen(RunScreen(self._app.feed, run))
+            self._app.push_screen(RunScreen(self._app.feed, run), lambda _: self._offer_file_update(run))
+
+    def _offer_file_update(self, run: Run) -> None:
+        session = self._app.live_feed.session
+        if update := session.find_update_after(run):
+            self._app.push_screen(FileUpdateDialog(session, update))
 
     def _clear_marks(self) -> None:
         """Remove the marks after an action has started, so that the next one does not apply to these rows again."""

@@ -16,6 +16,7 @@ from plugins._shared.host.units import JOURNAL_GROUP
 
 from .boot import BOOT_PROPERTIES, find_boot_problem
 from .configuration_check import identify_program, prepare_test
+from .renamed import find_new_name
 from .sizes import SystemdResizer
 from .start_command import read_start_command
 from .units import RESTART_PROPERTIES, AutomaticRestartReader, UnitNotLoadedError, UnitSettings, read_properties
@@ -65,9 +66,10 @@ class SystemdService:
             reason = _describe_state(properties)
             if properties["ActiveState"] == "failed":
                 reason += await self._read_last_log_line()
+        except UnitNotLoadedError as problem:
+            return await self._describe_unloaded_unit(problem)
         except ReadError as problem:
-            view = api.ServiceView(node=node, state=api.ServiceState.UNKNOWN, reason=str(problem))
-            return self._add_boot_problem(view, problem.properties) if isinstance(problem, UnitNotLoadedError) else view
+            return api.ServiceView(node=node, state=api.ServiceState.UNKNOWN, reason=str(problem))
         self._may_reach_start_limit = _has_restarted(properties) or properties["Result"] == "start-limit-hit"
         view = api.ServiceView(
             node=node,
@@ -144,6 +146,14 @@ class SystemdService:
                 return f"; if the unit has reached its start limit, run `sudo {shlex.join(argv)}` there first"
             await self._commands.change(argv)
         return ""
+
+    async def _describe_unloaded_unit(self, problem: UnitNotLoadedError) -> api.ServiceView:
+        node = self._commands.node
+        view = api.ServiceView(node=node, state=api.ServiceState.UNKNOWN, reason=str(problem))
+        if problem.properties["LoadState"] == "not-found" and (name := await find_new_name(self._commands, self._unit)):
+            reason = f"unit {self._unit} is now {name}; run `watchkeeper config update {node}`"
+            return replace(view, reason=reason, renamed_units=((self._unit, name),))
+        return self._add_boot_problem(view, problem.properties)
 
     def _add_boot_problem(self, view: api.ServiceView, properties: Mapping[str, str]) -> api.ServiceView:
         problem, fix = find_boot_problem(self._unit, properties)

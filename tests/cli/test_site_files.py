@@ -59,6 +59,21 @@ def test_an_unlisted_member_is_adopted_after_a_confirmation(tmp_path: Path, site
     assert "member-unlisted" not in watchkeeper(tmp_path, "check", "--json")[1]
 
 
+@pytest.mark.virtual_time
+def test_a_script_removes_a_node_from_the_file_only_with_the_option(tmp_path: Path, site_file: Path) -> None:
+    site_file.write_text(text := f'{TEXT}\n[[nodes]]\nname = "app4"\naddress = "app4"\nroles = ["app"]\n')
+    update = ("config", "update", "app4")
+    assert watchkeeper(tmp_path, "config", "update", "app3", "--yes")[0] == 3
+    code, _, errors = watchkeeper(tmp_path, "run", "remove-server", "app3", "--reason", "x", "--confirm", "app3")
+    assert (code, "`watchkeeper config update app3`" in errors) == (0, True), errors
+    code, output, _ = watchkeeper(tmp_path, *update)
+    assert (code, '- name = "app4"' in output) == (3, True)
+    assert watchkeeper(tmp_path, "--read-only", *update, "--yes")[0] == 3
+    assert site_file.read_text() == text
+    assert watchkeeper(tmp_path, *update, "--yes")[0] == 0
+    assert site_file.read_text().rstrip() == TEXT.rstrip()
+
+
 @needs_visudo
 def test_rules_are_printed_for_a_group(tmp_path: Path) -> None:
     rules = [line for line in roles(tmp_path, "--group", "operators").output.splitlines() if "NOPASSWD" in line]

@@ -10,8 +10,8 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from console.cluster.snapshot import Health, Member
-from console.cluster.views import MemberConfig, MemberView
+from console.cluster.snapshot import Health, Member, ServiceState
+from console.cluster.views import MemberConfig, MemberView, ServiceView
 from console.connections.hosts import make_network_tests
 from console.connections.row import (
     CheckFailed,
@@ -26,6 +26,7 @@ from console.ports.protocols import Right
 from console.values.reason import Reason, ReasonCode
 from plugins.memory import cluster_file, world
 from plugins.memory.balancer import MemoryBalancer, MemoryHealth
+from plugins.memory.nodes import MemoryService
 from plugins.memory.replica_set import MemoryReplicaSet
 from plugins.memory.views import make_balancer_view, make_member_view
 from tests.connections.connection_rows import PLUGINS, failed, rows
@@ -278,6 +279,13 @@ async def test_a_missing_privilege_is_reported_and_an_unknown_one_is_skipped(
     found = await rows(tmp_path, cluster_file("connections-rights"))
     assert [(row.test, row.fix) for row in failed(found)] == [("changes", "grant it")]
     assert found["replica set", "holds"].status is ConnectionTestStatus.SKIPPED
+
+
+async def test_a_renamed_unit_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    view = ServiceView(node="app2", state=ServiceState.UNKNOWN, renamed_units=(("php8.2-fpm", "php8.3-fpm"),))
+    monkeypatch.setattr(MemoryService, "look", AsyncMock(return_value=view))
+    found = {(row.message, row.fix) for row in failed(await rows(tmp_path, cluster_file("connections-unit")))}
+    assert found == {("unit php8.2-fpm is now php8.3-fpm", "Run `watchkeeper config update app2`")}
 
 
 async def test_a_plugin_that_raises_is_one_failed_row() -> None:

@@ -1,10 +1,12 @@
-"""A host is added to a cluster in memory and to its file, with keys only."""
+"""A host joins or leaves a cluster in memory and its file, with keys only."""
 
 from pathlib import Path
 
 import pytest
 
+from console.change.engine.run import Confirmation
 from console.tui.app import Console
+from console.tui.screens.file_update import FileUpdateDialog
 from console.tui.screens.new_host import AdoptMemberDialog
 from console.tui.screens.plan.screen import PlanScreen
 from console.values.outcome import Outcome
@@ -52,3 +54,19 @@ async def test_enter_on_the_finding_adopts_a_member(app: Console) -> None:
         await pilot.press("enter", "enter", "enter")
         await pilot.until(lambda: session.snapshot.find_member("db3") is not None)
         assert 'name = "db3"' in session.file.path.read_text()
+
+
+async def test_the_file_follows_a_removal_after_a_confirmation(app: Console) -> None:
+    async with drive(app, (80, 24)) as pilot:
+        session = app.feed.session
+        await session.refresh_for_plan("remove-server", "app3")
+        run = session.start(await session.wait_for_plan("remove-server", "app3", {}), Confirmation("test", "app3"))
+        app.navigator.show_started_run(run)
+        assert await run.wait() is Outcome.DONE
+        await pilot.press("escape")
+        await pilot.until(lambda: isinstance(app.screen, FileUpdateDialog))
+        assert session.file.path.read_text() == TEXT
+        await pilot.pause(1)
+        await pilot.press("tab", "enter")
+        await pilot.until(lambda: session.snapshot.find_node("app3") is None and app.screen is app.dashboard)
+        assert "app3" not in session.file.path.read_text()

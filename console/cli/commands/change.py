@@ -187,18 +187,18 @@ async def confirm_plan(
         echo(clean(required.refusal, limit=1000), err=True)
     if plan.blocking_checks or required.refusal:
         raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
-    if not (reason := reason.strip() or await _ask_line("reason")).strip():
+    if not (reason := reason.strip() or await ask_line("reason")).strip():
         raise UsageError(MISSING_REASON_MESSAGE)
     if is_confirmed:
         return Confirmation(reason, confirm)
     expected = required.text_to_type or "yes"
-    if not required.accepts_answer(await _ask_line(f"Type {expected} to confirm")):
+    if not required.accepts_answer(await ask_line(f"Type {expected} to confirm")):
         echo("Not confirmed: nothing was changed", err=True)
         raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
     return required.confirm(reason, expected)
 
 
-async def _ask_line(question: str) -> str:
+async def ask_line(question: str) -> str:
     """Raises click.Abort at the end of the input."""
     if get_settings().background_loop:
         return str(await ask_operator(partial(click.prompt, question, default="", show_default=False, err=True)))
@@ -361,6 +361,8 @@ async def _run(
                 f"{node.cluster_file_path} was not changed, because {node.unwritable_file_reason}. Add:\n{lines}",
                 err=True,
             )
+        if update := session.find_update_after(started):
+            echo(f"To {update.title}, run `watchkeeper config update {update.node}`", err=True)
         if watch_after_s and session.assess_last_change() is not None:
             await _watch_aftercare(session, started, as_json, watch_after_s)
         for copy in await session.sync_journal_copies():

@@ -216,7 +216,7 @@ def detect_drained_server(snapshot: Snapshot) -> Iterator[Finding]:
     "server-not-in-pool",
     warning=FindingRank.REDUNDANCY,
     layer=Layer.SERVER,
-    advice="`add-server SERVER`, or mark it `spare = true`",
+    advice="`add-server SERVER`, or mark it `spare = true`. If it was removed for good: `config update SERVER`",
     scope=DiagnosisScope.SERVER,
 )
 def detect_server_not_in_pool(snapshot: Snapshot) -> Iterator[Finding]:
@@ -227,6 +227,8 @@ def detect_server_not_in_pool(snapshot: Snapshot) -> Iterator[Finding]:
         missing = answering - {entry.balancer for entry in server.entries}
         if server.name in apps and missing:
             text = f"{server.name} is in no backend of {join_names(missing)}: it gets no traffic from there."
+            if not server.entries:
+                text += f" If it was removed for good, run `watchkeeper config update {server.name}`."
             yield make_warning(server.name, text, f"add-server {server.name}")
 
 

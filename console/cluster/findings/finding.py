@@ -85,6 +85,8 @@ class NextStep(Immutable, kw_only=True):
     runbook: str = ""
     member_to_adopt: str = ""
     """The address of a member to add to the cluster file."""
+    node_to_update: str = ""
+    """The node whose table in the cluster file is outdated."""
     opens_unfinished_runs: bool = False
     view: Literal["", "logs", "operations"] = ""
     """What to look at: the errors of all nodes, or the running operations of the `target`."""
@@ -92,7 +94,8 @@ class NextStep(Immutable, kw_only=True):
     @property
     def can_be_opened(self) -> bool:
         """The console can do it; it is no instruction."""
-        return bool(self.action or self.runbook or self.member_to_adopt or self.opens_unfinished_runs or self.view)
+        edits_file = self.member_to_adopt or self.node_to_update
+        return bool(self.action or self.runbook or edits_file or self.opens_unfinished_runs or self.view)
 
 
 NextStepChooser = Callable[[Finding, Snapshot], NextStep | None]

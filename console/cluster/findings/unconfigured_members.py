@@ -12,14 +12,9 @@ from console.cluster.findings.finding import (
     register_diagnosis,
 )
 from console.cluster.identity.address import split
-from console.cluster.snapshot import Finding, Health, Severity, Snapshot
+from console.cluster.snapshot import Finding, Health, Snapshot
 
 DOCS_SECTION_TITLE = "Members"
-
-
-def _suggest_deleting_node(finding: Finding, _: Snapshot) -> NextStep | None:
-    step = NextStep(label=f"delete {finding.subject} from the cluster file, or set `spare = true`")
-    return step if finding.severity is Severity.INFO else None
 
 
 @register_diagnosis(
@@ -29,9 +24,8 @@ def _suggest_deleting_node(finding: Finding, _: Snapshot) -> NextStep | None:
     warning=FindingRank.DATA_AT_RISK + 20,
     info=FindingRank.NOTICE + 10,
     step="stop mongod on {subject}",
-    preferred_steps=(_suggest_deleting_node,),
-    advice="stop it, and delete it from the cluster file. To use it again: empty its data directory, set `spare = "
-    "true` for its node in the cluster file, then `add-secondary`",
+    advice="stop it, and run `watchkeeper config update MEMBER`. To use it again: empty its data directory, set "
+    "`spare = true` for its node in the cluster file, then `add-secondary`",
 )
 def detect_member_not_in_replica_set(snapshot: Snapshot) -> Iterator[Finding]:
     """A member in the cluster file is not in the replica set's configuration.
@@ -43,8 +37,8 @@ def detect_member_not_in_replica_set(snapshot: Snapshot) -> Iterator[Finding]:
             continue
         if member.health is Health.DOWN:
             message = (
-                f"{member.name} is down, and no longer in the replica set's configuration. Delete its [[nodes]] table, "
-                "or set `spare = true` in it to add the member again."
+                f"{member.name} is down, and no longer in the replica set's configuration. Run `watchkeeper config "
+                f"update {member.name}`, or set `spare = true` in its [[nodes]] table to add the member again."
             )
             yield make_info(member.name, message)
         elif member.writable:

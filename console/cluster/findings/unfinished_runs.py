@@ -3,13 +3,14 @@
 from collections.abc import Iterable, Iterator
 
 from console.cluster.findings.finding import DiagnosisScope, FindingRank, NextStep, make_warning, register_diagnosis
-from console.cluster.snapshot import Finding
+from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.text import clean
 from console.values.immutable import Immutable
 from console.values.outcome import Outcome
 
 DOCS_SECTION_TITLE = "Operators"
 BLOCKING_RUN_CODE = "run-unfinished"
+STOPPED_RUN_CODE = "run-stopped"
 RECOVERY_STEP = NextStep(label="resume, roll back or close the unfinished run", opens_unfinished_runs=True)
 RECOVERY_ADVICE = "press `u`, or run `journal resume RUN`, `journal undo RUN` or `journal close RUN`"
 
@@ -29,6 +30,10 @@ class UnfinishedChange(Immutable, kw_only=True):
     def describe(self, state: str) -> str:
         origin = f"{self.operator} left it at {self.position}, and its changes remain"
         return clean(f"The run '{self.title}' {state}. {origin}; `{self.resume_command}` continues it.", limit=600)
+
+
+def has_unfinished_run(snapshot: Snapshot, target: str) -> bool:
+    return any(f.subject == target and f.code in (BLOCKING_RUN_CODE, STOPPED_RUN_CODE) for f in snapshot.findings)
 
 
 def report_unfinished_changes(cluster: str, changes: Iterable[UnfinishedChange]) -> Iterator[Finding]:
@@ -53,7 +58,7 @@ def report_blocking_run(subject: str, change: UnfinishedChange) -> Iterator[Find
 
 
 @register_diagnosis(
-    "run-stopped",
+    STOPPED_RUN_CODE,
     warning=FindingRank.REDUNDANCY + 901,
     step=RECOVERY_STEP.label,
     preferred_steps=(lambda *_: RECOVERY_STEP,),

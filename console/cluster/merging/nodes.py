@@ -149,6 +149,7 @@ def _with_service(node: Node, seen: Observation[ServiceView] | None, now_s: floa
         automatic_restart=seen.view.automatic_restart,
         boot_problem=seen.view.boot_problem,
         boot_fix=seen.view.boot_fix,
+        renamed_units=seen.view.renamed_units,
         service_state_age_s=age_s,
     )
 

@@ -76,6 +76,8 @@ class Node(Immutable, kw_only=True):
     """Why its service would not start at boot; empty if it would, or if that is unknown."""
     boot_fix: str = ""
     """What to do about that on its host."""
+    renamed_units: tuple[tuple[str, str], ...] = ()
+    """Each of its units that does not exist, with the name that it seems to have now."""
     service_state_age_s: Uncompared[float | None] = field(name="service_age_s", default=None)
     has_size_config: bool = field(default=False, name="has_size")
     """The cluster file configures its size."""

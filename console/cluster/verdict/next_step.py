@@ -5,7 +5,8 @@ from msgspec.structs import replace
 from console.cluster.evidence.advice import adapt_step
 from console.cluster.findings.finding import DEFAULT_NEXT_STEP, FINDING_TYPES, READ_ERRORS_STEP, NextStep
 from console.cluster.findings.steps import OPEN_LOG_VIEW, suggest_action, suggest_starting_any_node
-from console.cluster.findings.unfinished_runs import BLOCKING_RUN_CODE, RECOVERY_STEP
+from console.cluster.findings.unfinished_runs import BLOCKING_RUN_CODE, RECOVERY_STEP, has_unfinished_run
+from console.cluster.removed_nodes import is_removed_and_off
 from console.cluster.snapshot import Finding, Severity, Snapshot
 
 
@@ -13,6 +14,9 @@ def suggest_next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
     """The action that fixes it, a runbook, or else what to do by hand; it names an operator who works on the target."""
     if finding.cause:
         return NextStep(label=f"see the cause: {finding.cause[1]} [{finding.cause[0]}]")
+    node = snapshot.find_node(finding.subject)
+    if node and is_removed_and_off(snapshot, node) and not has_unfinished_run(snapshot, node.name):
+        return NextStep(label=f"remove {node.name} from the cluster file", node_to_update=node.name)
     step = adapt_step(_choose_step(finding, snapshot), finding, snapshot)
     if step.action and any(other.key == (BLOCKING_RUN_CODE, step.target) for other in snapshot.findings):
         return RECOVERY_STEP  # the action would be refused

@@ -251,8 +251,8 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
             "member-outside",
             "info",
             "db3",
-            "db3 is down, and no longer in the replica set's configuration. Delete its [[nodes]] table, or set "
-            "`spare = true` in it to add the member again.",
+            "db3 is down, and no longer in the replica set's configuration. Run `watchkeeper config update db3`, "
+            "or set `spare = true` in its [[nodes]] table to add the member again.",
         ),
     ),
     (
@@ -338,7 +338,8 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
             "server-not-in-pool",
             "warning",
             "app2",
-            "app2 is in no backend of lb1 and lb2: it gets no traffic from there.",
+            "app2 is in no backend of lb1 and lb2: it gets no traffic from there. If it was removed for good, run "
+            "`watchkeeper config update app2`.",
         ),
     ),
     (

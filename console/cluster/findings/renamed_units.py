@@ -1,0 +1,28 @@
+"""The finding on units that an upgrade has replaced."""
+
+from collections.abc import Iterator
+
+from console.cluster.findings.finding import FindingRank, NextStep, make_warning, register_diagnosis
+from console.cluster.snapshot import Finding, Snapshot
+
+DOCS_SECTION_TITLE = "Nodes"
+
+
+def _suggest_new_unit(finding: Finding, _: Snapshot) -> NextStep:
+    return NextStep(label=f"update the unit of {finding.subject} in the cluster file", node_to_update=finding.subject)
+
+
+@register_diagnosis(
+    "unit-renamed",
+    warning=FindingRank.FUTURE_RISK + 15,
+    step="update the unit of {subject} in the cluster file",
+    preferred_steps=(_suggest_new_unit,),
+    advice="press Enter on the finding, or run `watchkeeper config update NODE`",
+)
+def detect_renamed_unit(snapshot: Snapshot) -> Iterator[Finding]:
+    """A unit in the cluster file does not exist, and its host has one whose name differs only by its version."""
+    for node in snapshot.nodes:
+        if node.renamed_units:
+            names = "; ".join(f"{old} is now {new}" for old, new in node.renamed_units)
+            fix = f"Run `watchkeeper config update {node.name}`, so that the console can stop and start it."
+            yield make_warning(node.name, f"A unit of {node.name} has a new name: {names}. {fix}")

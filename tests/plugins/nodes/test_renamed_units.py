@@ -1,0 +1,43 @@
+"""The plugin for systemd finds the unit that an upgrade has put in the place of a missing one."""
+
+from fnmatch import filter as filter_names
+
+import pytest
+
+from console.cluster.snapshot import ServiceState
+from console.instances.service_group import ServiceGroup
+from console.ports.protocols import Completed
+from tests.contract.replay.host import said
+from tests.contract.replay.systemd import Systemd
+from tests.plugins.nodes.systemd_service import service
+
+
+class UpgradedHost(Systemd):
+    """It has these units, and still lists the old one as not found."""
+
+    def __init__(self, units: list[str]) -> None:
+        super().__init__()
+        self._units = [f"{unit}.service" for unit in units]
+
+    def _systemctl(self, arguments: list[str]) -> Completed:
+        if "--all" not in arguments:
+            return super()._systemctl(arguments)
+        loaded = [f"Id={unit}\nLoadState=loaded\n" for unit in filter_names(self._units, arguments[-1])]
+        return said("\n".join(["Id=php8.2-fpm.service\nLoadState=not-found\n", *loaded]))
+
+
+@pytest.mark.parametrize(
+    ("old", "units", "new"),
+    [
+        ("php8.2-fpm", ["php8.3-fpm", "php-other-fpm"], "php8.3-fpm"),
+        ("php8.2-fpm.service", ["php8.3-fpm"], "php8.3-fpm.service"),
+        ("php8.2-fpm", ["php8.3-fpm", "php7.4-fpm"], ""),
+        ("php8.2-fpm", [], ""),
+        ("mongod1", ["mongod2"], ""),
+        ("app@10.0.0.1", ["app@10.0.0.2"], ""),
+    ],
+)
+async def test_only_one_unit_with_another_version_is_its_successor(old: str, units: list[str], new: str) -> None:
+    view = await ServiceGroup({old: service(UpgradedHost(units), unit=old)}).look()
+    assert (view.state, view.renamed_units) == (ServiceState.UNKNOWN, ((old, new),) if new else ())
+    assert (f"is now {new}; run `watchkeeper config update db1`" if new else "not found") in view.reason
