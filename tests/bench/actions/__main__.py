@@ -39,8 +39,9 @@ class Benchmark:
         """The medians from start to end, and which share of the other checkout's added time this one adds."""
         times: defaultdict[str, list[float]] = defaultdict(list)
         for _ in range(self._rounds):
-            times["script"].append(self._time_script(action))
             for name, checkout in checkouts.items():
+                # Before each of them, because a step-down depends on the sync sources that the last one has left.
+                times["script"].append(self._time_script(action))
                 times[name].append(self._time_command(action, name, checkout))
         script_s, *others_s, this_s = map(median, times.values())
         shares = [f"adds {(this_s - script_s) / (other_s - script_s):.0%}" for other_s in others_s]
