@@ -5,8 +5,9 @@ from typing import Any
 import pytest
 from textual._compositor import Compositor
 from textual._context import active_app
-from textual.message_pump import MessagePump
 from textual.pilot import Pilot
+
+from console.tui.terminal.internals import is_idle
 
 render_update, wait_for_screen = Compositor.render_update, Pilot._wait_for_screen
 
@@ -24,15 +25,10 @@ def _render_widgets_only(compositor: Compositor, full: bool = False, **options: 
     return None
 
 
-def _is_idle(node: MessagePump) -> bool:
-    queue = node._message_queue
-    return queue.empty() and bool(queue.ready_event._waiters)
-
-
 async def _wait_for_busy_screen(pilot: Pilot[Any]) -> bool:
     """Textual sends a message to every widget and waits for the answers, even if all are idle."""
     app = pilot.app
-    if app.screen_stack and all(map(_is_idle, (app, *app.screen.walk_children(with_self=True)))):
+    if app.screen_stack and all(map(is_idle, (app, *app.screen.walk_children(with_self=True)))):
         return True
     return await wait_for_screen(pilot)
 

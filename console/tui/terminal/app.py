@@ -2,27 +2,35 @@
 
 import asyncio
 import base64
+import codecs
 import errno
 import os
+import select
 import signal
 import termios
+import time
 import tty
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
+from functools import partial
 from typing import Any
 
 from rich.console import COLOR_SYSTEMS, Console, RenderableType
 from textual.app import App
 from textual.drivers.linux_driver import LinuxDriver
+from textual.events import CursorPosition, InputEvent, Paste
 from textual.filter import LineFilter, Monochrome, NoColor
 from textual.geometry import Size
+from textual.message import Message
 from textual.screen import Screen
 from textual.timer import Timer
 
+from console.system.tasks import TaskOwner
 from console.tui.terminal.foreground import run_in_foreground, wait_for_enter
 from console.tui.terminal.framebuffer import FrameBuffer
 from console.tui.terminal.glyphs import CharacterSet
 from console.tui.terminal.internals import CompositorUpdate
+from console.tui.terminal.keys import InputQueue, KeyParser
 from console.tui.terminal.safety import HIGHLIGHT_THEME_VARIABLES, CharacterFilter, NoColourFilter
 
 MAX_PENDING_WRITES = 6
@@ -31,6 +39,9 @@ FRAME_RETRY_DELAY_S = 0.2
 """How long to wait before the next frame for a slow terminal."""
 GNU_SCREEN_CHUNK_SIZE = 250
 """The longest sequence that GNU screen passes on, in characters."""
+INPUT_TIMEOUT_S = 0.1
+INPUT_CHUNK_BYTES = 4096
+CURSOR_POSITION_QUERY = "\x1b[6n"
 CLEAR_SCREEN = "\x1b[m\x1b[2J\x1b[H"
 RESET_SEQUENCE = (
     CLEAR_SCREEN.encode()
@@ -47,6 +58,7 @@ RETURN_PROMPT = "\r\nPress Enter to return to Watchkeeper.\r\n"
 class NonBlockingDriver(LinuxDriver):
     """A driver that does not block when the terminal stalls; textual's own would also block a running change."""
 
+    _app: "TerminalApp"
     _framebuffer: FrameBuffer | None = None
     """What the terminal shows; None if unknown."""
     _terminal_settings: list[Any] | None = None
@@ -93,6 +105,7 @@ class NonBlockingDriver(LinuxDriver):
             self._writer_thread._queue.maxsize = 0
         with suppress(termios.error):
             self._terminal_settings = termios.tcgetattr(self.fileno)
+        self.write(CURSOR_POSITION_QUERY)  # to learn whether this terminal answers
 
     def _sigcont_application(self, *_: object) -> None:
         """Start new threads for input and output only if the former ones have ended, as after SIGTSTP.
@@ -127,9 +140,20 @@ class NonBlockingDriver(LinuxDriver):
 
     def run_input_thread(self) -> None:
         """Read keys, and ignore input that is not valid UTF-8."""
+        parser = KeyParser()
+        decoder = codecs.getincrementaldecoder("utf-8")(errors="ignore")
         while not self.exit_event.is_set():
-            with suppress(UnicodeDecodeError):
-                super().run_input_thread()
+            is_readable = select.select([self.fileno], [], [], INPUT_TIMEOUT_S)[0]
+            text = decoder.decode(os.read(self.fileno, INPUT_CHUNK_BYTES)) if is_readable else ""
+            for message in (*parser.feed(text), *parser.tick()):
+                self.process_message(message)
+
+    def send_message(self, message: Message) -> None:
+        """Called in the thread that reads the input."""
+        if isinstance(message, InputEvent | Paste | CursorPosition):
+            self._loop.call_soon_threadsafe(self._app.input_queue.put, message, time.monotonic())
+        else:
+            super().send_message(message)
 
     @property
     def is_lagging(self) -> bool:
@@ -155,6 +179,7 @@ class TerminalApp(App[int]):
         super().__init__(driver_class=NonBlockingDriver)
         self.charset = CharacterSet()
         """The characters that the terminal can show; set before the first frame."""
+        self.input_queue = InputQueue(self)
         self._skipped_frame = False
         self._cached_filters: dict[tuple[str, CharacterSet], list[LineFilter]] = {}
 
@@ -165,7 +190,35 @@ class TerminalApp(App[int]):
         replaces has ended.
         """
         asyncio.get_running_loop().set_task_factory(None)
-        await super()._process_messages(*arguments, **options)
+        async with TaskOwner() as tasks:
+            with self._context():
+                tasks.keep_running("delivering keys", self.input_queue.deliver_forever)
+            await super()._process_messages(*arguments, **options)
+
+    @property
+    def key_arrival_s(self) -> float:
+        """When the key that is being handled arrived; on a busy machine, that can be long ago."""
+        return self.input_queue.key_arrival_s if isinstance(self._driver, NonBlockingDriver) else time.monotonic()
+
+    def call_when_shown(self, callback: Callable[[], None]) -> None:
+        """Call back when the terminal shows the screen as it is now.
+
+        A terminal answers a query after it has drawn all earlier output, so keys before the answer were typed without
+        seeing this screen. For a terminal that answers no query, it is enough that the screen was sent.
+        """
+        if isinstance(self._driver, NonBlockingDriver):
+            self.call_after_refresh(self._ask_terminal, self._driver, callback)
+        else:
+            callback()
+
+    def _ask_terminal(self, driver: NonBlockingDriver, callback: Callable[[], None]) -> None:
+        if self._skipped_frame:
+            self.set_timer(FRAME_RETRY_DELAY_S, partial(self.call_when_shown, callback))
+        elif self.input_queue.has_position_reports:
+            self.input_queue.report_callbacks.append(callback)
+            driver.write(CURSOR_POSITION_QUERY)
+        else:
+            callback()
 
     def get_line_filters(self) -> Sequence[LineFilter]:
         """The filters for all output; cached for each theme."""

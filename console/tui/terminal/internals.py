@@ -2,6 +2,22 @@
 
 from textual._compositor import ChopsUpdate, CompositorUpdate, LayoutUpdate
 from textual._context import active_message_pump
+from textual._xterm_parser import XTermParser
 from textual.keys import _character_to_key as character_to_key
+from textual.message_pump import MessagePump
 
-__all__ = ["ChopsUpdate", "CompositorUpdate", "LayoutUpdate", "active_message_pump", "character_to_key"]
+__all__ = [
+    "ChopsUpdate",
+    "CompositorUpdate",
+    "LayoutUpdate",
+    "XTermParser",
+    "active_message_pump",
+    "character_to_key",
+    "is_idle",
+]
+
+
+def is_idle(node: MessagePump) -> bool:
+    """Whether it has handled all its messages, and waits for the next one or has ended."""
+    queue = node._message_queue
+    return node._closed or (queue.empty() and bool(queue.ready_event._waiters))

@@ -1,12 +1,19 @@
 """The input fields and the confirming button of all forms, dialogs and prompts."""
 
+import math
 import time
+from functools import cached_property, partial
+from typing import Any, cast
 
 from textual import events
 from textual.content import Content
 from textual.geometry import Size
 from textual.reactive import reactive
+from textual.screen import Screen
+from textual.widget import Widget
 from textual.widgets import Button, Input
+
+from console.tui.terminal.app import TerminalApp
 
 CONFIRM_DELAY_S = 0.3
 """Enter is ignored for this time after the button or the confirmation field gets the focus."""
@@ -30,25 +37,54 @@ class TextField(Input):
                 return
 
 
-def _can_confirm(focused_s: float) -> bool:
-    """Whether Enter may confirm, by the time since the focus was received.
+class ConfirmationGuard:
+    """Decides whether Enter may confirm: only if it has arrived after the terminal showed what it confirms.
 
-    A terminal without bracketed paste sends pasted text as keys: a tab and a newline in it must not confirm.
+    It must also arrive `CONFIRM_DELAY_S` after the focus. A terminal without bracketed paste sends pasted text as keys:
+    a tab and a newline in it must not confirm.
     """
-    return time.monotonic() - focused_s >= CONFIRM_DELAY_S
+
+    def __init__(self, widget: Widget) -> None:
+        self._widget = widget
+        self._started_s = math.inf
+        self._shown_s = math.inf
+
+    def restart(self) -> None:
+        """The widget has got the focus, or there is something new to confirm."""
+        self._started_s = time.monotonic()
+        self._shown_s = math.inf
+        self._ask_terminal()
+
+    def check_enter(self) -> bool:
+        if self._shown_s == math.inf:
+            self._ask_terminal()  # its answer may have been lost
+        return self._app.key_arrival_s >= self._shown_s and self._app.key_arrival_s - self._started_s >= CONFIRM_DELAY_S
+
+    @property
+    def _app(self) -> TerminalApp:
+        return cast(TerminalApp, self._widget.app)
+
+    def _ask_terminal(self) -> None:
+        self._app.call_when_shown(partial(self._record_shown, self._started_s))
+
+    def _record_shown(self, started_s: float) -> None:
+        if started_s == self._started_s:
+            self._shown_s = min(self._shown_s, time.monotonic())
 
 
 class ConfirmInput(TextField):
     """The field for the confirmation text, which must be typed: pasting is refused, also as keys."""
 
-    _focused_s = float("inf")
+    @cached_property
+    def guard(self) -> ConfirmationGuard:
+        return ConfirmationGuard(self)
 
     def _on_focus(self, event: events.Focus) -> None:
-        self._focused_s = time.monotonic()
+        self.guard.restart()
         super()._on_focus(event)
 
     async def action_submit(self) -> None:
-        if _can_confirm(self._focused_s):
+        if self.guard.check_enter():
             await super().action_submit()
         else:
             self.notify("Enter ignored: the field was only just selected. Press Enter again.", markup=False, timeout=4)
@@ -60,13 +96,16 @@ class ConfirmInput(TextField):
 
 
 class ConfirmButton(Button):
-    """A button that ignores Enter until it has had the focus for `CONFIRM_DELAY_S`, and then asks for it again."""
+    """A button that ignores an Enter that was typed ahead, and then asks for it again."""
 
     was_pressed_too_soon: reactive[bool] = reactive(False, layout=True)
-    _focused_s = float("inf")
+
+    @cached_property
+    def guard(self) -> ConfirmationGuard:
+        return ConfirmationGuard(self)
 
     def _on_focus(self, event: events.Focus) -> None:
-        self._focused_s = time.monotonic()
+        self.guard.restart()
         super()._on_focus(event)
 
     def on_blur(self) -> None:
@@ -74,7 +113,7 @@ class ConfirmButton(Button):
         self.was_pressed_too_soon = False
 
     def action_press(self) -> None:
-        self.was_pressed_too_soon = not _can_confirm(self._focused_s)
+        self.was_pressed_too_soon = not self.guard.check_enter()
         if not self.was_pressed_too_soon:
             super().action_press()
 
@@ -90,3 +129,9 @@ class ConfirmButton(Button):
         """The label, after the request to press Enter again."""
         label = Content.from_text(self.label, markup=False)
         return Content.assemble(PRESS_AGAIN_LABEL_PREFIX, label) if self.was_pressed_too_soon else label
+
+
+def ignore_keys_typed_ahead(screen: Screen[Any]) -> None:
+    """The screen has something new to confirm, while the focus may already be where Enter confirms."""
+    if isinstance(screen.focused, ConfirmInput | ConfirmButton):
+        screen.focused.guard.restart()

@@ -31,7 +31,7 @@ from console.tui.screens.too_small import is_terminal_large_enough
 from console.tui.screens.verdict import AutoRefreshLine, draw_verdict
 from console.tui.widgets import styles
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
-from console.tui.widgets.fields import ConfirmInput
+from console.tui.widgets.fields import ConfirmInput, ignore_keys_typed_ahead
 from console.tui.widgets.styled_text import Cell, draw_alert, draw_paragraph, draw_problem, draw_warning
 
 WAITING_TEXT = "Waiting for fresh data; the plan is shown when it has arrived"
@@ -232,6 +232,8 @@ class PlanScreen(Form[Run | None]):
         redraw_text_blocks(self, "title", "text", "state", "same")
         if can_start and (self.focused is None or not (self._can_start or isinstance(self.focused, Input))):
             self.set_focus(next(iter(self.incomplete_fields), self.query_one("#go")))
+        if can_start and not self._can_start:
+            ignore_keys_typed_ahead(self)
         self._can_start = can_start
 
     def _arrange(self) -> None:

@@ -35,7 +35,7 @@ from console.tui.screens.too_small import is_terminal_large_enough
 from console.tui.view import get_navigator
 from console.tui.widgets import styles
 from console.tui.widgets.common import DrawFunction, KeyBar, TextBlock, make_label, redraw_text_blocks
-from console.tui.widgets.fields import ConfirmInput, TextField
+from console.tui.widgets.fields import ConfirmInput, TextField, ignore_keys_typed_ahead
 from console.tui.widgets.rows import draw_sections
 from console.tui.widgets.styled_text import draw_heading, draw_paragraph, draw_problem, draw_warning
 
@@ -213,6 +213,7 @@ class RunbookPreviewScreen(Form[None]):
             self._dry_stages = await session.read_and_dry_run(self._runbook, values, self._resumed)
         except RunbookError as error:
             self._dry_run_error = str(error)
+        ignore_keys_typed_ahead(self)
         self._show()
 
     def _submit(self) -> None:

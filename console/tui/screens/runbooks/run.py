@@ -31,7 +31,7 @@ from console.tui.screens.title import draw_title
 from console.tui.screens.too_small import is_terminal_large_enough
 from console.tui.screens.verdict import VerdictLine
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
-from console.tui.widgets.fields import ConfirmButton, ConfirmInput
+from console.tui.widgets.fields import ConfirmButton, ConfirmInput, ignore_keys_typed_ahead
 from console.tui.widgets.panel import draw_with_heading
 from console.tui.widgets.styled_text import draw_heading
 
@@ -252,6 +252,7 @@ class RunbookRunScreen(Screen[None]):
         if question is not None:
             label = clean(question.plan.title) if question.plan else CONTINUE_LABELS.get(question.kind, "")
             button.label = Content(label)
+        ignore_keys_typed_ahead(self)
         (self.query_one("#page") if expected is None else field).focus(scroll_visible=False)
         for id in ("#page", "#guided"):  # on a narrow terminal, the outer one scrolls
             self.query_one(id, VerticalScroll).scroll_home(animate=False)
