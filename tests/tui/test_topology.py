@@ -2,12 +2,13 @@
 
 import pytest
 
-from console.cluster.snapshot import Health
+from console.cluster.snapshot import Health, MemberState
 from console.tui.screens.node.actions import ActionMenu
 from console.tui.screens.node.screen import DetailScreen
 from console.tui.screens.topology.screen import TopologyScreen
+from console.tui.screens.topology.tables import make_domain_table
 from console.tui.widgets.table import Table
-from tests.cluster.pictures import calm, with_pools
+from tests.cluster.pictures import calm, with_member, with_pools
 from tests.tui.fakes import StillSession, opened
 
 pytestmark = pytest.mark.virtual_time
@@ -61,3 +62,9 @@ async def test_what_stands_in_one_domain_stands_at_one_height() -> None:
         balancers.focus()
         await pilot.press("end")
         assert pilot.read("about-node").startswith("── failure domain rack-c")  # it has no balancer
+
+
+def test_the_summary_names_the_domains_that_must_not_be_lost() -> None:
+    assert make_domain_table(calm()).summary.text == "can lose 3 of 3 domains, one at a time"
+    degraded = with_member(calm(), "db3", health=Health.DOWN, state=MemberState.UNKNOWN)
+    assert make_domain_table(degraded).summary.text == "cannot lose rack-a or rack-b"

@@ -6,6 +6,7 @@ from msgspec.structs import replace
 
 from console.cluster.findings.database_access import detect_broken_paths, detect_missing_options, detect_single_members
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Snapshot
+from console.cluster.text import join_names
 from console.cluster.verdict.topology import (
     FailureDomain,
     count_serving_and_total_servers,
@@ -98,7 +99,9 @@ def make_domain_table(snapshot: Snapshot) -> TableData:
     )
     tolerated = [domain.is_loss_tolerated for domain in all_domains if domain.name]
     summary = format_ratio(tolerated.count(True), len(tolerated), "domains", None in tolerated)
-    if tolerated and None not in tolerated:
+    if needed := [domain.name for domain in all_domains if domain.name and domain.is_loss_tolerated is False]:
+        summary = Cell(f"cannot lose {join_names(needed, 'or')}", summary.style)
+    elif tolerated and None not in tolerated:
         summary = Cell(f"can lose {summary.text}, one at a time", summary.style)
     rows = [_make_domain_row(domain) for domain in all_domains]
     return TableData("FAILURE DOMAINS", summary, columns, rows, "no failure domains configured")
