@@ -19,6 +19,7 @@ from .documents import (
 )
 from .first_write import measure_commit_ack_delay
 from .log import find_last_rollback
+from .oplog_size import read_oplog_size
 from .peers import parse_peers
 from .scheduler import URGENT_MEASURE_INTERVAL_S, Measurement, MeasurementResults
 from .write_outcomes import MIN_REPORTED_WAIT_S, count_writes, may_writes_wait, measure_journal_wait_s
@@ -219,9 +220,7 @@ async def read_oplog_window(client: Client, results: MeasurementResults) -> None
     window_s = compute_oplog_window_s(first, last)
     full_s = results.member.oplog_full_s
     try:
-        full_s = estimate_full_oplog_window_s(
-            window_s, await local.command("collStats", "oplog.rs"), results.server_status
-        )
+        full_s = estimate_full_oplog_window_s(window_s, await read_oplog_size(client), results.server_status)
     finally:
         results.update(oplog_window_s=window_s, oplog_full_s=full_s)
 

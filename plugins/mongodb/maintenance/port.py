@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from console import api
 from plugins.mongodb.configuration import Document
+from plugins.mongodb.oplog_size import read_oplog_size
 from plugins.mongodb.uri import MongoUri
 
 from .access import MemberAccess, format_command
@@ -200,7 +201,7 @@ class MaintenanceMixin(RunningOperationsMixin):
         await self._access.require_privilege(member, "replSetResizeOplog")
         async with self._access.use_monitoring_client(member) as client:
             process = await read_process(client)
-            stats = await client["local"].command("collStats", "oplog.rs")
+            stats = await read_oplog_size(client)
         facts = api.OplogInfo(
             size_bytes=int(stats["maxSize"]),
             used_bytes=int(stats["size"]),
