@@ -266,7 +266,11 @@ def present_pool_state(snapshot: Snapshot, server: AppServer, balancer: str) -> 
         is_failing = any(pool.fault for pool in impaired)
         return Phrase("failing", StatusLevel.FAILED) if is_failing else Phrase("full", StatusLevel.WARNING)
     states = {present_server_state(pool.admin, pool.check) for pool in pools}
-    return states.pop() if len(states) == 1 else Phrase("differs", StatusLevel.WARNING)
+    if len(states) == 1:
+        return states.pop()
+    if snapshot.is_being_changed(server.name) and all(pool.check is not Health.DOWN for pool in pools):
+        return Phrase("changing", StatusLevel.CHANGING)
+    return Phrase("differs", StatusLevel.WARNING)
 
 
 def present_server_state(admin: Admin, check: Health) -> Phrase:

@@ -22,6 +22,9 @@ from console.cluster.findings.slow_requests import fold_into_slowdowns
 from console.cluster.service.visibility import is_caused_by_console, is_console_impaired
 from console.cluster.snapshot import AppServer, Finding, Snapshot
 
+UNFINISHED_STEP_CODES = ("pool-split", "pool-membership", "weights-differ")
+"""Differences between load balancers that every change of a server causes for a moment."""
+
 for _module in iter_modules(__path__):  # importing a module declares its findings
     import_module(f"{__name__}.{_module.name}")
 
@@ -42,7 +45,9 @@ def diagnose(snapshot: Snapshot, history: FindingHistory | None = None) -> tuple
 
 
 def _is_misleading(finding: Finding, snapshot: Snapshot) -> bool:
-    """It would blame the cluster for answers that this console has missed."""
+    """It would blame the cluster for answers that this console has missed, or for a step that is running."""
+    if finding.code in UNFINISHED_STEP_CODES:
+        return snapshot.is_being_changed(finding.subject)
     if not FINDING_TYPES[finding.code].is_based_on_timeouts:
         return False
     return is_console_impaired(snapshot) or is_caused_by_console(finding.subject, snapshot)

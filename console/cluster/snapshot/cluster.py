@@ -302,6 +302,10 @@ class Snapshot(Immutable, kw_only=True):
         hold = self.find_hold(name)
         return hold.stop if hold else None
 
+    def is_being_changed(self, name: str) -> bool:
+        """Whether a running change has this target. Load balancers and their backends then differ for a moment."""
+        return self.lease is not None and self.lease.activity is not None and self.lease.activity.target == name
+
     def find_node(self, name: str) -> Node | None:
         return _index_nodes(self.nodes).get(name)
 
