@@ -89,7 +89,10 @@ def _present_outcome(run: Run, outcome: Outcome, width: int) -> list[Line]:
     level = StatusLevel.PROMINENT if outcome is Outcome.DONE else StatusLevel.PLAIN
     is_harmed = outcome is Outcome.DONE and run.stopped_by_guard
     label = Span("▲ ", StatusLevel.WARNING) if is_harmed else LABEL_BY_OUTCOME[outcome]
-    return wrap(label, Span(f"{text.removesuffix('.')}.", level), width)
+    lines = wrap(label, Span(f"{text.removesuffix('.')}.", level), width)
+    if outcome is Outcome.DONE and run.remaining_clients_note:
+        lines += wrap(Span("▲ ", StatusLevel.WARNING), Span(run.remaining_clients_note), width)
+    return lines
 
 
 def _present_step(

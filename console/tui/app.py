@@ -458,6 +458,8 @@ class Console(FailSafeApp):
             self._reported_run = run.id
             if getattr(self.screen, "key_scope", "") not in ("progress", "guided"):
                 self.show_notice(run.events[-1].full_message if run.events else str(run.outcome))
+                if run.remaining_clients_note:
+                    self.show_notice(run.remaining_clients_note, "warning")
         if run is not None and (warning := self.live_feed.session.take_regression_warning()):
             hint = f" To roll back: {reversal}" if (reversal := self.live_feed.last_change_reversal) else ""
             self.show_notice(f"{warning}.{hint}", "warning")

@@ -204,6 +204,7 @@ COMMANDS = (
     Command("progress.end", "s", "end sessions", STEP_TIMEOUT_CHOICES["end-sessions"], "screen.decide('end-sessions')"),
     Command("progress.details", "ctrl+e", "events", "Show or hide every event of the change", "screen.toggle_details"),
     Command("progress.undo", "b,u", "roll back", STEP_TIMEOUT_CHOICES["undo"], "screen.decide('undo')"),
+    Command("progress.move", "m", "move clients", "Plan to move the clients that a drain has left", "screen.move"),
     Command("progress.back", "escape", "back", "Leave the change running; R shows it again", "screen.back"),
     Command("journal.detail", "enter", "records", "Show the records of the change in the journal", "screen.records"),
     Command("journal.verify", "v", "verify", VERIFY_HELP, "screen.records", False),

@@ -49,6 +49,7 @@ FORMER_KEYS = {
     "plan.details": (),
     "plan.options": (),
     "progress.details": (),
+    "progress.move": (),
     "progress.undo": ("u",),
     "guided.unwind": ("u",),
     "replay.export": ("s",),

@@ -158,3 +158,20 @@ async def test_quit_tells_what_this_operator_has_left_changed_and_staying_is_the
         await pilot.press("tab", "enter")
         await pilot.until(lambda: pilot.app.return_code == 0)
     journal.close()
+
+
+async def test_the_result_of_a_drain_offers_to_move_the_sticky_clients(tmp_path: Path) -> None:
+    async with changing(tmp_path, "sticky", deadline_s=90) as (pilot, run, world):
+        await pilot.press("R", "m")
+        assert isinstance(pilot.app.screen, RunScreen)
+        await finish(run, world)
+        await pilot.see("app2 still serves its sticky clients. maint app2 moves them. To plan that now: m")
+        await pilot.press("m")
+        await pilot.see("Put app2 into maintenance")
+        await pilot.until(lambda: pilot.app.screen.query_one("#go").display)
+        await pilot.confirm()
+        maintenance = await pilot.run()
+        assert await maintenance.wait() is Outcome.DONE
+        assert (maintenance.plan.parameters["deadline"], world.get_admin_states("app2")) == (90, {Admin.MAINT})
+        await pilot.see("Done in")
+        assert "sticky" not in pilot.read("question")

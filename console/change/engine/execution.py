@@ -15,6 +15,7 @@ from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.new_node import clear_spare_flag, save_new_node
 from console.change.engine.preflight import check_new_run
 from console.change.engine.priority_holds import begin_priority_hold
+from console.change.engine.remaining_clients import describe_remaining_clients
 from console.change.engine.run import Run, RunRefused
 from console.change.engine.saved_states import settle_state_files
 from console.change.engine.step_runner import CHECK_CLUSTER_HINT, StepRunner
@@ -70,6 +71,7 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
                     message += await settle_state_files(run, cluster, lock)
                     if mode is not RunMode.ROLL_BACK:
                         message += await clear_spare_flag(run)
+                        run.remaining_clients_note = describe_remaining_clients(run.plan, cluster.poller.snapshot())
                 elif runner.failure and (advice := suggest_after_failed_start(cluster.poller.snapshot(), run.plan)):
                     message = join_sentences(message, advice)
     except (RunRefused, PlanError, RunTakenOver) as refusal:

@@ -86,6 +86,8 @@ class Run:
         """The longest time between two test writes, if one has succeeded since this second (monotonic)."""
         self.drill_summary = ""
         """What was measured, if it is a completed drill."""
+        self.remaining_clients_note = ""
+        """Set if it is a completed drain, and clients can still reach the server."""
         self._next_event = asyncio.Event()
         # A task of its own: it does not end with the screen or the command that started it.
         self._task = TaskOwner().start(f"running {plan.title}", self._run(execute))

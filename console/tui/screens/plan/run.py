@@ -9,19 +9,21 @@ from textual.containers import VerticalScroll
 from textual.content import Content
 from textual.screen import Screen
 
+from console.change.actions.pools import drain
 from console.change.engine.run import Run
 from console.change.model.events import Event
 from console.change.model.plan import Plan
 from console.presentation.change_marks import mark_targets
 from console.presentation.progress import present_status, present_steps
 from console.presentation.step_choices import CONFIRM_QUESTIONS
-from console.tui.commands import make_bindings, make_finder_bindings
+from console.tui.commands import COMMANDS_BY_ID, make_bindings, make_finder_bindings
 from console.tui.feed import SnapshotFeed
 from console.tui.keymap import get_keymap
 from console.tui.screens.plan.layout import ChangeLayout
 from console.tui.screens.plan.text import draw_lines
 from console.tui.screens.text import QuestionDialog
 from console.tui.screens.title import compose_header
+from console.tui.view import get_navigator
 from console.tui.widgets import styles
 from console.tui.widgets.common import KeyBar, TextBlock, is_command_enabled, redraw_text_blocks
 from console.tui.widgets.styled_text import Cell, draw_alert, draw_heading, draw_note, draw_paragraph
@@ -69,6 +71,8 @@ class RunScreen(Screen[None]):
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Enable only the choices that the run offers now."""
+        if action == "move":
+            return self._run.outcome is Outcome.DONE and bool(self._run.remaining_clients_note)
         return action != "decide" or (bool(parameters) and parameters[0] in self._choices)
 
     def action_decide(self, choice: str) -> None:
@@ -85,6 +89,18 @@ class RunScreen(Screen[None]):
             self.app.push_screen(QuestionDialog(question, button, "Cancel"), on_answer)
         else:
             on_answer(True)
+
+    def action_move(self) -> None:
+        """Show the plan for maintenance, with the options of the drain, in place of this result."""
+        plan = self._run.plan
+        chosen = {
+            parameter.name: str(plan.parameters[parameter.name])
+            for parameter in drain.PARAMETERS
+            if plan.parameters.get(parameter.name, parameter.default) != parameter.default
+        }
+        self.dismiss()
+        # Called by the application: a closed screen could not receive the run that the plan starts.
+        self.app.call_later(get_navigator(self.app).open_plan, "maint", plan.target, chosen)
 
     def action_toggle_details(self) -> None:
         self._shows_details = not self._shows_details
@@ -122,6 +138,8 @@ class RunScreen(Screen[None]):
             return [Content(""), *draw_choices(self, self._run.events[-1].question, "screen.decide", width)]
         lines = present_status(self._run, width - 2, self._feed.newest_snapshot_time)
         hint = {None: RUNNING_HINT, Outcome.PARTIAL: RECOVERY_HINT}.get(self._run.outcome, "")
+        if self.check_action("move", ()):
+            hint = f"To plan that now: {get_keymap(self.app).format_keys(COMMANDS_BY_ID['progress.move'])}"
         return [Content(""), *draw_lines(lines, " "), draw_note(f"   {hint}")]
 
 
