@@ -60,6 +60,10 @@ class ParameterFields(Vertical):
                 yield field
 
     @property
+    def names(self) -> list[str]:
+        return [parameter.name for parameter in self._action.parameters]
+
+    @property
     def missing_value_hint(self) -> str:
         """What to enter if the plan changes nothing; empty if the action needs no value."""
         return describe_missing_value(self._settings)

@@ -15,6 +15,7 @@ from console.change.review.shown_plan import ShownPlan
 from console.cluster.snapshot import Snapshot
 from console.cluster.verdict.verdict import Condition
 from console.presentation.change_marks import mark_targets
+from console.presentation.field_names import name_fields, name_fields_in_plan
 from console.presentation.lines import drop_blank_lines
 from console.presentation.plans import describe_risk, format_form_title
 from console.presentation.preparation import format_lines_to_copy
@@ -260,6 +261,7 @@ class PlanScreen(Form[Run | None]):
         if self._shown.is_waiting:
             return [draw_paragraph(Cell("◎ READING  ", styles.CHANGING), "the nodes that this plan depends on", width)]
         plan = self._shown.plan if self._shown.is_outdated else self._shown.latest
+        plan = name_fields_in_plan(plan, self._parameters.names)
         if self._shows_details:
             return [*draw_plan(plan, width), Content(""), shell.draw_wrapped_command(self._run_command, width)]
         lines = [] if self._needs_value else present_short_plan(plan, width)
@@ -277,7 +279,7 @@ class PlanScreen(Form[Run | None]):
         if self._blocker == WAITING_TEXT or self._needs_value:
             return [draw_paragraph(Cell(" ► ", styles.BOLD), self._blocker, width, styles.BOLD)]
         if self._blocker:
-            return [draw_problem(self._blocker, width)]
+            return [draw_problem(name_fields(self._blocker, self._parameters.names), width)]
         if self._shown.stale_reason:
             message = f"{self._shown.stale_reason} Ctrl+R shows the new one."
             return [draw_alert("!", message, width, styles.WARNING)]

@@ -1,0 +1,38 @@
+"""Plans name options, as commands take them. A form has a field for each, so there the plan names the field."""
+
+import re
+from collections.abc import Collection
+
+from msgspec.structs import replace
+
+from console.change.model.abridged import Abridged
+from console.change.model.plan import Plan
+
+OPTION_PATTERN = re.compile(r"`--(?P<quoted>[\w-]+)(?: (?P<value>[^` ]+))?`|`[^`]*`|(?<![\w-])--(?P<bare>[\w-]+)")
+"""An option in backticks, with or without a value; a command in backticks, which stays as it is; or a bare option."""
+
+
+def name_fields_in_plan(plan: Plan, fields: Collection[str]) -> Plan:
+    """A copy to show, with the notes and fixes reworded."""
+    return replace(
+        plan,
+        notes=tuple(name_fields(note, fields) for note in plan.notes),
+        checks=tuple(replace(check, fix=name_fields(check.fix, fields)) for check in plan.checks),
+    )
+
+
+def name_fields(text: str, fields: Collection[str]) -> str:
+    """`--sticky move` becomes `"move" in the field sticky`, and `a larger --cache` becomes `a larger cache`."""
+
+    def name_field(match: re.Match[str]) -> str:
+        name = match["quoted"] or match["bare"]
+        if name not in fields:
+            return match[0]
+        if match["bare"]:
+            return name
+        return f'"{match["value"] or "yes"}" in the field {name}'  # an option without a value is a switch
+
+    renamed = OPTION_PATTERN.sub(name_field, text)
+    if isinstance(text, Abridged):
+        return Abridged(renamed, OPTION_PATTERN.sub(name_field, text.short), label=text.label)
+    return renamed
