@@ -131,6 +131,7 @@ class PlanScreen(Form[Run | None]):
         self.query_one(ConfirmInput).value = ""
         self.query_one("#page").scroll_home(animate=False)
         self._show()
+        ignore_keys_typed_ahead(self)
 
     @property
     def plan(self) -> Plan:
