@@ -17,9 +17,11 @@ APPLICATION_SETTINGS = {"application": "lab"}
 HEALTH_PATH = "/api/v1/app/health-check"
 HEALTHY_RESPONSE_BODY = '{"states":{"mongodb":"ok"},"errors":[]}'
 HEALTHY_BODY_BASE64 = base64.b64encode(HEALTHY_RESPONSE_BODY.encode()).decode()
+EMPTY_STATE_FILE = "1\n# Written by Watchkeeper\n"
+"""As `config roles` creates it on a real load balancer."""
 
 
-def write_lab_files(layout: Layout, haproxy: str) -> None:
+def write_lab_files(layout: Layout, haproxy: str, *, with_state_files: bool) -> None:
     """Write every file that the processes of a lab need before they start, each readable by its owner only."""
     texts = {f"{user}.password": secrets.token_urlsafe(24) for user in DATABASE_USERS}
     texts["health.token"] = secrets.token_urlsafe(24)
@@ -27,7 +29,11 @@ def write_lab_files(layout: Layout, haproxy: str) -> None:
     texts["cluster.toml"] = _render_cluster_file(layout, haproxy)
     texts["ssh_config"] = "\n".join(_render_ssh_host(layout, node) for node in NODES)
     for node in list_initial_nodes("balancer"):
-        texts[f"{node.name}.cfg"] = _render_haproxy_config(layout, node, texts["health.token"])
+        state_file = f"{node.name}/watchkeeper/servers.state" if with_state_files else ""
+        texts[f"{node.name}.cfg"] = _render_haproxy_config(layout, node, texts["health.token"], state_file)
+        if state_file:
+            layout.get_path(state_file).parent.mkdir(parents=True)
+            texts[state_file] = EMPTY_STATE_FILE
     for node in NODES:
         if node.role == "member":
             layout.get_path(node.name).mkdir(mode=0o700)
@@ -171,7 +177,7 @@ Host {node.name}
 """
 
 
-def _render_haproxy_config(layout: Layout, node: Node, token: str) -> str:
+def _render_haproxy_config(layout: Layout, node: Node, token: str, state_file: str) -> str:
     real = layout.get_listen_address(node)
     ports = layout.ports
     # Status 200 alone is not health: the body must say that the database answers, plain or in base64.
@@ -188,6 +194,8 @@ body '{json.dumps({"token": token})}'
     servers = [(app.name, f"{layout.get_address(app)}:{ports.app}") for app in list_initial_nodes("app")]
     plain = "".join(f"    server {name} {address}\n" for name, address in servers)
     sticky = "".join(f"    server {name} {address} cookie {name}\n" for name, address in servers)
+    state_path = f"    server-state-file {layout.get_path(state_file)}\n" if state_file else ""
+    load_states = "    load-server-state-from-file global\n" if state_file else ""
     return f"""\
 global
     stats socket {layout.get_socket_path(node.name)} mode 600 level admin
@@ -196,8 +204,9 @@ global
     log stdout format rfc5424 daemon notice
     nbthread 1
     maxconn 1000
-
+{state_path}
 defaults
+{load_states}\
     mode http
     timeout connect 1s
     timeout client 60s

@@ -18,10 +18,19 @@ from console.lab.start import start_lab
 from console.lab.status import LabStatus, read_status
 
 
-def up(name: str, state_dir: Path, report: ProgressCallback, traffic: bool = True, owned: bool = False) -> LabStatus:
+def up(
+    name: str,
+    state_dir: Path,
+    report: ProgressCallback,
+    traffic: bool = True,
+    owned: bool = False,
+    *,
+    is_demo: bool = False,
+) -> LabStatus:
     """Start a lab and wait until it is healthy; does nothing if it is already running.
 
-    An `owned` lab stops when this process ends, even if it is killed.
+    An `owned` lab stops when this process ends, even if it is killed. In the lab of a demo, a drain lasts and
+    ends all requests: the load balancers have state files, and sticky clients leave after a short visit.
 
     Raises LabError if it could not be started; its processes and files were removed.
     """
@@ -41,7 +50,7 @@ def up(name: str, state_dir: Path, report: ProgressCallback, traffic: bool = Tru
             try:
                 _remove(home, keep=True)
                 record = LabRecord(choose_layout(name, home), *binaries, owner_pid=os.getpid() if owned else None)
-                start_lab(record, report=report, traffic=traffic)
+                start_lab(record, report=report, traffic=traffic, is_demo=is_demo)
                 return read_status(record)
             except BaseException:
                 _remove(home)

@@ -1,5 +1,6 @@
 """Starts the processes of a lab in order, and waits until it is healthy."""
 
+import math
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -14,9 +15,11 @@ from console.lab.size import get_initial_sizes
 from console.lab.status import are_pools_up
 
 STEP_TIMEOUT_S = 60.0  # for each step; all of them take about 6 s on two cores
+DEMO_VISIT_S = 8.0
+"""How long a client of the demo keeps its cookie, and so stays with a drained server."""
 
 
-def start_lab(record: LabRecord, *, report: ProgressCallback, traffic: bool) -> None:
+def start_lab(record: LabRecord, *, report: ProgressCallback, traffic: bool, is_demo: bool) -> None:
     """Start every process of a lab, report the progress, and wait until it is healthy.
 
     Raises LabError if a process ended, or a step timed out.
@@ -30,7 +33,7 @@ def start_lab(record: LabRecord, *, report: ProgressCallback, traffic: bool) -> 
 
     record.sizes = get_initial_sizes()
     record.save()
-    files.write_lab_files(layout, record.haproxy_path)
+    files.write_lab_files(layout, record.haproxy_path, with_state_files=is_demo)
     if record.owner_pid:
         _start_job(record, "guard", str(record.owner_pid), str(processes.identify(record.owner_pid).start_ticks))
     for node in list_initial_nodes("member"):
@@ -52,7 +55,7 @@ def start_lab(record: LabRecord, *, report: ProgressCallback, traffic: bool) -> 
     wait_until("all application servers are UP on both load balancers", lambda: are_pools_up(layout))
     report_step("application servers are UP on both load balancers")
     if traffic:
-        _start_job(record, "traffic")
+        _start_job(record, "traffic", str(DEMO_VISIT_S if is_demo else math.inf))
         writes = layout.get_path(ledger.LEDGER_FILE)
         wait_until("a write is acknowledged", lambda: writes.exists() and writes.stat().st_size > 0)
         report_step("test traffic is running")

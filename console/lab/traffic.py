@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import math
 import os
 import sys
 import time
@@ -84,7 +85,13 @@ async def _tick(period_s: float, delay_s: float) -> AsyncIterator[None]:
         yield
 
 
-async def _run(layout: Layout) -> None:
+async def _forget_cookies_forever(client: Client, visit_s: float, delay_s: float) -> None:
+    """After each visit, it is a new client to the load balancer."""
+    async for _ in _tick(visit_s, delay_s):
+        client.forget_cookies()
+
+
+async def _run(layout: Layout, visit_s: float) -> None:
     frontends = list(layout.list_frontends())
     with layout.get_path(LEDGER_FILE).open("a", buffering=1) as ledger:
         traffic = TrafficGenerator(ledger)
@@ -92,11 +99,16 @@ async def _run(layout: Layout) -> None:
             for number, (balancer, address, port) in enumerate(frontends):
                 write_after_s = WRITE_PERIOD_S * number / len(frontends)
                 read_after_s = READ_PERIOD_S * (number + 0.5) / len(frontends)
-                tasks.create_task(traffic.write_forever(balancer, Client(address, port), write_after_s))
-                tasks.create_task(traffic.read_forever(balancer, Client(address, port), read_after_s))
+                writer = Client(address, port)
+                reader = Client(address, port)
+                tasks.create_task(traffic.write_forever(balancer, writer, write_after_s))
+                tasks.create_task(traffic.read_forever(balancer, reader, read_after_s))
+                if math.isfinite(visit_s):
+                    tasks.create_task(_forget_cookies_forever(writer, visit_s, visit_s * number / len(frontends)))
+                    tasks.create_task(_forget_cookies_forever(reader, visit_s, visit_s * number / len(frontends)))
             async for _ in _tick(STATS_PERIOD_S, 0.0):
                 write_atomically(layout.get_path(STATS_FILE), json.dumps(traffic.get_stats()), sync=False)
 
 
 if __name__ == "__main__":
-    asyncio.run(_run(load_record_in(Path(sys.argv[1])).layout))
+    asyncio.run(_run(load_record_in(Path(sys.argv[1])).layout, visit_s=float(sys.argv[2])))

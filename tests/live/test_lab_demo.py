@@ -1,17 +1,22 @@
 """`watchkeeper demo` and a rehearsal: the lab stops with them, even if they are killed."""
 
+import csv
 import json
 import os
+import re
 import signal
+import socket
 import subprocess
 import sys
 import time
+from contextlib import suppress
 from pathlib import Path
 
 import psutil
 import pytest
 
 from console import lab as labs
+from console.lab.processes import make_python_argv, yield_until_timeout
 from tests.cli.conftest import Typist, environment, watchkeeper
 from tests.conftest import RunningLab
 
@@ -19,6 +24,8 @@ pytestmark = pytest.mark.live
 
 STARTED = "spare nodes are up"
 """The last progress line of the start."""
+IDLE_S = 3
+"""Each client of the lab sends several requests in this time."""
 
 
 def start(state_dir: Path, *words: str) -> subprocess.Popen[str]:
@@ -130,5 +137,44 @@ def test_a_second_terminal_finds_a_demo_without_findings_and_the_next_demo_is_cl
     try:
         assert "db2" not in watchkeeper(home, "journal")[1]
         assert "lab heal" not in watchkeeper(home, "timeline")[1]
+    finally:
+        quit_plain_demo(demo)
+
+
+def send_command(lab_dir: Path, balancer: str, command: str) -> list[str]:
+    address = re.findall(r"stats socket (/\S+)", (lab_dir / f"{balancer}.cfg").read_text())[0]
+    with socket.socket(socket.AF_UNIX) as connection:
+        connection.connect(address)
+        connection.sendall(f"{command}\n".encode())
+        with connection.makefile() as answer:
+            return answer.read().splitlines()
+
+
+def read_entries(lab_dir: Path, balancer: str) -> list[dict[str, str]]:
+    """What HAProxy reports about app2, for each backend."""
+    return [row for row in csv.DictReader(send_command(lab_dir, balancer, "show stat")) if row["svname"] == "app2"]
+
+
+@pytest.mark.alone
+def test_a_drain_in_the_demo_ends_all_requests_and_survives_a_reload(short_dir: Path) -> None:
+    home = short_dir / "lasting"
+    demo = start_plain_demo(home)
+    try:
+        lab_dir = next(home.rglob("lb1.cfg")).parent
+        assert watchkeeper(home, "run", "drain", "app2", "--reason", "a test", "--yes")[0] == 0
+        for _ in yield_until_timeout(60, 0.2):
+            entries = [*read_entries(lab_dir, "lb1"), *read_entries(lab_dir, "lb2")]
+            if is_idle := not any(0 <= int(entry["lastsess"]) < IDLE_S for entry in entries):  # -1 means never
+                break
+        assert is_idle, entries
+
+        [former_pid] = [line for line in send_command(lab_dir, "lb1", "show info") if line.startswith("Pid:")]
+        subprocess.run(make_python_argv("service", str(lab_dir), "lb1", "reload"), check=True)
+        while True:
+            with suppress(OSError):  # the new process replaces the socket
+                if (info := send_command(lab_dir, "lb1", "show info")) and former_pid not in info:
+                    break
+            time.sleep(0.1)
+        assert [entry["status"] for entry in read_entries(lab_dir, "lb1")] == ["DRAIN", "DRAIN"]
     finally:
         quit_plain_demo(demo)

@@ -109,7 +109,7 @@ def demo(context: click.Context, plain: bool, keep_going: bool) -> None:
     settings = get_settings()
     state_dir = settings.main_state_dir
     full_screen = not plain and can_show_tui()
-    owns_lab = cluster_lab.up("lab", state_dir, _print_progress, owned=True).owner_pid == os.getpid()
+    owns_lab = cluster_lab.up("lab", state_dir, _print_progress, owned=True, is_demo=True).owner_pid == os.getpid()
     try:
         if owns_lab:
             shutil.rmtree(state_dir / DEMO_STATE_DIR, ignore_errors=True)
