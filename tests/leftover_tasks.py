@@ -22,7 +22,9 @@ def list_own_tasks(loop: asyncio.AbstractEventLoop) -> list[str]:
 
 def wait_for_screen(loop: asyncio.AbstractEventLoop) -> None:
     """The full-screen console closes its session in a worker, for whose end Textual does not wait."""
-    if workers := [task for task in asyncio.all_tasks(loop) if task.get_coro().__qualname__ == "Worker._run"]:
+    # The task that closes an asynchronous generator has no such name.
+    names = {task: getattr(task.get_coro(), "__qualname__", "") for task in asyncio.all_tasks(loop)}
+    if workers := [task for task, name in names.items() if name == "Worker._run"]:
         loop.run_until_complete(asyncio.wait(workers, timeout=CLOSING_TIMEOUT_S))
 
 

@@ -191,8 +191,9 @@ class TerminalApp(App[int]):
         """
         asyncio.get_running_loop().set_task_factory(None)
         async with TaskOwner() as tasks:
-            with self._context():
-                tasks.keep_running("delivering keys", self.input_queue.deliver_forever)
+            if not options.get("headless"):  # only the driver of a terminal fills the queue
+                with self._context():
+                    tasks.keep_running("delivering keys", self.input_queue.deliver_forever)
             await super()._process_messages(*arguments, **options)
 
     @property
