@@ -220,7 +220,8 @@ async def read_oplog_window(client: Client, results: MeasurementResults) -> None
     window_s = compute_oplog_window_s(first, last)
     full_s = results.member.oplog_full_s
     try:
-        full_s = estimate_full_oplog_window_s(window_s, await read_oplog_size(client), results.server_status)
+        sizes = await read_oplog_size(client) if first else {}  # the read fails on a member without an oplog
+        full_s = estimate_full_oplog_window_s(window_s, sizes, results.server_status)
     finally:
         results.update(oplog_window_s=window_s, oplog_full_s=full_s)
 

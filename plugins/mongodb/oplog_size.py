@@ -3,7 +3,7 @@
 from .client import Client
 from .configuration import Document
 
-SIZE_PIPELINE = (
+SIZE_PIPELINE: tuple[Document, ...] = (
     {"$collStats": {"storageStats": {}}},
     {"$project": {"size": "$storageStats.size", "maxSize": "$storageStats.maxSize"}},
 )

@@ -2,8 +2,10 @@
 
 from textual._compositor import ChopsUpdate, CompositorUpdate, LayoutUpdate
 from textual._context import active_message_pump
+from textual._queue import Queue
 from textual._xterm_parser import XTermParser
 from textual.keys import _character_to_key as character_to_key
+from textual.message import Message
 from textual.message_pump import MessagePump
 
 __all__ = [
@@ -19,5 +21,5 @@ __all__ = [
 
 def is_idle(node: MessagePump) -> bool:
     """Whether it has handled all its messages, and waits for the next one or has ended."""
-    queue = node._message_queue
+    queue: Queue[Message | None] = node._message_queue
     return node._closed or (queue.empty() and bool(queue.ready_event._waiters))
