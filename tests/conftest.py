@@ -88,7 +88,7 @@ class PyMongoSocket(socket.socket):
 def pytest_collection_finish() -> None:
     if connections := sys.modules.get("pymongo.pool_shared"):
         connections.socket = SimpleNamespace(**{**vars(socket), "socket": PyMongoSocket})
-    if "textual.app" in sys.modules:
+    if "textual.app" in sys.modules and not os.environ.get("UNPATCHED_TEXTUAL"):
         speed.share_parsed_styles()
         speed.match_selectors_from_the_end()
         speed.use_plain_line_caches()

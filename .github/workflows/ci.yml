@@ -63,9 +63,10 @@ jobs:
       fail-fast: false
       matrix:
         target:
-          - test-thorough
+          - test test-thorough UNPATCHED_TEXTUAL=1
           - test-long SUITE=slow
           - test-long SUITE=model
+          - test-long SUITE=mutations
           - test-long SUITE=faults
           - test-long SUITE=race
           - test-long SUITE=kill
