@@ -79,6 +79,7 @@ PLAIN = {
     "progress.extend": "follow",
     "progress.end": "follow",
     "progress.undo": "follow",
+    "progress.move": "maint app2",
     "journal.verify": "journal verify",
     "journal.detail": "journal show",
     "records.detail": "journal show --json",

@@ -125,7 +125,8 @@ def test_two_servers_on_one_machine_are_ambiguous_unless_one_has_its_name() -> N
 
 
 def test_the_hosts_of_the_lab_stay_separate(tmp_path: Path) -> None:
-    write_lab_files(LabLayout("lab", str(tmp_path), str(tmp_path), "127.12.34", Ports()), "haproxy")
+    lab_layout = LabLayout("lab", str(tmp_path), str(tmp_path), "127.12.34", Ports())
+    write_lab_files(lab_layout, "haproxy", with_state_files=False)
     path = tmp_path / "cluster.toml"
     layout = ClusterFile.decode(path.read_text(), path, PluginLoader((find_bundled_dir("plugins"),))).layout
     boot_ids = dict.fromkeys(layout.names, "the same system")
