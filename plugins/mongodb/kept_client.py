@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
 from typing import Any
 
-from pymongo.errors import NetworkTimeout
+from pymongo.errors import NetworkTimeout, PyMongoError
 
 from .client import Client
 from .configuration import Document
@@ -42,9 +42,20 @@ class ConnectionTurns:
 class KeptClient:
     """The client of one user for one member. Each use sets its own time limit."""
 
-    def __init__(self, client: Client) -> None:
+    def __init__(self, client: Client, interruption_count: int) -> None:
         self.client = client
         self.turns = ConnectionTurns(OPERATOR_CONNECTIONS)
+        self._interruption_count = interruption_count
+
+    async def discard_lost_connections(self, interruption_count: int, timeout_s: float) -> None:
+        """If the member was interrupted since the last use, let a ping fail instead of the next change.
+
+        PyMongo does not read from an idle connection, so it misses its end. After one failure, it discards all of them.
+        """
+        if interruption_count != self._interruption_count:
+            with suppress(PyMongoError):
+                await self.send({"ping": 1}, timeout_s)
+            self._interruption_count = interruption_count
 
     async def send(self, command: Document, timeout_s: float, database: str = "admin") -> dict[str, Any]:
         """Raises one of DRIVER_ERRORS. PyMongo's own time limit would replace the maxTimeMS that a plan has shown."""

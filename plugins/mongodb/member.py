@@ -84,6 +84,9 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         """The changes that the operator's user may make; ignored for a member without access control."""
         self.all_watches: Collection[MemberWatcher] = ()
         """Including this one."""
+        self.interruption_count = 0
+        """How often it has answered again after a lost connection, as after a restart."""
+        self._has_lost_connection = False
         self._lacked_data = False
         self._publish = publish
         self._tunnel = get_tunnel(options)
@@ -227,6 +230,9 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         """Called on every change: the server answers an awaitable hello as soon as its topology changes."""
         before = self._hello or {}
         self._hello = event.reply.document
+        if self._has_lost_connection:
+            self.interruption_count += 1
+        self._has_lost_connection = False
         self._record_missing_data()
         self._closing_since_s = None
         if not before and self._first_read and not self._closing:  # beside the login, which takes as long
@@ -239,6 +245,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
 
     def failed(self, event: monitoring.ServerHeartbeatFailedEvent) -> None:
         """Called as soon as a connection is closed."""
+        self._has_lost_connection = True
         self._unreachable = classify_connection_error(event.reply, self._timeout_s)
         if failure := get_tunnel_failure(self._tunnel, self.address):
             self._unreachable = Health.UNKNOWN, failure

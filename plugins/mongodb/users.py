@@ -73,13 +73,13 @@ class DatabaseUsers:
             await login.detect_auth_database(address, self._options, self._connect_timeout_s)
         if self._is_closed:
             raise Refused(CLOSED_MESSAGE)
-        return self._get_client(address, login)
+        return await self._get_client(address, login)
 
     async def get_monitor_client(self, address: str) -> KeptClient:
         """For reads of the lease, where no operator is configured. Raises Refused."""
         if self._is_closed:
             raise Refused(CLOSED_MESSAGE)
-        return self._get_client(address, self.monitor_login)
+        return await self._get_client(address, self.monitor_login)
 
     async def read_allowed_changes(self) -> rights.AllowedChanges | None:
         """The changes that the operator may make; None if no member answers."""
@@ -139,22 +139,26 @@ class DatabaseUsers:
 
     async def _ask_for_grants(self, login: Login, address: str, command: Document) -> Document:
         """A connection loses its login when the user is deleted, also if that user is then created again."""
-        kept = self._get_client(address, login)
+        kept = await self._get_client(address, login)
         answer = await kept.send(command, self._settings.deadline_s)
         if answer["authInfo"]["authenticatedUsers"]:
             return answer
         self._kept = {key: other for key, other in self._kept.items() if other is not kept}
         await kept.client.close()
-        return await self._get_client(address, login).send(command, self._settings.deadline_s)
+        kept = await self._get_client(address, login)
+        return await kept.send(command, self._settings.deadline_s)
 
-    def _get_client(self, address: str, login: Login | None) -> KeptClient:
+    async def _get_client(self, address: str, login: Login | None) -> KeptClient:
         if self._is_closed:
             raise ConnectionFailure(CLOSED_MESSAGE)
         key = address, login is self.monitor_login, login.get_auth_database(self._options) if login else None
+        interruption_count = watch.interruption_count if (watch := self._watches.get(address)) else 0
         if key not in self._kept:
             client = make_client(address, self._options, login, self._connect_timeout_s, maxIdleTimeMS=MAX_IDLE_MS)
-            self._kept[key] = KeptClient(client)
-        return self._kept[key]
+            self._kept[key] = KeptClient(client, interruption_count)
+        kept = self._kept[key]
+        await kept.discard_lost_connections(interruption_count, self._settings.deadline_s)
+        return kept
 
     def _connect(self, address: str, login: Login | None) -> Client:
         if self._is_closed:
