@@ -2,14 +2,16 @@
 
 import asyncio
 import signal
+import subprocess
 from collections.abc import AsyncIterator, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 from typing import Any
 
 import pytest
 from pymongo import MongoClient
-from pymongo.errors import DuplicateKeyError
+from pymongo.errors import DuplicateKeyError, OperationFailure
 from pymongo.monitoring import CommandFailedEvent, CommandListener, CommandStartedEvent, CommandSucceededEvent
 
 from console.cluster.layout import NodeLine
@@ -17,12 +19,13 @@ from console.cluster.snapshot import Health, Member, MemberState
 from console.cluster.views import MemberView
 from console.ports.plugins import Context
 from console.system.tasks import list_recent_failures
+from console.system.waiting import wait_until
 from plugins.mongodb import MongoDB
 from plugins.mongodb.client import Client, make_client, make_read_client
 from plugins.mongodb.member import MemberWatcher
 from plugins.mongodb.scheduler import MeasurementResults
 from plugins.mongodb.write_outcomes import count_writes
-from tests.plugins.support.mongod_set import HOST, MongodSet, mongod_set
+from tests.plugins.support.mongod_set import HOST, PATIENCE_S, MongodSet, mongod_set
 
 pytestmark = pytest.mark.live
 
@@ -209,3 +212,30 @@ async def test_a_read_of_the_states_finds_a_member_that_has_just_stopped_answeri
     finally:
         pair.processes[1].send_signal(signal.SIGCONT)
         await port.close()
+
+
+async def test_the_first_change_after_a_restart_reaches_the_member(tmp_path: Path) -> None:
+    with mongod_set(tmp_path, members=2) as members:
+        address, process = members.addresses[1], members.processes[1]
+        port = MongoDB(MongoDB.Settings(uri=f"mongodb://{address}/", deadline_s=5.0), Context(name="rs0"))
+
+        async def is_secondary() -> bool:
+            [view] = await port.look()
+            return (view.itself.health, view.itself.state) == (Health.UP, MemberState.SECONDARY)
+
+        try:
+            assert await wait_until(is_secondary, PATIENCE_S)
+            await port.freeze(address, 0)
+            await asyncio.sleep(1.5)  # until then, the monitor of a new client would notice the restart
+            process.kill()
+            process.wait()
+            with subprocess.Popen(process.args, stdout=subprocess.DEVNULL) as restarted:  # noqa: ASYNC220
+                try:
+                    assert await wait_until(is_secondary, PATIENCE_S)
+                    await port.freeze(address, 60)
+                    with members.client(members.ports[1]) as client, pytest.raises(OperationFailure):
+                        client.admin.command("replSetStepUp")
+                finally:
+                    restarted.kill()
+        finally:
+            await port.close()
