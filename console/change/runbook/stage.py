@@ -133,15 +133,19 @@ class StageRunner:
             raise StageError("not started")
 
     async def _check(self, task: StageTask) -> Check:
-        """Check or wait for the condition. Raises StageError if it does not hold, or not in time."""
+        """Check or wait for the condition. Raises StageError if it does not hold, or not in time.
+
+        After a change, a check also waits briefly: one read may fall into the election of a Primary that returns.
+        """
         stage = task.stage
+        recovery_s = RECOVERY_TIMEOUT_S if self._progress.changed_nodes else 0.0
 
         async def evaluate() -> Check:
             return check_condition(stage.check or stage.wait, await self._context.read_cluster(), task, self._progress)
 
         check = await wait_until(
             evaluate,
-            stage.patience_s if stage.wait else 0.0,
+            stage.patience_s if stage.wait else recovery_s,
             holds=lambda check: check.ok,
             stable_for_s=stage.steady_s,
             stop=lambda _: self.cancelled,
