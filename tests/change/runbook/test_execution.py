@@ -1,5 +1,6 @@
 """A runbook run on a cluster in memory: completed, stopped, skipped, and resumed after its console was killed."""
 
+import asyncio
 from contextlib import aclosing
 from pathlib import Path
 
@@ -196,6 +197,38 @@ async def test_a_failed_check_stops_the_run_with_its_value_and_limit(tmp_path: P
         _, moments = await gone(session, Says())
         [says] = told(moments, "stopped")
         assert says.startswith("all is well: application servers in service: 2 of 3; missing: app2 (expected: all")
+
+
+CHECKED_AFTER_A_RESTART = """
+title = "Restart and check"
+purpose = "a test"
+
+[[stages]]
+name = "restart"
+action = "restart"
+on = "app1"
+
+[[stages]]
+name = "wait"
+wait = "every app server serves"
+
+[[stages]]
+name = "all is well"
+check = "every app server serves"
+"""
+
+
+@pytest.mark.parametrize(("fault_s", "stops"), [(3.0, False), (60.0, True)])
+async def test_a_check_after_a_change_waits_only_for_a_brief_fault(tmp_path: Path, fault_s: float, stops: bool) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        run = await begun(session, Says(), CHECKED_AFTER_A_RESTART, {})
+        kinds = []
+        async for event in run.execute():
+            kinds.append(event.kind)
+            if event.kind == "stage" and event.task and event.task.title == "all is well":
+                world.kill("app2")
+                asyncio.get_running_loop().call_later(fault_s, world.revive, "app2")
+        assert ("stopped" in kinds) is stops
 
 
 @pytest.mark.parametrize("path", sorted(Path("console/runbooks").glob("*.toml")), ids=lambda path: path.stem)
