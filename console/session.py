@@ -47,6 +47,7 @@ from console.change.runbook.held_servers import read_holding_plans
 from console.change.runbook.progress import RunbookProgress, list_runbook_runs
 from console.change.sharing.checks import add_team_checks
 from console.change.sharing.sharing import RunSharing
+from console.cluster.identity.typed_names import can_take_role
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.activity import Activity, Effect
 from console.config.clusterfile import ClusterFile
@@ -231,7 +232,8 @@ class Session(Monitor):
         """Whether the action adds hosts, and this target is not in the cluster file. Raises PlanError."""
         adding = find_action(action)
         snapshot = self.snapshot
-        is_known = snapshot.find_node(target) or target in adding.list_targets(snapshot)
+        is_node = snapshot.find_node(target) and not can_take_role(self.file.layout, target, adding.new_node_role)
+        is_known = is_node or target in adding.list_targets(snapshot)
         return bool(adding.new_node_role) and (not is_known or target in self.reloader.applied_nodes)
 
     def draft_file_update(self, node: str) -> FileUpdate:
@@ -252,9 +254,7 @@ class Session(Monitor):
         await self.refresh(shown.node)
         if self.is_busy:
             raise OperatorError("A change or runbook is running in this console: edit the file after it has ended")
-        if self.draft_file_update(shown.node).new_text != shown.new_text:
-            raise OperatorError("The cluster or its file has changed since this edit was shown. Open it again")
-        await save_file_update(shown, self.journal)
+        await save_file_update(shown, self.snapshot, self.journal)
         await self.reloader.reload()
 
     def discard_unused_hosts(self) -> None:

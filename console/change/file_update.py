@@ -37,6 +37,7 @@ class FileUpdate(Immutable, kw_only=True):
     old_text: str
     new_text: str
     notes: tuple[str, ...]
+    removed_nodes: tuple[str, ...] = ()
 
     @property
     def changed_lines(self) -> list[str]:
@@ -72,16 +73,36 @@ def draft_file_update(file: ClusterFile, snapshot: Snapshot, name: str) -> FileU
         reason = getattr(error, "strerror", None) or error
         raise ClusterFileError(f"Cannot update {name} in {file.path}: {reason}. Edit the file by hand") from None
     _decode(new_text, file)
-    return FileUpdate(node=name, title=title, path=file.path, old_text=old_text, new_text=new_text, notes=notes)
+    return FileUpdate(
+        node=name,
+        title=title,
+        path=file.path,
+        old_text=old_text,
+        new_text=new_text,
+        notes=notes,
+        removed_nodes=() if reason_to_keep else (name,),
+    )
 
 
-async def save_file_update(update: FileUpdate, journal: Journal) -> None:
+async def save_file_update(update: FileUpdate, snapshot: Snapshot, journal: Journal) -> None:
     """Raises OperatorError."""
     if problem := await asyncio.to_thread(find_unwritable_reason, update.path):
         raise ClusterFileError(f"Cannot change {update.path}: {problem}. Ask its owner to make this edit")
+    if not await asyncio.to_thread(_is_current, update, snapshot):
+        raise OperatorError("The cluster or its file has changed since this edit was shown. Open it again")
     edit = events.FileEdited(message=update.title, lines="\n".join(update.changed_lines))
     await journal.write(edit, target=update.node)
     await asyncio.to_thread(replace_text, update.path, update.old_text, update.new_text)
+
+
+def _is_current(update: FileUpdate, snapshot: Snapshot) -> bool:
+    for node in filter(None, map(snapshot.find_node, update.removed_nodes)):
+        if find_reason_to_keep(snapshot, node) or has_unfinished_run(snapshot, node.name):
+            return False
+    try:
+        return read_editable_text(update.path) == update.old_text
+    except (OSError, ValueError):
+        return False
 
 
 def _list_lines_of_changed_tables(text: str, other_text: str) -> list[str]:

@@ -42,6 +42,11 @@ class NodeLine(Immutable, kw_only=True):
     """The name of its machine if that has several roles; see identity/shared_machines.py."""
 
     @property
+    def machine_name(self) -> str:
+        """A machine with a single role has the name of its node."""
+        return self.machine or self.name
+
+    @property
     def failure_domain(self) -> str:
         """Without a `domain`, the roles of one machine still fail together."""
         return self.domain or self.machine

@@ -213,7 +213,7 @@ def present_hosts(snapshot: Snapshot) -> TierTable:
     if not has_shared:
         return TierTable("node", snapshot.nodes, (), columns)
     hosts = [sum_up_machine(machine) for machine in list_machines(snapshot.nodes)]
-    return TierTable("machine", hosts, (), columns, lambda node: node.machine or node.name)
+    return TierTable("machine", hosts, (), columns, lambda node: node.machine_name)
 
 
 def sum_up_machine(machine: MachineNodes) -> Node:

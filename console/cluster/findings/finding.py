@@ -87,6 +87,7 @@ class NextStep(Immutable, kw_only=True):
     """The address of a member to add to the cluster file."""
     node_to_update: str = ""
     """The node whose table in the cluster file is outdated."""
+    machine_to_replace: str = ""
     opens_unfinished_runs: bool = False
     view: Literal["", "logs", "operations"] = ""
     """What to look at: the errors of all nodes, or the running operations of the `target`."""
@@ -94,7 +95,7 @@ class NextStep(Immutable, kw_only=True):
     @property
     def can_be_opened(self) -> bool:
         """The console can do it; it is no instruction."""
-        edits_file = self.member_to_adopt or self.node_to_update
+        edits_file = self.member_to_adopt or self.node_to_update or self.machine_to_replace
         return bool(self.action or self.runbook or edits_file or self.opens_unfinished_runs or self.view)
 
 

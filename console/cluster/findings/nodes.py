@@ -52,7 +52,7 @@ def _keep_one_per_machine(nodes: Iterable[Node]) -> Iterable[Node]:
     by_machine: dict[str, Node] = {}
     for node in nodes:
         if node.name == node.machine or node.machine not in by_machine:
-            by_machine[node.machine or node.name] = node
+            by_machine[node.machine_name] = node
     return by_machine.values()
 
 

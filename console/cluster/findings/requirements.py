@@ -137,7 +137,7 @@ def detect_arbiter(snapshot: Snapshot) -> Iterator[Finding]:
 )
 def detect_missing_failure_domains(snapshot: Snapshot) -> Iterator[Finding]:
     """A node has no failure domain in the cluster file."""
-    missing = {node.machine or node.name for node in snapshot.nodes if not node.domain}
+    missing = {node.machine_name for node in snapshot.nodes if not node.domain}
     if missing:
         tables = inflect(len(missing), "its [[nodes]] table", "their [[nodes]] tables")
         text = f"No failure domain is set for {join_names(missing)}. Add `domain` to {tables}."
@@ -239,7 +239,7 @@ def _suggest_adding_shell(_: Finding, snapshot: Snapshot) -> NextStep | None:
 )
 def detect_unmonitored_hosts(snapshot: Snapshot) -> Iterator[Finding]:
     """There is a host that this console cannot read."""
-    unknown = {node.machine or node.name for node in snapshot.nodes if node.health is not Health.UP}
+    unknown = {node.machine_name for node in snapshot.nodes if node.health is not Health.UP}
     if unknown:
         text = f"This console cannot read the {inflect(len(unknown), 'host', 'hosts')} of {join_names(unknown)}."
         yield make_info(snapshot.cluster, text)

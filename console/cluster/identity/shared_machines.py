@@ -78,7 +78,7 @@ class MachineTracker:
         self._candidates = [
             [node.name for node in hosted]
             for hosted in _group_by_address(layout.nodes, with_aliases=True).values()
-            if len({node.machine or node.name for node in hosted}) > 1
+            if len({node.machine_name for node in hosted}) > 1
         ]
 
     def _apply_links(self, layout: Layout) -> Layout:

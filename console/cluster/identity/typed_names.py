@@ -14,6 +14,12 @@ def list_named_nodes(layout: Layout, typed: str, *, new_role: str = "", role: st
     return [name for name, own in in_role.items() if machine and own == machine] or names
 
 
+def can_take_role(layout: Layout, machine: str, role: str) -> bool:
+    """Whether this names a machine without that role. Where no machine has several roles, it is a typing error."""
+    roles = {own for node in layout.nodes if node.machine_name == machine for own in node.roles}
+    return layout.has_shared_machines and bool(roles) and role not in roles
+
+
 def _find_machine(layout: Layout, typed: str, names: list[str]) -> str:
     """The machine with this name, or with all of several nodes that have this address; empty if there is none."""
     machines = {node.name: node.machine for node in layout.nodes if node.machine}

@@ -100,6 +100,11 @@ class Node(Immutable, kw_only=True):
     """The name of its machine if that has several roles."""
 
     @property
+    def machine_name(self) -> str:
+        """A machine with a single role has the name of its node."""
+        return self.machine or self.name
+
+    @property
     def is_in_restart_loop(self) -> bool:
         """Its service neither runs nor stays stopped. This is no `ServiceState`: older consoles could not read it."""
         return self.service_restarting and self.service_state is ServiceState.UNKNOWN
