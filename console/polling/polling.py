@@ -472,8 +472,9 @@ class Poller:
     def _concerns_no_member(self, nodes: Collection[str] = ()) -> bool:
         """Whether only servers or load balancers are changed. Their plans and proofs need only the members' states."""
         targets = {*nodes, *self._activity.targets}
-        others = {node.name for node in self._store.layout.nodes if "member" not in node.roles}
-        return bool(targets) and targets <= others and not self._requests_fail
+        if not targets or self._requests_fail:
+            return False
+        return targets <= {node.name for node in self._store.layout.nodes if "member" not in node.roles}
 
     async def _read_members(self, *, only_states: bool) -> None:
         if replica_set := self._replica_set:
