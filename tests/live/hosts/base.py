@@ -48,7 +48,18 @@ def folder() -> Path:
 
 def ready(say: Callable[[str], None]) -> Path:
     """The directory of the base image; builds it if it is missing (some minutes, about 700 MB)."""
-    recipe = repr((SUITE, PACKAGES, LIBRARIES, MASKED, LEFT_OFF, EDITION))
+    return build_once(SUITE, PACKAGES, _settle, (LIBRARIES, MASKED, LEFT_OFF, EDITION), say)
+
+
+def build_once(
+    suite: str,
+    packages: tuple[str, ...],
+    complete: Callable[[Path], None],
+    inputs: tuple[object, ...],
+    say: Callable[[str], None],
+) -> Path:
+    """A Debian system with these packages and mongod. It is built again when the `inputs` of `complete` change."""
+    recipe = repr((suite, packages, *inputs))
     base = folder() / f"base-{hashlib.sha256(recipe.encode()).hexdigest()[:10]}"
     if base.is_dir():
         return base
@@ -58,11 +69,9 @@ def ready(say: Callable[[str], None]) -> Path:
     say(f"making the base of all hosts in {base}: some minutes, once")
     # In its own mount namespace: an interrupted debootstrap leaves no mounts that a later removal would follow.
     own_mounts = ("unshare", "--mount", "--propagation", "private")
-    _run(*own_mounts, "debootstrap", "--variant=minbase", f"--include={','.join(PACKAGES)}", SUITE, str(part))
-    say("fetching the libraries of the application server")
-    _fetch_libraries(part / "opt" / "site-packages")
+    _run(*own_mounts, "debootstrap", "--variant=minbase", f"--include={','.join(packages)}", suite, str(part))
     _copy_mongod(part)
-    _settle(part)
+    complete(part)
     part.rename(base)
     return base
 
@@ -93,7 +102,8 @@ def _fetch_libraries(into: Path) -> None:
 
 
 def _settle(root: Path) -> None:
-    """Create the users, and disable services that start by themselves."""
+    """Add the libraries and the users, and disable services that start by themselves."""
+    _fetch_libraries(root / "opt" / "site-packages")
     _run("chroot", str(root), "useradd", "--system", "--home-dir", "/var/lib/mongodb", "--create-home", "mongodb")
     _run("chroot", str(root), "useradd", "--create-home", "--shell", "/bin/bash", "--groups", "haproxy", "ops")
     for unit in MASKED:

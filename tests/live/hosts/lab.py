@@ -105,13 +105,13 @@ def up(
     previous = {number: signal.signal(number, interrupt) for number in (signal.SIGINT, signal.SIGTERM)}
     processes: dict[str, Process] = {}
     try:
-        _record(layout, processes)
+        record_processes(layout, processes)
         write_files(layout)
         say(f"booting {len(HOSTS)} hosts in {home}")
         processes["switch"] = network.switch(layout.tag)
         for host in HOSTS:
             processes[host.name] = machine.prepare(root, layout.folder(host), host.name, layout.tag)
-            _record(layout, processes)
+            record_processes(layout, processes)
         network.wire(layout, processes["switch"], {host: processes[host.name] for host in HOSTS})
         for host in HOSTS:
             machine.boot(layout.folder(host))
@@ -134,7 +134,7 @@ def down(home: Path, processes: dict[str, Process] | None = None) -> bool:
         return False
     if home.exists() and not layout.path(PROCESSES).exists():
         raise RuntimeError(f"{home} is no lab's directory: it has no {PROCESSES}; give an empty one, or a new one")
-    for process in (*left, *_recorded(layout).values(), *(processes or {}).values()):
+    for process in (*left, *read_processes(layout).values(), *(processes or {}).values()):
         process.end()
     for host in HOSTS:
         machine.leave_groups(f"{layout.tag}-{host.name}")
@@ -146,7 +146,7 @@ def down(home: Path, processes: dict[str, Process] | None = None) -> bool:
 def opened(home: Path) -> Lab:
     """The lab that runs in a directory. Raises RuntimeError if there is none."""
     layout = Layout(home.absolute())
-    processes = _recorded(layout)
+    processes = read_processes(layout)
     if len(processes) <= len(HOSTS) or any(process.now is None for process in processes.values()):
         raise RuntimeError(f"no lab runs in {home}: start it with `up`")
     return Lab(layout, processes)
@@ -175,12 +175,12 @@ def status(lab: Lab) -> str:
     return "\n".join(lines)
 
 
-def _record(layout: Layout, processes: dict[str, Process]) -> None:
+def record_processes(layout: Layout, processes: dict[str, Process]) -> None:
     text = json.dumps({name: asdict(process) for name, process in processes.items()})
     write_atomically(layout.path(PROCESSES), text)
 
 
-def _recorded(layout: Layout) -> dict[str, Process]:
+def read_processes(layout: Layout) -> dict[str, Process]:
     path = layout.path(PROCESSES)
     if not path.exists():
         return {}

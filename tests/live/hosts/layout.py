@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
-Role = Literal["bastion", "app", "balancer", "member"]
+Role = Literal["bastion", "app", "balancer", "member", "shared"]
 
 MONGODB_PORT = 27017
 APP_PORT = 8080

@@ -29,7 +29,7 @@ set +e
 while systemd-nspawn --quiet --register=no --keep-unit --console=pipe --link-journal=no --resolv-conf=off \\
     --timezone=off --capability=CAP_NET_ADMIN --system-call-filter=@memlock --bind-ro="$2/shared:{SHARED}" \\
     --notify-ready=no --network-namespace-path="/proc/$$/ns/net" --hostname="$3" --machine="$4-$3" \\
-    --directory="$2/root" {INIT} </dev/null; [ $? -eq {REBOOT_STATUS} ]
+    --directory="$2/root" $5 {INIT} </dev/null; [ $? -eq {REBOOT_STATUS} ]
 do :; done
 """
 GROUPS = Path("/sys/fs/cgroup")
@@ -85,17 +85,18 @@ def _runs(process: psutil.Process) -> bool:
     return False
 
 
-def prepare(base: Path, folder: Path, name: str, tag: str) -> Process:
+def prepare(base: Path, folder: Path, name: str, tag: str, nspawn_options: Sequence[str] = ()) -> Process:
     """Start the process that will boot the host: it has its namespaces, and waits for `go`."""
     for part in ("work", "root", "shared"):
         (folder / part).mkdir(exist_ok=True)
+    (folder / "go").unlink(missing_ok=True)
     os.mkfifo(folder / "go")
     log = (folder / "console.log").open("ab")
     argv = ("unshare", "--mount", "--net", "--propagation", "private", "sh", "-c", BOOT, "boot")
     descriptor = os.open(folder / "go", os.O_RDWR)  # open both ends, so that neither blocks
     with log:
         child = subprocess.Popen(
-            [*argv, str(base), str(folder), name, tag],
+            [*argv, str(base), str(folder), name, tag, " ".join(nspawn_options)],
             stdin=descriptor,
             stdout=log,
             stderr=log,

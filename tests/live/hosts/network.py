@@ -33,16 +33,31 @@ def wire(layout: Layout, middle: Process, hosts: Mapping[Host, Process]) -> None
     _ip(None, [f"address add {layout.gateway}/24 dev {tag}", f"link set {tag} up"])
     lines = [line for bridge in NETWORKS for line in (f"link add {bridge} type bridge", f"link set {bridge} up")]
     lines += ["link set uplink master service", "link set uplink up"]
-    for host, process in hosts.items():
-        for bridge, name in NETWORKS.items():
-            port = f"{bridge[0]}-{host.name}"
-            lines.append(f"link add {port} type veth peer name {name} netns {process.pid}")
-            lines += [f"link set {port} master {bridge}", f"link set {port} up"]
     _ip(middle, lines)
     for host, process in hosts.items():
-        addresses = {"eth0": layout.service(host), "eth1": layout.management(host)}
-        given = [f"address add {address}/24 dev {name}" for name, address in addresses.items()]
-        _ip(process, [*given, *(f"link set {name} up" for name in ("lo", *addresses))])
+        connect(layout, middle, host, process)
+
+
+def connect(layout: Layout, middle: Process, host: Host, process: Process) -> None:
+    """A host gets the same MAC addresses each time, because its neighbours remember them."""
+    lines = []
+    for number, (bridge, name) in enumerate(NETWORKS.items()):
+        port = _get_port(bridge, host)
+        mac_address = f"02:00:00:00:{number:02x}:{host.last_byte:02x}"
+        lines.append(f"link add {port} type veth peer name {name} address {mac_address} netns {process.pid}")
+        lines += [f"link set {port} master {bridge}", f"link set {port} up"]
+    _ip(middle, lines)
+    addresses = {"eth0": layout.service(host), "eth1": layout.management(host)}
+    given = [f"address add {address}/24 dev {name}" for name, address in addresses.items()]
+    _ip(process, [*given, *(f"link set {name} up" for name in ("lo", *addresses))])
+
+
+def disconnect(middle: Process, host: Host) -> None:
+    _ip(middle, [f"link delete {_get_port(bridge, host)}" for bridge in NETWORKS])
+
+
+def _get_port(bridge: str, host: Host) -> str:
+    return f"{bridge[0]}-{host.name}"
 
 
 def _ip(process: Process | None, lines: list[str]) -> None:

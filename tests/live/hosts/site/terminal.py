@@ -17,8 +17,8 @@ class CommandLine(Terminal):
     def __init__(self, operator: Operator, line: str) -> None:
         super().__init__(operator.make_command("sh", "-c", line))
 
-    def finish(self, answers: Mapping[str, str]) -> None:
-        """Answer each question by the pattern of its start. Any other question fails, as does an exit code but 0."""
+    def finish(self, answers: Mapping[str, str], exit_code: int = 0) -> None:
+        """Answer each question by the pattern of its start. Any other question fails, as does another exit code."""
         ends_s = time.monotonic() + COMMAND_TIMEOUT_S
         while (has_read := self.read(QUESTION_PAUSE_S)) or self.process.poll() is None:
             assert time.monotonic() < ends_s, self.output
@@ -27,13 +27,13 @@ class CommandLine(Terminal):
                 assert matching, f"an unplanned question:\n{self.output}"
                 self.type(f"{matching[0]}\n")
                 self.output += "\n"
-        assert self.process.returncode == 0, f"{self.output[:3000]}\n…\n{self.screen}"
+        assert self.process.returncode == exit_code, f"{self.output[:3000]}\n…\n{self.screen}"
 
 
-def type_line(operator: Operator, line: str, answers: Mapping[str, str] | None = None) -> Terminal:
-    """Run a line to its successful end."""
+def type_line(operator: Operator, line: str, answers: Mapping[str, str] | None = None, exit_code: int = 0) -> Terminal:
+    """Run a line to its end."""
     with CommandLine(operator, line) as terminal:
-        terminal.finish(answers or {})
+        terminal.finish(answers or {}, exit_code)
     assert "Traceback" not in terminal.output, terminal.output
     print(f"{operator.name}$ {line}\n{terminal.screen}")  # noqa: T201
     return terminal

@@ -39,9 +39,9 @@ fi"""
 
 def make_package_files(layout: Layout, host: Host) -> dict[str, str]:
     """Both web servers have a certificate of the site's authority; only one server has the background tasks."""
-    tasks = {"/etc/cron.d/passwork": _format_cron_line("/var/www")} if host is TASK_SERVER else {}
+    tasks = {"/etc/cron.d/passwork": format_cron_line("/var/www")} if host is TASK_SERVER else {}
     return {
-        **_make_application_files(layout, "/var/www", "/var/www/init"),
+        **make_application_files(layout, "/var/www", "/var/www/init"),
         **tasks,
         CERTIFICATE_PATH: layout.secret(f"{host.name}.pem"),
         f"/etc/systemd/system/{PHP_UNIT}.service.d/size.conf": "[Service]\nMemoryMax=1G\n",
@@ -65,10 +65,10 @@ def make_package_files(layout: Layout, host: Host) -> dict[str, str]:
 def make_container_files(layout: Layout, host: Host) -> dict[str, str]:
     """Operators reach Podman through its socket: with Docker's client on app1, and Podman's on app2."""
     return {
-        **_make_application_files(layout, "/passwork/www/latest", "/passwork/conf/keys"),
+        **make_application_files(layout, "/passwork/www/latest", "/passwork/conf/keys"),
         "/passwork/containers.sh": (SOURCES / "containers.sh").read_text(),
         "/passwork/conf/nginx/nginx.conf": _format_nginx("/server/www/latest", "/etc/site/site.pem"),
-        "/passwork/conf/cron/passwork": _format_cron_line("/server/www/latest"),
+        "/passwork/conf/cron/passwork": format_cron_line("/server/www/latest"),
         "/etc/containers/containers.conf": '[containers]\nkeyring = false\n[network]\nnetwork_backend = "netavark"\n',
         "/etc/systemd/system/podman.socket.d/docker.conf": (
             "[Socket]\nListenStream=\nListenStream=/run/docker.sock\nSocketGroup=docker\n"
@@ -81,12 +81,13 @@ def list_containers(host: Host) -> tuple[str, ...]:
     return ("php", "cron", "nginx") if host is TASK_SERVER else ("php", "nginx")
 
 
-def _make_application_files(layout: Layout, code: str, keys: str) -> dict[str, str]:
-    uri = URI.replace("//", f"//app:{layout.secret('app.password')}@")
+def make_application_files(
+    layout: Layout, code: str, keys: str, uri: str = f"{URI}&{DRIVER_OPTIONS}"
+) -> dict[str, str]:
     settings = {
         "HOST": HOST_NAME,
         "HEALTH_CHECK_TOKEN": layout.secret("health.token"),
-        "MONGODB_URL": f"{uri}&{DRIVER_OPTIONS}",
+        "MONGODB_URL": uri.replace("//", f"//app:{layout.secret('app.password')}@"),
     }
     return {
         f"{keys}/encryption_key": layout.secret("encryption_key"),
@@ -97,7 +98,7 @@ def _make_application_files(layout: Layout, code: str, keys: str) -> dict[str, s
     }
 
 
-def _format_cron_line(code: str) -> str:
+def format_cron_line(code: str) -> str:
     return f"* * * * * www-data php {code}/bin/console tasks:run\n"
 
 

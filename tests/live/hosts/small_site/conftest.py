@@ -1,0 +1,39 @@
+import os
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from tests.live.hosts.site.site import find_missing_requirement
+from tests.live.hosts.small_site.site import VARIANTS, SmallSite
+
+DIRECTORY_VARIABLE = "WATCHKEEPER_SMALL_SITE"
+
+
+@pytest.fixture(scope="session")
+def small_sites_dir(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+    """The place of the saved disks. In the directory of the variable, they are kept for later runs."""
+    if requirement := find_missing_requirement():
+        pytest.skip(requirement)
+    if kept := os.environ.get(DIRECTORY_VARIABLE):
+        yield Path(kept).resolve()
+        return
+    directory = tmp_path_factory.mktemp("small-site")
+    yield directory
+    shutil.rmtree(directory)
+
+
+@pytest.fixture(params=VARIANTS)
+def variant(request: pytest.FixtureRequest) -> str:
+    return request.param
+
+
+@pytest.fixture
+def site(small_sites_dir: Path, variant: str) -> Iterator[SmallSite]:
+    site = SmallSite(small_sites_dir / variant)
+    try:
+        site.boot()
+        yield site
+    finally:
+        site.cut_all_power()
