@@ -108,6 +108,10 @@ def root(
 
         print_status(file)
         return
+    if candidates:
+        from console.cli.common.password_prompt import ask_for_fleet_secrets
+
+        ask_for_fleet_secrets(candidates)
     from console.tui import run_console  # here, because other commands start faster without textual
 
     context.exit(
@@ -120,7 +124,7 @@ def root(
             ascii_only=ascii_only,
             config_dir=get_settings().config_dir,
             load_fleet=_load_fleet,
-            prepare_cluster=_prepare_sudo,
+            prepare_cluster=_prepare_passwords,
             first_view="fleet" if candidates else "dashboard",
         )
     )
@@ -140,11 +144,11 @@ def _read_first_valid(paths: list[Path]) -> ClusterFile:
     return ClusterFile.read(paths[-1], get_settings().plugins)
 
 
-def _prepare_sudo(file: ClusterFile) -> None:
-    if file.asks_sudo_password:
-        from console.cli.common.sudo_prompt import prepare_sudo  # here, because it would delay the first frame
+def _prepare_passwords(file: ClusterFile) -> None:
+    if file.asks_sudo_password or file.unanswered_questions:
+        from console.cli.common.password_prompt import prepare_passwords  # here: it would delay the first frame
 
-        prepare_sudo(file)
+        prepare_passwords(file)
 
 
 def _load_fleet() -> "Fleet":

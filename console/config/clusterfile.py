@@ -16,7 +16,7 @@ from console.cluster.layout import BalancerLine, Layout, NodeLine
 from console.cluster.text import sanitize
 from console.config.tables import NodeTable, RecordingTable, RolesTable
 from console.ports.plugins import PluginLoader
-from console.ports.secrets import Secret
+from console.ports.secrets import Secret, find_secret_references, get_typed_secrets
 from console.system.error import OperatorError
 from console.system.files import describe_world_writable_risk, read_limited
 from console.toml.decode import InvalidValueError, decode_table
@@ -103,6 +103,7 @@ class ClusterFile:
         self.path = path
         self.secrets: list[Secret] = []
         """Every secret that a plugin was given; the journal must not contain them."""
+        self.typed_secrets = get_typed_secrets(path)
         self.plugins = plugins
         self.text = ""
         self._is_stored = False
@@ -202,6 +203,15 @@ class ClusterFile:
     @property
     def asks_sudo_password(self) -> bool:
         return (self.table.shell or {}).get("ask_sudo_password") is True
+
+    @property
+    def unanswered_questions(self) -> list[str]:
+        """Those of the secrets `{ ask = … }` that were not entered yet, each once."""
+        if not re.search(r"\bask\b", self.text):  # the search through a large file would delay the start
+            return []
+        references = find_secret_references(msgspec.to_builtins(self.table), "$")
+        questions = (text for _, reference in references if isinstance(text := reference.get("ask"), str))
+        return [question for question in dict.fromkeys(questions) if question not in self.typed_secrets]
 
     @cached_property
     def shell_hosts_by_node(self) -> dict[str, str]:

@@ -132,6 +132,8 @@ class InitTemplate:
     """Where they will be stored."""
     tls_settings: Mapping[tuple[str, int], Mapping[str, TomlValue]] = field(default_factory=dict)
     """For the health check at each address and port whose certificate was tested."""
+    pin_reasons: Mapping[str, str] = field(default_factory=dict)
+    """Why no CA confirms a certificate, by its fingerprint."""
     left_out_backends: Mapping[str, str] = field(default_factory=dict)
     """The reason for each."""
 
@@ -251,18 +253,6 @@ class InitTemplate:
     @property
     def notes(self) -> tuple[str, ...]:
         """What the operator still has to do."""
-        notes = list(self.problems)
-        if self.replica_set and "operator" not in self.logins:
-            notes.append(
-                "a replica set that requires a login can only be changed if [replica_set.operator] has a user for that"
-            )
-        if not all(self.failure_domains.get(node.name) for node in self.nodes):
-            notes.append("failure domains are unknown: set `domain` of each node to its rack or data centre")
-        return tuple(notes)
-
-    @property
-    def problems(self) -> tuple[str, ...]:
-        """Those of the notes that are about what was read."""
         has_own_check = self.servers and "token" in self.shared_health_check
         notes = [
             f"{name}: {note}"
@@ -402,6 +392,11 @@ def list_nodes(template: InitTemplate) -> Iterator[tuple[str, tuple[str, ...], M
                 name = _shorten(name) if short_names[_shorten(name)] == 1 else name
                 name += f"-{server.port}" if counts[server.name] > 1 and server.port else ""
             yield make_unique_name(name, taken), (role,), machine
+
+
+def list_named_servers(template: InitTemplate, role: str) -> list[WrittenServer]:
+    """The application servers or the members, each with the name of its node."""
+    return [replace(machine.server, name=name) for name, roles, machine in list_nodes(template) if role in roles]
 
 
 def _shorten(host: str) -> str:

@@ -11,7 +11,7 @@ from console.config.clusterfile import ClusterFile, ClusterFileError
 from console.connections.row import CheckFailed
 from console.instances.plugin_instances import PluginInstances
 from console.ports.plugins import PluginLoader
-from console.ports.secrets import SECRET_SOURCES, resolve_secret
+from console.ports.secrets import find_secret_references, resolve_secret
 from console.system.error import OperatorError
 from console.system.files import is_missing
 from console.values.reason import classify
@@ -43,25 +43,13 @@ async def load_plugins(file: ClusterFile) -> tuple[PluginInstances, str]:
 
 def list_secret_references(file: ClusterFile) -> Iterator[tuple[str, dict[str, object]]]:
     """Every reference to a secret, with its path into the file; without those that only the recorder needs."""
-    return _find_secrets(msgspec.to_builtins(file.table) | {"recording": None}, "$")
+    return find_secret_references(msgspec.to_builtins(file.table) | {"recording": None}, "$")
 
 
-def _find_secrets(value: object, path: str) -> Iterator[tuple[str, dict[str, object]]]:
-    match value:
-        case dict() if len(value) == 1 and next(iter(value)) in SECRET_SOURCES:
-            yield path, value
-        case dict():
-            for key, inner in value.items():
-                yield from _find_secrets(inner, f"{path}.{key}")
-        case list() | tuple():
-            for index, inner in enumerate(value):
-                yield from _find_secrets(inner, f"{path}[{index}]")
-
-
-async def check_secret(reference: object) -> str:
+async def check_secret(file: ClusterFile, reference: object) -> str:
     """Read the secret that a reference names. Raises CheckFailed."""
     try:
-        await asyncio.to_thread(resolve_secret, reference)
+        await asyncio.to_thread(resolve_secret, reference, file.typed_secrets)
     except ValueError as error:
         reason = classify(str(error))
         fix = f"{reason.fix[:1].upper()}{reason.fix[1:]}" or "Create it, or refer to another secret in the cluster file"

@@ -89,7 +89,7 @@ async def _run_tests(
         return
     missing = 0
     for key_path, reference in list_secret_references(file):
-        row = await runner.run(key_path, "secret", partial(check_secret, reference))
+        row = await runner.run(key_path, "secret", partial(check_secret, file, reference))
         missing += row.status is ConnectionTestStatus.FAILED
     if missing:
         secrets = "a secret is" if missing == 1 else f"{missing} secrets are"

@@ -132,7 +132,7 @@ class PluginFactory:
     def _decode_secret(self, kind: type, value: object) -> Secret:
         if kind is not Secret:
             raise NotImplementedError(f"no rule to decode {kind}")
-        secret = resolve_secret(value)
+        secret = resolve_secret(value, self._file.typed_secrets)
         self._file.secrets.append(secret)
         return secret
 

@@ -1,7 +1,7 @@
 """Secrets: the cluster file refers to them, but never contains them; they are never printed."""
 
 import os
-from collections.abc import Collection
+from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 
 from console.system.files import expand_home, read_limited
@@ -11,11 +11,12 @@ from console.values.masking import SECRET_MASK, mask_passwords, mask_query, mask
 from console.values.reason import Reason, describe_timeout
 
 MAX_SECRET_BYTES = 64 * 1024
-SECRET_SOURCES = ("env", "file", "keyring")
+SECRET_SOURCES = ("env", "file", "keyring", "ask")
 _SECRET_VARIABLES: set[str] = set()
 """The environment variables from which secrets were read."""
 _SECRET_VALUES: set[str] = set()
 """Every secret of this process, also as `repr` quotes it."""
+_TYPED_SECRETS_BY_FILE: dict[Path, dict[str, "Secret"]] = {}
 
 
 class Secret:
@@ -62,7 +63,25 @@ def describe_plugin_failure(error: Exception, timeout_s: float) -> str:
     return f"its plugin failed: {describe_error(error)}"
 
 
-def resolve_secret(reference: object) -> Secret:
+def get_typed_secrets(cluster_path: Path) -> dict[str, Secret]:
+    """The answers to `{ ask = … }`, by question. Each cluster file has its own, so none reaches another cluster."""
+    return _TYPED_SECRETS_BY_FILE.setdefault(cluster_path.absolute(), {})
+
+
+def find_secret_references(value: object, path: str) -> Iterator[tuple[str, dict[str, object]]]:
+    """Every reference in these tables, with its path."""
+    match value:
+        case dict() if len(value) == 1 and next(iter(value)) in SECRET_SOURCES:
+            yield path, value
+        case dict():
+            for key, inner in value.items():
+                yield from find_secret_references(inner, f"{path}.{key}")
+        case list() | tuple():
+            for index, inner in enumerate(value):
+                yield from find_secret_references(inner, f"{path}[{index}]")
+
+
+def resolve_secret(reference: object, typed: Mapping[str, Secret] | None = None) -> Secret:
     """Read the secret that a reference names. Raises ValueError with what was expected and the fix."""
     if isinstance(reference, str):
         raise ValueError(
@@ -79,6 +98,8 @@ def resolve_secret(reference: object) -> Secret:
         return _from_file(expand_home(name))
     if kind == "keyring":
         return _from_keyring(name)
+    if kind == "ask":
+        return _from_answers(name, typed or {})
     raise ValueError(f"unknown kind of secret '{kind}'; there are: {', '.join(SECRET_SOURCES)}")
 
 
@@ -119,3 +140,10 @@ def _from_keyring(name: str) -> Secret:
     if not value:
         raise ValueError(Reason(f"the keyring has no entry {name}", fix=f"set it with: keyring set {service} {user}"))
     return Secret(value)
+
+
+def _from_answers(question: str, typed: Mapping[str, Secret]) -> Secret:
+    if question not in typed:
+        fix = 'open this cluster at a terminal, or change it in the cluster file to { file = "…" } or { env = "…" }'
+        raise ValueError(Reason(f"'{question}' is not stored, and was not entered", fix=fix))
+    return typed[question]

@@ -10,6 +10,7 @@ from types import SimpleNamespace
 from typing import Any, NoReturn
 
 import pytest
+from keyring.backends import fail
 from msgspec.structs import replace
 
 from console import api
@@ -131,6 +132,10 @@ class SimulatedSite:
         self.config = HAPROXY + "".join(f" server {name} {self.hosts[name].ip}:80 check\n" for name in layout["nginx"])
         self._monkeypatch = monkeypatch
         self._replace_network()
+        self.use_keyring(fail.Keyring())
+
+    def use_keyring(self, backend: object) -> None:
+        self._monkeypatch.setattr("keyring.core._keyring_backend", backend)
 
     def run_init(self, *arguments: str, answers: Sequence[str] | None = None) -> tuple[int, str]:
         """The exit code and the messages. With answers, it has a terminal; a further question ends it."""

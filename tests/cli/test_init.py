@@ -171,15 +171,13 @@ def test_an_invalid_answer_is_reported_and_asked_for_again(tmp_path: Path, monke
         "",
         "postgres://ann:s3cret@db1/",
         "",
-        "x",
-        "",
         "",
         "n",
     )
     done = begun(folder=tmp_path, typed="\n".join(answers) + "\n")
     assert done.exit_code == 0, done.output
     assert "/nowhere/haproxy.cfg cannot be read" in done.stderr
-    assert "expected mongodb://HOST:PORT" in done.stderr
+    assert "Expected HOST[:PORT] or a MongoDB URI" in done.stderr
     assert "1 load balancer, 4 application servers, 0 members" in done.stderr
 
 

@@ -117,7 +117,7 @@ def test_a_token_needs_a_choice_between_equal_backends(tmp_path: Path, other: st
 def test_a_wrong_backend_is_asked_for_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("console.cli.commands.init.sys", SimpleNamespace(stdin=SimpleNamespace(isatty=lambda: True)))
     options = (write_config(tmp_path, WEB + GRAFANA), write_token(tmp_path))
-    result = begun("--name=a", "--environment=b", *options, folder=tmp_path, typed="\nwebb\nweb\nn\n")
+    result = begun("--name=a", "--environment=b", *options, folder=tmp_path, typed="webb\nweb\n\nn\n")
     assert "did you mean 'web'" in result.output
     assert "2 application servers" in result.output
 

@@ -116,7 +116,7 @@ def test_a_terminal_is_asked_unless_all_options_are_given(
 ) -> None:
     monkeypatch.setattr("console.cli.commands.init.sys", SimpleNamespace(stdin=SimpleNamespace(isatty=lambda: True)))
     options = ("--name", "prod", "--environment", "test", *haproxy, "--mongodb", URI, "--force")
-    done = begun(*options, folder=tmp_path, typed="shop\nhttps://shop.example/\ny\nn\n")
+    done = begun(*options, folder=tmp_path, typed="n\nprobes\nshop\nhttps://shop.example/\ny\n\nn\n")
     assert "expected a URL" in done.stderr
     table = tomllib.loads((tmp_path / CLUSTER_FILE).read_text())
     assert (table["probes"], table["replica_set"]["write_probe"]) == ([{"url": "https://shop.example/"}], True)

@@ -86,3 +86,40 @@ def test_a_copy_of_a_configuration_gives_the_servers(site: SimulatedSite) -> Non
     (site.home / "copy.cfg").write_text(site.config)
     table, _ = site.write_file(f"--haproxy={site.home}/copy.cfg", *SCRIPT)
     assert (list(table["nodes"]), table["roles"]["app"]["service"]["unit"]) == (NODES[2:5], "nginx.service")
+
+
+def test_a_file_leads_to_the_same_questions_and_result_as_its_host(site: SimulatedSite) -> None:
+    answers = ["lb2", *LOGIN, ""]
+    assert site.write_file(FILES[0], answers=answers)[0] == site.write_file("lb1", answers=answers)[0]
+
+
+def test_a_script_with_files_leaves_out_hosts_without_the_application(site: SimulatedSite) -> None:
+    site.config = site.config.replace("option httpchk", "#") + "backend wiki\n mode http\n server wiki db3:80\n"
+    table, messages = site.write_file(*FILES, *SCRIPT)
+    assert (list(table["nodes"]), "left out the backend wiki" in messages) == (NODES[:5], True)
+
+
+def test_a_name_does_not_hide_the_host_of_another_file(site: SimulatedSite) -> None:
+    code, messages = site.run_init(*(f"--haproxy=ssh://{host}{CONFIG_PATH}" for host in ("lb2", "lb1")), *SCRIPT)
+    assert (code, "`ssh lb1` leads to a host without the address lb1" in messages) == (2, True)
+
+
+def test_the_token_and_the_failure_domains_can_be_typed(site: SimulatedSite) -> None:
+    answers = [*LOGIN, "n", "token", "other-s3cret", "n", "domains", "ap1=a", "app1,db1=a db2=b", ""]
+    table, messages = site.write_file(*FILES, answers=answers)
+    assert [table["nodes"][name]["domain"] for name in ("app1", "db1", "db2")] == ["a", "a", "b"]
+    assert (site.home / table["health"]["token"]["file"].removeprefix("~/")).read_text() == "other-s3cret"
+    assert "did you mean 'app1'" in messages
+
+
+@pytest.mark.parametrize(
+    ("option", "message"),
+    [
+        ("--force", "Nothing was written"),
+        ("--domain=app1", "expected NODE=DOMAIN"),
+        ("--monitor-user=ann=s3cret", "expected NAME=FILE"),
+    ],
+)
+def test_nothing_is_written(site: SimulatedSite, option: str, message: str) -> None:
+    code, messages = site.run_init(*FILES, option, answers=[*LOGIN, "n", "quit"])
+    assert (code, message in messages, (site.home / ".config").exists()) == (2, True, False)

@@ -8,7 +8,7 @@ import click
 import pytest
 
 from console.api import HostCommand, Machine, Secret, SudoPasswords, WrittenBalancer, WrittenServer
-from console.cli.common import sudo_prompt
+from console.cli.common import password_prompt
 from console.cli.setup.survey import servers as survey_servers
 from console.cli.setup.survey.host import Host
 from console.cli.setup.survey.site import Site
@@ -47,7 +47,7 @@ def test_init_gives_the_sudo_password_only_to_hosts_of_the_cluster(
     async def open_shells(site: Site) -> AsyncIterator[Shells]:
         yield Shells(site)
 
-    monkeypatch.setattr(sudo_prompt, "_can_ask", lambda: True)
+    monkeypatch.setattr(password_prompt, "_can_ask", lambda: True)
     monkeypatch.setattr(click, "prompt", lambda *_, **__: PASSWORD)
     monkeypatch.setattr(Site, "open_shells", open_shells)
     monkeypatch.setattr("plugins._discovery.Survey.list_aliases", staticmethod(lambda _: []))

@@ -7,7 +7,7 @@ import click
 import pytest
 
 from console.api import Inventory, WrittenBalancer, WrittenFrontend
-from console.cli.setup.discovery import add_probes
+from console.cli.setup.connections import add_probes
 from console.cli.setup.survey.host import is_plain_host
 from console.config.init_template import InitTemplate
 from console.config.init_text import render_template

@@ -5,14 +5,12 @@ import ssl
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from console.api import Inventory
-from console.config.init_template import InitTemplate
+from console.cli.setup.survey.host import Host
 from tests.cli.init_inputs import begun, written
 from tests.live.sites.certificates import Authority
 
@@ -128,10 +126,10 @@ def test_discovery_finds_tls_and_proposes_the_authority_or_a_pin(
     has_authority: bool,
     expected: set[str],
 ) -> None:
-    async def discover(template: InitTemplate, *, asks: bool) -> InitTemplate:
-        return replace(template, inventories={"a": Inventory()})
+    async def fail_to_log_in(shells: object, host: Host, *_: object) -> Host:
+        return host
 
-    monkeypatch.setattr("console.cli.commands.init.discover_cluster", discover)
+    monkeypatch.setattr("console.cli.setup.survey.site.find_login", fail_to_log_in)
     authority = Authority(tmp_path)
     received: list[bytes] = []
     with serve_tls(authority.server("a", *names), received) as port:

@@ -127,7 +127,7 @@ def test_a_value_that_names_no_secret_shows_what_is_expected(reference: object) 
 
 
 def test_an_unknown_source_is_reported_with_the_known_ones() -> None:
-    with pytest.raises(ValueError, match="unknown kind of secret 'vault'; there are: env, file, keyring"):
+    with pytest.raises(ValueError, match="unknown kind of secret 'vault'; there are: env, file, keyring, ask"):
         resolve_secret({"vault": "x"})
 
 

@@ -25,6 +25,7 @@ from console.cli.commands.status import ask_operator
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json, ignore_output_errors
 from console.cli.common.help import CommandGroup
+from console.cli.common.password_prompt import ask_for_passwords, confirm_new_host
 from console.cli.common.settings import (
     JSON_LINES_OPTION,
     JSON_OPTION,
@@ -33,7 +34,6 @@ from console.cli.common.settings import (
     get_settings,
     with_common_options,
 )
-from console.cli.common.sudo_prompt import ask_for_sudo_password, confirm_new_host
 from console.cli.output.plan_text import (
     list_warnings,
     print_event,
@@ -132,7 +132,7 @@ async def open_session(file: ClusterFile, *, read_only: bool = True) -> AsyncIte
     if session := get_settings().find_open_session(file):
         yield session
         return
-    await ask_for_sudo_password(file)
+    await ask_for_passwords(file)
     async with Session.open(file, get_settings().state_dir, read_only=read_only) as session:
         yield session
 

@@ -3,6 +3,7 @@
 import platform
 import sys
 from contextlib import suppress
+from copy import copy
 from importlib.metadata import version
 
 import click
@@ -18,8 +19,8 @@ from console.cli.commands.status import read_snapshot
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.help import CommandGroup
+from console.cli.common.password_prompt import prepare_passwords
 from console.cli.common.settings import JSON_LINES_OPTION, JSON_OPTION, UsageError, get_settings, with_common_options
-from console.cli.common.sudo_prompt import prepare_sudo
 from console.cli.output.connections import print_connection_test
 from console.cluster.identity.address import split
 from console.cluster.text import clean, join_names
@@ -31,7 +32,9 @@ from console.connections.missing_secrets import find_missing_secrets
 from console.inspection.new_node import draft_node_table
 from console.instances.plugin_instances import PluginInstances
 from console.ports.plugins import find_bundled_dir
+from console.ports.secrets import Secret
 from console.recording.notifications import make_receiver
+from console.values.masking import SECRET_MASK
 
 REPORTED_LIBRARIES = ("textual", "pymongo", "httpx", "asyncssh", "msgspec")
 
@@ -87,6 +90,8 @@ def check() -> None:
     file = get_settings().read_cluster_file()
     if errors := list(find_address_errors(file.table)):
         raise ClusterFileError("\n".join(f"{file.path}: {error}" for error in errors))
+    file = copy(file)  # the plain prompt shares it
+    file.typed_secrets = file.typed_secrets | {question: Secret(SECRET_MASK) for question in file.unanswered_questions}
     PluginInstances.from_file(file)
     make_receiver(file, with_token=False)  # only the recorder may be able to read it
     echo(f"{file.path}: valid", err=True)
@@ -104,7 +109,7 @@ def test(as_json: bool) -> None:
     if not as_json and all(stream.isatty() for stream in (sys.stdin, sys.stdout, sys.stderr)):
         _ask_for_missing_secrets()
     with suppress(ClusterFileError):  # the test reports it
-        prepare_sudo(get_settings().read_cluster_file())
+        prepare_passwords(get_settings().read_cluster_file())
     if run_blocking(print_connection_test(get_settings().find_cluster_path(), as_json=as_json)):
         raise click.exceptions.Exit(3)
 

@@ -7,6 +7,7 @@ import click
 from console import lab
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json
+from console.cli.common.password_prompt import ask_for_fleet_secrets
 from console.cli.common.settings import get_settings, with_common_options
 from console.cli.output.tables import describe_tolerance
 from console.cluster.text import clean
@@ -34,6 +35,7 @@ def fleet(as_json: bool) -> None:
     These are the cluster files in the configuration directory, and the lab while it runs. Exit code 3 if a cluster
     fails requests or writes, has a critical finding, or cannot be read.
     """
+    ask_for_fleet_secrets(get_settings().find_clusters().values())
     clusters = run_blocking(load_fleet().read_all())
     for cluster in clusters:
         if as_json:

@@ -14,8 +14,8 @@ from console.cli.commands.status import ask_operator
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.help import CommandGroup
+from console.cli.common.password_prompt import ask_for_passwords, ask_for_secrets
 from console.cli.common.settings import JSON_OPTION, UsageError, get_settings, with_common_options
-from console.cli.common.sudo_prompt import ask_for_sudo_password
 from console.cluster.identity.shell_names import strip_jump_hosts
 from console.cluster.layout import Layout
 from console.cluster.text import clean, format_name_suggestion
@@ -118,13 +118,14 @@ def _format_host(report: HostReport) -> str:
 
 
 async def _inspect(file: ClusterFile) -> tuple[HostReport, ...]:
-    await ask_for_sudo_password(file)
+    await ask_for_passwords(file)
     async with PluginInstances.from_file(file) as plugins:
         return await inspect_hosts(plugins)
 
 
 async def _trust(file: ClusterFile, nodes: Sequence[str], fingerprints: Sequence[str]) -> None:
     """Raises UsageError, Refused, ShellError or JournalError; keys that were trusted before the error stay trusted."""
+    ask_for_secrets(file)
     with closing(Journal.open(get_settings().state_dir, file.table.name)) as journal:
         async with PluginInstances.from_file(file) as plugins:
             shells = plugins.shells

@@ -47,6 +47,7 @@ from console.cli.commands.team import (
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_encoded_json, echo_json
 from console.cli.common.help import CommandGroup, NumberRange
+from console.cli.common.password_prompt import ask_for_secrets
 from console.cli.common.settings import JSON_LINES_OPTION, JSON_OPTION, get_settings, with_common_options
 from console.cluster.text import clean, inflect, pluralize
 from console.instances.plugin_instances import PluginInstances
@@ -178,7 +179,9 @@ async def _update_copies() -> tuple[JournalCopyStatus, ...]:
 
 
 async def _compare_copies(result: VerificationResult) -> VerificationResult:
-    plugins = await asyncio.to_thread(PluginInstances.from_file, get_settings().read_cluster_file())
+    file = get_settings().read_cluster_file()
+    ask_for_secrets(file)
+    plugins = await asyncio.to_thread(PluginInstances.from_file, file)
     try:
         return await verify_copies(_get_path(), result, plugins.journal_copies)
     finally:

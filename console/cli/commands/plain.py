@@ -25,9 +25,9 @@ from console.cli.commands.plain_commands import (
 from console.cli.common.background import BackgroundLoop
 from console.cli.common.echo import echo
 from console.cli.common.exit_codes import EXIT_INTERRUPTED, run_for_exit_code
+from console.cli.common.password_prompt import prepare_passwords
 from console.cli.common.settings import Settings
 from console.cli.common.signals import SignalExit, SignalHandler
-from console.cli.common.sudo_prompt import prepare_sudo
 from console.cli.output import tables
 from console.cluster.events.grouping import EventLog
 from console.cluster.text import clean
@@ -53,7 +53,7 @@ def run_plain_mode(file: ClusterFile, settings: Settings, root: click.Command, *
     """
     if "FORCE_COLOR" not in os.environ:
         tables.enable_plain_output()
-    prepare_sudo(file)
+    prepare_passwords(file)
     interactive = sys.stdin.isatty()
     signals = SignalHandler(sys.stdin.fileno() if interactive else None)
     background = BackgroundLoop(signals)

@@ -19,8 +19,8 @@ from console.cli.commands.timeline import format_timeline, read_incidents
 from console.cli.commands.topology import print_topology
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo
+from console.cli.common.password_prompt import read_password
 from console.cli.common.settings import UsageError
-from console.cli.common.sudo_prompt import read_password
 from console.cli.output.charts import print_charts
 from console.cli.output.plan_text import print_post_change_report
 from console.cli.output.tables import print_findings, print_labelled_values, print_sections, print_tier

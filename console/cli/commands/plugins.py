@@ -15,6 +15,7 @@ from console.change.journal.events import PluginTried
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.help import CommandGroup
+from console.cli.common.password_prompt import ask_for_secrets
 from console.cli.common.settings import JSON_OPTION, UsageError, get_settings, with_common_options
 from console.cluster.text import clean
 from console.config.clusterfile import ClusterFile
@@ -109,6 +110,7 @@ def _make_row(name: str) -> _Row:
 
 async def _test_plugin(name: str, change: str, as_json: bool) -> bool:
     file = get_settings().read_cluster_file()
+    ask_for_secrets(file)
     instances, other = [await asyncio.to_thread(PluginInstances.from_file, file) for _ in range(2)]
     async with other, instances:
         suites = await list_suite_runs(file, instances, other, name, change)

@@ -8,8 +8,8 @@ from contextlib import AsyncExitStack, aclosing, suppress
 import click
 
 from console.cli.common.echo import echo, ignore_output_errors
+from console.cli.common.password_prompt import prepare_passwords
 from console.cli.common.settings import DurationRange, UsageError, get_settings, with_common_options
-from console.cli.common.sudo_prompt import prepare_sudo
 from console.cluster.identity.address import split
 from console.cluster.snapshot import Health
 from console.config.clusterfile import ClusterFile
@@ -62,7 +62,7 @@ def record(address: str, no_metrics: bool, write_probe: bool, seconds: float | N
             "--write-probe needs `write_probe = true` in [replica_set], and does not work with --read-only"
         )
     _adapt_file(file, write_probe)
-    prepare_sudo(file)
+    prepare_passwords(file)
     gc.set_threshold(GC_THRESHOLD)
     with suppress(KeyboardInterrupt, asyncio.CancelledError):
         run_in_new_loop(_record(file, listen_address, write_probe, seconds), CoarseEventLoop)

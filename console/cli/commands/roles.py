@@ -11,8 +11,8 @@ from msgspec.structs import replace
 
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json
+from console.cli.common.password_prompt import confirm_new_host, prepare_passwords
 from console.cli.common.settings import JSON_OPTION, UsageError, get_settings, with_common_options
-from console.cli.common.sudo_prompt import confirm_new_host, prepare_sudo
 from console.cli.role_scripts.folder import ScriptFolder
 from console.cli.role_scripts.host_script import OPT_IN_PREFIX
 from console.cluster.identity.shell_names import strip_jump_hosts
@@ -71,7 +71,7 @@ def roles(use: str | None, unix_group: str, host: str, role: str | None, scripts
         raise UsageError("--scripts: a script grants one use; add --use read-only, operator or administrator")
     uses = [Use(use)] if use else [*Use]
     file = get_settings().read_cluster_file()
-    prepare_sudo(file)
+    prepare_passwords(file)
     by_use = run_blocking(_list_permissions(file, uses, unix_group, host, role or ""))
     if scripts:
         permissions = by_use[uses[0]]

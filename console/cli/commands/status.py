@@ -10,8 +10,8 @@ from msgspec.structs import replace
 
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json
+from console.cli.common.password_prompt import ask_for_passwords
 from console.cli.common.settings import JSON_LINES_OPTION, JSON_OPTION, DurationRange, get_settings, with_common_options
-from console.cli.common.sudo_prompt import ask_for_sudo_password
 from console.cli.output.tables import print_findings, print_service_status, print_snapshot
 from console.cluster.events.changes import diff_snapshots
 from console.cluster.events.timeline_entry import TimelineEntry
@@ -44,7 +44,7 @@ async def open_monitor(file: ClusterFile, *, once: bool = False) -> AsyncIterato
     if session := get_settings().find_open_session(file):
         yield session
         return
-    await ask_for_sudo_password(file)
+    await ask_for_passwords(file)
     async with Monitor.open(file, get_settings().state_dir, once=once) as monitor:
         yield monitor
 

@@ -44,11 +44,12 @@ def read_ca_file(path: Path) -> str:
 class CertificateResult(Immutable):
     """How to verify the certificate of one server."""
 
-    description: str
     settings: Mapping[str, str]
     """`host` and `ca_file`, where they are needed."""
     fingerprint: str = ""
     """To pin, if no authority confirms the certificate."""
+    problem: str = ""
+    """Why none does."""
 
 
 class CertificateTester:
@@ -77,12 +78,8 @@ class CertificateTester:
             for ca_file, context in self._contexts.items():
                 if not (problem := await self._verify(address, port, name, context)):
                     settings = {"host": "" if name == address else name, "ca_file": ca_file}
-                    authority = f"the authority in {ca_file}" if ca_file else "an authority of this system"
-                    description = f"its certificate for {name} is signed by {authority}"
-                    return CertificateResult(description, {key: value for key, value in settings.items() if value})
-        fingerprint = format_fingerprint(certificate)
-        description = f"its certificate cannot be verified ({problem}); its SHA-256 fingerprint is {fingerprint}"
-        return CertificateResult(description, {}, fingerprint)
+                    return CertificateResult({key: value for key, value in settings.items() if value})
+        return CertificateResult({}, format_fingerprint(certificate), problem)
 
     async def _verify(self, address: str, port: int, name: str, context: ssl.SSLContext) -> str:
         """Why the certificate is rejected; empty: it is valid. Raises OSError."""

@@ -14,6 +14,7 @@ import click
 
 from console.cli.common.echo import echo
 from console.cli.common.settings import UsageError
+from console.cli.setup.sources import BalancerConfigSource
 from console.cluster.text import clean
 from console.config.init_template import Login
 
@@ -28,12 +29,27 @@ class Answers:
     asks: bool
     """Questions are possible."""
     hosts: list[str] = field(default_factory=list)
+    files: Sequence[BalancerConfigSource] = ()
+    starts_at_files: bool = False
+    """The start is files or a URI. They then decide the names of the nodes, which `--domain` must know in advance."""
+    reads_hosts: bool = True
+    """False: only the files and the URI are read."""
     are_hosts_complete: bool = False
     backends: Sequence[str] = ()
     members: str = ""
     """A URI, or addresses."""
     client_certificate: str = ""
     logins: Mapping[str, Login] = field(default_factory=dict)
+    domains: Sequence[str] = ()
+    """As for `--domain`."""
+
+    @property
+    def may_search(self) -> bool:
+        """Whether sudo is used, and parts are added that nobody has given.
+
+        A script that gives files expects a cluster file with those parts, and nobody sees its summary.
+        """
+        return self.reads_hosts and (self.asks or not self.starts_at_files)
 
 
 def say(text: str, label: str = "") -> None:

@@ -11,7 +11,7 @@ import click
 from console.cli.common.echo import echo
 from console.cli.common.settings import UsageError, get_settings
 from console.cli.setup.dialogue import handle_interrupts
-from console.cli.setup.secret_files import store_secrets
+from console.cli.setup.secret_storage import store_secrets
 from console.config.clusterfile import MAX_FILE_BYTES, ClusterFile
 from console.config.init_template import InitTemplate
 from console.config.init_text import render_template

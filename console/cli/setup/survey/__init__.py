@@ -1,1 +1,1 @@
-"""`init HOST`: follows what the hosts know, from one load balancer to the whole cluster."""
+"""Follows what the hosts know, from one load balancer or its files to the whole cluster."""

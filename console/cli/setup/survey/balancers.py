@@ -3,19 +3,20 @@
 from collections.abc import Mapping
 
 import click
+from msgspec import field
 from msgspec.structs import replace
 
 from console.cli.common.blocking import run_blocking
 from console.cli.common.settings import UsageError
 from console.cli.setup.backends import SERVICE_BY_PORT
 from console.cli.setup.dialogue import Answers, ask_until_valid, say, split_names
-from console.cli.setup.sources import read_authorities
-from console.cli.setup.survey.host import Host, is_loopback, is_plain_host
+from console.cli.setup.sources import BalancerConfigSource, read_authorities, read_config
+from console.cli.setup.survey.host import THIS_MACHINE, Host, is_loopback, is_plain_host
 from console.cli.setup.survey.site import Site
-from console.cluster.text import join_names
-from console.config.files import RemoteFiles
+from console.cluster.text import clean, join_names
+from console.config.files import LocalFiles, RemoteFiles
 from console.ports.protocols import ShellError
-from console.ports.protocols.written import WrittenBalancer, WrittenServer
+from console.ports.protocols.written import Files, WrittenBalancer, WrittenServer
 from console.values.immutable import Immutable
 
 HOST_QUESTION = "Host of a load balancer, as for `ssh` (Enter: quit)"
@@ -29,9 +30,9 @@ class FoundBalancer(Immutable, kw_only=True):
     plugin: str
     config: WrittenBalancer
     authorities: str
-    peers: Mapping[str, str]
+    peers: Mapping[str, str] = field(default_factory=dict)
     """The addresses of others, each with its source."""
-    sign: str
+    sign: str = ""
     """Why there must be another one."""
 
 
@@ -45,6 +46,8 @@ class BalancerSearch:
 
     def find(self) -> list[FoundBalancer]:
         """Raises UsageError or click.Abort."""
+        for file in self._answers.files:
+            self._add_file(file)
         given = list(dict.fromkeys(self._answers.hosts))
         self._answers.hosts.clear()
         for destination in given:
@@ -64,13 +67,37 @@ class BalancerSearch:
                 self._ask_for_peer(f"{balancer.host.name} names no other load balancer, but {balancer.sign}")
         return self._found
 
+    def _add_file(self, file: BalancerConfigSource) -> None:
+        """Raises UsageError or click.Abort."""
+        try:
+            self._found.append(run_blocking(self._read_remote_file(file) if file.host else self._read_local_file(file)))
+        except ShellError as error:
+            raise UsageError(f"--{file.plugin} {clean(str(error), limit=1000)}") from None
+        self._site.sources[file.name] = "you gave the file"
+
+    async def _read_local_file(self, file: BalancerConfigSource) -> FoundBalancer:
+        config = await self._read_file(file, LocalFiles())
+        host = replace(THIS_MACHINE, name=file.name)
+        authorities = await read_authorities(config, LocalFiles())
+        return FoundBalancer(host=host, plugin=file.plugin, config=config, authorities=authorities)
+
+    async def _read_remote_file(self, file: BalancerConfigSource) -> FoundBalancer:
+        host = await self._site.add_given_host(file.host, file.name, asks=self._answers.asks)
+        if not host.machine:
+            raise ShellError(host.problem)
+        return await self._read(host, file)
+
+    async def _read_file(self, file: BalancerConfigSource, files: Files) -> WrittenBalancer:
+        config = replace(await read_config(file, files), paths=(file.path, *file.extra_paths))
+        return _keep_plain_servers(config) if self._answers.reads_hosts else config
+
     def _ask_for_peer(self, reason: str) -> None:
         if self._answers.asks and not self._answers.are_hosts_complete:
             say(f"{reason}.")
             ask_until_valid(PEER_QUESTION, self._add_all_given)
             self._answers.are_hosts_complete = True
         if len(self._found) == 1:
-            command = f"watchkeeper init {self._answers.hosts[0]} OTHER --force"
+            command = f"watchkeeper init {self._found[0].host.destination} OTHER --force"
             self._site.notes.append(f"{reason}. A drain does not reach that one: repeat with `{command}`")
 
     def _add_all_given(self, answer: str) -> None:
@@ -78,15 +105,17 @@ class BalancerSearch:
             self._add_given(destination)
 
     def _add_given(self, destination: str) -> None:
-        host = run_blocking(self._site.add_given_host(destination, "balancer", asks=self._answers.asks))
-        if not host.machine and not (self._found and self._confirm_unread(host)):
+        host = run_blocking(self._site.add_given_host(destination, asks=self._answers.asks))
+        if not host.machine and not self._confirm_unread(host):
             self._site.forget([host])
             raise UsageError(f"{host.name} was not added" if self._found else f"Cannot log in: {host.problem}")
         self._add(host, "you named it")
         self._answers.hosts.append(destination)
 
     def _confirm_unread(self, host: Host) -> bool:
-        """A wrong name and a host that is down can look the same."""
+        """A wrong name and a host that is down can look the same. One that is down needs another as its model."""
+        if self._site.get_referrer("balancer") is THIS_MACHINE:
+            return False
         if not self._answers.asks:
             return True
         say(f"Cannot log in: {host.problem}")
@@ -121,16 +150,24 @@ class BalancerSearch:
             raise UsageError(str(error)) from None
         site.sources[host.name] = source
 
-    async def _read(self, host: Host) -> FoundBalancer:
+    async def _read(self, host: Host, file: BalancerConfigSource | None = None) -> FoundBalancer:
         """One that is down gets the configuration of the first. Raises UsageError or ShellError."""
         site = self._site
-        model = host if host.machine else self._found[0].host
+        model = host if host.machine else site.get_referrer("balancer")
         async with site.open_shells() as shells:
             shell = model.get_reading_shell(shells)
             files = RemoteFiles(host.destination or host.address, host.address, shell)
-            plugin, config = _choose_program(host, *await site.reader.read_balancers(shell, files))
+            if file:
+                plugin = file.plugin
+                config = await self._read_file(file, files)
+            else:
+                plugin, config = _choose_program(host, *await site.reader.read_balancers(shell, files))
+            authorities = await read_authorities(config, files)
+            if not self._answers.may_search:
+                await site.read_inventories([host] if self._answers.reads_hosts else [], plugin)
+                return FoundBalancer(host=host, plugin=plugin, config=config, authorities=authorities)
             peers, sign = await site.reader.read_peers(shell)
-            authorities = await read_authorities(config, files) + await site.reader.read_local_authorities(shell)
+            authorities += await site.reader.read_local_authorities(shell)
         # The inventory never takes the node's own address for a virtual one, but the operator may have given that.
         own_name = host.machine.hostname if host.machine and is_plain_host(host.machine.hostname) else host.address
         await site.read_inventories([replace(host, address=own_name) if host.has_sudo else host], plugin)
@@ -160,10 +197,14 @@ def _choose_program(
         raise UsageError(f"No load balancer was found on {host.name}{rights}: {reason}. {fix}")
     (plugin, config), *others = programs
     notes = [f"it also runs {name} with {join_names(other.paths)}, which is left out" for name, other in others]
+    return plugin, _keep_plain_servers(replace(config, notes=(*config.notes, *notes)))
+
+
+def _keep_plain_servers(config: WrittenBalancer) -> WrittenBalancer:
     invalid = [server for server in config.servers if not is_plain_host(server.address)]
-    notes += [f"left out the server '{server.address}', which is no host name" for server in invalid]
+    notes = [f"left out the server '{server.address}', which is no host name" for server in invalid]
     servers = tuple(server for server in config.servers if server not in invalid)
-    return plugin, replace(config, servers=servers, notes=(*config.notes, *notes))
+    return replace(config, servers=servers, notes=(*config.notes, *notes))
 
 
 def _count_servers(config: WrittenBalancer) -> int:

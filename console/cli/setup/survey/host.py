@@ -29,6 +29,8 @@ class Host(Immutable, kw_only=True):
     problem: str = ""
     has_sudo: bool = False
     is_root: bool = False
+    is_local: bool = False
+    """Its loopback address means the machine of the console."""
 
     @property
     def node(self) -> NodeLine:
@@ -41,6 +43,10 @@ class Host(Immutable, kw_only=True):
     def get_reading_shell(self, shells: Shells) -> Shell:
         """With sudo, if this user has it."""
         return ReadingShell(shells.on(self.destination), as_root=self.has_sudo)
+
+
+THIS_MACHINE = Host(name="this machine", address="127.0.0.1", role="")
+"""It has named the hosts in a local file. It is not read, and SSH does not go through it."""
 
 
 def is_plain_host(text: str) -> bool:

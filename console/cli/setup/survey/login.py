@@ -1,15 +1,21 @@
 """Finds the name under which SSH reaches the machine that has an address."""
 
+import shlex
+import signal
 from collections.abc import Sequence
 from typing import Protocol
 
+import click
 from msgspec.structs import replace
 
-from console.cli.setup.hosts import confirm_host_key
+from console.cli.common.echo import echo
+from console.cli.setup.dialogue import handle_interrupts
 from console.cli.setup.survey.host import Host
 from console.cluster.identity.address import join_address
 from console.cluster.identity.machines import has_hostname
-from console.ports.protocols import IdentifiesMachines, ShellError, Shells, TrustsHosts
+from console.cluster.identity.shell_names import make_ssh_argv
+from console.cluster.text import clean
+from console.ports.protocols import IdentifiesMachines, Refused, ShellError, Shells, TrustsHosts
 from console.system.tasks import run_together
 from console.values.reason import ReasonCode, classify
 
@@ -30,7 +36,7 @@ async def find_login(shells: SshShells, host: Host, destinations: Sequence[str],
         return first
     others = [*destinations[1:], *await _list_like_referrer(shells, host, destinations[0], referrer)]
     attempts = [first, *await run_together(*(try_login(shells, host, other) for other in others))]
-    if not any(attempt.machine or has_untrusted_key(attempt) for attempt in attempts):
+    if referrer.machine and not any(attempt.machine or has_untrusted_key(attempt) for attempt in attempts):
         attempts.append(await try_login(shells, host, f"{referrer.destination},{destinations[0]}"))
     return min(attempts, key=lambda attempt: (not attempt.machine, not has_untrusted_key(attempt)))
 
@@ -42,7 +48,7 @@ async def try_login(shells: SshShells, host: Host, destination: str) -> Host:
     except ShellError as error:
         return replace(host, destination=destination, problem=str(error))
     try:
-        machine = await shells.read_machine(destination, ())
+        machine = await shells.read_machine(destination, () if host.ips else (host.address,))
     except ShellError as error:
         problem = str(error)
         if classify(problem).code is ReasonCode.UNRESOLVED_NAME and not route.jumps:  # its fix needs a cluster file
@@ -51,7 +57,8 @@ async def try_login(shells: SshShells, host: Host, destination: str) -> Host:
     if host.ips:
         is_right = not host.ips.isdisjoint((*machine.ips, route.address))  # behind NAT, it lacks its own address
     else:
-        is_right = route.address == host.address.lower() or has_hostname(machine, host.address)
+        is_own_name = not machine.ips.isdisjoint(machine.ips_by_name.get(host.address, ()))
+        is_right = is_own_name or route.address == host.address.lower() or has_hostname(machine, host.address)
     if not is_right:
         problem = f"`ssh {destination}` leads to a host without the address {host.address}"
         return replace(host, destination="", problem=problem)
@@ -67,10 +74,13 @@ async def confirm_login(shells: SshShells, host: Host, *, asks: bool) -> Host:
     try:
         for hop in (*(await shells.route(host.destination)).jumps, host.destination):
             if asks:
-                await confirm_host_key(shells, hop)
-            if (key := await shells.shown(hop)).trust != "known":
-                fix = "compare it with the key on the host, and connect once with `ssh`"
-                return replace(host, problem=key.says or f"{hop} has the unknown host key {key.fingerprint}: {fix}")
+                await _confirm_host_key(shells, hop)
+            key = await shells.shown(hop)
+            if key.trust == "changed":
+                return replace(host, problem=key.says)
+            if key.trust == "unknown":  # `hosts trust` needs a cluster file
+                fix = f"Compare it with the key on the host, then connect once with: {shlex.join(make_ssh_argv(hop))}"
+                return replace(host, problem=f"{hop}: unknown host key {key.kind} {key.fingerprint}. {fix}")
     except ShellError as error:
         return replace(host, problem=str(error))
     return await try_login(shells, host, host.destination)
@@ -78,6 +88,8 @@ async def confirm_login(shells: SshShells, host: Host, *, asks: bool) -> Host:
 
 async def _list_like_referrer(shells: SshShells, host: Host, tried: str, referrer: Host) -> list[str]:
     """The destination with the user and port that work on the other host, unless these were tried."""
+    if not referrer.machine:
+        return []
     try:
         own, other = await run_together(shells.route(tried), shells.route(referrer.destination))
     except ShellError:
@@ -85,3 +97,18 @@ async def _list_like_referrer(shells: SshShells, host: Host, tried: str, referre
     if (own.user, own.port) == (other.user, other.port):
         return []
     return [f"{other.user}@{join_address(host.name, None if other.port == DEFAULT_SSH_PORT else other.port)}"]
+
+
+async def _confirm_host_key(shells: TrustsHosts, host: str) -> None:
+    """Trust an unknown key if the operator confirms its fingerprint. Raises ShellError or click.Abort."""
+    key = await shells.shown(host)
+    if key.trust != "unknown":
+        return
+    echo(clean(f"{host} has an unknown host key: {key.kind} {key.fingerprint}", limit=1000), err=True)
+    with handle_interrupts(signal.default_int_handler):  # that of asyncio would leave the question open
+        is_confirmed = click.confirm("Is this the key on that host", err=True)
+    if is_confirmed:
+        try:
+            await shells.trust(key)
+        except Refused as refusal:
+            raise ShellError(str(refusal)) from None

@@ -1,49 +1,54 @@
 """The third tier: the members in the application's connection string, then the set as it reports itself."""
 
 import asyncio
+import dataclasses
 from collections.abc import Mapping, Sequence
+from contextlib import nullcontext
 from functools import partial
 
-import click
 from msgspec.structs import replace
 
 from console.cli.common.blocking import run_blocking
 from console.cli.common.settings import UsageError, get_settings
 from console.cli.setup.certificates import extract_certificates
+from console.cli.setup.connections import can_connect
 from console.cli.setup.dialogue import Answers, ask_until_valid, say, split_names
-from console.cli.setup.survey.host import Host, is_loopback, is_plain_host
+from console.cli.setup.survey.database_login import DatabaseLogin
+from console.cli.setup.survey.host import THIS_MACHINE, Host, is_loopback, is_plain_host
 from console.cli.setup.survey.site import Site
 from console.cluster.identity.address import join_address
-from console.cluster.text import join_names
-from console.config.init_template import Login
-from console.ports.protocols import Refused
+from console.cluster.text import clean, join_names
+from console.config.init_template import InitTemplate, list_named_servers
+from console.ports.plugins import Context
 from console.ports.protocols.survey import SURVEY_PLUGIN, SurveysReplicaSet
-from console.ports.protocols.written import WrittenApplication, WrittenServer, WrittenSet, WrittenTls
-from console.ports.secrets import Secret, resolve_secret
+from console.ports.protocols.written import ReadsSet, WrittenApplication, WrittenServer, WrittenSet, WrittenTls
 from console.system.files import expand_home
 
 DIRECT_TIMEOUT_S = 5.0
 MEMBER_QUESTION = "A member, as HOST[:PORT] or a MongoDB URI (Enter: skip)"
 CERTIFICATE_QUESTION = "File on this machine with a certificate and its key (Enter: skip)"
-USER_QUESTION = "MongoDB user, such as your administrator (Enter: skip)"
 
 
 class MemberSearch:
     """Finds the replica set. The only logins that it tries are those of the operator."""
 
-    def __init__(self, site: Site, answers: Answers, authorities: str) -> None:
-        """`authorities` are used if those of the members cannot be read."""
+    def __init__(self, site: Site, answers: Answers, template: InitTemplate) -> None:
+        """`template` has the other tiers. Its authorities are used if those of the members cannot be read."""
         self._site = site
         self._answers = answers
-        self._authorities = authorities
+        self._template = template
         self._reader: SurveysReplicaSet = get_settings().plugins.load(SURVEY_PLUGIN, "address")()
-        self._referrer = next(host for host in (*site.list_hosts("app"), *site.hosts.values()) if host.machine)
+        self._referrer = site.get_referrer("app")
         self._facts = site.facts["member"]
         self._uses_tunnel = True
         self._seeds: Sequence[WrittenServer] = ()
 
     def find(self, applications: Mapping[str, WrittenApplication]) -> WrittenSet | None:
         """None if no member is known. Raises UsageError or click.Abort."""
+        if not self._answers.members and not self._answers.may_search:
+            return None
+        if not self._answers.reads_hosts:
+            return self._find_without_hosts()
         strings = {
             (name, source): members
             for name, application in applications.items()
@@ -59,14 +64,24 @@ class MemberSearch:
             self._site.notes.append(f"{_explain_missing_string(strings)} Repeat with --mongodb URI")
             return None
         if found.answered:
-            found = self._add_hosts(self._log_in(self._add_hosts(found)))
+            login = DatabaseLogin(self._answers, self._site.open_tunnel if self._uses_tunnel else nullcontext)
+            found = self._add_hosts(login.log_in(self._add_hosts(found)))
+        if found.username and "monitor" not in self._answers.logins:
+            self._site.notes.append(f"the password of {found.username} was not saved: export WK_MONGO_PASSWORD")
         hosts = self._site.list_hosts("member")
         run_blocking(self._site.read_inventories(hosts))
         self._note_other_strings(strings, hosts)
         members = (WrittenServer(name=host.name, address=host.address, port=host.port) for host in hosts)
         return replace(found, members=tuple(members))
 
-    def connect(self, seeds: WrittenSet, source: str) -> WrittenSet:
+    def _find_without_hosts(self) -> WrittenSet:
+        """The members keep the addresses that work from this machine, so a login only adds its notes."""
+        found = _read_directly(self._answers.members)
+        if not (found.answered and self._answers.asks):
+            return found
+        return replace(found, notes=(*found.notes, *DatabaseLogin(self._answers, nullcontext).log_in(found).notes))
+
+    def _connect(self, seeds: WrittenSet, source: str) -> WrittenSet:
         """Ask these members for the others, with the TLS settings in their own configuration. Raises UsageError."""
         say(f"Reading the replica set at {_format_members(seeds.members)}")
         self._facts[:] = [f"found through {source}"]
@@ -112,7 +127,7 @@ class MemberSearch:
         certificate = certificate or self._answers.client_certificate
         path = str(expand_home(certificate).absolute()) if certificate else ""
         try:
-            return self._reader.with_tls(seeds, extract_certificates([authorities]) or self._authorities, path)
+            return self._reader.with_tls(seeds, extract_certificates([authorities]) or self._template.authorities, path)
         except ValueError as error:
             raise UsageError(str(error)) from None
 
@@ -121,7 +136,13 @@ class MemberSearch:
         return self._connect_to_given()
 
     def _connect_to_given(self) -> WrittenSet:
-        return self.connect(parse_members(self._answers.members), "the address that you gave")
+        """With files, a loopback address means this machine if it answers there."""
+        seeds = parse_members(self._answers.members)
+        first = seeds.members[0]
+        may_be_local = self._answers.starts_at_files and is_loopback(first.address)
+        if may_be_local and run_blocking(can_connect(first.address, first.port or 0, Context(name="direct"))):
+            self._referrer = THIS_MACHINE
+        return self._connect(seeds, "the address that you gave")
 
     def _connect_to_named(self, strings: Mapping[tuple[str, str], Sequence[WrittenServer]]) -> WrittenSet | None:
         """None unless all strings on a server have a member in common: the others may belong to a test system."""
@@ -129,7 +150,7 @@ class MemberSearch:
             others = (other for (server, _), other in strings.items() if server == name)
             if set(members).intersection(*others) and all(is_plain_host(member.address) for member in members):
                 self._referrer = self._site.hosts[name]
-                return self.connect(parse_members(_format_members(members).replace(" ", "")), f"{source} on {name}")
+                return self._connect(parse_members(_format_members(members).replace(" ", "")), f"{source} on {name}")
         return None
 
     def _add_hosts(self, found: WrittenSet) -> WrittenSet:
@@ -140,7 +161,9 @@ class MemberSearch:
         known = site.list_hosts("member")
         if {(host.address, host.port) for host in known} != {(each.address, each.port) for each in found.members}:
             site.forget(known)
-            run_blocking(site.add_hosts(found.members, "member", self._referrer, asks=self._answers.asks))
+            complete = dataclasses.replace(self._template, replica_set=("mongodb", found))
+            members = list_named_servers(complete, "member") if site.keeps_names else found.members
+            run_blocking(site.add_hosts(members, "member", self._referrer, asks=self._answers.asks))
         return found
 
     async def _read_tls(self) -> tuple[str, WrittenTls | None]:
@@ -156,7 +179,9 @@ class MemberSearch:
         async with self._site.open_tunnel() as tunnel:
             found = await self._reader.ask_members(seeds, tunnel)
         self._uses_tunnel = found.answered
-        if found.answered or any(is_loopback(member.address) for member in seeds.members):
+        if found.answered or any(
+            is_loopback(host.address) and not host.is_local for host in self._site.list_hosts("member")
+        ):
             return found
         try:
             async with asyncio.timeout(DIRECT_TIMEOUT_S):  # sshd may forbid forwarding
@@ -164,51 +189,6 @@ class MemberSearch:
         except TimeoutError:
             return found
         return direct if direct.answered else found
-
-    def _log_in(self, found: WrittenSet) -> WrittenSet:
-        try:
-            return self._log_in_as_operator(found)
-        except OSError as error:
-            note = f"No login was tested, and hidden members are unknown: {error}. Give the options with --mongodb URI"
-            return replace(found, notes=(note,))
-
-    def _log_in_as_operator(self, found: WrittenSet) -> WrittenSet:
-        """Raises OSError if no member answers."""
-        answers = self._answers
-        try:
-            # The user for changes is the last one, so the notes are about its rights.
-            results = [run_blocking(self._test_login(found, login)) for login in answers.logins.values() or [None]]
-        except UsageError as error:
-            if answers.logins and not answers.asks:
-                raise
-            if answers.logins:
-                say(error.message, "Error: ")
-        else:
-            return results[-1]
-
-        def ask_for_password(username: str) -> WrittenSet:
-            prompt = "Password (saved in a file that only you can read)"
-            login = Login(username, Secret(click.prompt(prompt, hide_input=True, err=True)))
-            complete = run_blocking(self._test_login(found, login))
-            answers.logins = {"monitor": login, "operator": login}
-            return complete
-
-        answers.logins = {}
-        if answers.asks and (complete := ask_until_valid(USER_QUESTION, ask_for_password)):
-            return complete
-        fix = "repeat with --operator-user NAME=FILE"
-        return replace(found, notes=(f"MongoDB needs a login, so its state and hidden members are unknown: {fix}",))
-
-    async def _test_login(self, found: WrittenSet, login: Login | None) -> WrittenSet:
-        """Raises UsageError or OSError."""
-        try:
-            username = login.username if login else ""
-            password = login.password if login else None
-            secret = resolve_secret(password) if isinstance(password, Mapping) else password
-            async with self._site.open_tunnel() as tunnel:
-                return await self._reader.log_in(found, tunnel if self._uses_tunnel else None, username, secret)
-        except (Refused, ValueError) as error:
-            raise UsageError(str(error)) from None
 
     def _note_other_strings(
         self, strings: Mapping[tuple[str, str], Sequence[WrittenServer]], hosts: Sequence[Host]
@@ -230,6 +210,15 @@ def parse_members(text: str) -> WrittenSet:
         return reader.parse(text)
     except ValueError as error:
         raise UsageError(f"Expected HOST[:PORT] or a MongoDB URI: {str(error).replace(text, '…')}") from None
+
+
+def _read_directly(uri: str) -> WrittenSet:
+    """Error messages do not repeat the URI, because it may contain a password."""
+    reader: type[ReadsSet] = get_settings().plugins.load("mongodb", "address")
+    try:
+        return reader.read(uri)
+    except ValueError as error:
+        raise UsageError(f"--mongodb: {clean(str(error).replace(uri, '…'), limit=1000)}") from None
 
 
 def _format_members(members: Sequence[WrittenServer]) -> str:

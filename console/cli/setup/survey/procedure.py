@@ -1,35 +1,41 @@
-"""The steps of `init HOST`, and the operator's corrections. Nothing is written before the result is accepted."""
+"""The steps of `init`, and the operator's corrections. Nothing is written before the result is accepted."""
 
 import re
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import click
-import msgspec
 
 from console.cli.common.blocking import run_blocking
 from console.cli.common.settings import UsageError
 from console.cli.setup.backends import ask_for_backends
 from console.cli.setup.certificates import extract_certificates
+from console.cli.setup.connections import add_probes
 from console.cli.setup.dialogue import Answers, ask_until_valid, say, split_names
-from console.cli.setup.discovery import add_probes
+from console.cli.setup.options import check_url, make_file_reference, parse_failure_domains
 from console.cli.setup.output_files import get_ca_path, get_default_path
-from console.cli.setup.questions import make_file_reference
 from console.cli.setup.survey import settings
+from console.cli.setup.survey.acceptance import ask_for_acceptance
 from console.cli.setup.survey.balancers import BalancerSearch
-from console.cli.setup.survey.host import Host
-from console.cli.setup.survey.members import MEMBER_QUESTION, MemberSearch, parse_members
-from console.cli.setup.survey.servers import find_servers
+from console.cli.setup.survey.members import MEMBER_QUESTION, MemberSearch
+from console.cli.setup.survey.servers import Applications, find_servers, name_servers
 from console.cli.setup.survey.site import Site
+from console.cli.setup.survey.start import set_members
 from console.cli.setup.survey.summary import print_summary
 from console.config.init_template import BalancerHost, InitTemplate
+from console.ports.secrets import Secret
 from console.ports.sudo_passwords import SudoPasswords
 
-CORRECTIONS = ("balancers", "backends", "members", "login", "name", "quit")
+CORRECTIONS = ("balancers", "backends", "members", "login", "name", "probes", "token", "domains", "quit")
+URL_QUESTION = "Public URL that clients use (Enter: none)"
+WRITE_PROBE_QUESTION = "Test writes regularly, with one small document in the database `watchkeeper`"
+TOKEN_QUESTION = "Token of the health check (saved in a file that only you can read)"
+DOMAIN_QUESTION = "Failure domains, such as `db1,app1=rack-a db2=rack-b` (Enter: skip)"
 
 
 class Survey:
-    """One run of `init HOST`."""
+    """One run of `init`."""
 
     def __init__(self, given: InitTemplate, answers: Answers, out: Path | None) -> None:
         """`given` has the values of the options; its name may be empty."""
@@ -41,17 +47,21 @@ class Survey:
 
     def run(self, *, force: bool) -> tuple[Path, InitTemplate]:
         """The file to write, and its contents. Raises UsageError or click.Abort."""
-        say("Reading the hosts over SSH. Nothing is changed there.")
+        answers = self._answers
+        if answers.reads_hosts:
+            say("Reading the hosts over SSH. Nothing is changed there.")
         while True:
-            site = Site(passwords=self.passwords)
+            site = Site(passwords=self.passwords if answers.may_search else None, keeps_names=answers.starts_at_files)
             template = self._read_site(site)
             print_summary(site, template)
             path = self._get_path(template.name)
-            is_replaced = path.exists() and not force
-            if is_replaced and self._answers.asks:
-                say(f"This replaces {path}. To keep that file, answer no and choose another name.")
-            if not self._answers.asks or click.confirm("Is this right", default=not is_replaced, err=True):
+            if not answers.asks:
                 return path, template
+            is_replaced = path.exists() and not force
+            if is_replaced:
+                say(f"This replaces {path}. To keep that file, answer no and choose another name.")
+            if accepted := ask_for_acceptance(template, path, default=not is_replaced):
+                return path, accepted
             self._ask_for_correction(template)
 
     def _get_path(self, name: str) -> Path:
@@ -60,7 +70,7 @@ class Survey:
     def _read_site(self, site: Site) -> InitTemplate:
         answers = self._answers
         balancers = BalancerSearch(site, answers).find()
-        hosts = (found.host for found in balancers)
+        hosts = site.list_hosts("balancer")
         self._with_all_backends = replace(
             self._given,
             balancers=[(found.host.name, found.plugin, found.config) for found in balancers],
@@ -68,8 +78,10 @@ class Survey:
             authorities=extract_certificates([self._given.authorities, *(found.authorities for found in balancers)]),
         )
         template, applications = find_servers(site, self._with_all_backends, answers)
-        replica_set = MemberSearch(site, answers, template.authorities).find(applications)
-        say("Testing the connections")
+        replica_set = MemberSearch(site, answers, template).find(applications)
+        if answers.starts_at_files and not replica_set and (answers.logins or template.has_write_probe):
+            subject = "--write-probe needs" if template.has_write_probe else "MongoDB users need"
+            raise UsageError(f"{subject} a replica set: give --mongodb URI")
         name = template.name or _propose_name(site, template)
         template = replace(
             template,
@@ -79,54 +91,55 @@ class Survey:
             logins=answers.logins if replica_set else {},
             authorities=extract_certificates([template.authorities, replica_set.authorities if replica_set else ""]),
         )
-        template = run_blocking(settings.add_hosts(site, template))
-        template = run_blocking(settings.add_health_check(site, template, applications))
+        if answers.reads_hosts:
+            template = run_blocking(self._add_tested_settings(site, template, applications))
+        return replace(template, failure_domains=parse_failure_domains(template, answers.domains))
+
+    async def _add_tested_settings(
+        self, site: Site, template: InitTemplate, applications: Applications
+    ) -> InitTemplate:
+        say("Testing the connections")
+        template = await settings.add_hosts(site, name_servers(site, template))
+        template = await settings.add_health_check(site, template, applications)
         public_name = next(filter(None, (found.public_name for found in applications.values())), "")
-        return run_blocking(add_probes(template, public_name, tries_balancers=True))
+        return await add_probes(template, public_name, tries_balancers=self._answers.may_search)
 
     def _ask_for_correction(self, template: InitTemplate) -> None:
         answers = self._answers
         match click.prompt("What to change", type=click.Choice(CORRECTIONS), err=True):
             case "balancers":
-                typed = click.prompt("Hosts of all load balancers", default=" ".join(answers.hosts), err=True)
+                question = f"Hosts of {'the other' if answers.files else 'all'} load balancers"
+                typed = click.prompt(question, default=" ".join(answers.hosts), err=True)
                 answers.hosts = split_names(typed) or answers.hosts
             case "backends":
                 answers.backends = ask_for_backends(self._with_all_backends, asks=True).chosen_backends
             case "members":
-                if members := ask_until_valid(MEMBER_QUESTION, parse_members):
-                    answers.members = members.uri
+                ask_until_valid(MEMBER_QUESTION, partial(set_members, answers))
             case "login":
                 answers.logins = {}
             case "name":
                 name = click.prompt("Name of the cluster", default=template.name, err=True)
                 environment = click.prompt("Environment", default=template.environment, err=True)
                 self._given = replace(self._given, name=name, environment=environment)
+            case "probes":
+                url = ask_until_valid(URL_QUESTION, check_url)
+                has_write_probe = bool(template.replica_set) and click.confirm(WRITE_PROBE_QUESTION, err=True)
+                self._given = replace(self._given, probe_urls=[url] if url else [], has_write_probe=has_write_probe)
+            case "token":
+                token = click.prompt(TOKEN_QUESTION, hide_input=True, err=True).strip()
+                self._given = replace(self._given, health_token=Secret(token) if token else None)
+            case "domains":
+                ask_until_valid(DOMAIN_QUESTION, partial(self._set_domains, template))
             case _:
                 raise UsageError("Nothing was written")
+
+    def _set_domains(self, template: InitTemplate, text: str) -> None:
+        """Raises UsageError."""
+        parse_failure_domains(template, text.split())
+        self._answers.domains = text.split()
 
 
 def _propose_name(site: Site, template: InitTemplate) -> str:
     """That of the application, or of its backend. It becomes the name of a file; `lab` selects the lab."""
     names = (*(found.health_plugin for found in site.inventories.values()), *template.servers_by_backend)
     return next((name for name in names if re.fullmatch(r"[A-Za-z][\w-]{0,39}", name) and name != "lab"), "cluster")
-
-
-def find_members_with_tls(template: InitTemplate, answers: Answers) -> InitTemplate:
-    """For `init` with files: if no member has answered, use the TLS settings on the host of one that was read."""
-    read = [n for n in template.nodes if "member" in n.roles and template.inventories[n.name].host_owns_node_address]
-    if template.replica_set is None or template.replica_set[1].answered or not read:
-        return template
-    plugin, silent = template.replica_set
-    site = Site(passwords=None)
-    destination = template.node_settings[read[0].name].get("ssh", read[0].name)
-    site.hosts[read[0].name] = Host(name=read[0].name, address=read[0].address, role="app")
-    if not run_blocking(site.add_given_host(destination, "app", asks=False)).machine:
-        return template
-    found = MemberSearch(site, answers, template.authorities).connect(parse_members(silent.uri), "--mongodb")
-    for fact in site.facts["member"][1:]:
-        say(fact, "  ")
-    tunnel = {"tunnel": True} if run_blocking(settings.list_nodes_behind_ssh(site)) else {}
-    replica_set = plugin, msgspec.structs.replace(found, username=silent.username)
-    return replace(
-        template, replica_set=replica_set, inventories={}, shell_settings={**template.shell_settings, **tunnel}
-    )

@@ -7,13 +7,19 @@ from functools import partial
 import msgspec
 
 from console.cli.common.blocking import run_blocking
-from console.cli.setup.backends import ask_for_backends, is_choice_unclear, keep_backends, leave_out_other_backends
+from console.cli.setup.backends import (
+    ask_for_backends,
+    is_choice_unclear,
+    keep_backends,
+    leave_out_other_backends,
+    protect_health_token,
+)
 from console.cli.setup.dialogue import Answers, say
-from console.cli.setup.survey.host import is_loopback
+from console.cli.setup.survey.host import THIS_MACHINE, is_loopback
 from console.cli.setup.survey.site import Site
 from console.cluster.identity.address import is_ip, normalize_host
 from console.cluster.text import join_names
-from console.config.init_template import InitTemplate
+from console.config.init_template import InitTemplate, list_named_servers
 from console.ports.protocols.written import WrittenApplication, WrittenServer
 from console.ports.sudo_passwords import SudoPasswords
 from console.system.tasks import run_together
@@ -23,18 +29,42 @@ Applications = Mapping[str, WrittenApplication]
 
 
 def find_servers(site: Site, template: InitTemplate, answers: Answers) -> tuple[InitTemplate, Applications]:
-    """The template with only the application's backends, and with the names of their nodes. Raises UsageError."""
-    template = run_blocking(_unify_addresses(site, replace(template, chosen_backends=answers.backends)))
-    template = leave_out_other_backends(template)
+    """The template with only the application's backends, whose hosts are added to the site. Raises UsageError."""
+    template = replace(template, chosen_backends=answers.backends)
+    template = (_choose_backends if answers.may_search else _narrow_backends)(site, template, answers)
+    answers.backends = template.chosen_backends
+    if not answers.reads_hosts or not template.servers:
+        return template, {}
+    say(f"Reading the application servers {join_names([machine.server.name for machine in template.machines])}")
+    run_blocking(_add_servers(site, template, asks=answers.asks))
+    applications = run_blocking(_read_applications(site)) if answers.may_search else {}
+    _note_unknown_proxies(site, applications)
+    return template, applications
+
+
+def _choose_backends(site: Site, template: InitTemplate, answers: Answers) -> InitTemplate:
+    """Only one service may remain, because its hosts get the sudo password."""
+    template = leave_out_other_backends(run_blocking(_unify_addresses(site, template)))
     has_sudo_password = site.passwords and (site.passwords.latest or site.passwords.accepted)
     if is_choice_unclear(template) and not has_sudo_password:  # a search without it could miss the right backend
         say(f"Looking for the application in the backends {join_names(template.servers_by_backend)}")
         template = _keep_backends_with_application(site, template)
-    if is_choice_unclear(template):
-        template = ask_for_backends(template, asks=answers.asks)
-        answers.backends = template.chosen_backends
-    say(f"Reading the application servers {join_names([machine.server.name for machine in template.machines])}")
-    applications = run_blocking(_read_servers(site, template, asks=answers.asks))
+    return ask_for_backends(template, asks=answers.asks) if is_choice_unclear(template) else template
+
+
+def _narrow_backends(site: Site, template: InitTemplate, answers: Answers) -> InitTemplate:
+    """Without a search, every backend remains that may be the application's, unless it would get the token."""
+    template = leave_out_other_backends(template)
+    if answers.reads_hosts and len(template.servers_by_backend) > 1:
+        run_blocking(_add_servers(site, template, asks=False))
+        template = leave_out_other_backends(replace(template, inventories=dict(site.inventories)))
+        site.forget(site.list_hosts("app"))  # the remaining nodes may get other names
+    template = replace(template, inventories={})
+    return protect_health_token(template, asks=answers.asks) if template.health_token else template
+
+
+def name_servers(site: Site, template: InitTemplate) -> InitTemplate:
+    """The template whose servers have the names of their nodes."""
     names = {
         (normalize_host(host.address), port): host.name
         for host, machine in zip(site.list_hosts("app"), template.machines, strict=True)
@@ -46,8 +76,7 @@ def find_servers(site: Site, template: InitTemplate, answers: Answers) -> tuple[
             server, name=names.get((normalize_host(server.address), server.port), server.name)
         )
 
-    _note_unknown_proxies(site, applications)
-    return change_servers(template, rename), applications
+    return change_servers(template, rename)
 
 
 def change_servers(template: InitTemplate, change: Callable[[str, WrittenServer], WrittenServer]) -> InitTemplate:
@@ -65,7 +94,7 @@ async def _unify_addresses(site: Site, template: InitTemplate) -> InitTemplate:
         return template
     ips: dict[tuple[str, str], frozenset[str]] = {}
     for name, _, config in template.balancers:
-        host = site.hosts[name]
+        host = site.hosts.get(name, THIS_MACHINE)
         for address, names in (await site.look_up(host, list({server.address for server in config.servers}))).items():
             ips[name, address] = host.all_ips if any(map(is_loopback, names)) else frozenset(filter(is_ip, names))
 
@@ -89,10 +118,13 @@ def _is_subset(ips: frozenset[str], others: set[str]) -> bool:
     return bool(remote) and remote <= others
 
 
-async def _read_servers(site: Site, template: InitTemplate, *, asks: bool) -> Applications:
-    servers = [machine.server for machine in template.machines]
-    hosts = await site.add_hosts(servers, "app", site.list_hosts("balancer")[0], asks=asks)
-    await site.read_inventories(hosts)
+async def _add_servers(site: Site, template: InitTemplate, *, asks: bool) -> None:
+    servers = list_named_servers(template, "app") if site.keeps_names else [each.server for each in template.machines]
+    await site.read_inventories(await site.add_hosts(servers, "app", site.get_referrer("balancer"), asks=asks))
+
+
+async def _read_applications(site: Site) -> Applications:
+    hosts = site.list_hosts("app")
     reads = (
         site.read(
             host, partial(site.reader.read_application, inventory=site.inventories[host.name]), WrittenApplication()
@@ -108,7 +140,8 @@ def _keep_backends_with_application(site: Site, template: InitTemplate) -> InitT
     Some of these hosts are not the cluster's, so the operator is asked neither for their keys nor for a password.
     """
     site = replace(site, passwords=SudoPasswords(may_ask=False))
-    applications = run_blocking(_read_servers(site, template, asks=False))
+    run_blocking(_add_servers(site, template, asks=False))
+    applications = run_blocking(_read_applications(site))
     hosts = site.list_hosts("app")
     found = {host.address for host in hosts if site.inventories[host.name].application_settings}
     if not found and all(host.has_sudo or host.is_root for host in hosts):

@@ -8,7 +8,7 @@ from typing import Any
 import msgspec
 
 from console.cli.common.settings import get_settings
-from console.cli.setup.discovery import add_tls_settings, can_connect, open_shells
+from console.cli.setup.connections import add_tls_settings, can_connect, open_shells
 from console.cli.setup.survey.host import Host, is_loopback
 from console.cli.setup.survey.servers import Applications, change_servers
 from console.cli.setup.survey.site import Site
@@ -30,10 +30,12 @@ REPEAT_FIX = "then repeat `init` with --force"
 async def add_hosts(site: Site, template: InitTemplate) -> InitTemplate:
     """The template with the settings of each node and of SSH."""
     hosts = list(site.hosts.values())
-    hidden = await list_nodes_behind_ssh(site)
+    hidden = await _list_nodes_behind_ssh(site)
     shell_settings = {"tunnel": bool(hidden), "ask_sudo_password": bool(site.passwords and site.passwords.is_needed)}
     inventories = await run_together(*(_complete_inventory(site, host, host.name in hidden) for host in hosts))
-    if without_sudo := [host.name for host in hosts if host.machine and not (host.has_sudo or host.is_root)]:
+    if site.passwords is None:
+        site.notes.append("grant the permissions that `watchkeeper config roles --use administrator` prints")
+    elif without_sudo := [host.name for host in hosts if host.machine and not (host.has_sudo or host.is_root)]:
         site.notes.append(
             f"you have no full sudo on {join_names(without_sudo)}, so files that only root can read were left out; "
             "`watchkeeper config roles` prints the permissions that the console needs"
@@ -45,14 +47,14 @@ async def add_hosts(site: Site, template: InitTemplate) -> InitTemplate:
     )
 
 
-async def list_nodes_behind_ssh(site: Site) -> list[str]:
+async def _list_nodes_behind_ssh(site: Site) -> list[str]:
     """Those whose service answers only through SSH."""
 
     async def is_behind_ssh(host: Host) -> bool:
         if host.port is None:
             return False
         if is_loopback(host.address):
-            return True
+            return not host.is_local
         is_direct = await can_connect(host.address, host.port, Context(name="direct"))
         return not is_direct and await can_connect(host.address, host.port, Context(name="shell", shells=shells))
 
@@ -106,12 +108,12 @@ async def add_health_check(site: Site, template: InitTemplate, applications: App
             return msgspec.structs.replace(server, check=check)
 
         for candidate in (template, change_servers(template, add_public_name))[: 2 if found.public_name else 1]:
-            candidate, _ = await add_tls_settings(replace(candidate, health_token=token))
+            candidate = await add_tls_settings(replace(candidate, health_token=token))
             if not (problem := await _test_health_check(candidate, token)):
                 site.facts["app"].append(f"health token from {found.settings_path} on {name}")
                 return candidate
         site.notes.append(f"the health check with the token in {found.settings_path} fails on all servers: {problem}")
-    return (await add_tls_settings(template))[0]
+    return await add_tls_settings(template)
 
 
 async def _test_health_check(template: InitTemplate, token: Secret) -> str:

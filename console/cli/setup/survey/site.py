@@ -9,11 +9,10 @@ from typing import TypeVar
 
 from msgspec.structs import replace
 
+from console.cli.common.password_prompt import unlock_sudo
 from console.cli.common.settings import UsageError, get_settings
-from console.cli.common.sudo_prompt import unlock_sudo
-from console.cli.setup.hosts import MAX_PARALLEL_LOGINS
 from console.cli.setup.sources import SHELL_PLUGIN
-from console.cli.setup.survey.host import NAME_PATTERN, Host, is_loopback, is_plain_host
+from console.cli.setup.survey.host import NAME_PATTERN, THIS_MACHINE, Host, is_loopback, is_plain_host
 from console.cli.setup.survey.login import SshShells, confirm_login, find_login, has_untrusted_key, try_login
 from console.cluster.identity.address import is_ip, normalize_host, split
 from console.config.init_template import make_unique_name
@@ -26,8 +25,10 @@ from console.ports.sudo_passwords import SudoPasswords
 from console.system.tasks import run_together
 
 ResultT = TypeVar("ResultT")
-DESTINATION_PATTERN = re.compile(r"(\w[\w.+@-]*@)?(\[[\w.:]+\]|\w[\w.:-]*)(:\d{1,5})?", re.ASCII)
+DESTINATION_PATTERN = re.compile(r"(\w[\w.+@-]*@)?(\[[\w.:%]+\]|\w[\w.:-]*)(:\d{1,5})?", re.ASCII)
 SUFFIX_BY_ROLE = {"balancer": "lb", "app": "app", "member": "db"}
+MAX_PARALLEL_LOGINS = 8
+"""sshd refuses more than 10 by default, which matters on a jump host."""
 
 
 @dataclass(kw_only=True)
@@ -36,6 +37,8 @@ class Site:
 
     passwords: SudoPasswords | None
     """None: sudo is not used."""
+    keeps_names: bool = False
+    """Each node keeps the name with which it is added."""
     hosts: dict[str, Host] = field(default_factory=dict)
     """By the name of the node."""
     inventories: dict[str, Inventory] = field(default_factory=dict)
@@ -48,6 +51,10 @@ class Site:
 
     def list_hosts(self, role: str) -> list[Host]:
         return [host for host in self.hosts.values() if host.role == role]
+
+    def get_referrer(self, role: str) -> Host:
+        """A host that was read, if possible with this role: the names of the next tier are meant as it sees them."""
+        return next((host for host in (*self.list_hosts(role), *self.hosts.values()) if host.machine), THIS_MACHINE)
 
     def forget(self, hosts: Sequence[Host]) -> None:
         for host in hosts:
@@ -97,17 +104,18 @@ class Site:
             for address in addresses
         }
 
-    async def add_given_host(self, destination: str, role: str, *, asks: bool) -> Host:
-        """Log in as `ssh` does with this argument. Raises UsageError if it is no host name."""
+    async def add_given_host(self, destination: str, name: str = "", *, asks: bool) -> Host:
+        """Log in to a load balancer as `ssh` does with this argument. Raises UsageError if it is no host name."""
         if not DESTINATION_PATTERN.fullmatch(destination):
             raise UsageError("Expected a host as for `ssh`: [USER@]HOST[:PORT], without a password or a path")
-        async with self.open_shells() as shells:
+        async with Site(passwords=None).open_shells() as shells:  # there, no node's name can hide that of the host
             try:
                 address = (await shells.route(destination)).address
             except ShellError as error:
                 raise UsageError(str(error)) from None
-            name = self._choose_name(_shorten(_get_host_part(destination)), role)
-            host = await try_login(shells, Host(name=name, address=address, role=role), destination)
+        name = name or self._choose_name(_shorten(_get_host_part(destination)), "balancer")
+        async with self.open_shells() as shells:
+            host = await try_login(shells, Host(name=name, address=address, role="balancer"), destination)
             [host] = await self._complete(shells, [host], asks=asks)
         return host
 
@@ -115,15 +123,17 @@ class Site:
         """Log in to the hosts that `referrer` has named. Their addresses must be plain hosts."""
         names_by_address = await self.look_up(referrer, [server.address for server in servers])
         known = [referrer, *self.hosts.values()]
-        user_prefix = "".join(next(iter(self.hosts.values())).destination.rpartition("@")[:2])
+        user_prefix = "".join(next(iter(self.hosts.values()), referrer).destination.rpartition("@")[:2])
         slots = asyncio.Semaphore(MAX_PARALLEL_LOGINS)
 
         async def log_in(host: Host) -> Host:
-            for other in known:
+            host = replace(host, is_local=referrer is THIS_MACHINE and is_loopback(host.address))
+            for other in () if host.is_local else known:
                 if other.machine and (host.ips & other.machine.ips or any(map(is_loopback, host.ips))):
                     return replace(host, destination=other.destination, machine=other.machine)
             names = names_by_address[host.address]
-            destinations = [*self.reader.list_aliases(names), *(user_prefix + name for name in (host.name, *names))]
+            plain_names = filter(is_plain_host, (host.name, *names))
+            destinations = [*self.reader.list_aliases(names), *(user_prefix + name for name in plain_names)]
             async with slots:
                 return await find_login(shells, host, list(dict.fromkeys(destinations)), referrer)
 
@@ -157,7 +167,8 @@ class Site:
         resolved = [_shorten(name) for name in names if not is_ip(name) and not name.startswith("localhost")]
         name = next(filter(NAME_PATTERN.fullmatch, (*chosen, *self.reader.list_aliases(names), *resolved)), names[0])
         ips = frozenset(filter(is_ip, names))
-        host = Host(name=self._choose_name(name, role), address=server.address, role=role, port=server.port, ips=ips)
+        name = server.name if self.keeps_names else self._choose_name(name, role)
+        host = Host(name=name, address=server.address, role=role, port=server.port, ips=ips)
         self.hosts[host.name] = host
         return host
 
@@ -177,7 +188,7 @@ class Site:
     def _record(self, host: Host) -> Host:
         """A node that has only an IP address gets the name of its machine."""
         self.hosts.pop(host.name, None)
-        is_name_needed = _get_host_part(host.destination) == host.name != host.address
+        is_name_needed = self.keeps_names or _get_host_part(host.destination) == host.name != host.address
         is_unnamed = is_ip(host.name.partition("-")[0]) or host.name.startswith("localhost")
         if is_unnamed and not is_name_needed and host.machine and NAME_PATTERN.fullmatch(host.machine.hostname):
             host = replace(host, name=self._choose_name(_shorten(host.machine.hostname), host.role))

@@ -4,16 +4,17 @@ from collections.abc import Iterator
 
 from console.cli.common.echo import echo
 from console.cli.setup.dialogue import say
-from console.cli.setup.survey.host import Host
 from console.cli.setup.survey.site import Site
 from console.cluster.identity.address import join_address
+from console.cluster.layout import NodeLine
 from console.cluster.text import inflect, join_names
 from console.config.init_template import InitTemplate
+from console.ports.protocols.written import Inventory
 
 
 def print_summary(site: Site, template: InitTemplate) -> None:
     backends = template.servers_by_backend
-    set_name = template.replica_set[1].name if template.replica_set else "(not found)"
+    set_name = template.replica_set[1].name if template.replica_set else ""
     tiers = {
         "balancer": ("Load balancers", _describe_addresses(site, template)),
         "app": (
@@ -22,24 +23,33 @@ def print_summary(site: Site, template: InitTemplate) -> None:
         ),
         "member": (f"Replica set {set_name}", _describe_logins(template)),
     }
-    width = max(map(len, site.hosts))
+    local = (name for name, *_ in template.balancers if name not in template.balancer_hosts)
+    nodes = [*(NodeLine(name=name, address="this machine", roles=("balancer",)) for name in local), *template.nodes]
+    width = max((len(node.name) for node in nodes), default=0)
     echo(err=True)
     say(f"Cluster {template.name} ({template.environment})")
     for role, (title, facts) in tiers.items():
+        tier = [node for node in nodes if role in node.roles]
+        if not tier:
+            continue
         say(title)
-        for host in site.list_hosts(role):
-            say("; ".join(_describe_node(site, template, host)), f"  {host.name:<{width}}  ")
+        for node in tier:
+            say("; ".join(_describe_node(site, template, node)) or node.address, f"  {node.name:<{width}}  ")
         for fact in (*site.facts[role], *facts):
             say(fact, "  - ")
     if template.shell_settings.get("tunnel"):
         say("Only SSH reaches the servers from here, so all connections will use it.")
-    for note in dict.fromkeys((*site.notes, *template.problems)):
+    for note in dict.fromkeys((*site.notes, *template.notes)):
         say(note, "to do: ")
 
 
 def print_tips(template: InitTemplate) -> None:
     """What is useful later, and not needed for the first look."""
-    if template.replica_set and template.logins.keys() == {"monitor"}:
+    if (
+        template.replica_set
+        and "operator" not in template.logins
+        and (template.logins or template.replica_set[1].username)
+    ):
         say("changes of the replica set need a user in [replica_set.operator]", "tip: ")
     if not template.failure_domains:
         say("set `domain` of each node there, to see what the loss of a rack costs", "tip: ")
@@ -48,14 +58,16 @@ def print_tips(template: InitTemplate) -> None:
     say("for a team, `watchkeeper config roles` prints smaller permissions", "tip: ")
 
 
-def _describe_node(site: Site, template: InitTemplate, host: Host) -> Iterator[str]:
-    found = template.inventories[host.name]
-    if (address := join_address(host.address, host.port)) != host.name:
+def _describe_node(site: Site, template: InitTemplate, node: NodeLine) -> Iterator[str]:
+    found = template.inventories.get(node.name, Inventory())
+    if (address := join_address(node.address, node.port)) != node.name:
         yield address
-    if not host.machine:
+    if domain := template.failure_domains.get(node.name):
+        yield f"domain {domain}"
+    if node.name in site.hosts and not site.hosts[node.name].machine:
         yield "NOT READ"
     for name, plugin, config in template.balancers:
-        if name == host.name:
+        if name == node.name:
             yield f"{plugin} with {join_names(config.paths)}"
             yield site.sources[name]
             return
@@ -85,9 +97,10 @@ def _describe_health_check(template: InitTemplate) -> Iterator[str]:
         return
     source = "" if template.health_token or template.health_path else ", from the load balancer"
     yield f"health check {str(check.get('scheme', 'http')).upper()} {check['path']}{source}"
-    pinned = (table.get("certificate_sha256") for table in template.health_tables)
-    for fingerprint in next((each for each in pinned if isinstance(each, list)), []):
-        yield f"pinned certificate, as no known authority confirms it: {fingerprint}"
+    for fingerprint, reason in template.pin_reasons.items():
+        yield f"pinned certificate, as it cannot be verified ({reason}): SHA-256 {fingerprint}"
+    if template.pin_reasons:
+        yield "to compare a pin on its server: openssl x509 -noout -fingerprint -sha256 -in FILE"
 
 
 def _describe_logins(template: InitTemplate) -> Iterator[str]:

@@ -8,6 +8,7 @@ import pytest
 from tests.documents import list_shell_lines
 from tests.live.hosts.site import bastion
 from tests.live.hosts.site.administrator import (
+    DATABASE_PASSWORD,
     LOGIN_ANSWERS,
     SUDO_PASSWORD,
     Dialogue,
@@ -24,6 +25,7 @@ pytestmark = [pytest.mark.hosts, pytest.mark.timeout(900)]
 
 GUIDE = list(list_shell_lines(CHECKOUT / "docs/tutorial/passwork.md"))
 ANSWERS = (("Other load balancers", "lb2"), *LOGIN_ANSWERS, ("Is this right", ""))
+PASSWORDS = {"sudo password": SUDO_PASSWORD, "MongoDB password": DATABASE_PASSWORD}
 COMPLETE_DASHBOARD = r"(?s)HEALTHY +requests ok.*writes ok.*2 of 2 up.*◆ IP.*2 of 2 serving.*3 of 3 votes"
 MAX_TIME_TO_DASHBOARD_S = 60
 NGINX_CONFIG = f"""\
@@ -81,7 +83,7 @@ def run_main_actions(site: Site, alice: Operator, variant: str) -> int:
     def run(action: str) -> None:
         line = find_line(f"run {action}")
         line = line.replace("run drain", "run maint") if variant == "nginx" else line
-        type_line(alice, line, {"sudo password": SUDO_PASSWORD})
+        type_line(alice, line, PASSWORDS)
 
     with site.make_clients() as clients:
         run("drain")
@@ -121,8 +123,9 @@ def test_one_command_and_four_answers_lead_to_the_dashboard(
     assert not changes, "\n".join(map(str, sorted(changes)))
     assert f"probe https://{site.virtual_address}:443/, tested" in dialogue
     assert "s3cret" not in dialogue
-    alice.run_script(f"! grep -rsF -e {SUDO_PASSWORD} -e {site.layout.secret('app.password')} .config .local/state")
-    type_line(alice, "watchkeeper config test", {"sudo password": SUDO_PASSWORD})
+    for password in (*PASSWORDS.values(), site.layout.secret("app.password")):
+        alice.run_script(f"! grep -rsF -e {password} .config .local/state")
+    type_line(alice, "watchkeeper config test", PASSWORDS)
     if variant != "containers":
         assert "to do" not in dialogue
         record_property("requests", run_main_actions(site, alice, variant))

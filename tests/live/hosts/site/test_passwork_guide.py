@@ -24,14 +24,15 @@ DATABASE_BACKEND = "listen database\n    mode tcp\n    bind :27017\n" + "".join(
     f"    server {host.name} {host.name}:27017 check\n" for host in MEMBERS
 )
 EXPECTED_NOTES = {
-    "packages": ["left out the backend database", "grant the permissions"],
+    "packages": ["grant the permissions", "left out the backend database", "MongoDB refused"],
     "containers": [
+        "grant the permissions",
         "left out the backend database",
         "certificates of servers",
         "app2: `size` is left out",
         "the probe https",
+        "MongoDB refused",
         "no probe is active",
-        "grant the permissions",
     ],
 }
 
@@ -61,17 +62,12 @@ def operators(site: Site) -> Iterator[list[Operator]]:
 async def set_up(site: Site, variant: str, alice: Operator, bob: Operator) -> None:
     monitor, operator, token = map(site.layout.secret, ("monitor.password", "operator.password", "health.token"))
     site.lab.run("bastion", "install", "-d", "-g", GROUP, "-m", "2775", "/etc/watchkeeper/clusters")
-    answers = {
-        "public URL|Test writes|Use these settings|MongoDB user|Pin these|Test all connections": "",
-        "password of watchkeeper ": monitor,
-        "password of watchkeeper-operator ": operator,
-        "token of the health check": token,
-        "failure domain of (lb|app|db)1": "rack-a",
-        "failure domain of (lb|app|db)2": "rack-b",
-        "failure domain of db3": "rack-c",
-    }
+    for name in ("monitor.password", "operator.password", "health.token"):
+        alice.write(name, site.layout.secret(name))
+        bob.run_script(f"rm -f {name}")
+    domains = "--domain=lb1,app1,db1=rack-a --domain=lb2,app2,db2=rack-b --domain=db3=rack-c"
     line = find_line(CONNECTION_GUIDE, "watchkeeper init --name").replace("mongodb://db1/", f"'{SEED_URI}'")
-    init = type_line(alice, f"{line} --out {SITE_FILE}", answers)
+    init = type_line(alice, f"{line} {domains} --health-token health.token --out {SITE_FILE}")
     notes = re.findall("^to do: (.*)", init.output, re.M)
     assert len(notes) == len(EXPECTED_NOTES[variant])
     assert all(map(str.startswith, notes, EXPECTED_NOTES[variant]))

@@ -54,7 +54,7 @@ def connect_cluster(site: Site, operator: Operator, access: str) -> None:
     with Dialogue(operator, "watchkeeper init lb1") as terminal:
         if access == SUDO_WITH_PASSWORD:
             terminal.answer(("sudo password", SUDO_PASSWORD))
-        terminal.answer(("Other load balancers", "lb2"), *LOGIN_ANSWERS, ("Is this right", ""))
+        terminal.answer(("Other load balancers", "lb2"), *LOGIN_ANSWERS, ("Is this right", "file"))
         terminal.wait_for("HEALTHY")
 
 

@@ -1,11 +1,12 @@
-"""Asks for the sudo password before a cluster is opened, so that no read or change waits for the operator."""
+"""Asks for passwords before a cluster is opened, so that no read or change waits for the operator."""
 
 import signal
 import sys
 import threading
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
+from pathlib import Path
 
 import click
 
@@ -13,7 +14,7 @@ from console.cli.common.echo import echo
 from console.cli.common.settings import get_settings
 from console.cluster.identity.shell_names import strip_jump_hosts
 from console.cluster.text import clean
-from console.config.clusterfile import ClusterFile
+from console.config.clusterfile import ClusterFile, ClusterFileError
 from console.instances.plugin_instances import PluginFactory
 from console.instances.sudo_password import list_hosts_with_password
 from console.ports.protocols import ShellError, Shells, UsesSudoPassword
@@ -26,15 +27,32 @@ MAX_ATTEMPTS = 2
 """Many sites lock an account after three failures."""
 
 
-def prepare_sudo(file: ClusterFile) -> None:
-    """As `ask_for_sudo_password`, outside of an event loop."""
-    if _should_ask(file):
-        run_in_new_loop(ask_for_sudo_password(file))
+def ask_for_secrets(file: ClusterFile) -> None:
+    """Ask once in this process for each secret that is not stored, if there is a terminal. Raises click.Abort."""
+    for question in file.unanswered_questions if _can_ask() else ():
+        with _allow_interrupt():
+            answer = click.prompt(clean(f"{question} for {file.table.name} (not stored)"), hide_input=True, err=True)
+        file.typed_secrets[question] = Secret(answer)
 
 
-async def ask_for_sudo_password(file: ClusterFile) -> None:
-    """Ask once in this process, if the file says so and there is a terminal. Raises click.Abort or ClusterFileError."""
-    if not _should_ask(file):
+def ask_for_fleet_secrets(paths: Iterable[Path]) -> None:
+    """As `ask_for_secrets`, for each of these cluster files."""
+    for path in paths:
+        with suppress(ClusterFileError):  # its row in the fleet reports it
+            ask_for_secrets(ClusterFile.read(path, get_settings().plugins))
+
+
+def prepare_passwords(file: ClusterFile) -> None:
+    """As `ask_for_passwords`, outside of an event loop."""
+    ask_for_secrets(file)
+    if _should_ask_for_sudo(file):
+        run_in_new_loop(ask_for_passwords(file))
+
+
+async def ask_for_passwords(file: ClusterFile) -> None:
+    """As `ask_for_secrets`, then for the sudo password if the file says so. Raises click.Abort or ClusterFileError."""
+    ask_for_secrets(file)
+    if not _should_ask_for_sudo(file):
         return
     Resolver.install()
     passwords = SudoPasswords()
@@ -75,7 +93,7 @@ def read_password(place: str) -> Secret | None:
     return Secret(answer) if answer else None
 
 
-def _should_ask(file: ClusterFile) -> bool:
+def _should_ask_for_sudo(file: ClusterFile) -> bool:
     return file.asks_sudo_password and get_sudo_passwords(file.path) is None and _can_ask()
 
 

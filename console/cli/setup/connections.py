@@ -1,111 +1,56 @@
-"""Completes a first cluster file with what is found over SSH."""
+"""Tests certificates and probes over the connections that the cluster file would have."""
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from tempfile import NamedTemporaryFile
-from typing import Any
 from urllib.parse import urlsplit
 
-import msgspec
-
 from console.cli.common.settings import get_settings
-from console.cli.setup.backends import leave_out_other_backends
 from console.cli.setup.certificates import CertificateTester
-from console.cli.setup.hosts import HostInventoryReader
 from console.cluster.identity.address import join_address
 from console.config.init_template import LOOPBACK_HOSTS, WILDCARD_HOSTS, InitTemplate, get_check_address
 from console.ports.plugins import Context
 from console.ports.protocols import ProbePort, Shells
-from console.ports.protocols.written import ReadsReplicaSetThroughTunnel
 from console.system.resolver import open_connection
 from console.system.tasks import run_together
 
 CONNECT_TIMEOUT_S = 2.0
 TUNNEL_TIMEOUT_S = 10.0
 REDIRECT_STATUSES = range(300, 400)
-MAX_SERVERS_PROBED_FOR_TUNNEL = 3
 
 
-async def discover_cluster(template: InitTemplate, *, asks: bool) -> InitTemplate:
-    """The template with its members, the inventory of each host, the tunnel if it is needed, and virtual addresses."""
-    template = await _read_hosts(await _find_members(template), asks=asks)
-    if (narrowed := leave_out_other_backends(template)) is not template:
-        template = await _read_hosts(narrowed, asks=False)  # the remaining nodes may have other names
-    if "tunnel" not in template.shell_settings and await _needs_tunnel(template):
-        template = _with_tunnel(template)
-    return await add_probes(template)
-
-
-async def add_tls_settings(template: InitTemplate) -> tuple[InitTemplate, list[str]]:
-    """The template with what each health check over HTTP needs for TLS, and a line about each certificate."""
+async def add_tls_settings(template: InitTemplate) -> InitTemplate:
+    """The template with what each health check over HTTP needs for TLS."""
     tables = zip(template.machines, template.health_tables, strict=True)
     servers = {get_check_address(machine.server): machine.server for machine, table in tables if "path" in table}
     async with open_shells(template) as context:
         tester = CertificateTester(template.authorities, template.ca_file, context.tunnel)
         results = await run_together(*(tester.test(*key, server.check.host) for key, server in servers.items()))
     tested = {key: result for key, result in zip(servers, results, strict=True) if result}
+    pins = {result.fingerprint: result.problem for result in tested.values() if result.fingerprint}
     # With one list for all servers, they share one table, and can exchange their certificates.
-    pinned = sorted({result.fingerprint for result in tested.values() if result.fingerprint})
+    pinned = sorted(pins)
     settings = {
         key: {"scheme": "https", **result.settings, **({"certificate_sha256": pinned} if result.fingerprint else {})}
         for key, result in tested.items()
     }
-    lines = [f"{join_address(*key)} uses TLS: {result.description}" for key, result in tested.items()]
-    return replace(template, tls_settings=settings), lines
-
-
-async def _read_hosts(template: InitTemplate, *, asks: bool) -> InitTemplate:
-    async with open_shells(template) as context:
-        assert context.shells is not None
-        programs = {name: plugin for name, plugin, _ in template.balancers}
-        names = {name: host.ssh_destination for name, host in template.balancer_hosts.items()}
-        inventories = await HostInventoryReader(context.shells, names, programs).read(template.nodes, asks=asks)
-    return replace(template, inventories=inventories)
-
-
-def _with_tunnel(template: InitTemplate) -> InitTemplate:
-    return replace(template, shell_settings={**template.shell_settings, "tunnel": True})
+    return replace(template, tls_settings=settings, pin_reasons=pins)
 
 
 @asynccontextmanager
-async def open_shells(template: InitTemplate, **settings: Any) -> AsyncIterator[Context]:
+async def open_shells(template: InitTemplate) -> AsyncIterator[Context]:
     """The shells that the cluster file would have."""
     provider = get_settings().plugins.load(template.shell_plugin, "shell")
     nodes = template.nodes
     hosts = {node.name: name for node in nodes if (name := template.node_settings[node.name].get("ssh", node.name))}
     context = Context(name="shell", nodes={node.name: node.address for node in nodes}, lines=nodes, hosts=hosts)
-    shells: Shells = provider(provider.Settings(**{**template.shell_settings, **settings}), context)
+    shells: Shells = provider(provider.Settings(**template.shell_settings), context)
     try:
         yield replace(context, shells=shells)
     finally:
         await shells.close()
-
-
-async def _find_members(template: InitTemplate) -> InitTemplate:
-    """If no member has answered directly, ask through the member's host, or through that of a load balancer."""
-    if template.replica_set is None or template.replica_set[1].answered:
-        return template
-    plugin, direct = template.replica_set
-    reader: type[ReadsReplicaSetThroughTunnel] = get_settings().plugins.load(plugin, "address")
-    for route in (True, *(host.ssh_destination for host in template.balancer_hosts.values())):
-        async with open_shells(template, tunnel=route) as context:
-            found = await reader.read_through_tunnel(direct.uri, context.tunnel)
-        if found.answered:
-            found = msgspec.structs.replace(found, username=direct.username)
-            return _with_tunnel(replace(template, replica_set=(plugin, found)))
-    return template
-
-
-async def _needs_tunnel(template: InitTemplate) -> bool:
-    """Whether an application server answers only through SSH."""
-    async with open_shells(template, tunnel=True) as context:
-        for server in template.servers[:MAX_SERVERS_PROBED_FOR_TUNNEL]:
-            address = get_check_address(server)
-            if not await can_connect(*address, Context(name="direct")) and await can_connect(*address, context):
-                return True
-    return False
 
 
 async def can_connect(host: str, port: int, context: Context) -> bool:
@@ -125,7 +70,7 @@ async def add_probes(template: InitTemplate, public_name: str = "", *, tries_bal
     """
     tables: dict[str, Mapping[str, str]] = {}
     for name, _, balancer in template.balancers:
-        is_own = tries_balancers and not template.virtual_addresses
+        is_own = tries_balancers and name in template.balancer_hosts and not template.virtual_addresses
         for frontend in balancer.frontends:
             addresses = template.virtual_addresses
             if is_own:
