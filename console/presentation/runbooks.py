@@ -5,12 +5,22 @@ from collections.abc import Iterable, Mapping, Sequence
 from console.change.journal.stage_numbers import format_stage_number, get_rolled_back_key
 from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
-from console.change.runbook.dry_run import DryRunStage
-from console.change.runbook.format import PLACEHOLDER_PATTERN, TARGET_PARAMETER, StageTable, fill_placeholders
+from console.change.runbook.dry_run import DryRunStage, predict_machines
+from console.change.runbook.format import (
+    NODES_PARAMETER,
+    PLACEHOLDER_PATTERN,
+    TARGET_PARAMETER,
+    StageTable,
+    fill_placeholders,
+)
+from console.change.runbook.machines import MACHINE_SELECTOR, ROLE_BY_SELECTOR
 from console.change.runbook.operator import RunbookEvent, StageTask
 from console.change.runbook.progress import RunbookProgress
-from console.change.runbook.selectors import ALL_NODES_KEYWORD, NO_NODES_KEYWORD
+from console.change.runbook.selectors import ALL_NODES_KEYWORD
 from console.change.runbook.stage_keys import list_stages
+from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.machines import describe_node
+from console.cluster.text import join_names
 from console.presentation.plans import present_result
 from console.presentation.rows import Row, Status, StatusLevel, make_note_row
 
@@ -37,6 +47,8 @@ CLAUSE_BY_CONDITION = {
     "nothing critical": "there are no critical findings",
 }
 """The names of the other conditions are clauses already."""
+MACHINE_WORDS = {TARGET_PARAMETER: "the machine", NODES_PARAMETER: "server, load balancer and member"}
+"""For the stages of an `each machine`, while they are shown for all machines together."""
 
 
 def present_purpose(runbook: Runbook) -> list[Row]:
@@ -48,6 +60,14 @@ def present_limits(runbook: Runbook) -> list[Row]:
     table = runbook.table
     limits = {"use when": table.use_when, "not when": table.not_when, "will not": table.will_not}
     return [Row(label, text) for label, texts in limits.items() for text in texts]
+
+
+def present_machines(runbook: Runbook, values: Mapping[str, ParameterValue], snapshot: Snapshot) -> list[Row]:
+    """Each machine of a new run with all its roles, because the operator may have named only one of them."""
+    return [
+        Row(machine, join_names(describe_node(node) for node in snapshot.nodes if node.name in names))
+        for machine, names in predict_machines(runbook, values, snapshot).items()
+    ]
 
 
 def describe_stage(stage: StageTable) -> str:
@@ -90,15 +110,17 @@ def present_stages(
     rows = []
     for position, stage in enumerate(stages, 1):
         number = f"{prefix}{position}"
-        chosen = fill_placeholders(stage.only, values)
-        if chosen == NO_NODES_KEYWORD:
+        if stage.is_switched_off(values):
             continue
+        is_by_machine = stage.each == MACHINE_SELECTOR
+        chosen = "" if is_by_machine else fill_placeholders(stage.only, values)  # `present_machines` lists these
         is_limited = chosen not in ("", ALL_NODES_KEYWORD) and not PLACEHOLDER_PATTERN.search(chosen)
         only = f", only {chosen}" if is_limited else ""
         details = [make_note_row(_fill_in(stage.says, values))] if stage.says else []
         details += results.get(number, ())
         if not any(row.status == DRY_RUN_STATUS["left out"] for row in details):
-            details += present_stages(stage.stages, {**values, TARGET_PARAMETER: "the node"}, results, f"{number}.")
+            words = MACHINE_WORDS if is_by_machine else {TARGET_PARAMETER: "the node"}
+            details += present_stages(stage.stages, {**words, **values}, results, f"{number}.")
         rows.append(Row(number, _fill_in(_describe_with_name(stage, values) + only, values), details=details))
     return rows
 
@@ -108,6 +130,8 @@ def _describe_with_name(stage: StageTable, values: Mapping[str, ParameterValue])
     description = describe_stage(stage)
     if stage.kind in ("action", "check", "wait") and stage.name.lower().removesuffix(" again") in description.lower():
         return description
+    if stage.on in ROLE_BY_SELECTOR and stage.name.startswith(stage.action):
+        return stage.name
     if not stage.action:
         return f"{stage.name}: {description}"
     is_target_known = not PLACEHOLDER_PATTERN.search(fill_placeholders(stage.on, values))
@@ -132,6 +156,8 @@ def group_dry_run_results(stages: Iterable[DryRunStage]) -> dict[str, list[Row]]
     for stage in stages:
         row = _present_dry_stage(stage)
         if stage.status == "asked" and "/" in stage.key:
-            row = row._replace(value="for each node")  # the question is in the row above
+            row = row._replace(
+                value="for each machine" if stage.is_for_machine else "for each node"
+            )  # the question is in the row above
         results.setdefault(format_stage_number(stage.key), {})[row] = None
     return {number: list(rows) for number, rows in results.items()}

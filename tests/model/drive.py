@@ -5,6 +5,7 @@ import random
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
+from tests.model.machine_patch import check_patch
 from tests.model.pictures import picture
 from tests.model.questions import QUESTIONS, Tally
 from tests.model.repair import check_repair
@@ -27,6 +28,8 @@ def examine(states: Iterable[State]) -> Tallies:
             for number, name in [generator.choice(targets)] if generator and targets else targets:
                 question.ask(state, snapshot, number, name, tallies[question.name])
         check_repair(state, tallies["repair"])
+        if any(server.machine for server in state.servers):
+            check_patch(state, tallies["rolling-patch"])
     return tallies
 
 

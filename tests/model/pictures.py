@@ -104,13 +104,16 @@ def picture(state: State) -> Snapshot:
 
 def _add_machines(nodes: tuple[Node, ...], state: State) -> tuple[Node, ...]:
     """A load balancer gets a node only if it shares a machine."""
-    balancers = {f"lb{number + 1}": b.machine for number, b in enumerate(state.balancers) if b.machine}
+    balancers = {f"lb{number + 1}": b for number, b in enumerate(state.balancers) if b.machine}
     machines = {
         **{member_name(number): member.machine for number, member in enumerate(state.members)},
         **{server_name(number): server.machine for number, server in enumerate(state.servers)},
-        **balancers,
+        **{name: balancer.machine for name, balancer in balancers.items()},
     }
-    nodes += tuple(_node(name, "balancer", ServiceState.RUNNING, USUAL_CPUS) for name in balancers)
+    nodes += tuple(
+        _node(name, "balancer", ServiceState.RUNNING if b.up else ServiceState.STOPPED, USUAL_CPUS)
+        for name, b in balancers.items()
+    )
     return tuple(replace(node, machine=machines[node.name]) if machines.get(node.name) else node for node in nodes)
 
 
@@ -296,6 +299,10 @@ def _balancer(number: int, b: B) -> Balancer:
 def _failover(name: str, b: B) -> FailoverStatus:
     if b.silent:
         return FailoverStatus(node=name, state=ServiceState.UNKNOWN, addresses=(VIRTUAL_ADDRESS,), reason="no answer")
+    if b.vrrp == "off":
+        return FailoverStatus(
+            node=name, state=ServiceState.STOPPED, starts_at_boot=False, addresses=(VIRTUAL_ADDRESS,), age_s=NOW_S
+        )
     return FailoverStatus(
         node=name,
         state=ServiceState.RUNNING,

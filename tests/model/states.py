@@ -113,7 +113,7 @@ class B(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=T
     """If it is not up: does not answer, instead of refusing connections."""
     off: bool = False
     """If it is silent: it has no power. Otherwise it works, and only the console cannot reach it."""
-    vrrp: Literal["", "holder", "standby"] = ""
+    vrrp: Literal["", "holder", "standby", "off"] = ""
     """Empty: clients use its own address."""
     lately: bool = True
     writable: bool | None = True

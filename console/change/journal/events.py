@@ -303,6 +303,8 @@ class StageEvent(RunbookJournalEvent):
 
 class TargetsChosen(StageEvent, tag="runbook.targets"):
     targets: tuple[str, ...] = ()
+    nodes: dict[str, tuple[str, ...]] | None = None
+    """If the targets are machines: the nodes of each."""
 
 
 class StageReached(StageEvent, tag="runbook.reached"):

@@ -14,9 +14,11 @@ from console.change.actions.members.configuration import check_primary
 from console.change.actions.pools.checks import check_health
 from console.change.model.plan import Check
 from console.change.runbook.cluster_state import STALE_STATE, list_stale_nodes
+from console.change.runbook.machines import check_no_takeover, check_out_of_service
 from console.cluster.fault_tolerance.candidates import MAX_CAUGHT_UP_LAG_S
 from console.cluster.fault_tolerance.redundancy import count_serving_servers, measure_quorum
-from console.cluster.snapshot import Health, Severity, Snapshot, SuccessState
+from console.cluster.snapshot import Health, Node, Severity, Snapshot, SuccessState
+from console.cluster.snapshot.machines import find_machine
 from console.cluster.text import join_names
 from console.values.freshness import MAX_OBSERVATION_AGE_S, is_fresh
 
@@ -112,8 +114,14 @@ def _check_balancers(snapshot: Snapshot) -> Check:
     )
 
 
+def find_host(snapshot: Snapshot, target: str) -> Node | None:
+    """The node with the newest reading of this machine, or of the machine of this node."""
+    machine = find_machine(snapshot.nodes, target)
+    return machine.latest_read_node if machine else None
+
+
 def _check_host(snapshot: Snapshot, target: str, boot_id: str) -> Check:
-    node = snapshot.find_node(target)
+    node = find_host(snapshot, target)
     if node is None or not node.has_shell:
         ok = True
         value = "not read: no shell is configured for it"
@@ -128,7 +136,7 @@ def _check_host(snapshot: Snapshot, target: str, boot_id: str) -> Check:
 
 
 def _check_rebooted(snapshot: Snapshot, target: str, boot_id: str) -> Check:
-    node = snapshot.find_node(target)
+    node = find_host(snapshot, target)
     current = node.boot_id if node else ""
     value = "yes" if current != boot_id else "no, its boot ID is unchanged"
     if not current or not boot_id:
@@ -160,6 +168,8 @@ HOST_REBOOTED_CONDITION = "the host was rebooted"
 TARGET_CONDITIONS: Mapping[str, TargetCondition] = {
     "the host answers": _check_host,
     HOST_REBOOTED_CONDITION: _check_rebooted,
+    "the machine is out of service": lambda snapshot, target, boot_id: check_out_of_service(snapshot, target),
+    "no election is pending": lambda snapshot, target, boot_id: check_no_takeover(snapshot, target),
 }
 """Conditions of the current target: only within an `each`."""
 VERSION_PARAMETER = "version"

@@ -10,7 +10,7 @@ from console.change.model.plan import PlanError
 from console.change.runbook.cluster_state import capture_state, list_stale_nodes
 from console.change.runbook.operator import Answer, Operator, RunbookEvent, RunbookSession, StageTask
 from console.change.runbook.progress import RunbookProgress
-from console.change.runbook.selectors import select_nodes
+from console.change.runbook.selectors import list_nodes_by_machine, select_nodes
 from console.cluster.snapshot import Snapshot
 from console.values.immutable import Immutable
 
@@ -49,11 +49,13 @@ class RunbookContext(Immutable):
         if self.session.sharing:
             await self.session.sharing.share_run(self.progress.id)
 
-    async def select_targets(self, key: str, selector: str, only: str = "") -> tuple[str, ...]:
+    async def select_targets(self, key: str, selector: str, only: str = "", also: str = "") -> tuple[str, ...]:
         """The targets of a selector, chosen when the stage is first reached; a resumed run keeps them."""
         if key not in self.progress.targets:
-            targets = select_nodes(await self.session.refresh(), selector, only)
-            await self.record(events.TargetsChosen(stage=key, targets=targets))
+            snapshot = await self.session.refresh()
+            targets = select_nodes(snapshot, selector, only, also)
+            nodes = list_nodes_by_machine(snapshot, selector, targets)
+            await self.record(events.TargetsChosen(stage=key, targets=targets, nodes=nodes or None))
         return self.progress.targets[key]
 
     async def record_stage_end(

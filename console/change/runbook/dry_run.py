@@ -11,10 +11,10 @@ from console.change.planning.data_wait import PlanFactory
 from console.change.planning.prediction import predict_snapshot
 from console.change.planning.registry import find_action
 from console.change.runbook.conditions import ALL_UPGRADED_CONDITION, HOST_REBOOTED_CONDITION, MEMBER_UPGRADED_CONDITION
-from console.change.runbook.format import Runbook, StageTable, fill_placeholders
+from console.change.runbook.format import Runbook, StageTable
 from console.change.runbook.operator import StageTask, expand_tasks
 from console.change.runbook.progress import RunbookProgress
-from console.change.runbook.selectors import SELECTORS, select_nodes
+from console.change.runbook.selectors import list_nodes_by_machine, select_nodes
 from console.change.runbook.stage_keys import list_stages
 from console.change.runbook.target import check_condition
 from console.cluster.fault_tolerance.candidates import find_preferred_member
@@ -39,6 +39,7 @@ class DryRunStage(Immutable, kw_only=True):
     check: Check | None = None
     remaining_changes: tuple[str, ...] = ()
     """If it would be refused: the changes of earlier stages that stay in effect when the runbook stops here."""
+    is_for_machine: bool = False
     election_count: int = 0
     leaves_takeover: bool = False
     """After it, a member has a higher priority than the Primary, and has not taken over yet."""
@@ -70,7 +71,7 @@ def validate_stage_arguments(
 ) -> None:
     """Check the names and parameters in all stages before the first change. Raises RunbookError."""
     for index, stage in enumerate(runbook.table.stages):
-        tasks = _list_tasks(str(index + 1), stage, values, snapshot, None)
+        tasks = _list_stage_tasks(str(index + 1), stage, values, snapshot, None)
         if not stage.each:
             paths = [f"$.stages[{index}]"]
         else:  # for its first target: the others have the same mistakes
@@ -82,9 +83,8 @@ def validate_stage_arguments(
 
 def _find_error(task: StageTask, snapshot: Snapshot, planner: PlanFactory) -> tuple[str, str] | None:
     """The field with an invalid name or parameter, and the error; None if an earlier stage may make a plan possible."""
-    on = task.fill_placeholders(task.stage.on)
     parameters = task.parameters
-    for target in SELECTORS[on](snapshot)[:1] if on in SELECTORS else (on,):
+    for target in task.list_action_targets(snapshot)[:1]:
         try:
             planner(snapshot, task.stage.action, target, parameters)
         except PlanError as error:
@@ -108,6 +108,19 @@ def _list_names(snapshot: Snapshot, tier: Tier) -> set[str]:
         spares = snapshot.spare_members
         return {*(member.name for member in members), *(spare.name for spare in spares)}
     return {node.name for node in snapshot.nodes}
+
+
+def predict_machines(
+    runbook: Runbook, values: Mapping[str, ParameterValue], snapshot: Snapshot
+) -> dict[str, tuple[str, ...]]:
+    """The machines on which a new run would work, in its order, with their nodes."""
+    return {task.target: task.machine_nodes for task in list_tasks(runbook, values, snapshot) if task.machine_nodes}
+
+
+def list_tasks(runbook: Runbook, values: Mapping[str, ParameterValue], snapshot: Snapshot) -> Iterator[StageTask]:
+    """The tasks of a new run, if all its targets were chosen now."""
+    for number, stage in list_stages(runbook, values):
+        yield from _list_stage_tasks(str(number), stage, values, snapshot, None)
 
 
 def count_elections(stages: Iterable[DryRunStage]) -> int:
@@ -162,7 +175,7 @@ def _predict_stages(
     current = snapshot
     done = list[Plan]()
     for number, stage in list_stages(runbook, values):
-        tasks = list(_list_tasks(str(number), stage, values, current, progress))
+        tasks = list(_list_stage_tasks(str(number), stage, values, current, progress))
         if not tasks:
             yield DryRunStage(key=str(number), title=stage.name, status="left out", message="no targets")
         for task in tasks:
@@ -176,7 +189,7 @@ def _predict_stages(
                     yield replace(result, remaining_changes=_list_remaining(done, snapshot, current))
                     reached = False
                     continue
-                yield result
+                yield replace(result, is_for_machine=bool(task.machine_nodes))
                 done += [result.plan] if result.status == "ok" and result.plan else []
                 current = after
 
@@ -195,7 +208,7 @@ def _get_state(snapshot: Snapshot, name: str) -> object:
     return entries, votes, node.size if node else None
 
 
-def _list_tasks(
+def _list_stage_tasks(
     key: str,
     stage: StageTable,
     values: Mapping[str, ParameterValue],
@@ -205,10 +218,11 @@ def _list_tasks(
     if not stage.each:
         yield StageTask(key=key, stage=stage, values=values)
         return
-    targets = progress.targets.get(key) if progress else None
-    if targets is None:
-        targets = select_nodes(snapshot, stage.each, fill_placeholders(stage.only, values))
-    yield from expand_tasks(key, stage, values, targets)
+    if progress and key in progress.targets:
+        yield from expand_tasks(key, stage, values, progress.targets[key], progress.nodes_by_machine)
+        return
+    targets = select_nodes(snapshot, stage.each, *stage.fill_target_lists(values))
+    yield from expand_tasks(key, stage, values, targets, list_nodes_by_machine(snapshot, stage.each, targets))
 
 
 def _predict_task(
@@ -229,9 +243,10 @@ def _predict_task(
             status = "asked"
             message = "depends on the packages that you install"
         yield DryRunStage(key=task.key, title=task.title, status=status, message=message, check=check), snapshot
+    elif reason := task.explain_missing_role(snapshot):
+        yield DryRunStage(key=task.key, title=task.title, status="left out", message=reason), snapshot
     elif stage.action:
-        on = task.fill_placeholders(stage.on)
-        for target in SELECTORS[on](snapshot) if on in SELECTORS else (on,):
+        for target in task.list_action_targets(snapshot):
             result, snapshot = _predict_action(task, target, snapshot, planner)
             yield result, snapshot
     else:

@@ -8,9 +8,9 @@ from statistics import median
 from console.change.journal import Record, events
 from console.change.journal.run_state import list_begun_runs
 from console.change.model.action import ParameterValue
-from console.change.runbook.format import Runbook, StageTable, fill_placeholders
+from console.change.runbook.format import Runbook, StageTable
 from console.change.runbook.progress import list_runbook_runs
-from console.change.runbook.selectors import SELECTORS, select_nodes
+from console.change.runbook.selectors import LOOP_SELECTORS, SELECTORS, select_nodes
 from console.change.runbook.stage_keys import (
     StagePosition,
     find_stage_position,
@@ -119,11 +119,11 @@ def estimate_duration(
     trusted = [r for r in records if not r.corruption_reason and (not cluster or r.cluster == cluster)]
     earlier, counts = _read_stage_durations(trusted, runbook)
     if snapshot:
-        counts = {name: len(choose(snapshot)) for name, choose in SELECTORS.items()}
+        counts = {name: len(select_nodes(snapshot, name, "")) for name in LOOP_SELECTORS}
         for stage in runbook.table.stages:
             if stage.only and values:
-                only = fill_placeholders(stage.only, values)
-                counts[stage.each + stage.only] = len(select_nodes(snapshot, stage.each, only))
+                only, also = stage.fill_target_lists(values)
+                counts[stage.each + stage.only] = len(select_nodes(snapshot, stage.each, only, also))
     actions = _read_action_durations(trusted)
     defaults = {parameter.name: parameter.default or "" for parameter in runbook.table.parameters}
     stages = [stage for _, stage in list_stages(runbook, {**defaults, **(values or {})})]

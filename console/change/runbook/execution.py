@@ -27,7 +27,7 @@ from console.change.runbook.error import (
     RunStopped,
     StageError,
 )
-from console.change.runbook.format import Runbook, StageTable, fill_placeholders
+from console.change.runbook.format import Runbook, StageTable
 from console.change.runbook.held_servers import keep_servers_held
 from console.change.runbook.operator import (
     CONTINUE_CHOICE,
@@ -229,10 +229,11 @@ class RunbookRun:
         if not stage.each:
             yield StageTask(key=key, stage=stage, values=values)
             return
-        only = fill_placeholders(stage.only, values)
+        only, also = stage.fill_target_lists(values)
         if only and key not in self.progress.targets:
             await self._check_available(stage, only)
-        for task in expand_tasks(key, stage, values, await self._context.select_targets(key, stage.each, only)):
+        targets = await self._context.select_targets(key, stage.each, only, also)
+        for task in expand_tasks(key, stage, values, targets, self.progress.nodes_by_machine):
             yield task
 
     async def _check_available(self, stage: StageTable, only: str) -> None:

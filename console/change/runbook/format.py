@@ -21,15 +21,17 @@ from console.change.planning.registry import find_action
 from console.change.runbook.conditions import (
     ALL_UPGRADED_CONDITION,
     CONDITIONS,
+    HOST_REBOOTED_CONDITION,
     MEMBER_UPGRADED_CONDITION,
     TARGET_CONDITIONS,
     VERSION_CONDITIONS,
     VERSION_PARAMETER,
 )
 from console.change.runbook.error import RunbookError
+from console.change.runbook.machines import MACHINE_SELECTOR, ROLE_BY_SELECTOR
 from console.change.runbook.markdown import MARKDOWN_SUFFIX, TextSection, split_front_matter
 from console.change.runbook.parameters import ParameterTable
-from console.change.runbook.selectors import SELECTOR_BY_NODE_LIST_TYPE, SELECTORS
+from console.change.runbook.selectors import LOOP_SELECTORS, NO_NODES_KEYWORD, SELECTOR_BY_NODE_LIST_TYPE
 from console.change.runbook.toml_lines import describe_path, find_line
 from console.cluster.layout import Layout
 from console.cluster.snapshot import Snapshot
@@ -47,6 +49,7 @@ STAGE_KINDS_BY_FIELD: Mapping[str, tuple[str, ...]] = {
     "measure": ("action",),
     "stages": ("each",),
     "only": ("each",),
+    "also": ("each",),
     "approval": ("action", "question", "manual"),
     "unless": tuple(kind for kind in STAGE_KINDS if kind != "each"),
 }
@@ -55,6 +58,8 @@ PLACEHOLDER_PATTERN = re.compile(r"{([a-z_-]*)}")
 MAX_FILE_BYTES = 32 * 1024
 """Limit of a journal record: a runbook that was cut could not be resumed."""
 TARGET_PARAMETER = "target"
+NODES_PARAMETER = "nodes"
+"""Within an `each machine`: the nodes of the current machine."""
 LOOP_ONLY_NAMES = {("parameter", TARGET_PARAMETER), *(("condition", name) for name in TARGET_CONDITIONS)}
 """What exists only in the stages of an `each`."""
 
@@ -83,6 +88,8 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     each: str = ""
     only: str = ""
     """Parameter in braces with the names of the targets to include; if its value is empty, all are."""
+    also: str = ""
+    """For `each machine`: parameter in braces with load balancers whose machines are included, too."""
     stages: list["StageTable"] = msgspec.field(default_factory=list)
     unless: str = ""
     """The stage is left out if this condition holds."""
@@ -101,6 +108,15 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     def is_interactive(self) -> bool:
         """Whether the stage, or one within it, has a question or a manual task."""
         return bool(self.question or self.manual) or any(stage.is_interactive for stage in self.stages)
+
+    def is_switched_off(self, values: Mapping[str, ParameterValue]) -> bool:
+        """Whether it is an `each` for which these values choose no target."""
+        only, also = self.fill_target_lists(values)
+        return only == NO_NODES_KEYWORD and also in ("", NO_NODES_KEYWORD)
+
+    def fill_target_lists(self, values: Mapping[str, ParameterValue]) -> tuple[str, str]:
+        """The values of `only` and `also`."""
+        return fill_placeholders(self.only, values), fill_placeholders(self.also, values)
 
 
 class RehearsalTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
@@ -196,6 +212,11 @@ class Runbook:
             stage.wait not in (MEMBER_UPGRADED_CONDITION, ALL_UPGRADED_CONDITION)
             for _, stage in _walk_stages("$", self.table.stages)
         )
+
+    @property
+    def expects_reboots(self) -> bool:
+        stages = (stage for _, stage in _walk_stages("$", self.table.stages))
+        return any(HOST_REBOOTED_CONDITION in (stage.unless, stage.check, stage.wait) for stage in stages)
 
     def make_error(self, field: str, message: str) -> RunbookError:
         """An error in the field at a path such as `$.stages[1].on`, with its line."""
@@ -305,10 +326,26 @@ def _validate(table: RunbookTable) -> None:
     for name in table.rehearsal.parameters:
         _check_known("$.rehearsal.with", name, names, "parameter")
     lists = [f"{{{parameter.name}}}" for parameter in table.parameters if parameter.type in SELECTOR_BY_NODE_LIST_TYPE]
+    balancer_lists = [f"{{{parameter.name}}}" for parameter in table.parameters if parameter.type == "balancers"]
     for index, stage in enumerate(table.stages):
         _check_stage(stage, f"$.stages[{index}]", set(names))
+        if stage.each != MACHINE_SELECTOR:
+            _check_no_machine_is_needed(stage, f"$.stages[{index}]", table.parameters)
+        if stage.also:
+            _check_known(f"$.stages[{index}].also", stage.also, balancer_lists, "parameter for load balancers")
         if stage.only:
             _check_known(f"$.stages[{index}].only", stage.only, lists, "parameter for several nodes")
+
+
+def _check_no_machine_is_needed(stage: StageTable, path: str, parameters: Iterable[ParameterTable]) -> None:
+    problem = f'is allowed only with each = "{MACHINE_SELECTOR}"'
+    if stage.also:
+        raise InvalidValueError(f"{path}.also", problem)
+    if any(parameter.type == "machines" and stage.only == f"{{{parameter.name}}}" for parameter in parameters):
+        raise InvalidValueError(f"{path}.only", f"a parameter of type 'machines' {problem}")
+    for inner_path, inner in ((path, stage), *_walk_stages(path, stage.stages)):
+        if inner.on in ROLE_BY_SELECTOR:
+            raise InvalidValueError(f"{inner_path}.on", f"'{inner.on}' {problem}")
 
 
 def _check_stage(stage: StageTable, path: str, names: set[str]) -> None:
@@ -342,13 +379,14 @@ def _list_conditions(parameters: Collection[str]) -> set[str]:
 
 
 def _check_group(stage: StageTable, path: str, names: set[str]) -> None:
-    _check_known(f"{path}.each", stage.each, SELECTORS, "selector")
+    _check_known(f"{path}.each", stage.each, LOOP_SELECTORS, "selector")
     if not stage.stages:
         raise InvalidValueError(f"{path}.stages", "`each` needs at least one stage")
+    loop_names = {TARGET_PARAMETER, NODES_PARAMETER} if stage.each == MACHINE_SELECTOR else {TARGET_PARAMETER}
     for index, inner in enumerate(stage.stages):
         if inner.each:
             raise InvalidValueError(f"{path}.stages[{index}].each", "`each` cannot be nested")
-        _check_stage(inner, f"{path}.stages[{index}]", names | {TARGET_PARAMETER})
+        _check_stage(inner, f"{path}.stages[{index}]", names | loop_names)
 
 
 def _list_placeholders(text: str, names: Collection[str]) -> list[str]:

@@ -1,11 +1,16 @@
 """Finds runbooks: bundled ones, and those of the site and of the operator."""
 
+from collections.abc import Iterable
 from pathlib import Path
 
 from console.change.runbook.error import RunbookError
 from console.change.runbook.format import Runbook
+from console.cluster.layout import NodeLine
+from console.cluster.snapshot import Node
 from console.cluster.text import format_name_suggestion
-from console.config.locations import RUNBOOK_SUFFIXES, find_runbooks
+from console.config.locations import BUNDLED_RUNBOOKS_DIR, RUNBOOK_SUFFIXES, find_runbooks
+
+BY_MACHINE_DIR = BUNDLED_RUNBOOKS_DIR / "by-machine"
 
 
 def load_runbook(name: str, config_dir: Path) -> Runbook:
@@ -16,3 +21,11 @@ def load_runbook(name: str, config_dir: Path) -> Runbook:
     if name.endswith(RUNBOOK_SUFFIXES) or "/" in name:
         return Runbook.read(Path(name))
     raise RunbookError(f"no runbook '{name}'; {format_name_suggestion(name, paths)}there are: {', '.join(paths)}")
+
+
+def adapt_to_machines(runbook: Runbook, nodes: Iterable[Node | NodeLine]) -> Runbook:
+    """Where a machine has several roles, a bundled runbook that reboots hosts is replaced by its form for machines."""
+    path = BY_MACHINE_DIR / runbook.path.name
+    if runbook.path.parent == BUNDLED_RUNBOOKS_DIR and any(node.machine for node in nodes) and path.exists():
+        return Runbook.read(path)
+    return runbook

@@ -12,11 +12,15 @@ from console.change.model.events import Event
 from console.change.model.plan import Check, Plan
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.review.shown_plan import PlanningSession, ShownPlan
-from console.change.runbook.format import TARGET_PARAMETER, StageTable, fill_placeholders
+from console.change.runbook.format import NODES_PARAMETER, TARGET_PARAMETER, StageTable, fill_placeholders
+from console.change.runbook.machines import MACHINE_SELECTOR, ROLE_BY_SELECTOR, list_nodes_with_role
 from console.change.runbook.progress import RunbookProgress
+from console.change.runbook.selectors import SELECTORS, order_for_fewest_elections
 from console.change.runbook.stage_keys import format_stage_label
 from console.change.sharing.sharing import RunSharing
 from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.machines import NOUN_BY_ROLE
+from console.cluster.text import join_names
 from console.ports.protocols import LeaseStore
 from console.team.board import TeamBoard
 from console.values.immutable import Immutable
@@ -53,7 +57,14 @@ class StageTask(Immutable, kw_only=True):
     """`2`, or `3/app1/1` within an `each`; stays the same when the run is resumed."""
     stage: StageTable
     target: str = ""
+    machine_nodes: tuple[str, ...] = ()
+    """The nodes of the target, if that is a machine."""
     values: Mapping[str, ParameterValue]
+
+    @property
+    def nodes(self) -> tuple[str, ...]:
+        """The nodes that its target stands for."""
+        return self.machine_nodes or ((self.target,) if self.target else ())
 
     @property
     def is_first_for_target(self) -> bool:
@@ -73,6 +84,20 @@ class StageTask(Immutable, kw_only=True):
         """The text with names in braces replaced."""
         return fill_placeholders(template, self.values)
 
+    def list_action_targets(self, snapshot: Snapshot) -> tuple[str, ...]:
+        """What its `on` means in this state."""
+        if role := ROLE_BY_SELECTOR.get(self.stage.on):
+            return order_for_fewest_elections(snapshot, list_nodes_with_role(snapshot, self.machine_nodes, role))
+        on = self.fill_placeholders(self.stage.on)
+        return SELECTORS[on](snapshot) if on in SELECTORS else (on,)
+
+    def explain_missing_role(self, snapshot: Snapshot) -> str:
+        """Why the stage has nothing to do on its machine; empty if it has."""
+        role = ROLE_BY_SELECTOR.get(self.stage.on)
+        if role is None or self.list_action_targets(snapshot):
+            return ""
+        return f"{self.target} has no {NOUN_BY_ROLE[role]} that this stage can {self.stage.action}"
+
     @property
     def parameters(self) -> dict[str, ParameterValue]:
         """Parameters of its action, without those that an empty parameter of the runbook leaves out."""
@@ -84,13 +109,22 @@ class StageTask(Immutable, kw_only=True):
 
 
 def expand_tasks(
-    key: str, stage: StageTable, values: Mapping[str, ParameterValue], targets: Iterable[str]
+    key: str,
+    stage: StageTable,
+    values: Mapping[str, ParameterValue],
+    targets: Iterable[str],
+    nodes_by_machine: Mapping[str, tuple[str, ...]],
 ) -> Iterator[StageTask]:
     """The stages of an `each`, for one target after the other."""
     for target in targets:
         target_values = {**values, TARGET_PARAMETER: target}
+        nodes = nodes_by_machine.get(target, ()) if stage.each == MACHINE_SELECTOR else ()
+        if nodes:
+            target_values.setdefault(NODES_PARAMETER, join_names(nodes))
         for number, inner in enumerate(stage.stages, 1):
-            yield StageTask(key=f"{key}/{target}/{number}", stage=inner, target=target, values=target_values)
+            yield StageTask(
+                key=f"{key}/{target}/{number}", stage=inner, target=target, machine_nodes=nodes, values=target_values
+            )
 
 
 class RunbookEvent(Immutable, kw_only=True):
@@ -118,6 +152,8 @@ class StageQuestion(Immutable, kw_only=True):
     choices: tuple[OperatorChoice, ...] = DEFAULT_CHOICES
     target_details: tuple[str, ...] = ()
     """What to know about the target of a manual task."""
+    warning: str = ""
+    """Why the manual task would harm clients."""
     shown_plan: ShownPlan | None = None
     """Follows the plan while the question is open; None for the stored plan of an interrupted run."""
 

@@ -16,6 +16,7 @@ from console.change.runbook.selectors import (
 )
 from console.cluster.layout import Layout
 from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.machines import get_machine_name
 from console.cluster.text import format_name_suggestion
 from console.config.node_names import AmbiguousNameError, complete_node_name
 from console.values.bytesize import ByteSize
@@ -40,6 +41,12 @@ VALUE_PARSERS: Mapping[str, Callable[[ParameterValue], ParameterValue]] = {
 }
 
 NUMERIC_TYPES: Mapping[str, type] = {"integer": int, "number": float, "size": ByteSize, "duration": Duration}
+ROLE_BY_TYPE = {
+    **dict.fromkeys(("app server", "app servers", "spare app server"), "app"),
+    **dict.fromkeys(("member", "members", "secondary", "spare member"), "member"),
+    **dict.fromkeys(("balancer", "balancers"), "balancer"),
+}
+"""The name of a machine means its node with this role."""
 
 
 class ParameterError(RunbookError):
@@ -70,6 +77,7 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         "members",
         "nodes",
         "balancers",
+        "machines",
     ] = "text"
     says: str = ""
     default: str | int | float | None = None
@@ -109,8 +117,11 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         is_keyword = self.type in SELECTOR_BY_NODE_LIST_TYPE and value in (ALL_NODES_KEYWORD, NO_NODES_KEYWORD)
         if is_keyword or self.type not in {*SELECTOR_BY_PARAMETER_TYPE, *SELECTOR_BY_NODE_LIST_TYPE}:
             return value
+        role = ROLE_BY_TYPE.get(self.type, "")
         try:
-            return ",".join(dict.fromkeys(complete_node_name(layout, name) for name in split_names(str(value))))
+            return ",".join(
+                dict.fromkeys(complete_node_name(layout, name, role=role) for name in split_names(str(value)))
+            )
         except AmbiguousNameError as error:
             raise ParameterError(f"--param {self.name}", str(error)) from None
 
@@ -124,7 +135,8 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         kind = f"available {self.type.removesuffix('s')}" if is_list else self.type
         known = self.list_nodes(snapshot)
         for name in named:
-            if name not in known:
+            meant = get_machine_name(snapshot.nodes, name) if self.type == "machines" else name
+            if meant not in known:
                 hint = format_name_suggestion(name, known)
                 names = ", ".join(known) or "none"
                 raise ParameterError(f"--param {self.name}", f"no {kind} '{name}'; {hint}there are: {names}")

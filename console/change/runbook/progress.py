@@ -37,6 +37,8 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
     """Number of its first record."""
     targets: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
     """Targets of each `each` that was reached, by its key."""
+    nodes_by_machine: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
+    """The nodes of each target that is a machine."""
     stage_outcomes: dict[str, str] = msgspec.field(default_factory=dict)
     """Outcome of each stage by its key: done, skipped or left out."""
     action_run_ids: dict[tuple[str, str], str] = msgspec.field(default_factory=dict)
@@ -97,11 +99,13 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
         match event:
             case events.TargetsChosen():
                 self.targets[event.stage] = event.targets
+                self.nodes_by_machine |= event.nodes or {}
             case events.StageReached():
                 self.current_stage = event.stage
                 self.stage_outcomes.pop(event.stage, None)
                 if event.boot_id is not None:
-                    self.boot_ids[event.stage.partition("/")[2].removesuffix("/1")] = event.boot_id
+                    target = event.stage.partition("/")[2].removesuffix("/1")
+                    self.boot_ids |= dict.fromkeys((target, *self.nodes_by_machine.get(target, ())), event.boot_id)
             case events.ChangeStarted():
                 self.action_run_ids.pop((event.stage, event.target), None)  # keeps the order in which they ran
                 self.action_run_ids[event.stage, event.target] = event.run_id

@@ -3,17 +3,19 @@
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
+from console.change.actions.pools.down_balancers import drop_balancers
 from console.change.journal import Record, find_run
 from console.change.journal.stage_numbers import describe_stage_key
 from console.change.model.action import ReverseAction
 from console.change.model.plan import Plan
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.planning.registry import find_action
-from console.change.runbook.conditions import HOST_REBOOTED_CONDITION, TARGET_CONDITIONS
+from console.change.runbook.conditions import HOST_REBOOTED_CONDITION, TARGET_CONDITIONS, find_host
 from console.change.runbook.format import StageTable
+from console.change.runbook.machines import may_get_clients
 from console.change.runbook.operator import StageTask
 from console.change.runbook.progress import RunbookProgress
-from console.cluster.snapshot import ServiceState, Snapshot
+from console.cluster.snapshot import Health, ServiceState, Snapshot
 from console.values.immutable import Immutable
 
 
@@ -51,8 +53,9 @@ def explain_reverted_change(
     boot_id = progress.boot_ids.get(plan.target, "")
     check_rebooted = TARGET_CONDITIONS[HOST_REBOOTED_CONDITION]
     node = snapshot.find_node(plan.target)
+    host = find_host(snapshot, plan.target)
     # After a reboot, the service may be read before the host.
-    is_reboot_known = bool(boot_id and node and node.boot_id)
+    is_reboot_known = bool(boot_id and host and host.boot_id)
     rebooted = check_rebooted(snapshot, plan.target, boot_id).ok or (needs_data and not is_reboot_known)
     stops = [step for step in plan.steps if step.op.stopped_service and step.op.stopped_service == plan.target]
     ends_stopped = bool(plan.steps) and plan.steps[-1] in stops
@@ -60,8 +63,15 @@ def explain_reverted_change(
         return f"the service of {plan.target} is running"
     steps = [step for step in plan.steps if step not in stops]  # a reboot may start a service again
     proof = steps[-1].op.make_recheck_proof(steps[-1].proof) if steps else None
+    proof = drop_balancers(proof, _list_withdrawn_balancers(progress, snapshot), substitute=None)
     result = proof.evaluate(snapshot, since_s) if proof else None
     return "" if result is None or result.is_satisfied or (needs_data and result.is_data_missing) else result.message
+
+
+def _list_withdrawn_balancers(progress: RunbookProgress, snapshot: Snapshot) -> list[str]:
+    """The load balancers that this run has taken out. Their start restores their pools, so these do not count."""
+    changed = (balancer for balancer in snapshot.balancers if balancer.name in progress.changed_at_by_target)
+    return [b.name for b in changed if b.health is not Health.UP or not may_get_clients(snapshot, b.name)]
 
 
 def list_rollbacks(progress: RunbookProgress, records: Sequence[Record]) -> Iterator[PendingRollback]:

@@ -9,7 +9,8 @@ from console.change.model.action import Action
 from console.change.planning.registry import ACTIONS
 from console.change.runbook.conditions import CONDITIONS, TARGET_CONDITIONS, VERSION_CONDITIONS
 from console.change.runbook.format import STAGE_KINDS, STAGE_KINDS_BY_FIELD, RunbookTable
-from console.change.runbook.selectors import SELECTORS
+from console.change.runbook.machines import ROLE_BY_SELECTOR
+from console.change.runbook.selectors import LOOP_SELECTORS, SELECTORS
 from console.toml.decode import KEY_ALIASES
 
 Schema = dict[str, Any]
@@ -55,6 +56,7 @@ FIELD_DESCRIPTIONS: Mapping[str, Mapping[str, str]] = {
         "manual": "Manual task, which the operator confirms when it is done.",
         "each": "Targets for which `stages` run, one after the other; `{target}` is replaced by the current one.",
         "only": "Parameter in braces with the names of the targets to include; if its value is empty, all are.",
+        "also": "For `each machine`: parameter in braces with load balancers whose machines are included, too.",
         "stages": "Stages to run for each target.",
         "unless": "The stage is left out if this condition holds.",
         "without_lease": "Run the action even if the lease cannot be acquired.",
@@ -105,11 +107,12 @@ def _make_stage_schema(table: Schema, kinds: Iterable[str]) -> Schema:
     for field in ("question", "manual"):
         fields[field] = {**fields[field], "minLength": 1}
     fields["action"] = {**fields["action"], "enum": [action.name for action in ACTIONS]}
-    fields["on"] = {**fields["on"], "anyOf": [{"enum": sorted(SELECTORS)}, {"type": "string", "minLength": 1}]}
-    fields["each"] = {**fields["each"], "enum": sorted(SELECTORS)}
+    selectors = sorted({*SELECTORS, *(ROLE_BY_SELECTOR if within_each else ())})
+    fields["on"] = {**fields["on"], "anyOf": [{"enum": selectors}, {"type": "string", "minLength": 1}]}
+    fields["each"] = {**fields["each"], "enum": sorted(LOOP_SELECTORS)}
     fields["stages"] = {**fields["stages"], "minItems": 1, "items": {"$ref": "#/$defs/StageWithinEach"}}
     if "each" not in kinds:
-        del fields["each"], fields["only"], fields["stages"]
+        del fields["each"], fields["only"], fields["also"], fields["stages"]
     return {
         **table,
         "properties": fields,

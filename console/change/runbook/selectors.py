@@ -2,8 +2,10 @@
 
 from collections.abc import Callable, Iterable, Mapping
 
+from console.change.runbook import machines
 from console.cluster.fault_tolerance.candidates import find_preferred_member
 from console.cluster.snapshot import MemberState, Snapshot
+from console.cluster.snapshot.machines import get_machine_name
 
 ALL_NODES_KEYWORD = "all"
 NO_NODES_KEYWORD = "none"
@@ -68,6 +70,8 @@ SELECTORS: Mapping[str, Selector] = {
     "each balancer": _list_balancers,
 }
 """Arbiters and secondaries first, the Primary last."""
+LOOP_SELECTORS = (*SELECTORS, machines.MACHINE_SELECTOR)
+"""The values of `each`; a machine cannot be the target of an action."""
 
 SELECTOR_BY_PARAMETER_TYPE: Mapping[str, Selector] = {
     "app server": _list_servers,
@@ -83,6 +87,7 @@ SELECTOR_BY_NODE_LIST_TYPE: Mapping[str, Selector] = {
     "app servers": _list_servers,
     "members": _list_data_members,
     "balancers": SELECTOR_BY_PARAMETER_TYPE["balancer"],
+    "machines": lambda snapshot: tuple(sorted(machines.list_machine_names(snapshot))),
     "nodes": lambda snapshot: (*_list_servers(snapshot), *_list_members_and_arbiters(snapshot)),
 }
 """Possible nodes by type of parameter, for several names separated by commas."""
@@ -93,13 +98,36 @@ def split_names(text: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys(name.strip() for name in text.split(",") if name.strip()))
 
 
-def select_nodes(snapshot: Snapshot, selector: str, only: str) -> tuple[str, ...]:
-    """The nodes of a selector, limited to the names in `only` if it has any."""
+def select_nodes(snapshot: Snapshot, selector: str, only: str, also: str = "") -> tuple[str, ...]:
+    """The targets of a selector, limited to the names in `only` if it has any."""
     named = () if only == ALL_NODES_KEYWORD and not snapshot.find_node(only) else split_names(only)
+    if selector == machines.MACHINE_SELECTOR:
+        balancers = select_nodes(snapshot, "each balancer", also) if also else ()
+        return _select_machines(snapshot, (*(named or _list_servers_and_members(snapshot)), *balancers))
     return tuple(name for name in SELECTORS[selector](snapshot) if not named or name in named)
+
+
+def _list_servers_and_members(snapshot: Snapshot) -> tuple[str, ...]:
+    return *_list_servers(snapshot), *SELECTOR_BY_PARAMETER_TYPE["member"](snapshot)
+
+
+def _select_machines(snapshot: Snapshot, names: Iterable[str]) -> tuple[str, ...]:
+    """A server or member that the cluster file lacks comes first, so that its refusal precedes all changes."""
+    chosen = {get_machine_name(snapshot.nodes, name) for name in names}
+    unlisted = (name for name in _list_servers_and_members(snapshot) if not snapshot.find_node(name))
+    return tuple(name for name in (*unlisted, *machines.list_machine_names(snapshot)) if name in chosen)
+
+
+def list_nodes_by_machine(snapshot: Snapshot, selector: str, targets: Iterable[str]) -> dict[str, tuple[str, ...]]:
+    """Empty unless the targets of this selector are machines."""
+    if selector != machines.MACHINE_SELECTOR:
+        return {}
+    return {name: machines.list_used_nodes(snapshot, name) or (name,) for name in targets}
 
 
 def list_unavailable_nodes(snapshot: Snapshot, only: str) -> tuple[str, ...]:
     """The names in `only` that no selector finds now, for example of a member that is down."""
-    available = (*SELECTOR_BY_NODE_LIST_TYPE["nodes"](snapshot), *_list_balancers(snapshot), ALL_NODES_KEYWORD)
-    return tuple(name for name in split_names(only) if name not in available)
+    available = (*SELECTOR_BY_NODE_LIST_TYPE["nodes"](snapshot), *_list_balancers(snapshot))
+    machine_names = (name for name in machines.list_machine_names(snapshot) if not snapshot.find_node(name))
+    valid = {*available, *machine_names, ALL_NODES_KEYWORD, NO_NODES_KEYWORD}
+    return tuple(name for name in split_names(only) if name not in valid)

@@ -14,6 +14,7 @@ from console.change.planning.registry import find_action
 from console.change.review.shown_plan import ShownPlan
 from console.change.runbook.approval import request_approval
 from console.change.runbook.cluster_state import capture_state, list_outside_changes, list_service_regressions
+from console.change.runbook.conditions import find_host
 from console.change.runbook.context import RunbookContext
 from console.change.runbook.error import ClusterChangedWhileAsking, RollbackRequested, RunStopped, StageError
 from console.change.runbook.format import PLACEHOLDER_PATTERN
@@ -29,7 +30,7 @@ from console.change.runbook.outside_changes import OutsideChangeWatcher
 from console.change.runbook.progress import encode_reversal, read_change_records
 from console.change.runbook.rollback import list_changed_nodes
 from console.change.runbook.selectors import SELECTORS
-from console.change.runbook.target import check_condition, describe_target
+from console.change.runbook.target import check_condition, describe_target, warn_of_nodes_in_service
 from console.cluster.snapshot import Snapshot
 from console.system.waiting import wait_until
 from console.values.outcome import Outcome
@@ -62,16 +63,16 @@ class StageRunner:
             stage=task.key, title=task.title, is_compared=compares, cluster_state=capture_state(snapshot)
         )
         if task.is_first_for_target:
-            node = snapshot.find_node(task.target)
+            node = find_host(snapshot, task.target)
             reached = replace(reached, boot_id=node.boot_id if node else "")
         await self._context.record(reached)
         yield RunbookEvent(kind="stage", task=task, message=task.fill_placeholders(stage.says))
         for change in postponed:
             await self._context.record(events.OutsideChangeNoticed(stage=task.key, message=change))
             yield RunbookEvent(kind="changed", task=task, message=change)
-        if stage.unless and (check := check_condition(stage.unless, snapshot, task, progress)).ok:
-            await self._context.record_stage_end(task, "left out", f"{check.name}: {check.actual}")
-            yield RunbookEvent(kind="left out", task=task, message=f"{check.name}: {check.actual}")
+        if reason := self._explain_omission(task, snapshot):
+            await self._context.record_stage_end(task, "left out", reason)
+            yield RunbookEvent(kind="left out", task=task, message=reason)
             return
         message = ""
         changed = set[str]()
@@ -86,7 +87,7 @@ class StageRunner:
             yield RunbookEvent(kind="check", task=task, check=check)
         else:
             named = (str(task.values.get(name, "")) for name in PLACEHOLDER_PATTERN.findall(stage.manual))
-            changed = {task.target, *named}
+            changed = {*task.nodes, *named}
             answer = await self._ask(task, changed)
             if answer.choice == "skip":
                 yield await self._context.record_skip(task, answer)
@@ -95,6 +96,12 @@ class StageRunner:
                 yield event
         await self._context.record_stage_end(task, "done", message, changed)
         yield RunbookEvent(kind="done", task=task, message=task.title)
+
+    def _explain_omission(self, task: StageTask, snapshot: Snapshot) -> str:
+        """Why the stage is left out; empty if it is not."""
+        if task.stage.unless and (check := check_condition(task.stage.unless, snapshot, task, self._progress)).ok:
+            return f"{check.name}: {check.actual}"
+        return task.explain_missing_role(snapshot)
 
     async def _compare(self, task: StageTask) -> tuple[Snapshot, tuple[str, ...]]:
         """Read the cluster and compare it with its last state. Raises StageError if it is worse and not accepted.
@@ -105,10 +112,12 @@ class StageRunner:
         progress = self._progress
         action = find_action(task.stage.action)
         may_cure = progress.is_rolling_back or action.effect.returns_to_service or action.repairs_replica_set
+        # After a reboot, the stopped roles of a machine start by themselves, each at its own time.
+        own_nodes = progress.changed_nodes | (progress.changed_at_by_target.keys() & task.machine_nodes)
 
         def list_worse(snapshot: Snapshot) -> tuple[str, ...]:
             before = progress.last_cluster_state
-            changes = tuple(list_outside_changes(before, capture_state(snapshot), progress.changed_nodes))
+            changes = tuple(list_outside_changes(before, capture_state(snapshot), own_nodes))
             return changes if changes or may_cure else tuple(list_service_regressions(before, snapshot))
 
         if action.effect.returns_to_service and not self.state_accepted:
@@ -160,7 +169,10 @@ class StageRunner:
         text = task.fill_placeholders(task.stage.question or task.stage.manual)
         kind: Final = "question" if task.stage.question else "manual"
         facts = describe_target(self._session.snapshot, task, self._progress)
-        question = StageQuestion(kind=kind, task=task, message=text, choices=self._choices, target_details=facts)
+        warning = warn_of_nodes_in_service(self._session.snapshot, task, self._progress)
+        question = StageQuestion(
+            kind=kind, task=task, message=text, choices=self._choices, target_details=facts, warning=warning
+        )
         watch = OutsideChangeWatcher(self._context, task, own_nodes)
         answer = _raise_if_ended(task, await watch.ask_and_report_changes(question))
         if answer.choice != "skip" and (conflicts := await watch.read_conflicts()):
@@ -255,7 +267,9 @@ class StageRunner:
 
     async def _select_targets(self, task: StageTask) -> tuple[str, ...]:
         on = task.fill_placeholders(task.stage.on)
-        return await self._context.select_targets(f"{task.key}/on", on) if on in SELECTORS else (on,)
+        if on in SELECTORS:
+            return await self._context.select_targets(f"{task.key}/on", on)
+        return task.list_action_targets(self._session.snapshot)
 
     async def _make_plan(self, task: StageTask, target: str, undo_id: str) -> tuple[Plan, str]:
         """A new plan, or that of an interrupted run and the id of that run. Raises StageError."""

@@ -5,8 +5,7 @@ from typing import NamedTuple
 
 from console.change.journal.stage_numbers import format_stage_number
 from console.change.model.action import ParameterValue
-from console.change.runbook.format import Runbook, StageTable, fill_placeholders
-from console.change.runbook.selectors import NO_NODES_KEYWORD
+from console.change.runbook.format import Runbook, StageTable
 from console.cluster.text import parse_digits
 
 
@@ -23,7 +22,7 @@ class StagePosition(NamedTuple):
 def list_stages(runbook: Runbook, values: Mapping[str, ParameterValue]) -> list[tuple[int, StageTable]]:
     """The stages of a run with their numbers; one that is only for `none` is no part of it."""
     numbered = enumerate(runbook.table.stages, 1)
-    return [(number, stage) for number, stage in numbered if fill_placeholders(stage.only, values) != NO_NODES_KEYWORD]
+    return [(number, stage) for number, stage in numbered if not stage.is_switched_off(values)]
 
 
 def list_stage_positions(runbook: Runbook) -> Iterator[StagePosition]:

@@ -10,11 +10,14 @@ from console.change.runbook.conditions import (
     TARGET_CONDITIONS,
     VERSION_CONDITIONS,
     VERSION_PARAMETER,
+    find_host,
 )
+from console.change.runbook.machines import list_nodes_in_service
 from console.change.runbook.operator import StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.cluster.fault_tolerance import oplog
-from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot import Health, Snapshot
+from console.cluster.text import inflect, join_names
 from console.values.duration import format_rounded_duration
 from console.values.times import format_time
 
@@ -28,7 +31,12 @@ def check_condition(
     if condition in VERSION_CONDITIONS:
         return VERSION_CONDITIONS[condition](snapshot, task.target, str(task.values[VERSION_PARAMETER]))
     boot_id = progress.boot_ids.get(task.target, "") if progress else ""
-    return TARGET_CONDITIONS[condition](snapshot, task.target, boot_id)
+    return TARGET_CONDITIONS[condition](snapshot, _get_host_name(snapshot, task), boot_id)
+
+
+def _get_host_name(snapshot: Snapshot, task: StageTask) -> str:
+    """A new console does not know the name of a machine that only SSH can identify, while that machine is off."""
+    return next((name for name in (task.target, *task.machine_nodes) if find_host(snapshot, name)), task.target)
 
 
 def describe_target(snapshot: Snapshot, task: StageTask, progress: RunbookProgress) -> tuple[str, ...]:
@@ -36,22 +44,40 @@ def describe_target(snapshot: Snapshot, task: StageTask, progress: RunbookProgre
     return tuple(_list_facts(snapshot, task, progress)) if task.target else ()
 
 
+def warn_of_nodes_in_service(snapshot: Snapshot, task: StageTask, progress: RunbookProgress) -> str:
+    """What a reboot of a target's machine would interrupt; empty if nothing, or if the runbook expects no reboot."""
+    host = find_host(snapshot, _get_host_name(snapshot, task))
+    if host is None or not (host.machine or task.machine_nodes) or not progress.runbook.expects_reboots:
+        return ""
+    is_off = host.has_shell and host.health is not Health.UP
+    if task.stage.action or is_off or check_condition(HOST_REBOOTED_CONDITION, snapshot, task, progress).ok:
+        return ""
+    names = list(list_nodes_in_service(snapshot, host.name))
+    if not names:
+        return ""
+    return f"Still in service on {host.machine or host.name}: {join_names(names)}. A reboot now can make clients fail."
+
+
 def _list_facts(snapshot: Snapshot, task: StageTask, progress: RunbookProgress) -> Iterator[str]:
-    target = task.target
-    since = progress.changed_at_by_target.get(task.target)
-    cluster = capture_state(snapshot)
-    state = cluster["members"].get(target) or cluster["servers"].get(target) or cluster["balancers"].get(target)
-    if since and state and state not in HEALTHY_STATES:
+    absent = [name for name in task.nodes if name in progress.changed_at_by_target and _is_absent(snapshot, name)]
+    if absent:
+        since = min(progress.changed_at_by_target[name] for name in absent)
         absence_s = max(0.0, (snapshot.at - since).total_seconds())
         yield (
-            f"{target} has been out of service for {format_rounded_duration(absence_s)}, "
-            f"since {format_time(since, 'minutes')}"
+            f"{join_names(absent)} {inflect(len(absent), 'has', 'have')} been out of service for "
+            f"{format_rounded_duration(absence_s)}, since {format_time(since, 'minutes')}"
         )
-        member = snapshot.find_member(target)
+    for member in filter(None, map(snapshot.find_member, absent)):
         others = [other for other in snapshot.replica_set.members if other is not member]
-        if member and member.data_bearing and (window_s := oplog.find_max_window_s(others)) is not None:
+        if member.data_bearing and (window_s := oplog.find_max_window_s(others)) is not None:
             window = format_rounded_duration(window_s)
-            yield f"the oplog covers {window}: if {target} is down for longer, it must copy all data again"
+            yield f"the oplog covers {window}: if {member.name} is down for longer, it must copy all data again"
     rebooted = check_condition(HOST_REBOOTED_CONDITION, snapshot, task, progress)
     if rebooted.ok or task.stage.unless == HOST_REBOOTED_CONDITION:
         yield f"{rebooted.name}: {rebooted.actual}"
+
+
+def _is_absent(snapshot: Snapshot, name: str) -> bool:
+    cluster = capture_state(snapshot)
+    state = cluster["members"].get(name) or cluster["servers"].get(name) or cluster["balancers"].get(name)
+    return bool(state) and state not in HEALTHY_STATES

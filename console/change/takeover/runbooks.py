@@ -12,6 +12,8 @@ from console.change.planning.registry import find_action
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.batch import is_batch_runbook
 from console.change.runbook.format import TARGET_PARAMETER
+from console.change.runbook.library import BY_MACHINE_DIR
+from console.change.runbook.machines import ROLE_BY_SELECTOR
 from console.change.runbook.operator import StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import SELECTORS
@@ -31,8 +33,9 @@ def check_runbook_matches_local(progress: RunbookProgress, config_dir: Path, sna
         )
     runbook.resolve_values(progress.parameter_values)
     targets = {target for targets in progress.targets.values() for target in targets}
+    nodes = {node for target in targets for node in progress.nodes_by_machine.get(target, (target,))}
     finders = snapshot.find_node, snapshot.find_app_server, snapshot.find_member
-    if unknown := [name for name in targets if not any(find(name) for find in finders)]:
+    if unknown := [name for name in nodes if not any(find(name) for find in finders)]:
         raise PlanError(f"your cluster file lacks {join_names(sorted(unknown))}. Use the same file as its operator")
 
 
@@ -45,6 +48,8 @@ def check_run_matches_stage(
     if task := _find_task(progress, stage_key):
         on = task.fill_placeholders(task.stage.on)
         targets = progress.targets.get(f"{stage_key}/on", ()) if on in SELECTORS else (on or run.target,)
+        if on in ROLE_BY_SELECTOR:
+            targets = progress.nodes_by_machine.get(task.target, ())
         allowed |= {(task.stage.action, target) for target in targets}
     if (run.action, run.target) not in allowed:
         raise PlanError(f"stage {key} of the runbook does not run {run.action} {run.target}")
@@ -70,7 +75,7 @@ def _find_task(progress: RunbookProgress, key: str) -> StageTask | None:
 
 
 def _is_installed(runbook: Runbook, config_dir: Path) -> bool:
-    for path in find_runbooks(config_dir).values():
+    for path in (*find_runbooks(config_dir).values(), *BY_MACHINE_DIR.iterdir()):
         with suppress(RunbookError):
             if Runbook.read(path).table == runbook.table:
                 return True

@@ -11,7 +11,6 @@ from console.change.journal import list_past_changes
 from console.change.journal.past_changes import read_all_records, read_unfinished_records
 from console.change.journal.stage_numbers import format_stage_number
 from console.change.model.action import ParameterValue
-from console.change.planning.registry import ACTIONS
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.approval import answer_approval
 from console.change.runbook.batch import make_batch_runbook
@@ -19,7 +18,7 @@ from console.change.runbook.context import require_journal
 from console.change.runbook.dry_run import combine_impacts, count_elections, validate_stage_arguments
 from console.change.runbook.estimate import estimate_duration
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.library import load_runbook
+from console.change.runbook.library import adapt_to_machines, load_runbook
 from console.change.runbook.markdown_report import render_markdown
 from console.change.runbook.progress import list_runbook_runs, read_progress
 from console.change.runbook.report_reader import read_report
@@ -33,7 +32,6 @@ from console.cli.commands.runbook_run import (
     check_questions_answerable,
     follow_stages,
 )
-from console.cli.commands.status import read_snapshot
 from console.cli.commands.team import (
     TAKE_OVER_OPTION,
     confirm_takeover,
@@ -50,12 +48,11 @@ from console.cli.output.tables import format_row, print_labelled_values, print_s
 from console.cluster.snapshot import Approval
 from console.cluster.text import clean
 from console.config.locations import find_runbooks
-from console.config.node_names import complete_node_name
 from console.ports.protocols import Refused, Unclear
 from console.presentation.plan_json import plan_to_json
 from console.presentation.plans import present_impact, present_result
 from console.presentation.rows import Row, Section, make_labelled_rows, make_note_row
-from console.presentation.runbooks import DRY_RUN_STATUS, present_purpose, present_stages
+from console.presentation.runbooks import DRY_RUN_STATUS, present_machines, present_purpose, present_stages
 
 CONFIRM_OPTION = click.option(
     "--confirm", metavar="CLUSTER", help="Confirm the plans of all stages, with the cluster's name."
@@ -93,7 +90,11 @@ def list_runbooks(as_json: bool) -> None:
 def show(name: str) -> None:
     """Show the purpose, stages and expected duration of a runbook."""
     book = load_runbook(name, get_settings().config_dir)
-    cluster = get_settings().read_cluster_file().table.name if get_settings().cluster else ""
+    cluster = ""
+    if get_settings().cluster:
+        file = get_settings().read_cluster_file()
+        cluster = file.table.name
+        book = adapt_to_machines(book, file.layout.nodes)
     table = book.table
     duration = estimate_duration(read_all_records(None, get_settings().state_dir), book, cluster=cluster)
     print_labelled_values(
@@ -141,13 +142,7 @@ def run(
     """
     given = dict(_parse_param(text) for text in params)
     if targets:
-        file = get_settings().read_cluster_file()
-        role = next((action.target_role for action in ACTIONS if action.name == name), "")
-        snapshot = run_blocking(read_snapshot(file))
-        # A load balancer may list a server that is not in the cluster file, under the name of a machine.
-        listed = {server.name for server in snapshot.app_servers} if role == "app" else set()
-        names = [complete_node_name(file.layout, typed, role="" if typed in listed else role) for typed in targets]
-        book = make_batch_runbook(snapshot, name, names)
+        book = run_blocking(_make_batch(name, targets))
     else:
         book = load_runbook(name, get_settings().config_dir)
     if rehearse:
@@ -165,11 +160,11 @@ def run(
 
     async def execute() -> int:
         async with open_session(file, read_only=get_settings().read_only) as session:
-            await session.refresh()
-            book.check_node_names(values, session.snapshot)
+            adapted = adapt_to_machines(book, (await session.refresh()).nodes)
+            adapted.check_node_names(values, session.snapshot)
             if not targets:  # else they are checked already
-                validate_stage_arguments(book, values, session.snapshot, session.plan_on_snapshot)
-            started = await RunbookRun.start(session, operator, book, values, reason)
+                validate_stage_arguments(adapted, values, session.snapshot, session.plan_on_snapshot)
+            started = await RunbookRun.start(session, operator, adapted, values, reason)
             return await follow_stages(session, operator, started, as_json)
 
     raise click.exceptions.Exit(run_blocking(execute()))
@@ -278,6 +273,12 @@ def report_run(run_id: str, as_html: bool, folder: Path | None) -> None:
             echo(f"wrote {path}", err=True)
 
 
+async def _make_batch(action: str, targets: tuple[str, ...]) -> Runbook:
+    async with open_session(get_settings().read_cluster_file()) as session:
+        snapshot = await session.refresh()
+        return make_batch_runbook(snapshot, action, [session.complete_target(action, typed) for typed in targets])
+
+
 def _drop_stages(book: Runbook) -> Runbook:
     """A copy without stages, because a rollback asks none of their questions."""
     return Runbook(book.name, replace(book.table, stages=[]), book.path, book.text)
@@ -286,7 +287,11 @@ def _drop_stages(book: Runbook) -> Runbook:
 async def _print_dry_run(book: Runbook, values: Mapping[str, ParameterValue], as_json: bool) -> int:
     """Print the plan of every stage, assuming that the previous ones succeed; returns 3 if one would be refused."""
     async with open_session(get_settings().read_cluster_file()) as session:
+        book = adapt_to_machines(book, (await session.refresh()).nodes)
         stages = await session.read_and_dry_run(book, values)
+        machines = [] if as_json else present_machines(book, values, session.snapshot)
+    for machine in machines:
+        print_labelled_values([machine._replace(label=f"machine     {machine.label}")])
     for stage in stages:
         if as_json:
             plan = plan_to_json(stage.plan) if stage.plan else None

@@ -59,7 +59,7 @@ class TerminalOperator:
             return await self._confirm_plan(question.required_confirmation)
         if question.kind == "problem":
             return await self._resolve_problem(question)
-        for fact in question.target_details:
+        for fact in filter(None, (*question.target_details, question.warning)):
             echo(f"  {clean(fact, limit=1000)}", err=True)
         *steps, last = question.message.splitlines() or [""]
         if question.kind == "manual":

@@ -66,6 +66,17 @@ def find_shared_machine(nodes: tuple[Node, ...], node_name: str) -> MachineNodes
     return _index_shared_machines(nodes).get(node_name)
 
 
+def find_machine(nodes: tuple[Node, ...], name: str) -> MachineNodes | None:
+    """The machine with this name, or with a node of this name."""
+    return _index_machines(nodes).get(name)
+
+
+def describe_node(node: Node) -> str:
+    """`pw2-db (member)`."""
+    nouns = [noun for role, noun in NOUN_BY_ROLE.items() if role in node.roles]
+    return f"{node.name} ({', '.join(nouns)})" if nouns else node.name
+
+
 def get_machine_name(nodes: tuple[Node, ...], node_name: str) -> str:
     """A name that is no node counts as a machine of its own."""
     machine = find_shared_machine(nodes, node_name)
@@ -75,3 +86,8 @@ def get_machine_name(nodes: tuple[Node, ...], node_name: str) -> str:
 @cache_by_identity
 def _index_shared_machines(nodes: tuple[Node, ...]) -> Mapping[str, MachineNodes]:
     return {node.name: machine for machine in list_shared_machines(nodes) for node in machine.nodes}
+
+
+@cache_by_identity
+def _index_machines(nodes: tuple[Node, ...]) -> Mapping[str, MachineNodes]:
+    return {name: machine for machine in list_machines(nodes) for name in (machine.name, *machine.node_names)}

@@ -39,7 +39,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     roles = find_node_to_start(snapshot, target)
     ready_step = roles.server_to_enable and ready.make_set_ready_step(roles.server_to_enable)
     start_steps = () if roles.is_running else tuple(_make_start_steps(roles, float(parameters["deadline"])))
-    has_stop = snapshot.find_planned_stop(target) is not None
+    has_stop = roles.has_planned_stop
     if has_stop and roles.is_running and not ready_step:  # a reboot has started it
         description = f"check that {target} runs, and record the end of its stop"
         start_steps = (make_wait_step(description, HasServiceState(target, ServiceState.RUNNING), 15.0),)

@@ -25,6 +25,7 @@ class NodeToStart(Immutable, kw_only=True):
     balancer: Balancer | None
     hold: Hold | None
     """Why the server is out of service, unless that was only for the time of a stop."""
+    has_planned_stop: bool = False
 
     @property
     def is_running(self) -> bool:
@@ -32,9 +33,15 @@ class NodeToStart(Immutable, kw_only=True):
 
     @property
     def server_to_enable(self) -> AppServer | None:
-        """The server, if it is put back into its pools: it was stopped in maintenance, and nothing else holds it."""
+        """The server, if it is put back into its pools: it was stopped in maintenance, and nothing else holds it.
+
+        During a planned stop, a load balancer may have lost that state, for example in a reboot of their machine.
+        """
         server = self.app_server
-        return server if server and server.admin_states == {Admin.MAINT} and not self.hold else None
+        if server is None or self.hold:
+            return None
+        states = server.admin_states - {Admin.READY} if self.has_planned_stop else server.admin_states
+        return server if states == {Admin.MAINT} else None
 
 
 def find_node_to_start(snapshot: Snapshot, name: str) -> NodeToStart:
@@ -47,6 +54,7 @@ def find_node_to_start(snapshot: Snapshot, name: str) -> NodeToStart:
         member=member if member and member.configured else None,
         balancer=snapshot.find_balancer(name),
         hold=next((hold for hold in snapshot.holds if hold.target == name and not hold.stopped), None),
+        has_planned_stop=snapshot.find_planned_stop(name) is not None,
     )
 
 

@@ -13,6 +13,8 @@ from console.change.model.action import Action, ParameterValue, ReverseAction
 from console.change.model.plan import Plan, PlannedHold
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.machines import find_shared_machine
+from console.cluster.text import join_names
 
 
 def plan_stop(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
@@ -29,6 +31,7 @@ def plan_stop(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     notes = (*service.list_plan_notes(snapshot, roles), f"It stays out of service until `start {target}`.")
     if roles.app_server:
         notes += reload.list_admin_state_reset_notes(snapshot, roles.app_server, Admin.MAINT, parameters)
+    notes += _describe_other_roles(snapshot, target)
     needs_hold = bool(steps) and not held
     return Plan(
         title=f"Stop {target}",
@@ -52,6 +55,15 @@ def plan_restart(snapshot: Snapshot, target: str, parameters: Mapping[str, Param
         state_fingerprint=service.make_state_fingerprint(snapshot, roles),
         notes=service.list_plan_notes(snapshot, roles),
     )
+
+
+def _describe_other_roles(snapshot: Snapshot, target: str) -> tuple[str, ...]:
+    """A stop often precedes a reboot, which would also hit the other nodes of a shared machine."""
+    machine = find_shared_machine(snapshot.nodes, target)
+    others = (node.name for node in machine.nodes if node.name != target) if machine else ()
+    if running := [name for name in others if not service.is_down(snapshot, name)]:
+        return (f"This does not stop {join_names(running)} on the same machine: do not reboot it yet.",)
+    return ()
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:

@@ -4,7 +4,7 @@ That needs a typed confirmation, unless the load balancer is proved down and the
 An unreachable one may still serve clients, so it has further rules in unreachable_balancers.py.
 """
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -138,18 +138,7 @@ def _mark_step(step: Step, down: tuple[str, ...], unreachable: tuple[str, ...]) 
 
 def _adapt_step(step: Step, skipped: tuple[str, ...], still_skipped: HasAdminState, plugins: PluginInstances) -> Step:
     def adapt(part: Any, substitute: object) -> Any:
-        """An operation or a proof without its skipped entries; the substitute if it has no other."""
-        used = set(_list_balancers(part))
-        if not used:
-            return part
-        if used.issubset(skipped):
-            return substitute
-        kept = {
-            name: tuple(item for item in items if set(_list_balancers(item)).isdisjoint(skipped))
-            for name, items in asdict(part).items()
-            if isinstance(items, tuple)
-        }
-        return replace(part, **kept)
+        return drop_balancers(part, skipped, substitute)
 
     operation = adapt(step.op, Wait())
     text = step.command
@@ -165,6 +154,21 @@ def _adapt_step(step: Step, skipped: tuple[str, ...], still_skipped: HasAdminSta
         end_sessions_operation=adapt(step.end_sessions_operation, None),
         command=text,
     )
+
+
+def drop_balancers(part: Any, skipped: Collection[str], substitute: object) -> Any:
+    """An operation or a proof without its skipped entries; the substitute if it has no other."""
+    used = set(_list_balancers(part))
+    if not used:
+        return part
+    if used.issubset(skipped):
+        return substitute
+    kept = {
+        name: tuple(item for item in items if set(_list_balancers(item)).isdisjoint(skipped))
+        for name, items in asdict(part).items()
+        if isinstance(items, tuple)
+    }
+    return replace(part, **kept)
 
 
 def _list_balancers(value: object) -> Iterator[str]:

@@ -4,8 +4,9 @@ from pathlib import Path
 
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.estimate import Estimate
+from console.change.runbook.library import adapt_to_machines
 from console.change.runbook.stage_keys import list_stages
-from console.cluster.snapshot import Approval
+from console.cluster.snapshot import Approval, Node
 from console.presentation.rows import Row, Section
 from console.presentation.runbooks import present_purpose, present_stages
 from console.tui.widgets import styles
@@ -35,10 +36,10 @@ class InvalidRunbook(Immutable):
     error: str
 
 
-def read_runbook(path: Path) -> Runbook | InvalidRunbook:
+def read_runbook(path: Path, nodes: tuple[Node, ...]) -> Runbook | InvalidRunbook:
     """The runbook in a file, or its error."""
     try:
-        return Runbook.read(path)
+        return adapt_to_machines(Runbook.read(path), nodes)
     except RunbookError as error:
         return InvalidRunbook(path, str(error))
 

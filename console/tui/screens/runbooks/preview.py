@@ -13,11 +13,12 @@ from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.batch import is_batch_runbook
 from console.change.runbook.context import describe_running_runbook
 from console.change.runbook.dry_run import DryRunStage
+from console.change.runbook.library import adapt_to_machines
 from console.change.runbook.parameters import ParameterError, ParameterTable
 from console.change.runbook.progress import RunbookProgress
 from console.presentation.change_marks import mark_targets
-from console.presentation.rows import Section
-from console.presentation.runbooks import present_limits
+from console.presentation.rows import Row, Section
+from console.presentation.runbooks import present_limits, present_machines
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.feed import SnapshotFeed
@@ -54,7 +55,7 @@ class RunbookPreviewScreen(Form[None]):
         super().__init__()
         self._feed = feed
         self._change_layout = ChangeLayout(feed, self._compose_change)
-        self._runbook = runbook
+        self._runbook = runbook if resumed_run else adapt_to_machines(runbook, feed.session.snapshot.nodes)
         self._resumed = resumed_run
         """The run to resume; None for a new run."""
         self._values: dict[str, ParameterValue] = (
@@ -62,6 +63,7 @@ class RunbookPreviewScreen(Form[None]):
         )
         self._errors: dict[str, str] = {}
         self._dry_stages: tuple[DryRunStage, ...] | None = None
+        self._machine_rows: list[Row] = []
         self._dry_run_error = ""
         self._estimate = ""
         """The duration, estimated from the journal."""
@@ -176,6 +178,7 @@ class RunbookPreviewScreen(Form[None]):
         """Repeat the dry run on the current state of the cluster."""
         self._errors = {p.name: error for p in self._runbook.table.parameters if (error := self._find_error(p))}
         self._dry_stages = None
+        self._machine_rows = []
         self._dry_run_error = ""
         self.query_one(ConfirmInput).value = ""  # it confirmed the result of the previous dry run
         if not self._errors:
@@ -211,6 +214,7 @@ class RunbookPreviewScreen(Form[None]):
             self._estimated_for = values
         try:
             self._dry_stages = await session.read_and_dry_run(self._runbook, values, self._resumed)
+            self._machine_rows = [] if self._resumed else present_machines(self._runbook, values, session.snapshot)
         except RunbookError as error:
             self._dry_run_error = str(error)
         ignore_keys_typed_ahead(self)
@@ -261,6 +265,8 @@ class RunbookPreviewScreen(Form[None]):
     def _draw_page(self, full_width: int) -> list[Content]:
         width = full_width - 1  # text next to the scrollbar is hard to read
         lines = draw_overview(self._runbook, self._estimate, self._resumed, width)
+        if self._machine_rows:
+            lines += draw_sections([Section("Machines, in this order", self._machine_rows)], width)
         limits = present_limits(self._runbook)
         if not self._is_rollback:
             stages = None if self.dry_run_pending else self._dry_stages or ()

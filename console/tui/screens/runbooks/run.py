@@ -233,7 +233,7 @@ class RunbookRunScreen(Screen[None]):
         if driver.is_active and driver.plan:
             marks = mark_targets(driver.plan)
         elif driver.is_active and driver.task:
-            marks = ChangeMarks((MarkedRow(ANY_TIER, driver.task.target),))
+            marks = ChangeMarks(tuple(MarkedRow(ANY_TIER, name) for name in driver.task.nodes))
         self._change_layout.show(driver.title, marks, is_running=question is None)
 
     def _reset_form(self) -> None:

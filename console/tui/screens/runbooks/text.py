@@ -12,7 +12,7 @@ from textual.screen import Screen
 from console.change.model.events import EventKind
 from console.change.runbook.operator import RunbookEvent, StageQuestion
 from console.change.runbook.progress import RunbookProgress
-from console.change.runbook.target import check_condition, describe_target
+from console.change.runbook.target import check_condition, describe_target, warn_of_nodes_in_service
 from console.cluster.snapshot import Snapshot
 from console.presentation.plans import present_check
 from console.presentation.runbooks import describe_event, describe_position, describe_stage
@@ -78,10 +78,9 @@ def draw_stage(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> 
     if driver.question is not None:
         notes = describe_target(snapshot, task, driver.run.progress) if snapshot else driver.question.target_details
         changes = takewhile(lambda event: event.kind == "changed", (event for _, event in driver.events))
-        lines += [
-            draw_paragraph(Cell("  ▲ ", styles.WARNING), describe_event(event), width, styles.WARNING)
-            for event in changes
-        ]
+        warning = warn_of_nodes_in_service(snapshot, task, driver.run.progress) if snapshot else driver.question.warning
+        warnings = filter(None, (warning, *map(describe_event, changes)))
+        lines += [draw_paragraph(Cell("  ▲ ", styles.WARNING), text, width, styles.WARNING) for text in warnings]
         return [*lines, *_draw_question(driver.question, notes, width), Content("")]
     if not text:
         lines.append(draw_paragraph("  ", task.fill_placeholders(describe_stage(task.stage)), width))

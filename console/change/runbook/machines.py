@@ -1,0 +1,117 @@
+"""The machines of an `each machine`, and the nodes that its stages take out of service and put back.
+
+1. A machine is chosen as a whole, by its own name or by that of any of its nodes, because a reboot stops all of them.
+2. Its nodes are stored with that choice, so a run that is resumed while the machine is off returns the same ones.
+3. Whether it may be rebooted is read from the cluster, not from the completed stages: one may have been skipped.
+
+Example: `only=pw1-db` chooses pw1. `its app servers` is then pw1-app, although the operator has not named it.
+"""
+
+from collections.abc import Iterable, Iterator
+
+from console.change.actions.nodes import service
+from console.change.model.plan import Check
+from console.cluster.fault_tolerance.candidates import find_preferred_member
+from console.cluster.fault_tolerance.virtual_addresses import is_balancer_out_of_vip_rotation
+from console.cluster.snapshot import Admin, Health, Node, ServiceState, Snapshot
+from console.cluster.snapshot.machines import find_machine, list_machines
+from console.cluster.text import join_names
+
+MACHINE_SELECTOR = "each machine"
+ROLE_BY_SELECTOR = {"its app servers": "app", "its balancers": "balancer", "its members": "member"}
+"""The selectors for the nodes of the current machine."""
+
+
+def list_machine_names(snapshot: Snapshot) -> tuple[str, ...]:
+    """Those with a node in use, in the order with the fewest elections, and then the fewest moves of an address."""
+    primary = snapshot.replica_set.primary
+    preferred = find_preferred_member(snapshot.replica_set)
+    holders = {b.name for b in snapshot.balancers if b.failover and b.failover.held_addresses}
+
+    def rank(machine: str) -> tuple[bool, bool, bool]:
+        nodes = list_used_nodes(snapshot, machine)
+        has_primary = primary is not None and primary.name in nodes
+        takes_over = preferred is not None and preferred.name in nodes
+        return has_primary, not takes_over, not holders.isdisjoint(nodes)
+
+    names = (machine.name for machine in list_machines(snapshot.nodes))
+    return tuple(sorted((name for name in names if list_used_nodes(snapshot, name)), key=rank))
+
+
+def list_used_nodes(snapshot: Snapshot, name: str) -> tuple[str, ...]:
+    """The nodes of this machine, or of the machine of this node, without spares."""
+    machine = find_machine(snapshot.nodes, name)
+    return tuple(node.name for node in machine.nodes if find_main_role(snapshot, node.name)) if machine else ()
+
+
+def find_main_role(snapshot: Snapshot, name: str) -> str:
+    """Empty for a spare. A node with several roles has one service, so only one stage may stop it."""
+    member = snapshot.find_member(name)
+    server = snapshot.find_app_server(name)
+    if member and member.configured:
+        return "member"
+    if server and server.entries:
+        return "app"
+    return "balancer" if snapshot.find_balancer(name) else ""
+
+
+def list_nodes_with_role(snapshot: Snapshot, names: Iterable[str], role: str) -> list[str]:
+    """Without a load balancer that the console cannot stop: the operator moves its clients, and rule 3 reports it."""
+    found = [name for name in names if _find_stage_role(snapshot, name) == role]
+    return [name for name in found if role != "balancer" or name in service.list_targets(snapshot)]
+
+
+def _find_stage_role(snapshot: Snapshot, name: str) -> str:
+    """A node whose use cannot be read now is not left out: its plan says what is unknown."""
+    node = snapshot.find_node(name)
+    return find_main_role(snapshot, name) or (node.roles[0] if node and node.roles else "")
+
+
+def check_out_of_service(snapshot: Snapshot, name: str) -> Check:
+    """Rule 3, for this machine or the machine of this node."""
+    machine = find_machine(snapshot.nodes, name)
+    serving = list(list_nodes_in_service(snapshot, name))
+    return Check(
+        name=f"in service on {machine.name if machine else name}",
+        ok=machine is not None and not serving,
+        actual=join_names(serving) if machine else "unknown, it is not in the cluster file",
+        expected="none",
+    )
+
+
+def list_nodes_in_service(snapshot: Snapshot, name: str) -> Iterator[str]:
+    """The nodes of its machine on which clients or the replica set may rely; unknown counts as in service."""
+    machine = find_machine(snapshot.nodes, name)
+    for node in machine.nodes if machine else ():
+        if _is_in_service(snapshot, node):
+            yield node.name
+
+
+def _is_in_service(snapshot: Snapshot, node: Node) -> bool:
+    server = snapshot.find_app_server(node.name)
+    entries = (entry for entry in server.entries if may_get_clients(snapshot, entry.balancer)) if server else ()
+    if any(entry.admin is Admin.READY or (entry.admin is Admin.DRAIN and entry.sessions != 0) for entry in entries):
+        return True
+    member = snapshot.find_member(node.name)
+    if member and member.configured and member.health is not Health.DOWN:
+        return member.health is Health.UP or node.service_state is not ServiceState.STOPPED
+    return may_get_clients(snapshot, node.name)
+
+
+def may_get_clients(snapshot: Snapshot, name: str) -> bool:
+    """Whether it is a load balancer that is not known to be stopped, or to take no virtual address."""
+    balancer = snapshot.find_balancer(name)
+    if balancer is None:
+        return False
+    if balancer.failover:
+        return not is_balancer_out_of_vip_rotation(snapshot, name)
+    return balancer.health is not Health.DOWN
+
+
+def check_no_takeover(snapshot: Snapshot, name: str) -> Check:
+    """There is a Primary, and no member of the machine is about to replace it because of a higher priority."""
+    preferred = find_preferred_member(snapshot.replica_set)
+    election = "" if snapshot.replica_set.primary else "there is no Primary"
+    if preferred and preferred.name in list_used_nodes(snapshot, name):
+        election = f"{preferred.name} has the highest priority, and will become Primary"
+    return Check(name="pending election", ok=not election, actual=election or "none", expected="none")
