@@ -3,6 +3,8 @@
 from collections.abc import Callable, Mapping
 from functools import partial
 
+from msgspec.structs import replace
+
 from console.change.actions.maintenance.versions import (
     check_all_versions,
     check_member_version,
@@ -17,10 +19,11 @@ from console.change.runbook.cluster_state import STALE_STATE, list_stale_nodes
 from console.change.runbook.machines import check_no_takeover, check_out_of_service
 from console.cluster.fault_tolerance.candidates import MAX_CAUGHT_UP_LAG_S
 from console.cluster.fault_tolerance.redundancy import count_serving_servers, measure_quorum
-from console.cluster.snapshot import Health, Node, Severity, Snapshot, SuccessState
+from console.cluster.snapshot import AppServer, Health, Node, Severity, Snapshot, SuccessState
 from console.cluster.snapshot.machines import find_machine
 from console.cluster.text import join_names
 from console.values.freshness import MAX_OBSERVATION_AGE_S, is_fresh
+from console.values.reason import ReasonCode, classify
 
 Condition = Callable[[Snapshot], Check]
 TargetCondition = Callable[[Snapshot, str, str], Check]
@@ -47,6 +50,22 @@ def _check_servers(snapshot: Snapshot) -> Check:
         actual=_describe_count(snapshot, len(servers), unhealthy),
         expected=f"all, seen within {MAX_OBSERVATION_AGE_S:g} s",
     )
+
+
+def _check_remaining_servers(snapshot: Snapshot) -> Check:
+    """Without the servers that have died: no repair of the replica set brings them back."""
+    lost = [server.name for server in snapshot.app_servers if server.entries and _has_died(snapshot, server)]
+    remaining = tuple(server for server in snapshot.app_servers if server.name not in lost)
+    check = _check_servers(replace(snapshot, app_servers=remaining))
+    return replace(check, actual=f"{check.actual}; lost: {', '.join(lost)}") if lost else check
+
+
+def _has_died(snapshot: Snapshot, server: AppServer) -> bool:
+    """Its process is gone, or its host is silent too. A server that only waits for its database has not died."""
+    code = classify(server.reason).code
+    node = snapshot.find_node(server.name)
+    is_silent = server.health is Health.UNKNOWN or code is ReasonCode.NO_ANSWER
+    return code is ReasonCode.CONNECTION_REFUSED or (is_silent and node is not None and node.health is not Health.UP)
 
 
 def _check_members(snapshot: Snapshot) -> Check:
@@ -149,8 +168,10 @@ def _check_rebooted(snapshot: Snapshot, target: str, boot_id: str) -> Check:
     )
 
 
+REMAINING_SERVERS_CONDITION = "every remaining app server serves"
 CONDITIONS: Mapping[str, Condition] = {
     "every app server serves": _check_servers,
+    REMAINING_SERVERS_CONDITION: _check_remaining_servers,
     "every member replicates": _check_members,
     "one primary": _check_one_primary,
     "no primary": _check_no_primary,

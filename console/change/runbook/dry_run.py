@@ -10,7 +10,12 @@ from console.change.model.plan import Check, Plan, PlanError, describe_blocking_
 from console.change.planning.data_wait import PlanFactory
 from console.change.planning.prediction import predict_snapshot
 from console.change.planning.registry import find_action
-from console.change.runbook.conditions import ALL_UPGRADED_CONDITION, HOST_REBOOTED_CONDITION, MEMBER_UPGRADED_CONDITION
+from console.change.runbook.conditions import (
+    ALL_UPGRADED_CONDITION,
+    HOST_REBOOTED_CONDITION,
+    MEMBER_UPGRADED_CONDITION,
+    REMAINING_SERVERS_CONDITION,
+)
 from console.change.runbook.format import Runbook, StageTable
 from console.change.runbook.operator import StageTask, expand_tasks
 from console.change.runbook.progress import RunbookProgress
@@ -242,6 +247,9 @@ def _predict_task(
         elif stage.wait in (MEMBER_UPGRADED_CONDITION, ALL_UPGRADED_CONDITION) and not check.ok:
             status = "asked"
             message = "depends on the packages that you install"
+        elif stage.wait == REMAINING_SERVERS_CONDITION and not check.ok:  # their recovery is not predicted
+            status = "ok"
+            message = "waits until they work again"
         yield DryRunStage(key=task.key, title=task.title, status=status, message=message, check=check), snapshot
     elif reason := task.explain_missing_role(snapshot):
         yield DryRunStage(key=task.key, title=task.title, status="left out", message=reason), snapshot

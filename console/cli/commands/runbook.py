@@ -141,10 +141,7 @@ def run(
     Without a terminal, --confirm is required, and no stage may ask a question; rolling-patch then only restarts.
     """
     given = dict(_parse_param(text) for text in params)
-    if targets:
-        book = run_blocking(_make_batch(name, targets))
-    else:
-        book = load_runbook(name, get_settings().config_dir)
+    book = run_blocking(_make_batch(name, targets)) if targets else load_runbook(name, get_settings().config_dir)
     if rehearse:
         raise click.exceptions.Exit(run_blocking(run_rehearsal(book, given, as_json)))
     values = book.resolve_values(given)
