@@ -165,14 +165,14 @@ class Console(Terminal):
 
     def _wait_for_next_question(self, previous_stage: str) -> str | None:
         """The stage that asks it, such as `stop app1`; None if the runbook is done."""
-        asking = r"(?:stop|start) \w+(?=.*To run it)|patch \w+(?=.*Done, continue)"
-        pattern = rf"(?s)Stage \d+ of \d+: (?!{previous_stage})({asking})|● DONE|{RUNBOOK_PROBLEM}"
+        asking = r"(?:stop|start) (?:the [a-z ]+ \(\w+\)|\w+)(?=.*To run it)|patch \w+(?=.*Done, continue)"
+        pattern = rf"(?s)Stage \d+ of \d+: (?!{re.escape(previous_stage)})({asking})|● DONE|{RUNBOOK_PROBLEM}"
         stage = self.wait_for(pattern, RUN_TIMEOUT_S)[1]
         assert not re.search(RUNBOOK_PROBLEM, self.screen), self.screen
         return stage
 
     def _answer_stage(self, stage: str, patch: Callable[[str], None]) -> None:
-        verb, node = stage.split()
+        verb, node = stage.split(maxsplit=1)
         if verb == "patch":
             self.read_during(patch, node)
             self.type(SHIFT_TAB)

@@ -38,6 +38,8 @@ class Clients:
         self.successes_at_s: list[float] = []
         """The monotonic time of each successful answer."""
         self.failures: list[str] = []
+        self.failure_times_s: dict[str, float] = {}
+        """The Unix time of each of the `failures`."""
         self.acknowledged_writes: list[str] = []
         self._address, self._database = address, database
         self._stopping = threading.Event()
@@ -73,7 +75,9 @@ class Clients:
 
     def _send(self, method: str, path: str, body: str | None = None) -> bool:
         if failure := send_request(self._address, method, path, body):
-            self.failures.append(f"{time.strftime('%T')} {method} {path}: {failure}")
+            line = f"{time.strftime('%T')} {method} {path}: {failure}"
+            self.failures.append(line)
+            self.failure_times_s[line] = time.time()
         else:
             self.successes_at_s.append(time.monotonic())
         return not failure
