@@ -92,8 +92,10 @@ class PatchSimulation:
 
     def _apply_to_balancer(self, number: int, operation: Operation) -> None:
         match operation:
-            case StartOrStopService(verb=verb):
-                self._change_balancer(number, up=verb == "start")
+            case StartOrStopService(verb="stop"):
+                self._change_balancer(number, up=False)
+            case StartOrStopService(verb="start"):
+                self._change_balancer(number, up=True)
                 self._copy_states(number, source="")
             case RestorePools(source_balancer=source):
                 self._copy_states(number, source)

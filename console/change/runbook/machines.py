@@ -7,14 +7,14 @@
 Example: `only=pw1-db` chooses pw1. `its app servers` is then pw1-app, although the operator has not named it.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 
 from console.change.actions.nodes import service
 from console.change.model.plan import Check
 from console.cluster.fault_tolerance.candidates import find_preferred_member
 from console.cluster.fault_tolerance.virtual_addresses import is_balancer_out_of_vip_rotation
 from console.cluster.snapshot import Admin, Health, Node, ServiceState, Snapshot
-from console.cluster.snapshot.machines import find_machine, list_machines
+from console.cluster.snapshot.machines import find_machine, get_machine_name, list_machines
 from console.cluster.text import join_names
 
 MACHINE_SELECTOR = "each machine"
@@ -69,22 +69,17 @@ def _find_stage_role(snapshot: Snapshot, name: str) -> str:
 
 def check_out_of_service(snapshot: Snapshot, name: str) -> Check:
     """Rule 3, for this machine or the machine of this node."""
-    machine = find_machine(snapshot.nodes, name)
-    serving = list(list_nodes_in_service(snapshot, name))
-    return Check(
-        name=f"in service on {machine.name if machine else name}",
-        ok=machine is not None and not serving,
-        actual=join_names(serving) if machine else "unknown, it is not in the cluster file",
-        expected="none",
-    )
+    problem = "" if find_machine(snapshot.nodes, name) else "unknown, it is not in the cluster file"
+    if serving := list_nodes_in_service(snapshot, name):
+        problem = f"no, not {join_names(serving)}"
+    title = f"every role of {get_machine_name(snapshot.nodes, name)} is out of service"
+    return Check(name=title, ok=not problem, actual=problem or "yes", expected="yes")
 
 
-def list_nodes_in_service(snapshot: Snapshot, name: str) -> Iterator[str]:
+def list_nodes_in_service(snapshot: Snapshot, name: str) -> list[str]:
     """The nodes of its machine on which clients or the replica set may rely; unknown counts as in service."""
     machine = find_machine(snapshot.nodes, name)
-    for node in machine.nodes if machine else ():
-        if _is_in_service(snapshot, node):
-            yield node.name
+    return [node.name for node in machine.nodes if _is_in_service(snapshot, node)] if machine else []
 
 
 def _is_in_service(snapshot: Snapshot, node: Node) -> bool:

@@ -49,13 +49,16 @@ def warn_of_nodes_in_service(snapshot: Snapshot, task: StageTask, progress: Runb
     host = find_host(snapshot, _get_host_name(snapshot, task))
     if host is None or not (host.machine or task.machine_nodes) or not progress.runbook.expects_reboots:
         return ""
-    is_off = host.has_shell and host.health is not Health.UP
-    if task.stage.action or is_off or check_condition(HOST_REBOOTED_CONDITION, snapshot, task, progress).ok:
+    if task.stage.action or (host.has_shell and host.health is not Health.UP):
         return ""
-    names = list(list_nodes_in_service(snapshot, host.name))
+    names = list_nodes_in_service(snapshot, host.name)
+    if check_condition(HOST_REBOOTED_CONDITION, snapshot, task, progress).ok:
+        # A member is expected to rejoin. Clients notice a further reboot only if it has become Primary again.
+        secondaries = {member.name for member in snapshot.replica_set.members if not member.writable}
+        names = [name for name in names if name not in secondaries]
     if not names:
         return ""
-    return f"Still in service on {host.machine or host.name}: {join_names(names)}. A reboot now can make clients fail."
+    return f"In service on {host.machine or host.name}: {join_names(names)}. A reboot now can make clients fail."
 
 
 def _list_facts(snapshot: Snapshot, task: StageTask, progress: RunbookProgress) -> Iterator[str]:

@@ -103,7 +103,7 @@ async def test_a_copy_of_the_runbook_keeps_its_stages_and_warns_before_the_reboo
         assert adapt_to_machines(copy, session.snapshot.nodes) is copy
         await followed(await RunbookRun.start(session, operator, copy, copy.resolve_values({}), "kernel"))
     assert world(CLUSTER).stopped_nodes == {"app1"}
-    assert operator.warnings == ["Still in service on pw1: db1 and lb1. A reboot now can make clients fail."]
+    assert operator.warnings == ["In service on pw1: db1 and lb1. A reboot now can make clients fail."]
 
 
 @pytest.mark.parametrize(("stage", "node"), [(1, "app1"), (2, "lb1"), (3, "db1")])
@@ -112,7 +112,7 @@ async def test_a_role_whose_stop_was_skipped_is_named_before_the_patch(tmp_path:
     async with open_site(tmp_path) as session:
         await followed(await start_patch(session, operator, only="pw1"))
     assert operator.asked[-1].startswith("4/pw1/4: A role of pw1 is still in service")
-    assert operator.warnings[0].startswith(f"Still in service on pw1: {node}.")
+    assert operator.warnings[0].startswith(f"In service on pw1: {node}.")
 
 
 async def test_a_load_balancer_without_a_virtual_address_is_left_to_the_operator(tmp_path: Path) -> None:
@@ -120,7 +120,7 @@ async def test_a_load_balancer_without_a_virtual_address_is_left_to_the_operator
     async with open_site(tmp_path, failover=False) as session:
         await followed(await start_patch(session, operator, only="app2"))
     assert world(CLUSTER).stopped_nodes == {"app2", "db2"}
-    assert operator.warnings[0].startswith("Still in service on pw2: lb2.")
+    assert operator.warnings[0].startswith("In service on pw2: lb2.")
 
 
 async def test_every_role_has_a_hold_so_the_reboot_is_no_alarm(tmp_path: Path) -> None:
