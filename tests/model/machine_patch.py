@@ -28,7 +28,10 @@ RUNBOOK = Runbook.read(BY_MACHINE_DIR / "rolling-patch.toml")
 
 
 def check_patch(state: State, tally: Tally) -> None:
-    """It must reach its end if the site is healthy and can lose any one machine."""
+    """It must reach its end if the site is healthy and can lose any one machine.
+
+    The exception is a machine with two members: the reference never allows a stop while another member is down.
+    """
     simulation = PatchSimulation(state, RUNBOOK)
     tally.counts["asked"] += 1
     try:
@@ -37,7 +40,8 @@ def check_patch(state: State, tally: Tally) -> None:
         tally.add_problem(VIOLATION, str(violation), state)
         return
     tally.counts.update(allowed=not refusal, simulated=bool(simulation.steps), steps=simulation.steps)
-    if refusal and _is_healthy(state) and reference.count_spare_machines(state):
+    are_members_apart = len({member.machine for member in state.members}) == len(state.members)
+    if refusal and are_members_apart and _is_healthy(state) and reference.count_spare_machines(state):
         tally.add_problem(NEEDLESS, refusal, state)
 
 
