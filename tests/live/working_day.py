@@ -57,6 +57,11 @@ class Console(Terminal):
             self._enter_command(command)
             self._run_plan(command)
 
+    def start_action(self, command: str) -> None:
+        """Returns on the screen of the running change."""
+        self._enter_command(command)
+        self._confirm_plan(command)
+
     def expect_refusal(self, command: str, reason_pattern: str) -> None:
         with self._record_change(f"{command} (refused)"):
             self._enter_command(command)
@@ -151,6 +156,11 @@ class Console(Terminal):
         self.type(ENTER)
 
     def _run_plan(self, command: str) -> None:
+        self._confirm_plan(command)
+        result = self.wait_for(r"(?m)● Done in|^ +\S (FAILED|UNKNOWN|REFUSED)  |INPUT NEEDED|Ctrl\+R", RUN_TIMEOUT_S)
+        assert result[0] == "● Done in", self.screen
+
+    def _confirm_plan(self, command: str) -> None:
         self.wait_for(r"\$ watchkeeper .*run ")
         self._fill_in("reason", REASON)
         self._record_plan(command)
@@ -160,8 +170,6 @@ class Console(Terminal):
             self._press_enter()
         else:
             self._press_button(r"Cancel +\w")
-        result = self.wait_for(r"(?m)● Done in|^ +\S (FAILED|UNKNOWN|REFUSED)  |INPUT NEEDED|Ctrl\+R", RUN_TIMEOUT_S)
-        assert result[0] == "● Done in", self.screen
 
     def _wait_for_next_question(self, previous_stage: str) -> str | None:
         """The stage that asks it, such as `stop app1`; None if the runbook is done."""
