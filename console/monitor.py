@@ -5,7 +5,7 @@ import time
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterator
 from contextlib import AsyncExitStack, aclosing, asynccontextmanager, contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Self
+from typing import TYPE_CHECKING, Protocol, Self
 
 from msgspec.structs import replace
 
@@ -23,6 +23,7 @@ from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.activity import Activity
 from console.cluster.snapshot.evidence import HostFact
 from console.cluster.snapshot.questions import ExtraReads
+from console.cluster.snapshot.repair import Repair
 from console.config.clusterfile import ClusterFile, WatchTable
 from console.config.node_names import complete_node_name
 from console.error_log import start_error_log
@@ -79,6 +80,15 @@ async def start_polling(file: ClusterFile, plugins: PluginInstances, *, once: bo
         await poller.plugins.close()
 
 
+class Advisor(Protocol):
+    """Finds the next steps. That needs the planner, which a monitor does not import."""
+
+    repairs: tuple[Repair, ...]
+
+    def observe(self, snapshot: Snapshot) -> None: ...
+    async def wait_for_repairs(self, snapshot: Snapshot) -> Snapshot: ...
+
+
 class Monitor:
     """Reads one cluster, with the current version of its cluster file."""
 
@@ -87,6 +97,7 @@ class Monitor:
         self.plugins = plugins
         self.poller = poller
         self.recorder: Recorder | None = None
+        self.advisor: Advisor | None = None
         self.team = TeamBoard(lambda: None, state_dir, file.path)
         """The runs of all operators."""
         self.journal_changes: dict[str, UnfinishedChange] = {}
@@ -208,9 +219,12 @@ class Monitor:
     def publish(self, snapshot: Snapshot | None = None) -> None:
         """Compare a snapshot, by default the present one, with the one before, and call all listeners."""
         snapshot = snapshot or self.snapshot
-        if self.recorder and self._changes:
+        if (self.recorder or self.advisor) and self._changes:
             self.investigation.observe(snapshot)
             snapshot = self.investigation.add_evidence(snapshot)
+        if self.advisor and self._changes:
+            self.advisor.observe(snapshot)
+            snapshot = self._add_repairs(snapshot)
         events = self._changes.detect_changes(snapshot) if self._changes else ()
         for listener in tuple(self._listeners):
             listener(snapshot, events)
@@ -283,9 +297,14 @@ class Monitor:
                 text = f"{change.operator} ran {change.action_and_target}"
                 yield HostFact(kind=ClueKind.CHANGE.value, source="journal", text=text, at=change.at)
 
+    def _add_repairs(self, snapshot: Snapshot) -> Snapshot:
+        if self.advisor and self.advisor.repairs != snapshot.repairs:
+            return replace(snapshot, repairs=self.advisor.repairs)
+        return snapshot
+
     def _add_local_state(self, snapshot: Snapshot) -> Snapshot:
-        """Add what only this machine knows: dead runs, evidence, and the findings about this console."""
-        snapshot = self.investigation.add_evidence(snapshot)
+        """Add what only this machine knows: dead runs, evidence, next steps, and the findings about this console."""
+        snapshot = self._add_repairs(self.investigation.add_evidence(snapshot))
         if snapshot.lease and not snapshot.lease.ours and self._is_run_dead(snapshot.lease.run):
             snapshot = replace(snapshot, lease=None)  # the next change takes it over at once
         if snapshot.expired_lease and (self.lease_store is None or self._is_run_dead(snapshot.expired_lease.run)):

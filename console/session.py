@@ -36,6 +36,7 @@ from console.change.planning.data_wait import FreshDataWaiter
 from console.change.planning.host_checks import list_questions
 from console.change.planning.planner import make_plan
 from console.change.planning.registry import find_action
+from console.change.repair.advisor import RepairAdvisor
 from console.change.reports.aftercare import Baseline, PostChangeReport, compare_with_baseline, is_change_to_blame
 from console.change.reports.lasting_changes import read_lasting_changes
 from console.change.reports.reversals import ReversalStack
@@ -73,6 +74,8 @@ JOURNAL_READ_TIMEOUT_S = 3.0
 
 class Session(Monitor):
     """A monitor that also makes and runs plans."""
+
+    advisor: RepairAdvisor | None
 
     def __init__(
         self,
@@ -133,6 +136,8 @@ class Session(Monitor):
             if self.sharing:
                 stack.push_async_callback(self.sharing.close)
             tasks = await stack.enter_async_context(TaskOwner())
+            if record:
+                self.advisor = RepairAdvisor(self, self._state_dir, tasks)
             tasks.start("reading the journal", self._read_unfinished_changes())
             read_if_changed = partial(self._read_unfinished_changes, only_if_changed=True)
             tasks.repeat("reading the journal", read_if_changed, JOURNAL_READ_INTERVAL_S)
@@ -463,6 +468,8 @@ class Session(Monitor):
     async def _execute_and_update_findings(self, execute: RunExecutor, run: Run) -> tuple[Outcome, str]:
         self.journal_changes.pop(run.id, None)
         outcome, message = await execute(run)
+        if self.advisor:
+            self.advisor.note_run(run.id, run.plan, outcome)
         if self.journal_changes or not outcome.is_final:
             await self._read_unfinished_changes()
         return outcome, message

@@ -3,8 +3,11 @@
 from datetime import datetime
 from typing import NamedTuple
 
+from msgspec.structs import replace
+
 from console.cluster.fault_tolerance.elections import ELECTION_DURATION_S, is_electing
 from console.cluster.findings.finding import NextStep, is_tip
+from console.cluster.findings.steps import suggest_action
 from console.cluster.findings.titles import make_explanation, make_title
 from console.cluster.snapshot import Availability, Finding, ServiceAvailability, Severity, Snapshot, SuccessState
 from console.cluster.snapshot.evidence import Evidence
@@ -18,7 +21,7 @@ from console.presentation.evidence import (
     describe_search,
     describe_unread,
 )
-from console.presentation.rows import Status, StatusLevel
+from console.presentation.rows import Row, Status, StatusLevel
 from console.presentation.states import FINDING_SEVERITY_LEVELS
 from console.values.duration import format_measured_duration
 
@@ -27,10 +30,13 @@ PHRASE_BY_ACTION = {
     "ready": "put {} back into service",
     "release-backup-lock": "release the backup lock of {}",
     "move-address": "move the virtual address away from {}",
+    "step-down": "step down {}",
+    "set-weight": "restore the weight of {}",
     "add-server": "add {} to the backends",
     "add-secondary": "add {} to the replica set",
 }
 """For the actions whose name does not say what they do."""
+LEVEL_BY_GRADE = {"safe": StatusLevel.OK, "warning": StatusLevel.WARNING, "degraded": StatusLevel.WARNING}
 
 
 class Card(NamedTuple):
@@ -40,6 +46,9 @@ class Card(NamedTuple):
     texts: dict[str, str]
     """By label, in the order in which they are read."""
     consequence_count: int
+    grade: Status = Status()
+    """Of the plan of the step; without a label if the step is no planned action."""
+    can_open_step: bool = False
 
 
 def list_causes(snapshot: Snapshot) -> list[Finding]:
@@ -59,15 +68,31 @@ def present_card(snapshot: Snapshot) -> Card | None:
     details = make_explanation(cause)
     is_quoted = evidence and any(quote.text in details for quote in evidence.quotes[:1])
     is_slow = any(finding.code == "requests-slow" for finding in snapshot.findings)
+    step = suggest_next_step(cause, snapshot)
     texts = {
         "Details": "" if is_quoted else details,
         **(_list_evidence(evidence, cause.subject, snapshot.at) if evidence else {}),
         "Clients": describe_clients(snapshot.availability, is_slow=is_slow),
-        **_list_steps(cause, snapshot),
-        "Also": make_title(others[0]) + more if others else "",
+        "Obstacle": step.repair.obstacle if step.repair else "",
+        **_list_steps(cause, step, snapshot),
+        "Also": _summarize_fault(others[0], snapshot) + more if others else "",
     }
     level = StatusLevel.OFF if severity is Severity.INFO else FINDING_SEVERITY_LEVELS[severity]
-    return Card(Status(make_title(cause), level), {k: text for k, text in texts.items() if text}, len(consequences))
+    return Card(
+        title=Status(make_title(cause), level),
+        texts={label: text for label, text in texts.items() if text},
+        consequence_count=len(consequences),
+        grade=Status() if is_electing(snapshot) else _present_grade(step),
+        can_open_step=step.can_be_opened,
+    )
+
+
+def present_repair(step: NextStep) -> list[Row]:
+    """What planning has found besides the step itself."""
+    if (repair := step.repair) is None:
+        return []
+    rows = Row("grade", repair.grade), Row("obstacle", repair.obstacle), Row("then", repair.outlook)
+    return [row for row in rows if row.value]
 
 
 def describe_step(step: NextStep) -> str:
@@ -131,9 +156,22 @@ def _list_evidence(evidence: Evidence, subject: str, now: datetime) -> dict[str,
     return texts
 
 
-def _list_steps(cause: Finding, snapshot: Snapshot) -> dict[str, str]:
+def _present_grade(step: NextStep) -> Status:
+    if step.repair is None or step.repair.instruction:
+        return Status()
+    return Status(step.repair.grade.upper() or "checking…", LEVEL_BY_GRADE.get(step.repair.grade, StatusLevel.OFF))
+
+
+def _summarize_fault(finding: Finding, snapshot: Snapshot) -> str:
+    """Its title, and its action if that can run now."""
+    step = suggest_next_step(finding, snapshot)
+    if step.repair and step.repair.grade:
+        return f"{make_title(finding)}; next: {step.action} {step.target}"
+    return make_title(finding)
+
+
+def _list_steps(cause: Finding, step: NextStep, snapshot: Snapshot) -> dict[str, str]:
     """The repair comes second while an election runs, and while an operator has taken the node out of service."""
-    step = suggest_next_step(cause, snapshot)
     repair = describe_step(step)
     replica_set = snapshot.replica_set
     if is_electing(snapshot):
@@ -143,8 +181,10 @@ def _list_steps(cause: Finding, snapshot: Snapshot) -> dict[str, str]:
         return {"Now": wait, "Then": "" if cause.subject == replica_set.title else repair}
     if cause.severity is Severity.INFO and step.action:
         hold = snapshot.find_hold(step.target)
-        wait = (
-            f"nothing, until {hold.owner} has finished" if hold else f"nothing, until the work on {step.target} is done"
-        )
-        return {"Now": wait, "Then": repair.partition(" (")[0]}
-    return {"Now": repair}
+        owner = f" ({hold.owner}: {hold.reason})" if hold else ""
+        command = describe_step(suggest_action(step.action, step.target)) if hold else repair
+        return {"Now": f"nothing, until the work on {step.target} is done{owner}", "Then": command}
+    if step.repair and (instruction := step.repair.instruction):
+        rest = replace(step, label=step.label.removeprefix(instruction).removeprefix(", then "))
+        return {"Now": instruction, "Then": describe_step(rest)}
+    return {"Now": repair, "Then": step.repair.outlook if step.repair else ""}

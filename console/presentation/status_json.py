@@ -18,6 +18,7 @@ from console.cluster.snapshot import (
     Traffic,
 )
 from console.cluster.snapshot.failover import FailoverStatus
+from console.cluster.snapshot.repair import Repair
 from console.cluster.verdict.next_step import suggest_next_step
 from console.cluster.verdict.verdict import assess_cluster
 from console.presentation.evidence import evidence_to_json
@@ -93,8 +94,6 @@ def fault_tolerance_to_json(tolerance: FaultTolerance) -> dict[str, int]:
 
 def finding_to_json(finding: Finding, snapshot: Snapshot) -> dict[str, Any]:
     """One finding, with its next step."""
-    step = suggest_next_step(finding, snapshot)
-    target = step.target if step.action else ""
     return {
         "code": finding.code,
         "severity": str(finding.severity),
@@ -102,8 +101,25 @@ def finding_to_json(finding: Finding, snapshot: Snapshot) -> dict[str, Any]:
         "says": finding.message,
         "mend": finding.fix_action,
         "cause": finding.cause and {"code": finding.cause[0], "subject": finding.cause[1]},
-        "next": {"says": step.label, "action": step.action, "target": target, "runbook": step.runbook},
+        "next": _step_to_json(finding, snapshot),
         "evidence": None if finding.cause else evidence_to_json(snapshot.find_evidence(finding)),
+    }
+
+
+def _step_to_json(finding: Finding, snapshot: Snapshot) -> dict[str, Any]:
+    step = suggest_next_step(finding, snapshot)
+    repair = step.repair or Repair(finding=finding.key)
+    return {
+        "says": step.label,
+        "action": step.action,
+        "target": step.target if step.action else "",
+        "runbook": step.runbook,
+        "parameters": dict(repair.parameters),
+        "grade": repair.grade,
+        "instruction": repair.instruction,
+        "hosts": list(repair.hosts),
+        "obstacle": repair.obstacle,
+        "then": repair.outlook,
     }
 
 

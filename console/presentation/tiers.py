@@ -278,7 +278,8 @@ def present_server_state(admin: Admin, check: Health) -> Phrase:
     level = classify_pool_member(admin, check)
     if level is StatusLevel.FAILED:
         return Phrase("DOWN" if admin is Admin.READY else f"{admin} ■", level)
-    text = f"{admin} ?" if check is Health.UNKNOWN else str(admin)
+    lacks_result = check is Health.UNKNOWN and admin is not Admin.MAINT  # no check runs in maintenance
+    text = f"{admin} ?" if lacks_result else str(admin)
     return Phrase(text, StatusLevel.QUIET if level is StatusLevel.OK else level)
 
 

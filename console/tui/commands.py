@@ -35,6 +35,7 @@ GO_BACK_HELP = "Return to the previous screen"
 FIND_HELP = "Find a task, a node, a runbook or an incident, or type a command"
 VERIFY_HELP = "Check that no record of the journal was altered"
 SHELL_HELP = "Open a shell on the selected node, if the cluster file allows it"
+NEXT_STEP_HELP = "Open the next step; nothing changes yet"
 CANCEL_HELP = "Close without changing anything"
 
 
@@ -114,6 +115,7 @@ def _make_view_command(name: str, keys: str, help: str, *, title: str = "") -> C
 COMMANDS = (
     Command("dashboard.actions", "a", "actions", "Choose an action for the selected rows", "screen.open_menu"),
     Command("dashboard.detail", "enter,d", "details", "Show everything about the selected row", "screen.detail"),
+    Command("dashboard.step", "F", "next step", NEXT_STEP_HELP, "screen.open_next_step", False),
     Command("dashboard.raw", "y", "raw", RAW_OUTPUT_HELP, "screen.open_page('raw')", False),
     Command("dashboard.logs", "l", "logs", CLUSTER_LOGS_HELP, "screen.open_logs", False),
     Command("dashboard.next", "tab", "next", "Go to the next table", "app.focus_next", False),
@@ -205,6 +207,7 @@ COMMANDS = (
     Command("progress.details", "ctrl+e", "events", "Show or hide every event of the change", "screen.toggle_details"),
     Command("progress.undo", "b,u", "roll back", STEP_TIMEOUT_CHOICES["undo"], "screen.decide('undo')"),
     Command("progress.move", "m", "move clients", "Plan to move the clients that a drain has left", "screen.move"),
+    Command("progress.step", "F", "next step", NEXT_STEP_HELP, "screen.open_next_step"),
     Command("progress.back", "escape", "back", "Leave the change running; R shows it again", "screen.back"),
     Command("journal.detail", "enter", "records", "Show the records of the change in the journal", "screen.records"),
     Command("journal.verify", "v", "verify", VERIFY_HELP, "screen.records", False),
@@ -213,7 +216,7 @@ COMMANDS = (
     Command("records.detail", "enter", "details", "Show the whole record", "screen.detail"),
     Command("records.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
     Command("records.back", "escape", "back", GO_BACK_HELP, "screen.back"),
-    Command("findings.mend", "enter", "next step", "Open the next step; nothing changes yet", "screen.open_next_step"),
+    Command("findings.mend", "enter", "next step", NEXT_STEP_HELP, "screen.open_next_step"),
     Command("findings.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),
     Command("fleet.open", "enter", "open", "Close this cluster and open the selected one", "screen.open"),
     Command("fleet.back", "escape", "back", GO_TO_DASHBOARD_HELP, "screen.back"),

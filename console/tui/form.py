@@ -34,8 +34,8 @@ class Form(Screen[ScreenResultType]):
     HORIZONTAL_BREAKPOINTS = WIDTH_BREAKPOINTS
     BINDINGS: ClassVar[list[BindingType]] = [Binding("enter", "accept", "next field", show=False, priority=True)]
 
-    def compose_reason(self) -> ComposeResult:
-        yield from compose_field("reason", TextField(name="reason", compact=True), (REASON_HINT,))
+    def compose_reason(self, proposal: str = "") -> ComposeResult:
+        yield from compose_field("reason", TextField(proposal, name="reason", compact=True), (REASON_HINT,))
 
     def compose_buttons(self, label: str) -> ComposeResult:
         """The shell command in one line, and the buttons."""

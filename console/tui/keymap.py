@@ -41,6 +41,7 @@ CONFLICT_EXEMPT_COMMANDS_PATTERN = re.compile(
 FORMER_KEYS = {
     "dashboard.pause": ("p",),
     "dashboard.replay": ("v",),
+    "dashboard.step": (),
     "everywhere.manual": (),
     "logs.lines": (),
     "logs.node": (),
@@ -50,6 +51,7 @@ FORMER_KEYS = {
     "plan.options": (),
     "progress.details": (),
     "progress.move": (),
+    "progress.step": (),
     "progress.undo": ("u",),
     "guided.unwind": ("u",),
     "replay.export": ("s",),

@@ -19,6 +19,7 @@ from console.change.runbook.library import load_runbook
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import order_for_fewest_elections
 from console.cluster.findings.finding import NextStep
+from console.cluster.findings.titles import make_title
 from console.cluster.snapshot import Finding
 from console.cluster.text import clean, join_names
 from console.cluster.verdict.next_step import find_row_for_finding, suggest_next_step
@@ -26,6 +27,7 @@ from console.config.clusterfile import ClusterFile
 from console.config.node_names import complete_node_name
 from console.instances.sudo_password import require_sudo_passwords
 from console.presentation import search
+from console.presentation.card import list_causes
 from console.presentation.lines import capitalize
 from console.presentation.search import Entry
 from console.system.error import OperatorError
@@ -96,8 +98,10 @@ class Navigator(ReplayNavigator):
         }
         return views[name]()
 
-    def open_plan(self, action: str, target: str, values: Mapping[str, ParameterValue] | None = None) -> None:
-        """Show a plan; this changes nothing in the cluster."""
+    def open_plan(
+        self, action: str, target: str, values: Mapping[str, ParameterValue] | None = None, reason: str = ""
+    ) -> None:
+        """Show a plan, with a proposed reason; this changes nothing in the cluster."""
         feed = self._app.feed
         with show_errors(self._app):
             if feed.session.is_new_host(action, target):
@@ -105,7 +109,7 @@ class Navigator(ReplayNavigator):
             elif action == "end-operation" and not values:
                 self._app.push_screen(OperationsScreen(feed, target))
             else:
-                self._app.push_screen(PlanScreen(feed, action, target, values or {}), self.show_started_run)
+                self._app.push_screen(PlanScreen(feed, action, target, values or {}, reason), self.show_started_run)
 
     def _open_new_host_dialog(self, action: str, host: str, values: Mapping[str, ParameterValue]) -> None:
         """Ask for the host, then show its plan. Without a run, the host is forgotten again."""
@@ -210,9 +214,14 @@ class Navigator(ReplayNavigator):
         if "manual" not in self._app.key_scopes:
             self._app.push_screen(create_manual_screen(self._app.feed, getattr(self._app.screen, "manual_topic", "")))
 
-    def open_next_step(self, finding: Finding) -> None:
-        if self._app.check_connected():
+    def open_next_step(self, finding: Finding | None = None) -> None:
+        """By default that of the card."""
+        if not self._app.check_connected():
+            return
+        if finding := finding or next(iter(list_causes(self._app.feed.session.snapshot)), None):
             self._app.run_worker(self._open_next_step(finding), group="next step", exclusive=True)
+        else:
+            self._app.show_notice("There is no next step: nothing is wrong or unfinished")
 
     async def _open_next_step(self, finding: Finding) -> None:
         """Show the plan, runbook or view that is the next step, or else the details of the subject."""
@@ -225,7 +234,7 @@ class Navigator(ReplayNavigator):
             # Services are read rarely: this one may have stopped since, and can then be started.
             with suppress(TimeoutError):
                 async with asyncio.timeout(SERVICE_READ_TIMEOUT_S):
-                    await session.refresh_nodes(row[1])
+                    session.publish(await session.refresh_nodes(row[1]))
             step = suggest_next_step(finding, session.snapshot)
             if self._app.screen is not screen:
                 return
@@ -233,7 +242,10 @@ class Navigator(ReplayNavigator):
 
     def _open_step(self, step: NextStep, finding: Finding, row: tuple[str, str] | None) -> None:
         if step.action:
-            self.open_plan(step.action, step.target)
+            values = dict(step.repair.parameters) if step.repair else {}
+            self.open_plan(step.action, step.target, values, make_title(finding))
+        elif step.repair and not step.can_be_opened:
+            self._app.show_notice(capitalize(step.label))
         elif step.view == "logs":
             self.open_errors(finding)
         elif step.view == "operations":

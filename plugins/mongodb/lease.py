@@ -141,8 +141,9 @@ class MongoLease:
         fields = {"admin": str(hold.admin), "owner": hold.owner, "reason": hold.reason, "stopped": hold.stopped}
         times = {"since": hold.since, "until": hold.until}
         stop = {"later_stop": asdict(hold.later_stop)} if hold.later_stop else {}
+        fault = {"fault": hold.fault} if hold.fault else {}
         async with self._open_collection("holds") as holds:
-            await holds.replace_one({"_id": hold.target}, fields | times | stop, upsert=True)
+            await holds.replace_one({"_id": hold.target}, fields | times | stop | fault, upsert=True)
 
     async def bar(self, address: str, until: datetime | None) -> None:
         async with self._open_collection("bars") as bars:

@@ -132,4 +132,5 @@ def parse_hold(document: Document) -> api.Hold:
         until=document["until"],
         stopped=bool(document.get("stopped")),  # absent in documents of older consoles
         later_stop=api.PlannedStop(owner=stop["owner"], reason=stop["reason"], since=stop["since"]) if stop else None,
+        fault=str(document.get("fault", "")),
     )

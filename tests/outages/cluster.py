@@ -44,6 +44,8 @@ class Cluster:
         self.pool = Pool(machine, setup.pool or PoolSetup())
         self.members = ReplicaSet(machine, setup.members or SetSetup())
         self.file = machine.folder / "cluster.toml"
+        self.leak = ExitStack()
+        """Closing it ends the client that a fault has started to use up connections."""
 
     def start(self) -> None:
         if self.setup.isolated:
@@ -99,6 +101,9 @@ class Cluster:
         addresses = self.pool.addresses | self.members.addresses
         for rack, name in enumerate(names, 1):
             service = self.machine.services[name].table if self.setup.services else ""
+            if service and role == "balancer":
+                command = f"kill -{'HUP' if self.pool.setup.nginx else 'USR2'} $(cat {self.machine.folder}/{name}.pid)"
+                service = f'{service.removesuffix(" }")}, reload = ["sh", "-c", "{command}"] }}'
             more = f'domain = "rack{rack}"\n{service}'
             yield Node(name=name, address=addresses[name], role=role, port=port, more=more).text
 

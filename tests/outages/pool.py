@@ -94,6 +94,7 @@ class Pool:
     def __init__(self, machine: Machine, setup: PoolSetup) -> None:
         self.machine, self.setup = machine, setup
         self.addresses = {name: f"{machine.network}.{n}" for n, name in enumerate(SERVERS + BALANCERS, 11)}
+        self.first_configurations: dict[str, str] = {}
         self._name_server = f"{machine.network}.53"
         scheme = "https" if setup.tls else "http"
         self.frontends = {name: f"{scheme}://{self.addresses[name]}:{PORT}/" for name in BALANCERS}
@@ -113,6 +114,7 @@ class Pool:
         self.issue_certificate(timedelta(days=365))
         for name in BALANCERS:
             settings = self._start_nginx(name) if self.setup.nginx else self._start_haproxy(name)
+            self.first_configurations[name] = (self.machine.folder / f"{name}.cfg").read_text()
             self.tables.append(f'[[balancers]]\nname = "{name}"\n{settings}')
         self._await_answers([*self.frontends.values(), *self.urls])
 

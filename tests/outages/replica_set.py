@@ -1,6 +1,6 @@
 """A replica set of three members with MongoDB's default timing; db1 is Primary."""
 
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from datetime import timedelta
 from pathlib import Path
@@ -58,6 +58,7 @@ class ReplicaSet:
         self.uri = f"mongodb://{','.join(self._hosts.values())}/?replicaSet=rs0{self._tls}"
         self.client_uri = self._add_login(self.uri)
         self.clients: dict[str, MongoClient] = {}
+        self.frozen_disk = ExitStack()
         self._commands: dict[str, list[str | Path]] = {}
 
     def start(self) -> None:
@@ -127,11 +128,11 @@ class ReplicaSet:
         return path
 
     def freeze_disk(self) -> None:
-        """Each write to the disk of db1 hangs until the cluster ends."""
+        """Each write to the disk of db1 hangs until `frozen_disk` is closed, or the cluster ends."""
         folder = self.machine.folder / "db1"
         assert folder.is_mount(), "no other file system may be frozen"
         run_program("fsfreeze", "--freeze", folder)
-        self.machine.cleanup.callback(run_program, "fsfreeze", "--unfreeze", folder)
+        self.machine.cleanup.enter_context(self.frozen_disk).callback(run_program, "fsfreeze", "--unfreeze", folder)
 
     def _mount_small_disk(self, folder: Path) -> None:
         if problem := small_disk.mount(folder, b"size=1g"):

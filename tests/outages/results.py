@@ -23,6 +23,9 @@ class Measure(Enum):
     WRONG_STATE = "failovers in which waiting and failing are confused", 0
     WRONG_REQUEST_COUNT = "incidents whose counts differ too much from the clients'", 0
     BLAMED_SERVER = "failovers for which a server is blamed", 0
+    NOT_REPAIRED = "faults that the steps of the card did not repair", 10
+    REFUSED_STEP = "steps of the card that were refused", 0
+    HARMFUL_STEP = "steps of the card during which more clients failed", 0
     HARMFUL_STEP_DOWN = "step-downs with failed requests", None
     CONSOLE_FINDING = "readings with a finding about the console itself", None
 

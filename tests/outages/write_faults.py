@@ -181,7 +181,7 @@ def roll_back_acknowledged_writes(cluster: Cluster) -> None:
 
 def _leak_connections(cluster: Cluster, remaining: int) -> None:
     """Take the connections of db1 but that many, also those that become free later."""
-    connections = cluster.machine.cleanup.enter_context(ExitStack())
+    connections = cluster.machine.cleanup.enter_context(cluster.leak).enter_context(ExitStack())
     lock = threading.Lock()
 
     def leak() -> str:
@@ -190,4 +190,4 @@ def _leak_connections(cluster: Cluster, remaining: int) -> None:
                 connections.enter_context(socket.create_connection((cluster.members.addresses["db1"], PORT)))
         return clients.OK
 
-    cluster.repeat(leak, per_second=5)
+    cluster.leak.enter_context(clients.repeat(leak, per_second=5))

@@ -143,6 +143,7 @@ async def _record_hold(
         since=since,
         until=until,
         stopped=planned.service_stopped,
+        fault=planned.fault,
     )
     ready = planned.admin_state is Admin.READY
     event_class = events.HoldEnded if ready else events.HoldBegun

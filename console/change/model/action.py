@@ -91,6 +91,12 @@ class Parameter(Immutable, kw_only=True):
             return bytesize.format_exact_bytes(int(value)).replace(" ", "")
         return f"{value:g}s" if self.value_type is Duration and value else f"{value:.12g}"
 
+    def format_current_value(self, value: ParameterValue) -> str:
+        """Like `format_value`, but a size that fills no whole unit is rounded: `~3.61GiB`."""
+        text = self.format_value(value)
+        is_odd_size = self.value_type is ByteSize and text.endswith("bytes")
+        return f"~{bytesize.format_bytes(int(value))}".replace(" ", "") if is_odd_size else text
+
     def _is_in_range(self, value: float) -> bool:
         return (self.minimum is None or value >= self.minimum) and (self.maximum is None or value <= self.maximum)
 
@@ -131,6 +137,8 @@ class CurrentParameterValue(Immutable, kw_only=True):
 
     def is_changed_by(self, parameter: Parameter, text: str) -> bool:
         """Not by an empty text or the current value. An invalid text counts, so that the plan reports it."""
+        if text.startswith("~") and text == parameter.format_current_value(self.next_value):
+            return False
         try:
             return bool(text.strip()) and (self.implied_new_value is not None or parameter.parse(text) != self.value)
         except PlanError:

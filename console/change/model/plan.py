@@ -162,6 +162,8 @@ class PlannedHold(Immutable, kw_only=True, tag="Holding"):
     """None: until the server is set to ready."""
     service_stopped: bool = field(name="stopped", default=False)
     """The service is stopped, too: `start` ends the hold."""
+    fault: str = ""
+    """As in `Hold`."""
 
 
 class Plan(Immutable, kw_only=True):

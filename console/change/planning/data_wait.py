@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from console.change.actions.sizes.cache import needs_separate_cache_resize
 from console.change.model.action import ParameterValue
 from console.change.model.plan import Plan, PlanError
-from console.change.planning.host_checks import list_host_inspections
+from console.change.planning.host_checks import list_host_inspections, list_questions
 from console.change.planning.registry import find_action
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import AppServer, Balancer, Member, ServiceState, Snapshot, SpareMember
@@ -37,10 +37,13 @@ class FreshDataWaiter:
 
     def __init__(self, planner: PlanFactory) -> None:
         self._planner = planner
+        self._opened_s = time.monotonic()
         self._since_s: float | None = None
 
     def is_waiting(self, plan: Plan, snapshot: Snapshot) -> bool:
         """Whether the result of this plan should not be shown yet."""
+        if self._is_refused_by_earlier_answers(plan, snapshot):
+            return True
         if not (_has_unread_parts(plan, snapshot) or depends_on_age(plan, snapshot, self._planner)):
             self._since_s = None
             return False
@@ -48,6 +51,12 @@ class FreshDataWaiter:
         is_inspecting = list_unread_host_inspections(plan, snapshot) or find_pending_inspection(plan, snapshot)
         limit_s = MAX_HOST_WAIT_S if is_inspecting or has_unread_balancer(snapshot) else MAX_WAIT_S
         return time.monotonic() - self._since_s < limit_s
+
+    def _is_refused_by_earlier_answers(self, plan: Plan, snapshot: Snapshot) -> bool:
+        """The host may have been repaired since it answered for an earlier plan, and is being asked again."""
+        open_s = time.monotonic() - self._opened_s
+        questions = list_questions(plan) if plan.blocking_checks and open_s < MAX_HOST_WAIT_S else []
+        return any((snapshot.get_inspection(q).age_s or 0.0) > open_s + q.max_age_s for q in questions)
 
     async def wait_for_plan(self, make_plan: Callable[[], Plan], get_snapshot: Callable[[], Snapshot]) -> Plan:
         """Plan again until the result can be shown, for a front end that shows it only once. Raises PlanError."""
@@ -70,20 +79,25 @@ def depends_on_age(plan: Plan, snapshot: Snapshot, planner: PlanFactory) -> bool
     # a drain is refused because lb1 was read 6 s ago, which the next read will change.
     if plan.impact.grade is SafetyGrade.SAFE and not plan.is_safe_with_warnings:
         return False
-    renewed = replace(
+    nodes = tuple(replace(n, size_reading_age_s=0.0) if n.name == plan.target else n for n in snapshot.nodes)
+    renewed = replace(assume_fresh(snapshot), nodes=nodes)
+    try:
+        fresh = planner(renewed, plan.action, plan.target, plan.parameters)
+    except PlanError:
+        return False
+    return not fresh.blocking_checks and _summarize(fresh) != _summarize(plan)
+
+
+def assume_fresh(snapshot: Snapshot) -> Snapshot:
+    """The same states, as if the servers, load balancers and members had just been read."""
+    return replace(
         snapshot,
         app_servers=_reset_ages(snapshot.app_servers),
         spare_servers=_reset_ages(snapshot.spare_servers),
         balancers=_reset_ages(snapshot.balancers),
         spare_members=_reset_ages(snapshot.spare_members),
         replica_set=replace(snapshot.replica_set, members=_reset_ages(snapshot.replica_set.members)),
-        nodes=tuple(replace(n, size_reading_age_s=0.0) if n.name == plan.target else n for n in snapshot.nodes),
     )
-    try:
-        fresh = planner(renewed, plan.action, plan.target, plan.parameters)
-    except PlanError:
-        return False
-    return not fresh.blocking_checks and _summarize(fresh) != _summarize(plan)
 
 
 def list_unread_host_inspections(plan: Plan, snapshot: Snapshot) -> list[Question]:

@@ -12,13 +12,14 @@ from console.change.actions.pools.abilities import check_capabilities
 from console.change.actions.pools.down_balancers import drop_pools_of_skipped_balancers
 from console.change.journal.record import format_user_at_host
 from console.change.model.action import ParameterValue, ReverseAction
-from console.change.model.plan import Check, Plan, PlanError
+from console.change.model.plan import Check, Plan, PlanError, PlannedHold
 from console.change.planning.host_checks import add_host_checks
 from console.change.planning.other_roles import suggest_node_of_same_machine
 from console.change.planning.registry import find_action
 from console.change.planning.unread import check_unread_data
 from console.cluster.fault_tolerance.serving import group_by_backend
 from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.findings.unrepaired_servers import find_own_fault
 from console.cluster.identity.servers import find_servers_on_same_host
 from console.cluster.snapshot import Admin, Hold, Lease, Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -55,6 +56,8 @@ def make_plan(
         plan = add_installation_checks(snapshot, plan, plugins)
     if action.new_node_role:
         plan = add_preparation_check(snapshot, plan, action.new_node_role, plugins.shell_name_by_node)
+    if plan.hold and plan.effect.takes_out_of_service:
+        plan = replace(plan, hold=replace(plan.hold, fault=find_own_fault(snapshot, plan.target)))
     return add_commands(plan, plugins)
 
 
@@ -84,7 +87,10 @@ def _warn_of_hold(snapshot: Snapshot, plan: Plan) -> Plan:
     hold = snapshot.find_hold(plan.target)
     if hold is None or not plan.steps:
         return plan
-    plan = replace(plan, notes=(f"{hold.target} is out of service: {hold.describe()}", *plan.notes))
+    if hold.stopped and plan.effect is Effect.ADD:  # only a node that runs again can be added
+        plan = replace(plan, hold=PlannedHold(admin_state=Admin.READY))
+    else:
+        plan = replace(plan, notes=(f"{hold.target} is out of service: {hold.describe()}", *plan.notes))
     colleague = next((owner for owner in _list_overruled_owners(plan, hold) if owner != format_user_at_host()), "")
     if not colleague:
         return plan

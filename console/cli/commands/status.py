@@ -15,15 +15,18 @@ from console.cli.common.settings import JSON_LINES_OPTION, JSON_OPTION, Duration
 from console.cli.output.tables import print_findings, print_service_status, print_snapshot
 from console.cluster.events.changes import diff_snapshots
 from console.cluster.events.timeline_entry import TimelineEntry
+from console.cluster.evidence.scope import choose_scope
 from console.cluster.findings.console_state import detect_nodes_not_read_yet
 from console.cluster.findings.finding import sort_findings
 from console.cluster.findings.requirements import check_requirements
 from console.cluster.snapshot import Health, Severity, Snapshot
 from console.cluster.snapshot.questions import AccessQuestion
 from console.cluster.snapshot.replica_set import INSTABILITY_WINDOW_S
+from console.cluster.verdict.next_step import list_faults
 from console.config.clusterfile import ClusterFile
-from console.monitor import Monitor
+from console.monitor import Advisor, Monitor
 from console.presentation.status_json import availability_to_json, change_to_json, finding_to_json, status_to_json
+from console.system.tasks import TaskOwner
 from console.system.waiting import wait_until
 from console.values.times import format_time_of_day
 
@@ -83,7 +86,7 @@ def check(as_json: bool) -> None:
     file = get_settings().read_cluster_file()
     # A service must start at boot, and the cache of a member must fit into its memory.
     nodes = (node.name for node in file.layout.nodes if node.service or ("member" in node.roles and node.size))
-    snapshot = run_blocking(read_snapshot(file, *nodes, faults=True, with_evidence=True, with_access=True))
+    snapshot = run_blocking(read_snapshot(file, *nodes, faults=True, with_access=True))
     findings = sort_findings((*detect_nodes_not_read_yet(snapshot), *snapshot.findings, *check_requirements(snapshot)))
     if as_json:
         documents = [finding_to_json(finding, snapshot) for finding in findings]
@@ -112,12 +115,10 @@ def events(as_json: bool, seconds: float | None) -> None:
         run_blocking(_print_events(file, as_json, seconds))
 
 
-async def read_snapshot(
-    file: ClusterFile, *nodes: str, faults: bool = False, with_evidence: bool = False, with_access: bool = False
-) -> Snapshot:
+async def read_snapshot(file: ClusterFile, *nodes: str, faults: bool = False, with_access: bool = False) -> Snapshot:
     """Read the cluster, on a busy machine several times; services and sizes of these nodes only.
 
-    With `faults`, the services of nodes with a warning are read as well: they may be stopped. `with_access` asks the
+    With `faults`, the hosts of each fault are asked about it, and its next step is planned. `with_access` asks the
     application servers how they reach the database. Raises ClusterFileError.
     """
     async with open_monitor(file, once=True) as monitor:
@@ -139,15 +140,34 @@ async def read_snapshot(
         ):
             await monitor.poller.read_replica_set_history()  # it may be one of many elections
             snapshot = monitor.snapshot
-        subjects = {f.subject for f in snapshot.findings if f.severity is not Severity.INFO} if faults else set()
-        faulty = [node.name for node in snapshot.nodes if node.has_service and node.name in subjects]
-        if with_evidence:
+        faulty = _list_faulty_services(snapshot) if faults else []
+        if faults:
             monitor.investigation.observe(snapshot)  # the hosts answer while their services are read
         snapshot = await monitor.refresh(*nodes, *faulty) if faulty else snapshot
         if with_access:
             await monitor.poller.inspector.read(AccessQuestion())
             snapshot = replace(snapshot, inspections=monitor.snapshot.inspections)  # the rest would have aged
-        return await monitor.investigation.wait_for_evidence(snapshot) if with_evidence else snapshot
+        if not faults or not list_faults(snapshot):
+            return snapshot
+        snapshot = await monitor.investigation.wait_for_evidence(snapshot)
+        async with _open_advisor(monitor) as advisor:
+            return await advisor.wait_for_repairs(snapshot)
+
+
+def _list_faulty_services(snapshot: Snapshot) -> list[str]:
+    """Services are read only on request. Those of the nodes with a warning may be stopped, or need a restart."""
+    names = {finding.subject for finding in snapshot.findings if finding.severity is not Severity.INFO}
+    names.update(name for fault in list_faults(snapshot) for name in choose_scope(fault, snapshot).affected)
+    return [node.name for node in snapshot.nodes if node.has_service and node.name in names]
+
+
+@asynccontextmanager
+async def _open_advisor(monitor: Monitor) -> AsyncIterator[Advisor]:
+    """That of the plain prompt, or a new one. The planner is slow to import, and a healthy cluster needs none."""
+    from console.change.repair.advisor import RepairAdvisor
+
+    async with TaskOwner() as tasks:
+        yield monitor.advisor or RepairAdvisor(monitor, get_settings().state_dir, tasks)
 
 
 def _add_unfinished_changes(monitor: Monitor) -> None:
@@ -169,7 +189,8 @@ def _start_write_probe(monitor: Monitor) -> None:
 
 
 async def _watch_status(file: ClusterFile, as_json: bool) -> None:
-    async with open_monitor(file) as monitor:
+    async with open_monitor(file) as monitor, _open_advisor(monitor) as advisor:
+        monitor.advisor = advisor
         _start_write_probe(monitor)
         await monitor.refresh()
         async for snapshot in monitor.follow():

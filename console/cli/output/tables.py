@@ -11,6 +11,7 @@ from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.text import clean
 from console.cluster.verdict.next_step import suggest_next_step
 from console.cluster.verdict.verdict import assess_cluster
+from console.presentation.card import present_repair
 from console.presentation.evidence import present_evidence
 from console.presentation.rows import Row, Section, StatusLevel
 from console.presentation.states import present_availability
@@ -106,7 +107,9 @@ def print_findings(findings: Sequence[Finding], snapshot: Snapshot) -> None:
         severity = make_text(f"{finding.severity:<9}", str(finding.severity))
         print_line(severity.append(prefix, "default").append_text(message))
         if not finding.cause:
-            print_line(make_text(f"         next: {suggest_next_step(finding, snapshot).label}"))
+            step = suggest_next_step(finding, snapshot)
+            print_line(make_text(f"         next: {step.label}"))
+            print_labelled_values(present_repair(step), indent=" " * 9)
             print_labelled_values(present_evidence(snapshot.find_evidence(finding)), indent=" " * 9)
 
 

@@ -10,6 +10,7 @@ Only measured facts choose an action. Clients can write into logs, so a quote ca
 
 import errno
 import os
+from collections.abc import Collection
 
 from msgspec.structs import replace
 
@@ -51,26 +52,41 @@ def adapt_step(step: NextStep, finding: Finding, snapshot: Snapshot) -> NextStep
     best = evidence.facts[0] if evidence.facts else None
     if best and best.kind == ClueKind.OPERATION and (is_search or step.action in (*REMOVING_ACTIONS, "add-server")):
         member = best.nodes[0]
-        return NextStep(label=f"look at the running operations of {member}", target=member, view="operations")
+        label = f"look at the running operations of {member}"
+        return NextStep(label=label, target=member, view="operations", is_final=True)
     if best and is_search and best.resource in REPAIR_BY_RESOURCE:
-        return replace(step, label=REPAIR_BY_RESOURCE[best.resource].format(nodes=join_names(best.nodes)))
+        return replace(
+            step, label=REPAIR_BY_RESOURCE[best.resource].format(nodes=join_names(best.nodes)), is_final=True
+        )
     return step
+
+
+def describe_shortage_repair(evidence: Evidence, nodes: Collection[str]) -> tuple[str, tuple[str, ...]] | None:
+    """What to do about a resource that some of these nodes lack, and on which of them."""
+    facts = [fact for fact in evidence.facts if not set(fact.nodes).isdisjoint(nodes)]
+    measured = ((fact, fact.resource) for fact in facts if fact.resource in REPAIR_BY_RESOURCE)
+    reported = ((fact, name) for fact in facts if fact.is_own_failure for name in _list_reported(evidence, fact))
+    for fact, resource in (*measured, *reported):
+        hosts = tuple(node for node in fact.nodes if node in nodes)
+        limit = f" (now {fact.open_files_limit})" if resource == Resource.OPEN_FILES and fact.open_files_limit else ""
+        return REPAIR_BY_RESOURCE[resource].format(nodes=join_names(hosts)) + limit, hosts
+    return None
+
+
+def _list_reported(evidence: Evidence, end: HostFact) -> list[Resource]:
+    errors = " ".join(quote.text for quote in evidence.quotes if not set(quote.nodes).isdisjoint(end.nodes))
+    return [name for code, name in RESOURCE_BY_ERROR_NUMBER.items() if os.strerror(code) in errors]
 
 
 def _put_repair_before_start(step: NextStep, node: str, evidence: Evidence) -> NextStep:
     """Rule 1. The step still opens the plan of the start, which the operator needs after the repair."""
-    facts = [fact for fact in evidence.facts if node in fact.nodes]
-    ends = (fact for fact in facts if fact.kind == ClueKind.EXIT and (fact.is_own_failure or fact.resource))
-    if (end := next(ends, None)) is None:
+    ends = (fact for fact in evidence.facts if node in fact.nodes and fact.kind == ClueKind.EXIT)
+    if not any(end.is_own_failure or end.resource for end in ends):
         return step
-    return replace(step, label=f"{_describe_repair(node, end, facts, evidence)}, then start it")
-
-
-def _describe_repair(node: str, end: HostFact, facts: list[HostFact], evidence: Evidence) -> str:
-    errors = [quote.text for quote in evidence.quotes if node in quote.nodes]
-    measured = [fact.resource for fact in facts if fact.resource in REPAIR_BY_RESOURCE]
-    reported = [name for code, name in RESOURCE_BY_ERROR_NUMBER.items() if os.strerror(code) in " ".join(errors)]
-    for resource in (*measured, *reported):
-        limit = f" (now {end.open_files_limit})" if resource == Resource.OPEN_FILES and end.open_files_limit else ""
-        return REPAIR_BY_RESOURCE[resource].format(nodes=node) + limit
-    return f"correct this error on {node}" if errors else f"find out why {node} has ended"
+    if shortage := describe_shortage_repair(evidence, (node,)):
+        repair, _ = shortage
+    elif any(node in quote.nodes for quote in evidence.quotes):
+        repair = f"correct this error on {node}"
+    else:
+        repair = f"find out why {node} has ended"
+    return replace(step, label=f"{repair}, then start it")

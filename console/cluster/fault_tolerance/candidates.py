@@ -55,7 +55,7 @@ class Candidate(Immutable, kw_only=True):
 def list_candidates(snapshot: Snapshot) -> list[Candidate]:
     """Every other member as a candidate; the eligible first, in the order in which they are likely to take over."""
     primary = snapshot.replica_set.primary
-    others = [member for member in snapshot.replica_set.members if member is not primary]
+    others = [member for member in snapshot.replica_set.members if member is not primary and member.configured]
     judged = [(member, _make_candidate(member, snapshot)) for member in others]
     successor = _choose_successor([member for member, candidate in judged if candidate.is_eligible])
     judged.sort(key=lambda pair: (not pair[1].is_eligible, pair[0] is not successor, rank_for_election(pair[0])))

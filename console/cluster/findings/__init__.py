@@ -41,7 +41,8 @@ def diagnose(snapshot: Snapshot, history: FindingHistory | None = None) -> tuple
     findings = fold_into_slowdowns(findings, snapshot, history)
     findings = fold_stalls(findings, snapshot, history)
     findings = history.shared_faults.fold(findings, snapshot)
-    return sort_findings(history.recurrences.add_returns(findings, snapshot))
+    findings = history.recurrences.add_returns(findings, snapshot)
+    return sort_findings(history.unrepaired_servers.add_findings(findings, snapshot))
 
 
 def _is_misleading(finding: Finding, snapshot: Snapshot) -> bool:

@@ -106,6 +106,7 @@ def detect_all_servers_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     layer=Layer.ANSWERS,
     step=READ_ERRORS_STEP,
     preferred_steps=(suggest_health_path_fix,),
+    correction="find out why the health checks of {hosts} disagree",
     advice="read the errors of both, and compare the two checks",
     scope=DiagnosisScope.SERVER,
 )

@@ -67,10 +67,11 @@ def detect_balancer_reload(snapshot: Snapshot) -> Iterator[Finding]:
     for balancer in snapshot.balancers:
         if balancer.reloads:
             times = "once" if balancer.reloads == 1 else f"{balancer.reloads} times"
-            text = (
-                f"{balancer.name} was reloaded or restarted {times} since this console started: "
-                "states that were set at run time before that are lost."
-            )
+            entries = [e for server in snapshot.app_servers for e in server.entries if e.balancer == balancer.name]
+            effect = "states that were set at run time before that are lost"
+            if entries and all(entry.saves_state and not entry.lost for entry in entries):
+                effect = "its state file has kept the states of the servers"
+            text = f"{balancer.name} was reloaded or restarted {times} since this console started: {effect}."
             yield make_info(balancer.name, text)
 
 

@@ -215,7 +215,7 @@ def _is_backend_outage(finding: Finding) -> bool:
 
 
 def _suggest_waiting(finding: Finding, _: Snapshot) -> NextStep | None:
-    return None if finding.severity is Severity.CRITICAL else NextStep(label="wait 10 s")
+    return None if finding.severity is Severity.CRITICAL else NextStep(label="wait 10 s", is_final=True)
 
 
 @register_diagnosis(
@@ -225,6 +225,7 @@ def _suggest_waiting(finding: Finding, _: Snapshot) -> NextStep | None:
     layer=Layer.RECONNECTION,
     step="check the servers' connection string, or move the Primary back",
     preferred_steps=(_suggest_waiting,),
+    correction="add all members to the connection string on {hosts}",
     scope=DiagnosisScope.ON_DEMAND,
 )
 def detect_failure_since_election(

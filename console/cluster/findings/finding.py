@@ -9,6 +9,7 @@ from typing import Literal, ParamSpec
 from msgspec.structs import replace
 
 from console.cluster.snapshot import Finding, Severity, Snapshot
+from console.cluster.snapshot.repair import Repair
 from console.values.immutable import Immutable
 
 DetectorParams = ParamSpec("DetectorParams")
@@ -91,6 +92,10 @@ class NextStep(Immutable, kw_only=True):
     opens_unfinished_runs: bool = False
     view: Literal["", "logs", "operations"] = ""
     """What to look at: the errors of all nodes, or the running operations of the `target`."""
+    is_final: bool = False
+    """The finding knows the reason, so no action is searched for."""
+    repair: Repair | None = None
+    """Set if the step was found by planning."""
 
     @property
     def can_be_opened(self) -> bool:
@@ -111,6 +116,7 @@ class FindingType(Immutable, kw_only=True):
     layer: Layer | None
     next_step_text: str
     preferred_steps: tuple[NextStepChooser, ...]
+    correction: str
     advice: str
     scope: DiagnosisScope
     is_based_on_timeouts: bool
@@ -131,6 +137,7 @@ def register_diagnosis(
     layer: Layer | None = None,
     step: str = DEFAULT_NEXT_STEP,
     preferred_steps: tuple[NextStepChooser, ...] = (),
+    correction: str = "",
     advice: str = "",
     scope: DiagnosisScope = DiagnosisScope.CLUSTER,
     is_based_on_timeouts: bool = False,
@@ -139,7 +146,8 @@ def register_diagnosis(
 
     `title`: only needed if the first clause of the message is no title of at most 60 characters.
     `layer`: only a finding with a layer can be a cause or a consequence of another one.
-    The next step is the finding's own action, else the first of `preferred_steps` that applies, else `step`.
+    The finding proposes its own action, else the first of `preferred_steps` that applies, else `step`. For a fault,
+    `console/change/repair` plans that and other actions. `correction` is what to do on its `{hosts}` if none helps.
     The manual shows the function's docstring and `advice` (default: `step`) in its module's `DOCS_SECTION_TITLE`.
     `is_based_on_timeouts`: missing answers can cause it, so it is left out while this console is starved or suspended.
     """
@@ -160,6 +168,7 @@ def register_diagnosis(
             layer=layer,
             next_step_text=step,
             preferred_steps=preferred_steps,
+            correction=correction,
             advice=advice or step.replace("{subject}", "it"),
             scope=scope,
             is_based_on_timeouts=is_based_on_timeouts,

@@ -6,6 +6,7 @@ from datetime import datetime, timedelta
 from console.cluster.findings.finding import Layer, affects_verdict, get_layer
 from console.cluster.findings.recurrence import MAX_FINDING_PAUSE, RecurrenceTracker
 from console.cluster.findings.shared_faults import SharedFaultTracker
+from console.cluster.findings.unrepaired_servers import UnrepairedServerTracker
 from console.cluster.snapshot import Finding, Severity, Snapshot
 
 FIRST_READ_DURATION = timedelta(seconds=2)
@@ -24,6 +25,7 @@ class FindingHistory:
         self.started_at: datetime | None = None
         self.shared_faults = SharedFaultTracker()
         self.recurrences = RecurrenceTracker()
+        self.unrepaired_servers = UnrepairedServerTracker()
         self._seen_at: dict[Hashable, datetime] = {}
         self._term: int | None = None
         self._primary_worked_at: datetime | None = None

@@ -62,6 +62,7 @@ def detect_connections_near_limit(snapshot: Snapshot) -> Iterator[Finding]:
     critical=FindingRank.OUTAGE,
     layer=Layer.MEMBER,
     step="replace the certificate of {subject}",
+    correction="replace the certificate on {hosts}, and let mongod load it",
     advice="replace the file, then run `rotateCertificates` or restart the member",
 )
 def detect_expired_certificate(snapshot: Snapshot) -> Iterator[Finding]:

@@ -214,6 +214,7 @@ def detect_weight_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
     critical=FindingRank.OUTAGE,
     layer=Layer.BALANCER,
     step="publish the backend on {subject}",
+    correction="publish the backend on {hosts}",
     advice="send `publish backend NAME` to the stats socket, and remove `be-unpublished` from the configuration",
 )
 def detect_unpublished_backend(snapshot: Snapshot) -> Iterator[Finding]:

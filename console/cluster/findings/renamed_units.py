@@ -8,7 +8,7 @@ from console.cluster.snapshot import Finding, Snapshot
 DOCS_SECTION_TITLE = "Nodes"
 
 
-def _suggest_new_unit(finding: Finding, _: Snapshot) -> NextStep:
+def suggest_new_unit(finding: Finding, _: Snapshot) -> NextStep:
     return NextStep(label=f"update the unit of {finding.subject} in the cluster file", node_to_update=finding.subject)
 
 
@@ -16,7 +16,7 @@ def _suggest_new_unit(finding: Finding, _: Snapshot) -> NextStep:
     "unit-renamed",
     warning=FindingRank.FUTURE_RISK + 15,
     step="update the unit of {subject} in the cluster file",
-    preferred_steps=(_suggest_new_unit,),
+    preferred_steps=(suggest_new_unit,),
     advice="press Enter on the finding, or run `watchkeeper config update NODE`",
 )
 def detect_renamed_unit(snapshot: Snapshot) -> Iterator[Finding]:

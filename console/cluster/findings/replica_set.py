@@ -8,6 +8,7 @@ from console.cluster.fault_tolerance.elections import (
     ELECTION_DURATION_S,
     count_recent_failovers,
     explain_blocked_election,
+    is_electing,
     is_switching_primary,
 )
 from console.cluster.fault_tolerance.primary import describe_available_votes, explain_unknown_primary
@@ -36,11 +37,24 @@ MAX_RECENT_FAILURES = 2
 RECENT_PERIOD_TEXT = f"in the last {INSTABILITY_WINDOW_S / 60:g} minutes"
 
 
+def _suggest_ending_freezes(_: Finding, snapshot: Snapshot) -> NextStep | None:
+    """A freeze cannot be read, but explains an election that is possible and overdue. `unfreeze` needs a Primary."""
+    if (
+        is_electing(snapshot)
+        or snapshot.replica_set.no_primary_s is None
+        or explain_blocked_election(snapshot.replica_set)
+    ):
+        return None
+    names = join_names(member.name for member in snapshot.replica_set.members if member.electable)
+    return NextStep(label=f"run `rs.freeze(0)` on {names}; if no election follows, read their logs")
+
+
 @register_diagnosis(
     "no-primary",
     critical=FindingRank.OUTAGE,
     layer=Layer.WRITES,
     step="wait 10 s for the election, then read the members' logs",
+    preferred_steps=(_suggest_ending_freezes,),
     advice="wait for the election (about 10 s); then look at the members' logs",
 )
 def detect_no_primary(snapshot: Snapshot) -> Iterator[Finding]:

@@ -70,7 +70,7 @@ def _suggest_drain(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     server = snapshot.find_app_server(finding.subject)
     known = server.known_pool_entries if server else []
     if not any(map(_has_current_fault, known)):
-        return NextStep(label="wait 10 s")
+        return NextStep(label="wait 10 s", is_final=True)
     entries = [entry for entry in known if entry.serving or (entry.sticky and entry.admin is Admin.DRAIN)]
     if not entries or not all(count_serving_by_backend(snapshot).get((e.balancer, e.backend)) for e in entries):
         return None
@@ -124,6 +124,7 @@ def detect_failing_server(snapshot: Snapshot) -> Iterator[Finding]:
     layer=Layer.POOL,
     step="find the slow requests, or add a server",
     preferred_steps=(suggest_restoring_server, suggest_adding_server),
+    correction="find the slow requests on {hosts}, or add a server",
     advice="put another server into service, find the slow requests, or raise the servers' limit of sessions",
 )
 def detect_saturated_pool(snapshot: Snapshot) -> Iterator[Finding]:
@@ -185,6 +186,7 @@ def detect_failing_requests(snapshot: Snapshot) -> Iterator[Finding]:
     warning=FindingRank.REDUNDANCY,
     layer=Layer.BALANCER,
     step="enable the frontend on {subject}",
+    correction="enable the frontend on {hosts}",
     advice="send `enable frontend NAME` to the stats socket; after `shutdown frontend`, reload the load balancer",
 )
 def detect_closed_frontend(snapshot: Snapshot) -> Iterator[Finding]:
@@ -206,6 +208,7 @@ def detect_closed_frontend(snapshot: Snapshot) -> Iterator[Finding]:
     critical=FindingRank.OUTAGE,
     layer=Layer.BALANCER,
     step="raise the limit of connections on {subject}",
+    correction="raise the limit of connections on {hosts}",
 )
 def detect_full_frontend(snapshot: Snapshot) -> Iterator[Finding]:
     """New clients must wait, because a frontend or its process is at a limit of connections or of their rate."""
@@ -366,6 +369,7 @@ def detect_blocked_probe(snapshot: Snapshot) -> Iterator[Finding]:
     warning=FindingRank.REDUNDANCY,
     layer=Layer.BALANCER,
     step=RENEW_CERTIFICATE_HINT,
+    correction="renew the certificate on {hosts}",
 )
 def detect_expired_frontend_certificate(snapshot: Snapshot) -> Iterator[Finding]:
     """The certificate at the address of a probe has expired. The severity is as for `address-failing`."""

@@ -198,12 +198,12 @@ def detect_server_without_health_check(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_diagnosis(
     "requires-check-of-body",
-    title="The health check of {subject} may not test the body",
+    title="Load balancers may check only the status of {subject}",
     warning=FindingRank.NOT_FAULT_TOLERANT + 90,
     info=FindingRank.NOTICE + 110,
-    step="let the health check of {subject} test the body",
+    step="add `http-check expect string TEXT` to the backends of {subject}",
     scope=DiagnosisScope.REQUIREMENT,
-    advice="let the health check test the body of the answer",
+    advice="in HAProxy, add `http-check expect string TEXT` with a text that only a healthy answer has",
 )
 def detect_check_ignoring_body(snapshot: Snapshot) -> Iterator[Finding]:
     """A load balancer's health check tests only the status, which may be 200 even if the database does not answer.

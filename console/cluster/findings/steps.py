@@ -9,18 +9,19 @@ from console.cluster.snapshot import Admin, AppServer, Finding, Health, Node, Se
 from console.values.reason import ReasonCode, classify
 
 OPEN_LOG_VIEW = NextStep(label=READ_ERRORS_STEP, view="logs")
+UNREPAIRED_CODE = "server-not-repaired"
 
 
 def suggest_login_fix(_: Finding, snapshot: Snapshot) -> NextStep | None:
     """Correct the cluster file, if the members refuse its login."""
     refusal = find_login_refusal(snapshot.replica_set)
-    return NextStep(label="set username and password in [replica_set]") if refusal else None
+    return NextStep(label="set username and password in [replica_set]", is_final=True) if refusal else None
 
 
 def suggest_health_path_fix(_: Finding, snapshot: Snapshot) -> NextStep | None:
     """Correct the cluster file, if no server has the path of the health check."""
     missing = all(classify(server.reason).code is ReasonCode.HTTP_NOT_FOUND for server in snapshot.app_servers)
-    return NextStep(label="correct `path` in [health]") if missing else None
+    return NextStep(label="correct `path` in [health]", is_final=True) if missing else None
 
 
 def suggest_action(action: str, target: str) -> NextStep:
@@ -51,7 +52,10 @@ def suggest_majority_recovery(finding: Finding, snapshot: Snapshot) -> NextStep 
     if step := suggest_starting_voter(finding, snapshot):
         return step
     lost = _list_lost_voters(snapshot)
-    running = any((node := snapshot.find_node(name)) and node.service_state is ServiceState.RUNNING for name in lost)
+    nodes = (
+        node for node in map(snapshot.find_node, lost) if node and (node.health is Health.UP or not node.has_shell)
+    )
+    running = any(node.service_state is ServiceState.RUNNING for node in nodes)
     any_up = any(member.health is Health.UP for member in snapshot.replica_set.members)
     # Members that run, or that nobody here can reach, may have elected a Primary among themselves.
     if running or not any_up or finding.severity is not Severity.CRITICAL:
@@ -69,7 +73,9 @@ def suggest_majority_recovery(finding: Finding, snapshot: Snapshot) -> NextStep 
 def suggest_restoring_server(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     """Put another server of the same backends back into service, or start it; one that an operator holds comes last."""
     held = {hold.target for hold in snapshot.holds}
-    others = sorted(_list_backend_peers(snapshot, finding.subject), key=lambda peer: (peer.name in held, peer.name))
+    broken = {other.subject for other in snapshot.findings if other.code == UNREPAIRED_CODE}
+    peers = (peer for peer in _list_backend_peers(snapshot, finding.subject) if peer.name not in broken)
+    others = sorted(peers, key=lambda peer: (peer.name in held, peer.name))
     if finding.severity is Severity.CRITICAL:
         return _suggest_ready_or_start(others, snapshot)
     free = [server for server in others if server.name not in held]
@@ -186,7 +192,7 @@ def suggest_starting_any_node(snapshot: Snapshot, names: Iterable[str]) -> NextS
         if node.service_state_age_s is None and _is_failing(snapshot, name):
             unread.append(name)
     if unread:
-        return NextStep(label=f"wait until the service of {unread[0]} has been read")
+        return NextStep(label=f"wait until the service of {unread[0]} has been read", is_final=True)
     return _suggest_disk_repair(snapshot, full[0]) if full else None
 
 

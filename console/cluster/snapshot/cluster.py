@@ -11,6 +11,7 @@ from console.cluster.snapshot.installation import Installation
 from console.cluster.snapshot.node import Node
 from console.cluster.snapshot.pools import AppServer, Backend, Balancer
 from console.cluster.snapshot.questions import Question
+from console.cluster.snapshot.repair import Repair
 from console.cluster.snapshot.replica_set import Member, ReplicaSet, SpareMember
 from console.cluster.snapshot.service import ConsoleState, ServiceAvailability
 from console.cluster.snapshot.states import Admin, Severity
@@ -132,6 +133,8 @@ class Hold(Immutable, kw_only=True):
     """Its service was stopped, too: the action `start` ends the hold."""
     later_stop: PlannedStop | None = None
     """Its service was stopped during this hold: `start` ends only the stop."""
+    fault: str = ""
+    """What the server failed when it was taken out: `requests` or `health check`; empty if it worked."""
 
     @property
     def stop(self) -> PlannedStop | None:
@@ -235,6 +238,8 @@ class Snapshot(Immutable, kw_only=True):
     inspections: tuple[Inspection, ...] = ()
     evidence: tuple[Evidence, ...] = ()
     """On the most important causes. It is added after the findings are made, so it cannot change them."""
+    repairs: tuple[Repair, ...] = ()
+    """The planned next steps for the most important causes; added like the evidence."""
 
     @property
     def has_been_read(self) -> bool:
@@ -270,6 +275,9 @@ class Snapshot(Immutable, kw_only=True):
         """The evidence on a finding, or on its cause; None if no host was asked."""
         key = finding.cause or finding.key
         return next((evidence for evidence in self.evidence if evidence.finding == key), None)
+
+    def find_repair(self, finding: Finding) -> Repair | None:
+        return next((repair for repair in self.repairs if repair.finding == finding.key), None)
 
     def get_member_name(self, address: str) -> str:
         """The name of the member at an address; the address itself if there is none."""

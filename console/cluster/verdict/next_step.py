@@ -3,31 +3,70 @@
 from msgspec.structs import replace
 
 from console.cluster.evidence.advice import adapt_step
-from console.cluster.findings.finding import DEFAULT_NEXT_STEP, FINDING_TYPES, READ_ERRORS_STEP, NextStep
+from console.cluster.findings.finding import (
+    DEFAULT_NEXT_STEP,
+    FINDING_TYPES,
+    READ_ERRORS_STEP,
+    NextStep,
+    affects_verdict,
+    get_layer,
+)
+from console.cluster.findings.renamed_units import suggest_new_unit
 from console.cluster.findings.steps import OPEN_LOG_VIEW, suggest_action, suggest_starting_any_node
 from console.cluster.findings.unfinished_runs import BLOCKING_RUN_CODE, RECOVERY_STEP, has_unfinished_run
 from console.cluster.removed_nodes import is_removed_and_off
 from console.cluster.snapshot import Finding, Severity, Snapshot
+from console.cluster.snapshot.repair import Repair
+
+
+def list_faults(snapshot: Snapshot) -> list[Finding]:
+    """The causes for which a repair is searched, the most important first."""
+    return [f for f in snapshot.findings if not f.cause and not f.is_paused and affects_verdict(f)]
 
 
 def suggest_next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
-    """The action that fixes it, a runbook, or else what to do by hand; it names an operator who works on the target."""
+    """The planned step, or else the finding's own; it names an operator who works on the target."""
     if finding.cause:
         return NextStep(label=f"see the cause: {finding.cause[1]} [{finding.cause[0]}]")
-    node = snapshot.find_node(finding.subject)
-    if node and is_removed_and_off(snapshot, node) and not has_unfinished_run(snapshot, node.name):
-        return NextStep(label=f"remove {node.name} from the cluster file", node_to_update=node.name)
-    step = adapt_step(_choose_step(finding, snapshot), finding, snapshot)
+    repair = snapshot.find_repair(finding)
+    step = _present_repair(repair) if repair else propose_step(finding, snapshot)
     if step.action and any(other.key == (BLOCKING_RUN_CODE, step.target) for other in snapshot.findings):
-        return RECOVERY_STEP  # the action would be refused
+        first = f"{repair.instruction}, then " if repair and repair.instruction else ""
+        return replace(RECOVERY_STEP, label=first + RECOVERY_STEP.label)  # the action would be refused
     name = step.target or finding.subject
     suggests_start = step.action == "start" or finding.code in ("member-down", "member-unknown", "balancer-down")
-    if suggests_start and finding.severity is not Severity.CRITICAL and (stop := snapshot.find_planned_stop(name)):
-        return replace(step, label=f"wait until {stop.owner} has finished, then start {name}")
+    can_wait = suggests_start and finding.severity is not Severity.CRITICAL and not (repair or step.node_to_update)
+    if can_wait and (stop := snapshot.find_planned_stop(name)):
+        wait = f"wait until the work on {name} is done ({stop.owner}: {stop.reason})"
+        return replace(step, label=f"{wait}, then start it")
     held = snapshot.find_hold(step.target)
-    if held is None or not step.action:
+    is_part_of_repair = repair and step.target == finding.subject and held and (held.fault or held.stopped)
+    if held is None or not step.action or (is_part_of_repair and finding.severity is not Severity.CRITICAL):
         return step
     return replace(step, label=f"{step.label} ({held.owner} works on it: {held.reason})")
+
+
+def propose_step(finding: Finding, snapshot: Snapshot) -> NextStep:
+    """What the finding and its evidence suggest without a plan. An outdated cluster file is corrected first."""
+    node = snapshot.find_node(finding.subject)
+    if node and is_removed_and_off(snapshot, node) and not has_unfinished_run(snapshot, node.name):
+        return NextStep(label=f"remove {node.name} from the cluster file", node_to_update=node.name, is_final=True)
+    if node and node.renamed_units and (get_layer(finding) or snapshot.find_planned_stop(node.name)):
+        return replace(suggest_new_unit(finding, snapshot), is_final=True)
+    step = adapt_step(_choose_step(finding, snapshot), finding, snapshot)
+    return replace(step, is_final=True) if step.action == "resize" else step  # a person must choose the size
+
+
+def _present_repair(repair: Repair) -> NextStep:
+    """After an instruction, the step opens the plan that follows it, or else the errors of the hosts."""
+    command = f"{repair.action} {repair.target}{repair.remark}" if repair.action else ""
+    return NextStep(
+        label=", then ".join(filter(None, (repair.instruction, command))),
+        action=repair.action,
+        target=repair.target,
+        view="logs" if repair.hosts and not repair.action else "",
+        repair=repair,
+    )
 
 
 def _choose_step(finding: Finding, snapshot: Snapshot) -> NextStep:

@@ -11,7 +11,7 @@ from console.cluster.findings.titles import MAX_TITLE_LENGTH, make_explanation, 
 from console.cluster.snapshot import Finding, Severity, Snapshot
 from console.cluster.text import pluralize
 from console.cluster.verdict.next_step import suggest_next_step
-from console.presentation.card import describe_step, list_causes
+from console.presentation.card import describe_step, list_causes, present_repair
 from console.presentation.evidence import present_evidence
 from console.presentation.rows import Row as Fact
 from console.presentation.rows import Status, StatusLevel
@@ -88,7 +88,11 @@ class FindingsScreen(ListView[Finding]):
         self.items = {f"{key} {index}": item for key, group in groups for index, item in enumerate(group)}
         causes = {finding.key: finding for finding in snapshot.findings}
         self._steps = {f: suggest_next_step(causes.get(f.cause or ("", ""), f), snapshot) for f in self.items.values()}
-        rows = tuple(Row(key, _make_cells(item, self._steps[item]), item.message) for key, item in self.items.items())
+        required = set(unmet)
+        rows = tuple(
+            Row(key, _make_cells(item, self._steps[item], is_requirement=item in required), item.message)
+            for key, item in self.items.items()
+        )
         counts = f"{pluralize(len(snapshot.findings), 'finding')}, {pluralize(len(unmet), 'unmet requirement')}"
         style = styles.WARNING if snapshot.findings else styles.MUTED
         summary = Cell(counts, style if rows else styles.UP)
@@ -100,6 +104,7 @@ class FindingsScreen(ListView[Finding]):
             Fact("details", make_explanation(item)),
             Fact("next step", describe_step(self._steps[item]), Status(severity=StatusLevel.PROMINENT)),
         ]
+        rows += present_repair(self._steps[item])
         rows += present_evidence(self._feed.snapshot.find_evidence(item)) if self._feed.snapshot else []
         rows += present_availability(self._feed.snapshot.availability) if self._feed.snapshot else []
         quotes = [row for row in rows if row.label == "error"]
@@ -109,13 +114,15 @@ class FindingsScreen(ListView[Finding]):
         ]
 
 
-def _make_cells(finding: Finding, step: NextStep) -> tuple[Cell, ...]:
+def _make_cells(finding: Finding, step: NextStep, *, is_requirement: bool) -> tuple[Cell, ...]:
     """A consequence is below its cause, which has the next step."""
     severity = (
         Cell("· tip", styles.MUTED)
         if is_tip(finding) and finding.severity is Severity.INFO
         else CELL_BY_SEVERITY[finding.severity]
     )
+    if is_requirement:  # the dashboard does not count these among its warnings and tips
+        severity = Cell(f"{severity.text[0]} set-up", severity.style)
     if finding.cause:
         return Cell(severity.text, styles.MUTED), Cell(f"╰ {make_title(finding)}", styles.MUTED), Cell("")
     return (

@@ -22,7 +22,10 @@ MANUAL_VERBS = {
     *("compare", "keep", "publish", "repeat", "resume", "run", "save", "set", "test", "update", "wait"),
 }
 """The first words of next steps that are instructions for people."""
-FOREIGN_WORDS = {"app", "be-unpublished", "enable", "fails", "kill", "publish", "rate-limit", "shutdown", "ss", "sudo"}
+FOREIGN_WORDS = {
+    *("app", "be-unpublished", "enable", "fails", "http-check", "kill", "publish", "rate-limit", "shutdown"),
+    *("ss", "sudo"),
+}
 """The first words of quoted text that is no command of this console, such as the commands of other programs."""
 
 

@@ -88,12 +88,14 @@ def test_a_wrong_setting_of_the_cluster_file_is_named() -> None:
         refused = with_member(refused, member.name, health=Health.UNKNOWN, reason=says)
     [finding] = [finding for finding in refused.findings if finding.code == "primary-unknown"]
     assert "MongoDB requires a login" in finding.message
-    assert step(refused, "primary-unknown") == NextStep(label="set username and password in [replica_set]")
+    assert step(refused, "primary-unknown") == NextStep(
+        label="set username and password in [replica_set]", is_final=True
+    )
     wrong = calm()
     for server in wrong.app_servers:
         assert step(with_server(wrong, "app1", **NOT_FOUND), "server-down").label == "read the errors of all nodes"
         wrong = with_server(wrong, server.name, **NOT_FOUND)
-    assert step(wrong, "no-serving-server") == NextStep(label="correct `path` in [health]")
+    assert step(wrong, "no-serving-server") == NextStep(label="correct `path` in [health]", is_final=True)
     blind = calm()
     for node in blind.nodes:
         blind = with_node(blind, node.name, health=Health.UNKNOWN, has_shell=False)
@@ -128,7 +130,7 @@ def test_a_server_that_fails_is_not_made_ready_before_its_service_has_been_read(
     unread: dict[str, Any] = {"service_state": ServiceState.UNKNOWN, "service_state_age_s": None}
     assert step(with_node(out, "app2", **unread), "server-drained").label == "ready app2"
     down = with_server(out, "app2", **DOWN)
-    waits = NextStep(label="wait until the service of app2 has been read")
+    waits = NextStep(label="wait until the service of app2 has been read", is_final=True)
     assert step(with_node(down, "app2", **unread), "server-drained") == waits
     assert step(stopped(down, "app2"), "server-drained").label == "start app2"
 

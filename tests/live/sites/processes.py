@@ -18,7 +18,7 @@ SCRIPT = """#!/bin/sh
 # {name} state|start|stop|kill
 pid=$(cat {pid} 2>/dev/null)
 runs() {{ case "$(cut -d' ' -f3 "/proc/${{pid:-none}}/stat" 2>/dev/null)" in ''|Z) return 1;; esac; }}
-end() {{ runs && kill "$@" "$pid"; while runs; do sleep 0.05; done; rm -f {pid}; }}
+end() {{ runs && kill "$@" "$pid" && kill -CONT "$pid" 2>/dev/null; while runs; do sleep 0.05; done; rm -f {pid}; }}
 case $1 in
 state) runs && echo running || echo stopped;;
 start) runs || {{ setsid {command} >>{log} 2>&1 </dev/null & echo $! >{pid}; }};;

@@ -10,11 +10,14 @@ from console.tui.widgets.styled_text import Cell, cut_lines, draw_line, draw_par
 from console.tui.widgets.symbols import format_status
 
 LINES_BY_IMPORTANCE = (
-    *(("Measured", 0), ("Error", 0), ("Error", 1), ("Measured", 1)),
-    *(("Clients", 0), ("Then", 0), ("Logs", 0), ("Not read", 0), ("Before", 0), ("Details", 0)),
+    *(("Obstacle", 0), ("Error", 0), ("Also", 0), ("Measured", 0), ("Then", 0)),
+    *(("Obstacle", 1), ("Error", 1), ("Measured", 1), ("Then", 1)),
+    *(("Clients", 0), ("Logs", 0), ("Not read", 0), ("Details", 0), ("Before", 0)),
     *(("Error 2", 0), ("Seen", 0), ("Not read", 1), ("Error", 2)),
 )
 """Label and number of the lines that get room first, after the step. The verdict also says what clients get."""
+LABELS_WITH_REASON_AT_END = ("Obstacle", "Error", "Error 2")
+LABEL_WIDTH = 10
 MIN_FRAMED_HEIGHT = 6
 """A lower card has a frame only if all its text fits into it."""
 
@@ -37,15 +40,36 @@ def draw_card(card: Card, width: int, height: int, keys: Sequence[Cell] = ()) ->
 
 def _draw_texts(card: Card, width: int, room: int) -> list[Content]:
     """The step is complete before another text begins."""
-    texts = {
-        label: draw_paragraph(
-            Cell(f" {label:<9}", styles.MUTED), text, width, styles.BOLD if label == "Now" else ""
-        ).split("\n")
-        for label, text in card.texts.items()
-    }
+    texts = {label: _draw_text(card, label, text, width) for label, text in card.texts.items()}
     numbered = [(label, row) for label, lines in texts.items() for row in range(len(lines))]
     shown = [label for label, _ in sorted(numbered, key=_rank_line)[:room]]
+    for label in LABELS_WITH_REASON_AT_END:
+        if 0 < shown.count(label) < len(texts.get(label, ())):
+            texts[label] = _draw_without_middle(card, label, width, shown.count(label))
     return [line for label, lines in texts.items() if label in shown for line in cut_lines(lines, shown.count(label))]
+
+
+def _draw_text(card: Card, label: str, text: str, width: int) -> list[Content]:
+    """The step is bold, and has its grade at the right edge."""
+    prefix = Cell(f" {label:<{LABEL_WIDTH - 1}}", styles.MUTED)
+    if label != "Now":
+        return draw_paragraph(prefix, text, width).split("\n")
+    if not card.grade.label:
+        return draw_paragraph(prefix, text, width, styles.BOLD).split("\n")
+    grade = format_status(card.grade)
+    first, *rest = draw_paragraph(prefix, text, width - len(grade.text) - 1, styles.BOLD).split("\n")
+    return [first + draw_line(" " * (width - first.cell_length - len(grade.text)), grade), *rest]
+
+
+def _draw_without_middle(card: Card, label: str, width: int, height: int) -> list[Content]:
+    """An error begins with its program, and ends with its reason: `PHP: cannot write …/prod: Permission denied`."""
+    text = card.texts[label]
+    for length in range(min(len(text), height * (width - LABEL_WIDTH)) - 1, 0, -2):
+        head = length // 3
+        lines = _draw_text(card, label, f"{text[:head]}…{text[head - length :]}", width)
+        if len(lines) <= height:
+            return lines
+    return _draw_text(card, label, text, width)
 
 
 def _rank_line(line: tuple[str, int]) -> int:

@@ -53,6 +53,7 @@ class DashboardParts:
         """None as long as no runbook can have been started, and in a replay."""
         self.offers_errors = False
         """Whether the card is about a fault, and logs can be read."""
+        self.offers_step = False
         self._screen = screen
         self._feed = feed
         self._essential_widths: dict[str, int] = {}
@@ -107,6 +108,7 @@ class DashboardParts:
         room = max(0, height - FIXED_LINES - heights["tiers"] - (screen.query_one(KeyBar).line_count - 1))
         card = present_card(feed.newest_snapshot or snapshot)  # like the verdict, it does not pause
         self.offers_errors = card is not None and card.title.severity is not StatusLevel.OFF and not feed.is_replay
+        self.offers_step = card is not None and card.can_open_step and not feed.is_replay
         card_lines = draw_card(card, width, room, self._list_card_keys(card, snapshot)) if card else []
         inner_width = width - FRAME_HEIGHT if wide else width
         has_events = len(feed.events) > 0 and (wide or card is None)
@@ -139,7 +141,8 @@ class DashboardParts:
 
     def _list_card_keys(self, card: Card, snapshot: Snapshot) -> list[Cell]:
         related = f", {pluralize(card.consequence_count, 'consequence')}" if card.consequence_count else ""
-        keys = [*make_key_hint(self._get_key("view.findings"), f"details and next step{related}")]
+        keys = [*make_key_hint(self._get_key("dashboard.step"), "next step")] if self.offers_step else []
+        keys += make_key_hint(self._get_key("view.findings"), f"details{related}")
         if not any(node.health is Health.UP for node in snapshot.balancers) and not snapshot.replica_set.voters_up:
             keys += make_key_hint(self._get_key("view.connections"), "opens the connection test")
         elif self.offers_errors:

@@ -104,6 +104,9 @@ class Dashboard(NodesView):
             return self._feed.last_change_reversal is not None
         return super().check_action(action, parameters)
 
+    def action_open_next_step(self) -> None:
+        get_navigator(self.app).open_next_step()
+
     def action_open_logs(self) -> None:
         """Open the errors of all nodes while the card offers them, and otherwise the log of the selected node."""
         if self._parts.offers_errors:

@@ -141,7 +141,7 @@ class SettingField(Horizontal):
         super().__init__(id=f"field-{parameter.name}", classes="field setting")
         self.parameter = parameter
         self._setting = setting
-        self._prefilled = parameter.format_value(setting.next_value)
+        self._prefilled = parameter.format_current_value(setting.next_value)
         """The value that was not typed but shown: the current one, or one that follows another."""
         self._input = TextField(typed or self._prefilled, name=parameter.name, compact=True)
 
@@ -162,12 +162,12 @@ class SettingField(Horizontal):
     def on_input_blurred(self) -> None:
         """An emptied field means no change."""
         if self._input.value.strip() in ("", self._prefilled):
-            self._prefilled = self.parameter.format_value(self._setting.next_value)
+            self._prefilled = self.parameter.format_current_value(self._setting.next_value)
             with self._input.prevent(Input.Changed):
                 self._input.value = self._prefilled
 
     def _draw_current(self, _: int) -> list[Content]:
-        return [draw_line(self._setting.display_text or self.parameter.format_value(self._setting.value))]
+        return [draw_line(self._setting.display_text or self.parameter.format_current_value(self._setting.value))]
 
     def _draw_allowed(self, _: int) -> list[Content]:
         return [draw_note(self._setting.range_hint)]

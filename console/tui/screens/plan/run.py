@@ -13,12 +13,14 @@ from console.change.actions.pools import drain
 from console.change.engine.run import Run
 from console.change.model.events import Event
 from console.change.model.plan import Plan
+from console.presentation.card import Card, present_card
 from console.presentation.change_marks import mark_targets
 from console.presentation.progress import present_status, present_steps
 from console.presentation.step_choices import CONFIRM_QUESTIONS
 from console.tui.commands import COMMANDS_BY_ID, make_bindings, make_finder_bindings
 from console.tui.feed import SnapshotFeed
 from console.tui.keymap import get_keymap
+from console.tui.screens.dashboard.card import draw_card
 from console.tui.screens.plan.layout import ChangeLayout
 from console.tui.screens.plan.text import draw_lines
 from console.tui.screens.text import QuestionDialog
@@ -33,6 +35,7 @@ from console.values.times import format_time_of_day
 
 WAITING_CELL = Cell("· waiting", styles.MUTED)
 RECOVERY_HINT = "To roll it back or resume it: Esc, then u"
+NEXT_STEP_HEIGHT = 5
 RUNNING_HINT = "Esc closes this screen; the change continues"
 
 
@@ -71,6 +74,8 @@ class RunScreen(Screen[None]):
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Enable only the choices that the run offers now."""
+        if action == "open_next_step":
+            return (card := self._next_card) is not None and card.can_open_step
         if action == "move":
             return self._run.outcome is Outcome.DONE and bool(self._run.remaining_clients_note)
         return action != "decide" or (bool(parameters) and parameters[0] in self._choices)
@@ -102,6 +107,10 @@ class RunScreen(Screen[None]):
         # Called by the application: a closed screen could not receive the run that the plan starts.
         self.app.call_later(get_navigator(self.app).open_plan, "maint", plan.target, chosen)
 
+    def action_open_next_step(self) -> None:
+        self.dismiss()
+        self.app.call_later(get_navigator(self.app).open_next_step)
+
     def action_toggle_details(self) -> None:
         self._shows_details = not self._shows_details
         self._show()
@@ -115,6 +124,12 @@ class RunScreen(Screen[None]):
         events = self._run.events
         is_asking = events and self._run.outcome is None and len(events) > self._answered_events
         return events[-1].choices if is_asking else ()
+
+    @property
+    def _next_card(self) -> Card | None:
+        """The card of the dashboard, if a repair is left to do after this run."""
+        snapshot = self._feed.newest_snapshot
+        return present_card(snapshot) if self._run.outcome and snapshot and snapshot.repairs else None
 
     async def _follow(self) -> None:
         async for _ in self._run.follow():
@@ -140,7 +155,8 @@ class RunScreen(Screen[None]):
         hint = {None: RUNNING_HINT, Outcome.PARTIAL: RECOVERY_HINT}.get(self._run.outcome, "")
         if self.check_action("move", ()):
             hint = f"To plan that now: {get_keymap(self.app).format_keys(COMMANDS_BY_ID['progress.move'])}"
-        return [Content(""), *draw_lines(lines, " "), draw_note(f"   {hint}")]
+        next_step = draw_card(card, width, NEXT_STEP_HEIGHT) if (card := self._next_card) else []
+        return [Content(""), *draw_lines(lines, " "), draw_note(f"   {hint}"), *next_step]
 
 
 def draw_choices(screen: Screen[Any], question: str, action: str, width: int) -> list[Content]:

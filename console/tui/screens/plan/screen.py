@@ -53,9 +53,12 @@ class PlanScreen(Form[Run | None]):
     AUTO_FOCUS = "#cancel"  # of a plan that cannot be started; else the first field to fill in
     key_scope: ClassVar[str] = "plan"
 
-    def __init__(self, feed: SnapshotFeed, action: str, target: str, values: Mapping[str, ParameterValue]) -> None:
+    def __init__(
+        self, feed: SnapshotFeed, action: str, target: str, values: Mapping[str, ParameterValue], reason: str = ""
+    ) -> None:
         super().__init__()
         self._feed = feed
+        self._proposed_reason = reason
         self._change_layout = ChangeLayout(feed, self._compose_change)
         self._parameters = ParameterFields(feed.session, action, target, values)
         self._can_start = False
@@ -81,7 +84,7 @@ class PlanScreen(Form[Run | None]):
         yield TextBlock(self._draw_status, id="state")
         yield self._parameters
         with Vertical(id="form"):
-            yield from self.compose_reason()
+            yield from self.compose_reason(self._proposed_reason)
             yield from compose_field("confirm", ConfirmInput(name=CONFIRM_FIELD_NAME, compact=True), ())
             yield from self.compose_buttons(self._shown.plan.title)
 

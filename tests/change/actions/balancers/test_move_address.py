@@ -120,6 +120,8 @@ async def test_the_stop_is_recorded_until_the_start(tmp_path: Path) -> None:
         assert stop
         assert finding.code == "failover-unavailable"
         assert stop.describe(snapshot.at) in finding.message
-        assert suggest_next_step(finding, snapshot).label == f"wait until {stop.owner} has finished, then start lb1"
+        assert suggest_next_step(finding, snapshot).label == (
+            f"wait until the work on lb1 is done ({stop.owner}: {stop.reason}), then start it"
+        )
         await run_action(session, "start", "lb1")
         assert (await session.refresh("lb1")).holds == ()

@@ -1,0 +1,192 @@
+"""Keeps the next steps of a monitor current. It takes no lease, and reads nothing while the cluster is healthy."""
+
+import asyncio
+from collections.abc import Mapping
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import Protocol
+
+from msgspec.structs import replace
+
+from console.change.journal import JournalError
+from console.change.journal.past_changes import read_newest_records
+from console.change.journal.run_state import list_begun_runs
+from console.change.model.plan import Check, Plan
+from console.change.planning.data_wait import assume_fresh
+from console.change.planning.planner import make_plan
+from console.change.repair.attempts import Attempt, Attempts
+from console.change.repair.search import RepairSearch
+from console.change.review.required_confirmation import find_required_confirmation
+from console.change.sharing.checks import add_team_checks
+from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.activity import Activity
+from console.cluster.snapshot.questions import ExtraReads, Question
+from console.cluster.snapshot.repair import Repair
+from console.cluster.verdict.next_step import list_faults
+from console.config.clusterfile import ClusterFile
+from console.instances.plugin_instances import PluginInstances
+from console.polling.polling import Poller
+from console.system.tasks import TaskOwner, report_failure
+from console.team.board import TeamBoard
+from console.values.outcome import Outcome
+
+MAX_FAULTS = 5
+SEARCH_INTERVAL = timedelta(seconds=2)
+"""While the same findings and answers last. Counters change with every snapshot, and can change a grade."""
+MIN_INSPECTION_INTERVAL_S = 10.0
+MAX_INSPECTION_INTERVAL_S = 300.0
+INSPECTIONS_PER_AGE = 6
+"""The interval grows with the age of the faults, because nobody may be working on them."""
+MAX_ATTEMPT_AGE = timedelta(minutes=30)
+"""A new console does not know when a fault began, and counts the runs of this time as attempts."""
+MIN_HEALTHY_TIME = timedelta(seconds=30)
+"""A fault that returns sooner was not repaired."""
+JOURNAL_RECORD_COUNT = 300
+ONE_SHOT_TIMEOUT_S = 5.0
+
+
+class AdvisedMonitor(Protocol):
+    """What the advisor needs of a monitor."""
+
+    file: ClusterFile
+    plugins: PluginInstances
+    poller: Poller
+    team: TeamBoard
+
+    @property
+    def activity(self) -> Activity | None: ...
+
+
+class RepairAdvisor:
+    """Finds the `repairs` for the snapshots that it observes."""
+
+    def __init__(self, monitor: AdvisedMonitor, state_dir: Path, tasks: TaskOwner) -> None:
+        self.repairs: tuple[Repair, ...] = ()
+        self._monitor = monitor
+        self._state_dir = state_dir
+        self._tasks = tasks
+        self._own_attempts: dict[str, Attempt] = {}
+        """By run."""
+        self._fault_at = datetime.now(UTC)
+        self._healthy_at = self._fault_at - MAX_ATTEMPT_AGE
+        self._changed_at = self._fault_at
+        """When the present faults began, or a run last ended. Earlier answers of the hosts do not count."""
+        self._searched_at = self._fault_at
+        self._searched_for: object = None
+        self._fault_keys: set[tuple[str, str]] = set()
+        self._read_nodes: set[str] = set()
+
+    def note_run(self, run: str, plan: Plan, outcome: Outcome) -> None:
+        """A run of this console has ended."""
+        self._changed_at = datetime.now(UTC)
+        self._own_attempts[run] = Attempt(action=plan.action, target=plan.target, outcome=outcome, at=self._changed_at)
+
+    async def _read_journal(self) -> None:
+        """Runs without the lease are known only to the journal. If it cannot be read, the shared runs must do."""
+        with suppress(JournalError, TimeoutError):
+            async with asyncio.timeout(ONE_SHOT_TIMEOUT_S):
+                records = await asyncio.to_thread(read_newest_records, None, self._state_dir, JOURNAL_RECORD_COUNT)
+            for run in list_begun_runs(records):
+                if run.cluster == self._monitor.file.table.name and not run.running:
+                    attempt = Attempt(action=run.action, target=run.target, outcome=run.outcome, at=run.records[-1].at)
+                    self._own_attempts.setdefault(run.run_id, attempt)
+
+    def observe(self, snapshot: Snapshot) -> None:
+        """Search again if that is due, and ask the hosts what the plans need, without waiting for them."""
+        now = snapshot.at
+        self._follow_faults({fault.key for fault in list_faults(snapshot)[:MAX_FAULTS]}, now)
+        if not self._fault_keys:
+            self.repairs = ()
+            return
+        age_s = (now - self._changed_at).total_seconds()
+        answers = tuple(i for i in snapshot.inspections if (i.age_s or 0.0) <= age_s + Question.max_age_s)
+        inputs = self._changed_at, self._fault_keys, answers, snapshot.nodes, snapshot.lease, self._monitor.activity
+        if inputs != self._searched_for or abs(now - self._searched_at) >= SEARCH_INTERVAL:
+            self._searched_for = inputs
+            self._searched_at = now
+            snapshot = replace(snapshot, inspections=answers)
+            self._request_reads(self._search(snapshot), snapshot, age_s)
+
+    async def wait_for_repairs(self, snapshot: Snapshot) -> Snapshot:
+        """For a command that ends: the same findings, with the steps that the hosts allow within a few seconds."""
+        poller = self._monitor.poller
+        await self._read_journal()
+        asked: set[Question] = set()
+        with suppress(TimeoutError):
+            async with asyncio.timeout(ONE_SHOT_TIMEOUT_S):
+                while questions := _collect_questions(self._search(snapshot)) - asked:
+                    asked |= questions
+                    await poller.inspector.read_all(questions)
+                    snapshot = replace(snapshot, inspections=poller.snapshot().inspections)
+        return replace(snapshot, repairs=self.repairs)
+
+    def _follow_faults(self, keys: set[tuple[str, str]], now: datetime) -> None:
+        if keys and not self._fault_keys:
+            self._tasks.start("reading earlier attempts", self._read_journal())
+            self._read_nodes.clear()
+        if keys and keys.isdisjoint(self._fault_keys):
+            self._changed_at = now
+        if keys:
+            self._fault_at = now
+        elif now - self._fault_at > MIN_HEALTHY_TIME:
+            self._healthy_at = now
+        self._fault_keys = keys
+
+    def _request_reads(self, searches: list[RepairSearch], snapshot: Snapshot, age_s: float) -> None:
+        """Services are read rarely, so that of each target is read once for these faults."""
+        poller = self._monitor.poller
+        interval_s = min(MAX_INSPECTION_INTERVAL_S, max(MIN_INSPECTION_INTERVAL_S, age_s / INSPECTIONS_PER_AGE))
+        for question in _collect_questions(searches):
+            is_answered = snapshot.get_inspection(question).age_s is not None
+            poller.inspector.request(question, interval_s if is_answered else 0.0)
+        if nodes := {node for search in searches for node in search.targets} - self._read_nodes:
+            self._read_nodes |= nodes
+            self._tasks.start(
+                "reading faulty nodes", poller.refresh(background=False, nodes=nodes, extras=ExtraReads.NONE)
+            )
+
+    def _search(self, snapshot: Snapshot) -> list[RepairSearch]:
+        """Set `repairs`. The age of the data refuses nothing, because a plan that is opened reads it again."""
+        try:
+            attempts = self._list_attempts(snapshot)
+            fresh = assume_fresh(snapshot)
+            searches = [RepairSearch(f, fresh, self._make_plan, attempts) for f in list_faults(snapshot)[:MAX_FAULTS]]
+            self.repairs = tuple(filter(None, (search.find_repair() for search in searches)))
+        except Exception as error:  # noqa: BLE001 - the findings must be shown without planned steps too
+            report_failure("planning the next step", error)
+            self.repairs = ()
+            return []
+        return searches
+
+    def _list_attempts(self, snapshot: Snapshot) -> Attempts:
+        shared = {
+            change.run: Attempt(
+                action=change.action, target=change.target, outcome=Outcome(change.outcome), at=change.at
+            )
+            for run in self._monitor.team.list_runs()
+            for change in run.all_changes
+        }
+        recent = (attempt for attempt in (shared | self._own_attempts).values() if attempt.at > self._healthy_at)
+        return Attempts(recent, self._describe_running_change(snapshot))
+
+    def _describe_running_change(self, snapshot: Snapshot) -> str:
+        if own := self._monitor.activity:
+            return f"{own.action} {own.target}"
+        return f"the change of {snapshot.lease.owner}" if snapshot.lease and not snapshot.lease.ours else ""
+
+    def _make_plan(self, snapshot: Snapshot, action: str, target: str, parameters: Mapping[str, str]) -> Plan:
+        """The plan that a session would show; a missing lease that refuses it is a failed check."""
+        monitor = self._monitor
+        plan = make_plan(monitor.plugins, snapshot, action, target, parameters)
+        plan = add_team_checks(plan, snapshot, monitor.team, monitor.file.layout)
+        required = find_required_confirmation(plan, snapshot, uses_lease=monitor.team.has_lease_store, cooldown_s=0.0)
+        if not required.refusal:
+            return plan
+        fix = "repair the replica set first"
+        refusal = Check(name=plan.title, ok=False, actual=required.refusal, expected="possible", fix=fix)
+        return replace(plan, checks=(*plan.checks, refusal))
+
+
+def _collect_questions(searches: list[RepairSearch]) -> set[Question]:
+    return {question for search in searches for question in search.questions}

@@ -1,0 +1,61 @@
+"""What operators have already tried against the present faults.
+
+1. An action that has failed is used up, until another one has changed its target.
+2. A completed action that leaves the cluster in the same state, such as a restart, is used up while the fault lasts.
+3. Any other completed action applies again only if its effect was lost, and that is a new fault.
+"""
+
+from collections.abc import Collection, Iterable
+from datetime import datetime, timedelta
+
+from console.values.immutable import Immutable
+from console.values.outcome import Outcome
+
+REPEATABLE_ACTIONS = ("restart", "reload", "resync", "step-down")
+"""Their plans are accepted again right after they have run."""
+SETTLING_TIME = timedelta(seconds=12)
+"""Counters and health checks still show a fault for this long after its repair."""
+
+
+class Attempt(Immutable, kw_only=True):
+    """A run that has ended."""
+
+    action: str
+    target: str
+    outcome: Outcome
+    at: datetime
+    """Its end; of another operator's run, only the start is known."""
+
+    @property
+    def is_done(self) -> bool:
+        return self.outcome is Outcome.DONE
+
+    def describe_failure(self) -> str:
+        return f"{self.action} {self.target} {'did not help' if self.is_done else 'has failed'}"
+
+
+class Attempts:
+    """The runs since the cluster was last healthy."""
+
+    def __init__(self, attempts: Iterable[Attempt] = (), running_change: str = "") -> None:
+        self.running_change = running_change
+        ended = (attempt for attempt in attempts if attempt.outcome not in (Outcome.REFUSED, Outcome.RUNNING))
+        self._newest_first = sorted(ended, key=lambda attempt: attempt.at, reverse=True)
+
+    def find_used_up(self, action: str, target: str) -> Attempt | None:
+        """The attempt because of which this action is not offered."""
+        has_changed = False
+        for attempt in (attempt for attempt in self._newest_first if attempt.target == target):
+            if attempt.action == action:
+                is_used_up = action in REPEATABLE_ACTIONS if attempt.is_done else not has_changed
+                return attempt if is_used_up else None
+            has_changed |= attempt.is_done
+        return None
+
+    def list_targets(self, action: str) -> list[str]:
+        return [attempt.target for attempt in self._newest_first if attempt.action == action]
+
+    def find_settling(self, targets: Collection[str], now: datetime) -> Attempt | None:
+        """A completed run on one of these nodes whose effect may not be visible yet."""
+        recent = (attempt for attempt in self._newest_first if abs(now - attempt.at) < SETTLING_TIME)
+        return next((attempt for attempt in recent if attempt.is_done and attempt.target in targets), None)

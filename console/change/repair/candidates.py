@@ -1,0 +1,189 @@
+"""The actions that can help against a fault, the least drastic first: go around it, repair it, return the node.
+
+They follow from the states of the suspected nodes, never from a message or a log line.
+
+1. A stopped service is started. One that hangs, or that fails requests while it passes its health check, is restarted.
+2. A program that answers its health check with an error would fail the proof of a restart, so a person looks first.
+3. If all servers share a fault, none is taken out. One is restarted if that takes nothing away. The others follow only
+   if that has helped.
+4. Only clients can show that a server answers them again, so a person looks before it returns.
+
+Example: app2 alone fails its requests. The candidates are `drain app2`, then `restart app2`, then `ready app2`.
+"""
+
+from collections.abc import Iterator
+from enum import Enum, auto
+
+from console.change.repair.attempts import Attempts
+from console.cluster.fault_tolerance.failed_nodes import is_member_lost
+from console.cluster.fault_tolerance.virtual_addresses import find_client_fault, list_virtual_addresses
+from console.cluster.findings.app import has_exited, is_stalled
+from console.cluster.findings.finding import Layer, NextStep, get_layer
+from console.cluster.findings.history import ELECTION_CODE
+from console.cluster.findings.network import is_faulty_for_balancers
+from console.cluster.findings.requests import RECENT_RELOAD_S
+from console.cluster.findings.steps import UNREPAIRED_CODE
+from console.cluster.findings.unrepaired_servers import is_out_of_service
+from console.cluster.service.requests import has_failing_client_probe
+from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Member, ServiceState, Severity, Snapshot
+from console.cluster.text import join_names
+from console.values.immutable import Immutable
+
+MAX_PLANNED_NODES = 3
+"""Nodes that share a fault have equal plans, so a few stand for a thousand."""
+DETOUR_ACTIONS = ("drain", "maint", "move-address", "step-down")
+
+
+class Need(Enum):
+    """What becomes of a candidate that is refused or used up."""
+
+    OPTIONAL = auto()
+    """It goes around the fault, and is left out."""
+    POSSIBLE = auto()
+    """It may repair the fault, by itself or after a correction."""
+    REQUIRED = auto()
+    """The cluster is not healthy without it, so a person must remove what prevents it."""
+
+
+class Candidate(Immutable):
+    """An action to be planned; `remark` and `outlook` are as in `Repair`."""
+
+    action: str
+    target: str
+    need: Need
+    parameters: tuple[tuple[str, str], ...] = ()
+    remark: str = ""
+    outlook: str = ""
+    needs_correction: bool = False
+    """It can help only after a person has worked on the host."""
+    must_be_harmless: bool = False
+
+
+def list_candidates(
+    finding: Finding, proposal: NextStep, suspects: tuple[str, ...], snapshot: Snapshot, attempts: Attempts
+) -> list[Candidate]:
+    """`proposal` is the step that the finding names itself; its action is planned like any other."""
+    candidates = list(_list_detours(finding, suspects, snapshot))
+    if proposal.action in ("drain", "maint") and get_layer(finding):
+        outlook = f"repair {proposal.target}, and put it back into service"
+        candidates.append(Candidate(proposal.action, proposal.target, Need.OPTIONAL, outlook=outlook))
+    elif proposal.action and proposal.action != "move-address":
+        is_return_of_peer = proposal.action in ("ready", "add-server") and proposal.target != finding.subject
+        need = Need.OPTIONAL if is_return_of_peer else Need.REQUIRED
+        remark = " after the backup" if proposal.action == "release-backup-lock" else ""
+        candidates.append(Candidate(proposal.action, proposal.target, need, remark=remark))
+    for name in suspects[:MAX_PLANNED_NODES] if get_layer(finding) not in (None, Layer.HOST) else ():
+        candidates += _list_repairs(finding, name, suspects, snapshot, attempts)
+    if _has_restart_helped(snapshot, attempts):  # it takes the server out too, so a drain would only add two steps
+        candidates.sort(key=lambda candidate: not (candidate.action == "restart" and candidate.must_be_harmless))
+    return list(dict.fromkeys(candidates))
+
+
+def _list_detours(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot) -> Iterator[Candidate]:
+    """Other ways for the clients: another load balancer, the former Primary, or a healthy server without a weight."""
+    is_critical = finding.severity is Severity.CRITICAL
+    for shared in list_virtual_addresses(snapshot) if is_critical else ():
+        if tuple(shared.holders) == suspects and len(suspects) == 1:
+            [name] = suspects
+            others = join_names((host.node for host in shared.list_candidates(name)), "or")
+            outlook = f"repair {name}, and start it"
+            yield Candidate("move-address", name, Need.OPTIONAL, remark=f" to {others}", outlook=outlook)
+    primary = snapshot.replica_set.primary
+    if primary and is_critical and finding.code == ELECTION_CODE:
+        for name in _list_former_primaries_first(snapshot):
+            outlook = "add all members to the servers' connection string"
+            yield Candidate("step-down", primary.name, Need.OPTIONAL, (("to", name),), f" in favour of {name}", outlook)
+    unused = (s for s in snapshot.app_servers if s.entries and not any(entry.weight for entry in s.entries))
+    for server in list(unused)[:MAX_PLANNED_NODES] if get_layer(finding) is Layer.POOL else ():
+        if server.health is Health.UP and (weight := server.entries[0].written_weight) != 0:
+            yield Candidate("set-weight", server.name, Need.OPTIONAL, (("weight", str(weight or -1)),))
+
+
+def _list_former_primaries_first(snapshot: Snapshot) -> list[str]:
+    history = snapshot.replica_set.history
+    terms = {election.winner: election.term for election in history.elections} if history else {}
+    members = sorted(snapshot.replica_set.members, key=lambda member: -terms.get(member.address, 0))
+    return [member.name for member in members if member.electable and not member.writable]
+
+
+def _list_repairs(
+    finding: Finding, name: str, suspects: tuple[str, ...], snapshot: Snapshot, attempts: Attempts
+) -> Iterator[Candidate]:
+    node = snapshot.find_node(name)
+    member = snapshot.find_member(name)
+    if node and (node.is_in_restart_loop or node.service_state in (ServiceState.STOPPED, ServiceState.PARTIAL)):
+        yield Candidate("start", name, Need.REQUIRED, needs_correction=node.is_in_restart_loop and not member)
+        if member and attempts.find_used_up("start", name):
+            remark = " if its data is damaged; otherwise correct the error there, and start it"
+            yield Candidate("resync", name, Need.OPTIONAL, remark=remark)
+    elif server := snapshot.find_app_server(name):
+        yield from _list_for_server(finding, server, suspects, snapshot, attempts)
+    elif balancer := snapshot.find_balancer(name):
+        yield from _list_for_balancer(finding, balancer, snapshot)
+    elif member:
+        yield from _list_for_member(member, snapshot)
+
+
+def _list_for_server(
+    finding: Finding, server: AppServer, suspects: tuple[str, ...], snapshot: Snapshot, attempts: Attempts
+) -> Iterator[Candidate]:
+    name = server.name
+    is_unrepaired = finding.code == UNREPAIRED_CODE
+    hold = snapshot.find_hold(name)
+    is_worked_on = hold is not None and not (hold.fault or is_unrepaired)
+    if is_worked_on or server.entries_disabled_by_balancer or not (is_unrepaired or _fails_clients(server)):
+        return
+    is_shared = len(suspects) > 1
+    if not is_shared and server.health is Health.DOWN and any(e.serving and not e.checked for e in server.entries):
+        yield Candidate("maint", name, Need.OPTIONAL, outlook=f"repair {name}, and put it back into service")
+    reports_error = server.health is not Health.UP and not (is_stalled(server) or has_exited(server))
+    has_helped = _has_restart_helped(snapshot, attempts)
+    was_in_vain = is_shared and not has_helped and not set(suspects).isdisjoint(attempts.list_targets("restart"))
+    outlook = f"put {name} back into service" if is_out_of_service(server) else ""
+    yield Candidate(
+        "restart",
+        name,
+        Need.POSSIBLE,
+        outlook="if that helps, restart the other servers in turn" if is_shared else outlook,
+        needs_correction=was_in_vain or (reports_error and not has_helped),
+        must_be_harmless=is_shared or has_helped,
+    )
+    if is_unrepaired and server.health is Health.UP:
+        remark = "; it is taken out again if requests fail"
+        yield Candidate("ready", name, Need.REQUIRED, remark=remark, needs_correction=True)
+
+
+def _fails_clients(server: AppServer) -> bool:
+    """A health check that fails only for this console, or only for a load balancer, points to the way between them."""
+    if server.health is Health.UP:
+        return any(entry.fault for entry in server.entries)
+    is_unchecked = not any(entry.checked for entry in server.entries)
+    return is_faulty_for_balancers(server) or (is_unchecked and server.health is Health.DOWN)
+
+
+def _has_restart_helped(snapshot: Snapshot, attempts: Attempts) -> bool:
+    """A server that was restarted without being drained first now answers its clients."""
+    names = set(attempts.list_targets("restart")) - set(attempts.list_targets("ready"))
+    return any(server.is_serving for server in filter(None, map(snapshot.find_app_server, names)))
+
+
+def _list_for_balancer(finding: Finding, balancer: Balancer, snapshot: Snapshot) -> Iterator[Candidate]:
+    """A reload opens closed frontends, and loads a renewed certificate. It does not help against what it has loaded."""
+    name = balancer.name
+    if balancer.health is not Health.UP:
+        if balancer.health is Health.DOWN or has_failing_client_probe(name, snapshot):
+            yield Candidate("restart", name, Need.POSSIBLE)
+    elif any(frontend.closed for frontend in balancer.facts.frontends):
+        yield Candidate("reload", name, Need.POSSIBLE)
+    elif finding.severity is Severity.CRITICAL or (
+        balancer.failover and find_client_fault(snapshot, balancer.failover)
+    ):
+        has_old_files = (balancer.uptime_s or 0) > RECENT_RELOAD_S
+        has_servers = any(e.serving and e.balancer == name for s in snapshot.app_servers for e in s.entries)
+        is_full = any(frontend.saturated for frontend in balancer.facts.frontends)
+        yield Candidate("reload", name, Need.POSSIBLE, needs_correction=is_full or not (has_old_files and has_servers))
+
+
+def _list_for_member(member: Member, snapshot: Snapshot) -> Iterator[Candidate]:
+    if is_member_lost(snapshot, member):
+        yield Candidate("restart", member.name, Need.POSSIBLE, needs_correction=member.certificate_expired)

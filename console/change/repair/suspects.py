@@ -1,0 +1,82 @@
+"""The nodes on which a fault has to be repaired, and what a person must do there if no action helps."""
+
+from console.cluster.evidence.advice import describe_shortage_repair
+from console.cluster.fault_tolerance.serving import group_by_backend
+from console.cluster.findings.causes import DATABASE_LAYERS
+from console.cluster.findings.finding import Layer, get_layer
+from console.cluster.findings.steps import find_working_balancer
+from console.cluster.snapshot import Admin, Finding, Health, ProbeFailure, Snapshot
+from console.cluster.snapshot.outcomes import add_up
+from console.cluster.text import inflect, join_names, pluralize
+
+MAX_NAMED_HOSTS = 4
+
+
+def list_suspects(finding: Finding, snapshot: Snapshot) -> tuple[str, ...]:
+    """The node of the finding, or else all nodes that share the fault."""
+    layer = get_layer(finding)
+    name = finding.subject
+    if snapshot.find_node(name) or snapshot.find_app_server(name) or snapshot.find_balancer(name):
+        return (name,)
+    if layer in DATABASE_LAYERS:
+        members = [member for member in snapshot.replica_set.members if member.configured]
+        behind = [member for member in members if not member.up or (member.lag_s or 0.0) > member.delay_s]
+        return tuple(member.name for member in behind or members)
+    if "/" in name:
+        return _list_for_backend(finding, snapshot)
+    probe = next((probe for probe in snapshot.probes if probe.name == name), None)
+    is_unanswered = probe and probe.failure not in (None, ProbeFailure.ERROR)
+    if layer is Layer.BALANCER or (is_unanswered and not snapshot.availability.requests.is_waiting):
+        return (probe.balancer,) if probe and probe.balancer else _list_active_balancers(snapshot)
+    return tuple(server.name for server in snapshot.app_servers)
+
+
+def describe_correction(finding: Finding, snapshot: Snapshot, suspects: tuple[str, ...]) -> tuple[str, tuple[str, ...]]:
+    """An instruction, and its hosts. A quote changes only the words, because clients can write into logs."""
+    evidence = snapshot.find_evidence(finding)
+    if evidence and (shortage := describe_shortage_repair(evidence, suspects)):
+        return shortage
+    if servers := _list_unreached_servers(snapshot, suspects[0]):
+        return f"find out why {suspects[0]} cannot reach {name_hosts(servers)}", (*suspects, *servers)
+    if evidence and any(not quote.is_doubtful for quote in evidence.quotes):
+        return f"correct this error on {name_hosts(suspects)}", suspects
+    return f"find and correct the {inflect(len(suspects), 'fault', 'common fault')} on {name_hosts(suspects)}", suspects
+
+
+def name_hosts(names: tuple[str, ...]) -> str:
+    if len(names) <= MAX_NAMED_HOSTS:
+        return join_names(names)
+    return f"{names[0]} and {pluralize(len(names) - 1, 'other node')}"
+
+
+def _list_for_backend(finding: Finding, snapshot: Snapshot) -> tuple[str, ...]:
+    """The load balancer if its servers work through another one, or if the errors are not theirs."""
+    name, _, backend = finding.subject.partition("/")
+    pool = group_by_backend(snapshot).get((name, backend), ())
+    if not pool or _list_unreached_servers(snapshot, name):
+        return (name,)
+    if not finding.nodes and find_working_balancer(finding.subject, snapshot):
+        return (name,)
+    balancer = snapshot.find_balancer(name)
+    route = balancer.facts.find_backend(backend) if balancer else None
+    of_servers = add_up([entry.traffic for _, entry in pool if entry.traffic])
+    are_servers_fine = all(server.is_serving for server, _ in pool)
+    if are_servers_fine and route and route.traffic and route.traffic.failed > 2 * of_servers.failed:
+        return (name,)
+    ready = [server.name for server, entry in pool if entry.admin is Admin.READY and not entry.backup]
+    return tuple(dict.fromkeys(ready or (server.name for server, _ in pool)))
+
+
+def _list_unreached_servers(snapshot: Snapshot, balancer: str) -> tuple[str, ...]:
+    """The servers of a backend in which all fail the check of this load balancer, and pass that of another one."""
+    for (name, backend), pool in group_by_backend(snapshot).items():
+        checks = {server.name: entry.check for server, entry in pool if entry.admin is Admin.READY}
+        do_all_fail = name == balancer and set(checks.values()) == {Health.DOWN}
+        if do_all_fail and find_working_balancer(f"{name}/{backend}", snapshot):
+            return tuple(checks)
+    return ()
+
+
+def _list_active_balancers(snapshot: Snapshot) -> tuple[str, ...]:
+    holders = [balancer for balancer in snapshot.balancers if balancer.failover and balancer.failover.held_addresses]
+    return tuple(balancer.name for balancer in holders or snapshot.balancers)

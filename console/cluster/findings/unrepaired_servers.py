@@ -1,0 +1,115 @@
+"""Keeps the fault of a server that was taken out of service, which hides its errors and repairs nothing.
+
+1. A server that failed its health check works again when it passes that check.
+2. A server that failed only real requests works again when it is back in service, and answers them.
+3. The hold of the server stores its fault for other consoles. An open console also remembers it without a hold.
+"""
+
+from collections.abc import Iterable, Iterator
+from datetime import datetime, timedelta
+
+from msgspec.structs import replace
+
+from console.cluster.findings.finding import (
+    DiagnosisScope,
+    FindingRank,
+    Layer,
+    affects_verdict,
+    make_warning,
+    register_diagnosis,
+)
+from console.cluster.findings.steps import UNREPAIRED_CODE, suggest_start
+from console.cluster.snapshot import Admin, AppServer, Finding, Health, Snapshot
+from console.cluster.snapshot.outcomes import add_up
+
+DOCS_SECTION_TITLE = "Application servers and backends"
+REQUESTS_FAULT = "requests"
+HEALTH_FAULT = "health check"
+"""Both values are stored in holds."""
+FAULT_BY_CODE = {"server-failing": REQUESTS_FAULT, "server-down": HEALTH_FAULT}
+MAX_TRIAL_TIME = timedelta(seconds=20)
+"""A server that is in service for this long without a finding works, even if no client has asked it."""
+
+
+def find_own_fault(snapshot: Snapshot, name: str) -> str:
+    """What this server fails by itself, or failed before its hold; empty if nothing."""
+    hold = snapshot.find_hold(name)
+    return dict(_list_own_faults(snapshot.findings, snapshot)).get(name) or (hold.fault if hold else "")
+
+
+@register_diagnosis(
+    UNREPAIRED_CODE,
+    warning=FindingRank.REDUNDANCY,
+    layer=Layer.SERVER,
+    step="repair {subject}, then make it ready",
+    preferred_steps=(suggest_start,),
+    advice="restart or correct it, then `ready SERVER`",
+    scope=DiagnosisScope.ON_DEMAND,
+)
+def report_unrepaired_server(server: AppServer, fault: str) -> Iterator[Finding]:
+    """The server was taken out of service while it failed, and has not been seen to work since."""
+    state = "drained" if Admin.DRAIN in server.admin_states else "in maintenance"
+    yield make_warning(server.name, f"{server.name} is {state} because it failed its {fault}.")
+
+
+class UnrepairedServerTracker:
+    """Remembers the last fault of each server until the server is seen to work."""
+
+    def __init__(self) -> None:
+        self._faults: dict[str, tuple[str, datetime]] = {}
+
+    def add_findings(self, findings: list[Finding], snapshot: Snapshot) -> list[Finding]:
+        """The findings, with one for each such server that has no other warning."""
+        self._forget_working_servers(snapshot)
+        self._faults |= {name: (fault, snapshot.at) for name, fault in _list_own_faults(findings, snapshot)}
+        faults = {hold.target: hold.fault for hold in snapshot.holds if hold.fault}
+        faults |= {name: fault for name, (fault, _) in self._faults.items()}
+        for name, fault in faults.items():
+            server = snapshot.find_app_server(name)
+            if server is None or not is_out_of_service(server) or _passes_failed_check(server, fault):
+                continue
+            if name in self._faults:
+                self._faults[name] = fault, snapshot.at
+            findings = _add_cause(findings, server, fault)
+        return findings
+
+    def _forget_working_servers(self, snapshot: Snapshot) -> None:
+        for name, (fault, seen_at) in list(self._faults.items()):
+            server = snapshot.find_app_server(name)
+            if server is None or _passes_failed_check(server, fault) or _has_served(server, snapshot.at - seen_at):
+                del self._faults[name]
+
+
+def is_out_of_service(server: AppServer) -> bool:
+    return bool(server.admin_states) and Admin.READY not in server.admin_states
+
+
+def _list_own_faults(findings: Iterable[Finding], snapshot: Snapshot) -> Iterator[tuple[str, str]]:
+    """Of servers in service. What fails after a server was taken out is part of the work on it."""
+    for finding in findings:
+        if finding.code in FAULT_BY_CODE and not finding.cause and not finding.is_paused:
+            server = snapshot.find_app_server(finding.subject)
+            if server and Admin.READY in server.admin_states:
+                yield server.name, FAULT_BY_CODE[finding.code]
+
+
+def _passes_failed_check(server: AppServer, fault: str) -> bool:
+    """Rule 1."""
+    return fault == HEALTH_FAULT and server.health is Health.UP
+
+
+def _has_served(server: AppServer, quiet_time: timedelta) -> bool:
+    """Rule 2."""
+    traffic = add_up([entry.traffic for entry in server.entries if entry.traffic])
+    has_only_successes = 0 < traffic.served == traffic.attempts
+    return server.is_serving and (has_only_successes or quiet_time > MAX_TRIAL_TIME)
+
+
+def _add_cause(findings: list[Finding], server: AppServer, fault: str) -> list[Finding]:
+    """The notice that the server is out of service becomes a consequence, because it would advise `ready`."""
+    own = [f for f in findings if f.subject == server.name and f.code in (*FAULT_BY_CODE, "server-drained")]
+    cause = next(filter(affects_verdict, own), None)
+    if cause is None:
+        [cause] = report_unrepaired_server(server, fault)
+        findings = [*findings, cause]
+    return [replace(f, cause=cause.cause or cause.key) if f in own and not affects_verdict(f) else f for f in findings]

@@ -1,0 +1,98 @@
+"""An operator who does what the card says, and nothing else."""
+
+import asyncio
+import re
+import time
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field
+
+from console.change.model.plan import describe_blocking_checks
+from console.cluster.findings.finding import NextStep
+from console.cluster.findings.titles import make_title
+from console.cluster.verdict.next_step import suggest_next_step
+from console.presentation.card import list_causes, present_card
+from console.session import Session
+from console.system.waiting import wait_until
+from console.values.outcome import Outcome
+
+READING_TIME_S = 2.0
+"""A person acts on a step only after it has been on the card for this long."""
+EFFECT_TIME_S = 14.0
+"""How long the operator waits to see whether a fault remains after work on a host."""
+
+
+@dataclass
+class CardFollower:
+    session: Session
+    work_on: Callable[[str], Awaitable[object]]
+    """Corrects what is wrong on one host."""
+    steps: list[str] = field(default_factory=list)
+    refusals: list[str] = field(default_factory=list)
+    run_periods: list[tuple[float, float]] = field(default_factory=list)
+
+    async def follow(self, is_repaired: Callable[[], bool], timeout_s: float) -> bool:
+        """Return whether the cluster was repaired in time."""
+        end_s = time.monotonic() + timeout_s
+        while time.monotonic() < end_s:
+            now = self._read_card()
+            if is_repaired():
+                return True
+            if await self._stays(now, READING_TIME_S) and now and not now.startswith("wait"):
+                await self._take_step(now)
+        return False
+
+    async def _take_step(self, now: str) -> None:
+        step = self._find_step()
+        if step.repair and not step.repair.instruction:
+            if step.repair.grade:
+                await self._run(step)
+            return
+        causes = self._list_causes()
+        if self.steps[-1:] != [now]:
+            self.steps.append(now)
+        for node in self.session.snapshot.nodes:
+            if re.search(rf"\b{node.name}\b", now):
+                await self.work_on(node.name)
+        if step.action not in ("start", "ready"):  # any other follows only if the fault remains
+            await wait_until(lambda: self._list_causes()[:1] != causes[:1], EFFECT_TIME_S, interval_s=0.5)
+        if step.action and self._read_card() == now:
+            await self._run(step)
+
+    async def _run(self, step: NextStep) -> None:
+        session = self.session
+        reason = make_title(list_causes(session.snapshot)[0])
+        parameters = dict(step.repair.parameters) if step.repair else {}
+        await session.refresh_for_plan(step.action, step.target, parameters)
+        plan = await session.wait_for_plan(step.action, step.target, parameters)
+        required = session.find_required_confirmation(plan)
+        if plan.blocking_checks or required.refusal:
+            self.refusals.append(f"{plan.title}: {required.refusal or describe_blocking_checks(plan.blocking_checks)}")
+            return
+        began_s = time.monotonic()
+        run = session.start(plan, required.confirm(reason, required.text_to_type or ""))
+        async for event in run.follow():
+            if event.choices:
+                run.answer("end-sessions" if "end-sessions" in event.choices else event.choices[-1])
+        self.run_periods.append((began_s, time.monotonic()))
+        self.steps.append(f"{step.action} {step.target}" + ("" if run.outcome is Outcome.DONE else f" ({run.outcome})"))
+        if run.outcome is Outcome.REFUSED:
+            self.refusals.append(f"{plan.title}: {run.events[-1].message}")
+
+    async def _stays(self, now: str, duration_s: float) -> bool:
+        end_s = time.monotonic() + duration_s
+        while self._read_card() == now:
+            if time.monotonic() >= end_s:
+                return True
+            await asyncio.sleep(0.5)
+        return False
+
+    def _read_card(self) -> str:
+        card = present_card(self.session.snapshot)
+        return card.texts["Now"] if card else ""
+
+    def _list_causes(self) -> list[tuple[str, str]]:
+        return [cause.key for cause in list_causes(self.session.snapshot)]
+
+    def _find_step(self) -> NextStep:
+        snapshot = self.session.snapshot
+        return suggest_next_step(list_causes(snapshot)[0], snapshot)

@@ -1,0 +1,99 @@
+"""Looking for a step costs a healthy cluster nothing, changes nothing, and gives every console the same step."""
+
+import asyncio
+from pathlib import Path
+from unittest.mock import patch
+
+import click
+import pytest
+
+from console.change.repair.search import RepairSearch
+from console.change.review.shown_plan import ShownPlan
+from console.cli.commands.status import read_snapshot
+from console.cli.common.settings import Settings
+from console.cli.root import root
+from console.presentation.card import list_causes, present_card
+from console.presentation.status_json import finding_to_json
+from console.session import Session
+from console.values.outcome import Outcome
+from tests.change.action_cases import start_confirmed
+from tests.change.memory_session import memory_session
+from tests.change.repair.site import Site
+
+pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
+
+
+async def run(session: Session, action: str, target: str) -> Outcome:
+    await session.refresh_for_plan(action, target)
+    outcome = await start_confirmed(session, await session.wait_for_plan(action, target, {})).wait()
+    await asyncio.sleep(15)
+    return outcome
+
+
+async def read_steps(session: Session, folder: Path) -> list[dict]:
+    """The first step in the open console, and that of `status` and `check` for another operator."""
+    with click.Context(root, obj=Settings(state_dir_option=folder / "other")).scope():
+        snapshots = session.snapshot, await read_snapshot(session.file, faults=True)
+    return [finding_to_json(list_causes(snapshot)[0], snapshot)["next"] for snapshot in snapshots]
+
+
+async def test_nothing_is_planned_or_asked_while_the_cluster_is_healthy(tmp_path: Path) -> None:
+    site = Site(tmp_path.name)
+    with patch.object(RepairSearch, "find_repair") as search:
+        async with site.open_console(tmp_path) as session:
+            await asyncio.sleep(30)
+            assert session.snapshot.inspections == ()
+            assert await run(session, "drain", "app2") is Outcome.DONE
+            assert site.is_healthy(session)
+    search.assert_not_called()
+
+
+async def test_looking_for_steps_changes_nothing_and_takes_no_lease(tmp_path: Path) -> None:
+    site = Site(tmp_path.name)
+    async with site.open_console(tmp_path) as session:
+        before = await session.lease_store.look(), list(session.journal.read_records())
+        site.cause_two_faults()
+        with patch.object(type(session.lease_store), "acquire") as take_lease:
+            await asyncio.sleep(30)
+            own, other = await read_steps(session, tmp_path)
+        assert (own["action"], own["grade"], other) == ("maint", "safe", own)
+        assert (await session.lease_store.look(), list(session.journal.read_records())) == before
+    assert (site.world.command_log, take_lease.call_count) == ([], 0)
+
+
+async def test_a_failed_server_keeps_its_fault_and_no_console_repeats_what_did_not_help(tmp_path: Path) -> None:
+    site = Site(tmp_path.name)
+    async with site.open_console(tmp_path) as session:
+        site.break_servers("app2")
+        await asyncio.sleep(12)
+        outcomes = [await run(session, action, "app2") for action in ("maint", "restart", "ready")]
+        assert outcomes == [Outcome.DONE, Outcome.DONE, Outcome.FAILED]
+        assert not site.is_healthy(session)
+        assert present_card(session.snapshot).title.label == "app2 is in maintenance because it failed its requests"
+        for step in await read_steps(session, tmp_path):
+            assert (step["hosts"], step["obstacle"], step["grade"]) == (["app2"], "ready app2 has failed", "")
+
+
+async def test_a_restart_is_offered_again_for_a_later_fault(tmp_path: Path) -> None:
+    site = Site(tmp_path.name)
+    async with site.open_console(tmp_path) as session:
+        await run(session, "restart", "db3")
+        await asyncio.sleep(25)
+        site.world.pause("db3")
+        await asyncio.sleep(10)
+        assert present_card(session.snapshot).texts["Now"] == "restart db3"
+
+
+async def test_a_reopened_plan_does_not_show_its_old_refusal(tmp_path: Path) -> None:
+    site = Site(tmp_path.name)
+    site.break_configuration("db3")
+    async with memory_session(tmp_path, name=site.name) as (session, _):
+        await session.refresh_for_plan("start", "db3")
+        assert session.make_plan("start", "db3").blocking_checks
+        await asyncio.sleep(20)
+        await site.work_on("db3")
+        shown = ShownPlan(session, lambda: session.make_plan("start", "db3"))
+        assert shown.is_waiting
+        await asyncio.sleep(2)
+        shown.recheck()
+        assert (shown.is_waiting, shown.plan.blocking_checks) == (False, ())

@@ -1,0 +1,73 @@
+"""From the card to the plan, and from its result to the next step."""
+
+from pathlib import Path
+
+import pytest
+from msgspec.structs import replace
+
+from console.change.repair.attempts import Attempt, Attempts
+from console.change.repair.search import RepairSearch
+from console.cluster.fault_tolerance.simulation import simulate_node_stopped, simulate_server_in_maint
+from console.cluster.merging.observation_store import assess_snapshot
+from console.cluster.snapshot import Admin, Hold, Snapshot
+from console.cluster.snapshot.evidence import Evidence, Quote
+from console.cluster.snapshot.inspection import Inspection
+from console.cluster.verdict.next_step import list_faults
+from console.values.outcome import Outcome
+from tests.change.repair.site import CACHE_ERROR
+from tests.cluster.evidence.situations import one_server_fails
+from tests.cluster.pictures import AT, calm, with_member
+from tests.screens.approved import Gallery
+from tests.tui.driver import Driver
+from tests.tui.fakes import StillSession, console_on
+
+pytestmark = [pytest.mark.thorough, pytest.mark.usefixtures("fixed_names_and_times")]
+
+SCREENS = ("dashboard-two-faults", "plan-next-step", "progress-next-step", "dashboard-correction")
+
+
+def with_steps(snapshot: Snapshot, *attempts: Attempt) -> Snapshot:
+    """app2 logs an error, and the hosts answer all checks without an objection."""
+    session = StillSession(assess_snapshot(snapshot))
+    snapshot = session.snapshot
+    quote = Quote(source="PHP", text=CACHE_ERROR, nodes=("app2",))
+    faults = list_faults(snapshot)
+    evidence = tuple(Evidence(finding=f.key, onset=AT, quotes=(quote,)) for f in faults if f.subject == "app2")
+    snapshot = replace(snapshot, evidence=evidence)
+    for _ in ("ask", "use the answers"):
+        searches = [RepairSearch(fault, snapshot, session.plan_on_snapshot, Attempts(attempts)) for fault in faults]
+        repairs = tuple(filter(None, (search.find_repair() for search in searches)))
+        answers = (Inspection(request=q.request, age_s=0.5) for search in searches for q in search.questions)
+        snapshot = replace(
+            snapshot, repairs=repairs, inspections=(*(replace(i, age_s=0.5) for i in snapshot.inspections), *answers)
+        )
+    return snapshot
+
+
+def make_unrepaired() -> Snapshot:
+    hold = Hold(target="app2", admin=Admin.MAINT, owner="ann@bastion1", reason="fails", since=AT, until=None)
+    return replace(simulate_server_in_maint(calm(), "app2"), holds=(replace(hold, fault="requests"),))
+
+
+@pytest.mark.parametrize("name", SCREENS)
+async def test_the_card_leads_from_step_to_step(name: str, as_approved: Gallery, tmp_path: Path) -> None:
+    stopped = simulate_node_stopped(one_server_fails().snapshot, "db3")
+    session = StillSession(with_steps(with_member(stopped, "db3", reason="connection refused", seen_by=())))
+    if name == "dashboard-correction":
+        session.picture = with_steps(
+            make_unrepaired(), Attempt(action="restart", target="app2", outcome=Outcome.DONE, at=AT)
+        )
+
+    async def before(pilot: Driver) -> None:
+        if not name.startswith("dashboard"):
+            await pilot.press("F")
+            await pilot.see("--reason")
+        if name == "progress-next-step":
+            await pilot.press("enter", "enter")
+            await pilot.run()
+            session.end(Outcome.DONE, "app2 is out of service")
+            session.picture = with_steps(make_unrepaired())
+            pilot.app.feed.refresh()
+            await pilot.see("restart app2")
+
+    await as_approved(console_on(session, tmp_path), name, before)
