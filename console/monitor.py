@@ -295,7 +295,9 @@ class Monitor:
         for change in (change for run in self.team.list_runs() for change in run.all_changes):
             if change.outcome != Outcome.REFUSED:
                 text = f"{change.operator} ran {change.action_and_target}"
-                yield HostFact(kind=ClueKind.CHANGE.value, source="journal", text=text, at=change.at)
+                yield HostFact(
+                    kind=ClueKind.CHANGE.value, source="journal", text=text, nodes=(change.target,), at=change.at
+                )
 
     def _add_repairs(self, snapshot: Snapshot) -> Snapshot:
         if self.advisor and self.advisor.repairs != snapshot.repairs:

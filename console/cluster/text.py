@@ -40,6 +40,15 @@ def clean(text: str, limit: int = MAX_TEXT_LENGTH) -> str:
     return line if len(line) <= limit else line[: limit - 1] + "…"
 
 
+def shorten_middle(text: str, limit: int) -> str:
+    """At most `limit` characters, with the beginning and the end: programs often put the reason of an error last."""
+    if len(text) <= limit:
+        return text
+    kept = max(0, limit - 1)
+    head = kept // 2
+    return f"{text[:head]}…{text[len(text) - (kept - head) :]}"
+
+
 def make_printable(text: str) -> str:
     """The text with its line breaks; control and invisible characters are escaped."""
     plain = text.isprintable() and not _INVISIBLE_CHARS.search(text)

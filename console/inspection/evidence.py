@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from console.cluster.evidence.quotes import Fault
 from console.cluster.evidence.reports import NodeReport
 from console.cluster.evidence.scope import choose_scope
-from console.cluster.evidence.selection import select_evidence
+from console.cluster.evidence.selection import note_failures, select_evidence
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.evidence import Evidence, HostFact
 from console.inspection.clues import read_clues
@@ -68,7 +68,9 @@ class EvidenceGatherer:
         known = self._past_faults | self._faults
         self._past_faults = {key: fault for key, fault in known.items() if now - fault.now <= MAX_RETURN_PAUSE}
         self._faults = {key: fault for key, fault in known.items() if now - fault.now <= MAX_FAULT_PAUSE}
-        faults = {cause: self._follow_fault(cause, snapshot, is_time_known) for cause in causes}
+        faults = {
+            cause: note_failures(self._follow_fault(cause, snapshot, is_time_known), snapshot) for cause in causes
+        }
         self._faults |= {cause.key: fault for cause, fault in faults.items()}
         self._forget_other_nodes()
         faults = {cause: fault for cause, fault in faults.items() if _is_worth_reading(fault)}
@@ -128,7 +130,7 @@ class EvidenceGatherer:
             logs = await read_node_logs(
                 plugins, node, period_s=PERIOD_S, problems_only=True, positions=dict(report.positions), secrets=secrets
             )
-            report.add_logs(logs)
+            report.add_logs(logs, snapshot.at)
             self._note_answer()
 
         async def ask_for_clues() -> None:

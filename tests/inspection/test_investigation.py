@@ -47,7 +47,7 @@ async def test_logs_are_read_only_during_a_fault_and_its_incident_keeps_the_quot
         texts = present_card(session.snapshot).texts
         assert texts["Error"] == "mongod: checksum error"
         assert texts["Seen"].startswith("once at")
-        assert texts["Before"].endswith("ran drain app2")
+        assert "Before" not in texts
         cluster.revive("db3")
         await asyncio.sleep(5)
         cluster.log_reads.clear()
@@ -55,6 +55,16 @@ async def test_logs_are_read_only_during_a_fault_and_its_incident_keeps_the_quot
         assert (cluster.log_reads, session.snapshot.evidence) == ([], ())
         (incident,) = session.recorder.incidents
         assert any("mongod on db3: checksum error" in row.value for row in present_incident(incident))
+
+
+@pytest.mark.thorough
+async def test_a_change_in_the_same_tier_is_named(tmp_path: Path) -> None:
+    async with open_console(tmp_path) as (session, cluster):
+        await start_confirmed(session, session.make_plan("drain", "app2", {})).wait()
+        await asyncio.sleep(20)
+        cluster.kill("app1")
+        await asyncio.sleep(15)
+        assert present_card(session.snapshot).texts["Before"].endswith("ran drain app2")
 
 
 @pytest.mark.thorough

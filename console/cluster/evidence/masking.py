@@ -15,7 +15,7 @@ from console.cluster.evidence.credential_masking import mask_after_groups, mask_
 from console.cluster.evidence.document_masking import mask_documents
 from console.cluster.evidence.log_entries import LogEntry
 from console.cluster.evidence.name_masking import PASSWORD_NAMES, TOKEN_NAMES
-from console.cluster.text import make_printable
+from console.cluster.text import make_printable, shorten_middle
 from console.values.masking import SECRET_MASK
 
 MAX_TEXT_LENGTH = 8000
@@ -97,7 +97,7 @@ def _mask_field(text: str, secrets: tuple[str, ...], limit: int = MAX_FIELD_LENG
 
 @lru_cache(maxsize=256)
 def _mask_line(text: str, secrets: tuple[str, ...], limit: int) -> str:
-    return _shorten(" ".join(mask_log_text(text, secrets).split()), limit)
+    return shorten_middle(" ".join(mask_log_text(text, secrets).split()), limit)
 
 
 def _shorten(text: str, limit: int) -> str:

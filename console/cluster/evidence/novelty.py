@@ -41,11 +41,12 @@ def find_latest_beginning(occurrences: Occurrences) -> datetime:
     return occurrences[0][0]
 
 
-def has_ceased(occurrences: Occurrences, at: datetime) -> bool:
-    """Whether a repeated error has by this time been missing for far longer than ever before."""
+def recurs_until(occurrences: Occurrences, at: datetime) -> bool:
+    """Whether it is logged again and again, and has by this time not been missing for far longer than ever before."""
+    if count(occurrences) < MIN_REPEATS or occurrences[0][0] == occurrences[-1][0]:
+        return False
     silence = at - occurrences[-1][0]
-    usual = max(MIN_RATE_PERIOD, _find_longest_pause(occurrences))
-    return len(occurrences) >= MIN_REPEATS and silence > 2 * usual
+    return silence <= MIN_REPEATS * max(MIN_RATE_PERIOD, _find_longest_pause(occurrences))
 
 
 def split_at(occurrences: Occurrences, at: datetime) -> tuple[Occurrences, Occurrences]:

@@ -1,14 +1,19 @@
 """Chooses the errors that are quoted for a fault.
 
-The rule: relevant is what began or multiplied with the fault, and what the affected nodes have while their healthy
-peers do not. No code knows any message. `Rank` says which of several relevant errors comes first.
+Invariant: no quote is better than an unrelated one. No code knows any message. An error is quoted if
 
-Example: app2 fails since 03:14:05. All servers log a deprecation with each request, so it is neither new nor only on
-app2. lb1 logs that app2 is down, which is new, but routine. nginx on app2 logs a missing socket since 03:14:02, and
-nginx on app1 does not: that is quoted.
+1. it began or multiplied with the fault, and the healthy peers of its node have not had it all along; and
+2. it recurs for as long as the failures do, or is among the last errors of a process that ended (last_errors.py).
+
+`Rank` says which of several comes first. What other nodes log about a process that has ended is only a consequence.
+
+Example: app2 fails since 03:14:05. All servers log a deprecation with each request, which is not new. A job on app2
+logs one error at 03:14:01, which does not recur. nginx on app2 logs a missing socket with each request since 03:14:02:
+that is quoted.
 
 A console that is opened during a fault does not know when it began. Each error that is still being logged is then
-judged from its own beginning, and is marked as doubtful unless that beginning or the peers speak for it.
+judged from its own beginning. If neither that nor the peers speak for it, it is quoted only if it is about as frequent
+as the failures, and is marked as doubtful.
 """
 
 from collections.abc import Callable, Iterator, Mapping
@@ -18,6 +23,7 @@ from typing import NamedTuple
 
 from console.cluster.evidence import novelty
 from console.cluster.evidence.grouping import GroupKey
+from console.cluster.evidence.last_errors import SAME_FAILURE_TIME, ProcessEnd, select_last_errors
 from console.cluster.evidence.log_entries import LogEntry
 from console.cluster.evidence.novelty import Occurrences
 from console.cluster.evidence.reports import ErrorTally, NodeReport
@@ -34,6 +40,8 @@ CLOSE_TIME = timedelta(seconds=12)
 MIN_QUIET_TIME = timedelta(minutes=1)
 """An error has begun only if its log is known for this long before it."""
 RECENT_TIME = timedelta(hours=1)
+MAX_EXPECTED_ERRORS_PER_S = 1.0
+"""However many requests fail: only a few nodes are asked, and log services limit their rate."""
 
 
 class Fault(Immutable, kw_only=True):
@@ -44,9 +52,10 @@ class Fault(Immutable, kw_only=True):
     """When it was noticed, or when its process ended."""
     is_time_known: bool
     """False if it was there when the console started."""
-    has_process_ended: bool = False
-    has_ended_repeatedly: bool = False
-    """The reason for one end is logged once. That for a series of failed starts is logged with each of them."""
+    ends: tuple[ProcessEnd, ...] = ()
+    failing_at: datetime | None = None
+    """When clients last failed on its nodes. Errors cease after that, as in a drain, although nothing is repaired."""
+    failures_per_s: float | None = None
     return_count: int = 0
     first_noticed_at: datetime | None = None
     """Of a fault that has returned; `noticed_at` is then its latest return, which may have another cause."""
@@ -56,6 +65,11 @@ class Fault(Immutable, kw_only=True):
     def onset(self) -> datetime:
         return self.noticed_at - DETECTION_TIME
 
+    @property
+    def has_ended_repeatedly(self) -> bool:
+        """The reason for one end is logged once. That for a series of failed starts is logged with each of them."""
+        return any(end.restart_count >= novelty.MIN_REPEATS for end in self.ends)
+
 
 class Rank(NamedTuple):
     """The order of relevant errors. The first field that differs decides, and False is better."""
@@ -63,8 +77,6 @@ class Rank(NamedTuple):
     is_doubtful: bool
     is_routine: bool
     is_on_peers: bool
-    has_ceased: bool
-    """The fault lasts, but the error does not."""
     is_about_other_node: bool
     """A load balancer that gets no answer knows less than the server that gives none."""
     is_warning: bool
@@ -76,8 +88,16 @@ class Rank(NamedTuple):
     """A cause precedes its effects."""
 
 
+class _NewError(NamedTuple):
+    """One that passes rule 1."""
+
+    rank: Rank
+    quote: Quote
+    recurs: bool
+
+
 class QuoteChooser:
-    """Applies the rule to the reports of the nodes. `find_node` gives the name of the node at an address, if any."""
+    """Applies the rules to the reports of the nodes. `find_node` gives the name of the node at an address, if any."""
 
     def __init__(self, fault: Fault, reports: Mapping[str, NodeReport], find_node: Callable[[str], str]) -> None:
         self._fault = fault
@@ -87,10 +107,21 @@ class QuoteChooser:
 
     def list_quotes(self, *, with_weak_ones: bool) -> list[Quote]:
         """The best first. A routine or doubtful error is quoted only `with_weak_ones`, and if there is no other."""
-        judged = (self._judge(key, tallies) for key, tallies in self._group_tallies().items())
-        ranked = sorted(filter(None, judged), key=lambda pair: pair[0])
-        strong = [quote for rank, quote in ranked if not (rank.is_doubtful or rank.is_routine)]
-        return strong or [quote for _, quote in ranked[:1] if with_weak_ones]
+        judged = {key: self._judge(key, tallies) for key, tallies in self._group_tallies().items()}
+        errors = {key: error for key, error in judged.items() if error}
+        last_keys = self._find_last_errors(errors)
+        related = (key for key, error in errors.items() if key in last_keys or error.recurs)
+        ranked = [errors[key] for key in sorted(related, key=lambda key: (key not in last_keys, errors[key].rank))]
+        if strong := [error for error in ranked if not (error.rank.is_doubtful or error.rank.is_routine)]:
+            return [error.quote for error in strong if not _is_side_effect(error, strong[0])]
+        return [error.quote for error in ranked[:1] if with_weak_ones]
+
+    def _find_last_errors(self, errors: Mapping[GroupKey, _NewError]) -> set[GroupKey]:
+        keys: set[GroupKey] = set()
+        for end in self._fault.ends:
+            tallies = self._reports[end.node].tallies
+            keys.update(select_last_errors(end, {key: t.newest for key, t in tallies.items() if key in errors}))
+        return keys
 
     def _group_tallies(self) -> dict[GroupKey, dict[str, ErrorTally]]:
         groups: dict[GroupKey, dict[str, ErrorTally]] = {}
@@ -108,8 +139,8 @@ class QuoteChooser:
         recent = (entry for entry in entries if entry.at >= self._fault.onset)
         return next((entry for entry in recent if self._find_node(entry.peer) in self._scope.affected), None)
 
-    def _judge(self, key: GroupKey, tallies: Mapping[str, ErrorTally]) -> tuple[Rank, Quote] | None:
-        """None if the error is not relevant."""
+    def _judge(self, key: GroupKey, tallies: Mapping[str, ErrorTally]) -> _NewError | None:
+        """None if the error is not new."""
         fault = self._fault
         if max(tally.newest.at for tally in tallies.values()) < fault.noticed_at - RECENT_TIME:
             return None
@@ -122,15 +153,13 @@ class QuoteChooser:
         is_on_peers = any(peers.values())
         is_only_here = bool(peers) and not is_on_peers
         new_since = self._find_onset(occurrences, is_only_here)
-        onset = new_since or self._find_onset_of_repeated_crash(occurrences, entry, is_only_here)
+        onset = new_since or self._find_onset_of_repeated_crash(occurrences, entry, is_on_peers)
         if onset is None or (is_on_peers and not self._is_new_on_peers(key, onset)):
             return None
 
         before, since = novelty.split_at(occurrences, onset)
         first_at = since[0][0]
         is_rare = novelty.count(since) < novelty.MIN_REPEATS
-        if is_warning and is_rare and not is_own and not entry.is_routine:
-            return None  # a busy database always has a slow query or two
         known_since = self._reports[node].known_since.get(tally.location)
         is_beginning_seen = known_since is None or first_at - known_since >= MIN_QUIET_TIME
         distance = min(abs(at - first_at) for at in (fault.noticed_at, fault.first_noticed_at) if at)
@@ -139,19 +168,20 @@ class QuoteChooser:
             is_doubtful = not (is_timely or is_only_here) or (is_rare and distance > SLOW_DETECTION_TIME)
         else:
             is_doubtful = is_rare or is_on_peers or not (is_only_here or (is_timely and not is_warning))
+        if is_doubtful and (is_warning or not self._is_as_frequent_as_failures(since)):
+            return None
         rank = Rank(
             is_doubtful=is_doubtful,
             is_routine=entry.is_routine,
             is_on_peers=is_on_peers,
-            has_ceased=not fault.has_process_ended and novelty.has_ceased(since, fault.now),
             is_about_other_node=self._find_node(entry.peer) not in ("", node),
             is_warning=is_warning,
             is_old=new_since is None,
-            is_rare=is_rare and (fault.has_ended_repeatedly or not fault.has_process_ended),
+            is_rare=is_rare and (fault.has_ended_repeatedly or not fault.ends),
             distance_s=max(0.0, (distance - CLOSE_TIME).total_seconds()),
             first_at=first_at,
         )
-        return rank, Quote(
+        quote = Quote(
             source=entry.source,
             text=entry.message,
             nodes=tuple(name for name, tally in tallies.items() if tally.newest.at >= first_at),
@@ -162,6 +192,30 @@ class QuoteChooser:
             unaffected_peers=tuple(peer for peer in peers if not self._count_on(peer, key, onset)),
             is_doubtful=is_doubtful,
         )
+        return _NewError(rank, quote, self._recurs_with_failures(node, entry, since))
+
+    def _recurs_with_failures(self, node: str, entry: LogEntry, occurrences: Occurrences) -> bool:
+        fault = self._fault
+        other_node = self._find_node(entry.peer)
+        for end in fault.ends:
+            is_consequence = other_node == end.node != node
+            if is_consequence or (node == end.node and occurrences[-1][0] <= end.at):
+                return False
+        if entry.is_routine and node in self._scope.peers:
+            return False  # it only misses the affected node, as the finding does
+        if entry.is_routine and other_node in self._scope.affected and not (entry.code or entry.request):
+            return True  # a load balancer logs only once why all its checks of a server fail
+        read_at = self._reports[node].logs_read_at or fault.now
+        until = fault.failing_at or (fault.onset if fault.is_time_known else occurrences[-1][0])
+        return novelty.recurs_until(occurrences, min(until, read_at))
+
+    def _is_as_frequent_as_failures(self, occurrences: Occurrences) -> bool:
+        """At least half as frequent, because the two rates are not from exactly the same time."""
+        newest_at = occurrences[-1][0]
+        period = min(DETECTION_TIME, newest_at - occurrences[0][0])
+        count = novelty.count(novelty.split_at(occurrences, newest_at - period)[1])
+        expected_per_s = min(MAX_EXPECTED_ERRORS_PER_S, self._fault.failures_per_s or MAX_EXPECTED_ERRORS_PER_S)
+        return 2 * count >= expected_per_s * period.total_seconds()
 
     def _find_onset(self, occurrences: Occurrences, is_only_here: bool) -> datetime | None:
         """The time from which the error belongs to the fault; None if it does not."""
@@ -174,18 +228,20 @@ class QuoteChooser:
             return None  # it was over before the fault
         first_onset = (fault.first_noticed_at or fault.noticed_at) - DETECTION_TIME
         for onset in dict.fromkeys((first_onset, fault.onset, fault.noticed_at - CLOSE_TIME)):
-            if novelty.is_new(occurrences, onset, fault.now):
+            if novelty.is_new(occurrences, onset, fault.failing_at or fault.now):
                 return onset
         is_recent = beginning >= fault.noticed_at - SLOW_DETECTION_TIME
         return beginning if is_only_here and is_recent and novelty.is_new(occurrences, beginning, fault.now) else None
 
     def _find_onset_of_repeated_crash(
-        self, occurrences: Occurrences, entry: LogEntry, is_only_here: bool
+        self, occurrences: Occurrences, entry: LogEntry, is_on_peers: bool
     ) -> datetime | None:
         """A process that ends again has the same last errors, which are then no longer new."""
         onset = self._fault.noticed_at - CLOSE_TIME
-        is_serious = entry.level == "fatal" or (entry.level == "error" and is_only_here)
-        return onset if self._fault.has_process_ended and is_serious and occurrences[-1][0] >= onset else None
+        if not self._fault.ends or is_on_peers or entry.request or occurrences[-1][0] < onset:
+            return None
+        has_ended_too = occurrences[-1][0] <= self._fault.noticed_at + SAME_FAILURE_TIME
+        return onset if has_ended_too or entry.level == "fatal" else None
 
     def _compare_peers(self, key: GroupKey, tally: ErrorTally) -> Iterator[tuple[str, bool]]:
         """The peers whose same log was read, each with whether it has the error nearly as often."""
@@ -205,3 +261,9 @@ class QuoteChooser:
     def _count_on(self, node: str, key: GroupKey, since: datetime) -> int:
         tally = self._reports[node].tallies.get(key)
         return novelty.count(novelty.split_at(tally.occurrences, since)[1]) if tally else 0
+
+
+def _is_side_effect(error: _NewError, best: _NewError) -> bool:
+    """A fault multiplies the warnings of other programs and nodes, such as those about clients that give up."""
+    is_from_same_program = error.quote.source == best.quote.source and set(error.quote.nodes) <= set(best.quote.nodes)
+    return error.rank.is_warning and not is_from_same_program

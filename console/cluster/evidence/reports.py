@@ -73,7 +73,7 @@ class NodeReport:
         self.positions: dict[str, str] = {}
         self.known_since: dict[str, datetime | None] = {}
         """By location: how far back the first read has reached; None if it was complete."""
-        self.has_answered = False
+        self.logs_read_at: datetime | None = None
         self.clue_problem = ""
         self._events: list[Clue] = []
         self._states: dict[tuple[object, ...], tuple[datetime, Clue]] = {}
@@ -82,8 +82,8 @@ class NodeReport:
     def clues(self) -> list[Clue]:
         return [*self._events, *(clue for _, clue in self._states.values())]
 
-    def add_logs(self, excerpts: Iterable[LogExcerpt]) -> None:
-        self.has_answered = True
+    def add_logs(self, excerpts: Iterable[LogExcerpt], now: datetime) -> None:
+        self.logs_read_at = now
         self.logs = {}
         for excerpt in excerpts:
             self.logs[excerpt.location] = replace(excerpt, entries=())

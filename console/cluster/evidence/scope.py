@@ -8,6 +8,7 @@ from itertools import islice
 
 from console.cluster.findings.finding import Layer, get_layer
 from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Snapshot
+from console.cluster.snapshot.machines import get_machine_name
 from console.values.immutable import Immutable
 
 MAX_NODES_PER_TIER = 3
@@ -55,6 +56,19 @@ def choose_scope(finding: Finding, snapshot: Snapshot) -> Scope:
     if layer is Layer.HOST:
         return Scope(affected=(name,))
     return _choose_for_site(finding, snapshot)
+
+
+def may_affect(target: str, scope: Scope, snapshot: Snapshot) -> bool:
+    """Whether a change of this target can have caused the fault: it is in a tier that is asked, or on the same machine.
+
+    So the drain of a server may explain that another one is overloaded, but not that a member is down.
+    """
+    changed = snapshot.find_node(target)
+    asked = filter(None, map(snapshot.find_node, scope.nodes))
+    if changed is None or any(set(changed.roles) & set(node.roles) for node in asked):
+        return True
+    machines = {get_machine_name(snapshot.nodes, name) for name in scope.affected}
+    return get_machine_name(snapshot.nodes, target) in machines
 
 
 def _choose_for_server(name: str, snapshot: Snapshot) -> Scope:

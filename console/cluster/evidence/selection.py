@@ -1,45 +1,44 @@
 """Makes the evidence on one finding from what its nodes have reported."""
 
 from collections.abc import Iterable, Iterator, Mapping
-from datetime import datetime
 
 from msgspec.structs import replace
 
 from console.cluster.evidence.clues import ClueKind
 from console.cluster.evidence.facts import is_earlier_fault, list_changes, list_facts
-from console.cluster.evidence.novelty import MIN_REPEATS
+from console.cluster.evidence.last_errors import ProcessEnd
 from console.cluster.evidence.quotes import SLOW_DETECTION_TIME, Fault, QuoteChooser
 from console.cluster.evidence.reports import NodeReport
-from console.cluster.evidence.scope import Scope
+from console.cluster.evidence.scope import Scope, may_affect
 from console.cluster.identity.observed_names import make_node_finder
-from console.cluster.snapshot import Finding, Health, Snapshot
+from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Member, Snapshot
 from console.cluster.snapshot.evidence import Evidence, HostFact, Quote, UnreadSource
+from console.values.reason import ReasonCode, classify
 
 MAX_PIECES = 3
 """Of each kind; the log view has the rest."""
 HEALTH_SOURCE = "health check"
+CLOSED_PORT_CODES = (ReasonCode.CONNECTION_REFUSED, ReasonCode.CONNECTION_CLOSED, ReasonCode.NO_SUCH_FILE)
 
 
 def select_evidence(
     finding: Finding, fault: Fault, snapshot: Snapshot, reports: Mapping[str, NodeReport], runs: Iterable[HostFact] = ()
 ) -> Evidence:
-    """`reports` has one for each node in the scope of the fault; `runs` are the recent changes of operators."""
+    """`reports` has one for each node in the scope; `runs` are the recent changes of operators, with their targets."""
     scope = fault.scope
-    if last_exit := max(_list_exits(fault, snapshot, reports), default=None):
-        ended_at, restart_count = last_exit
-        fault = replace(
-            fault,
-            noticed_at=ended_at,
-            is_time_known=True,
-            has_process_ended=True,
-            has_ended_repeatedly=restart_count >= MIN_REPEATS,
-        )
+    if exits := tuple(_list_exits(fault, snapshot, reports)):
+        fault = replace(fault, noticed_at=max(end.at for end in exits), is_time_known=True, ends=exits)
+    elif ends := tuple(_list_unreported_ends(fault, snapshot, reports)):
+        fault = replace(fault, ends=ends)
+        if (ended_at := max(end.at for end in ends)) < fault.noticed_at:
+            fault = replace(fault, noticed_at=ended_at, is_time_known=True)
     facts = list_facts(fault, reports)
     answers = _quote_health_answers(scope, snapshot)
     chooser = QuoteChooser(fault, reports, make_node_finder(snapshot, scope.nodes))
     logged = chooser.list_quotes(with_weak_ones=not facts and not answers)
     first_error_at = next((quote.first_at for quote in logged if not quote.is_doubtful), None)
     asked = {node: reports[node] for node in (*scope.affected, *scope.below)}
+    runs = [replace(run, nodes=()) for run in runs if all(may_affect(target, scope, snapshot) for target in run.nodes)]
     changes = list_changes(fault, reports, runs, fault.noticed_at if fault.is_time_known else first_error_at)
     return Evidence(
         finding=finding.key,
@@ -49,23 +48,48 @@ def select_evidence(
         changes=tuple(changes[:MAX_PIECES]),
         read_log_count=sum(not log.problem for report in asked.values() for log in report.logs.values()),
         unread=_list_unread(asked),
-        awaited_nodes=tuple(node for node, report in asked.items() if not report.has_answered),
+        awaited_nodes=tuple(node for node, report in asked.items() if report.logs_read_at is None),
         unasked_node_count=scope.unasked_count,
     )
 
 
-def _list_exits(fault: Fault, snapshot: Snapshot, reports: Mapping[str, NodeReport]) -> Iterator[tuple[datetime, int]]:
-    """When processes have ended, each with its number of restarts.
+def note_failures(fault: Fault, snapshot: Snapshot) -> Fault:
+    """The fault with the present failures of clients, if these can be logged on its nodes."""
+    servers = list(filter(None, map(snapshot.find_app_server, fault.scope.affected)))
+    has_clients = any(entry.serving for server in servers for entry in server.entries)
+    answer = snapshot.availability.requests if servers else snapshot.availability.writes
+    if not answer.is_failing or (servers and not has_clients):
+        return fault
+    return replace(fault, failing_at=snapshot.at, failures_per_s=snapshot.load.errors_per_s)
+
+
+def _list_exits(fault: Fault, snapshot: Snapshot, reports: Mapping[str, NodeReport]) -> Iterator[ProcessEnd]:
+    """The ends of processes that their hosts report.
 
     An end dates the fault if it is recent, or if its node has been down since an unknown time.
     """
     for node in fault.scope.affected:
-        parts = snapshot.find_member(node), snapshot.find_balancer(node), snapshot.find_app_server(node)
-        is_still_down = not fault.is_time_known and any(part and part.health is Health.DOWN for part in parts)
+        is_still_down = not fault.is_time_known and bool(_list_parts_that_are_down(node, snapshot))
         for clue in reports[node].clues:
             is_exit = clue.kind is ClueKind.EXIT and clue.is_main and not is_earlier_fault(clue, fault)
             if is_exit and clue.at and (is_still_down or clue.at >= fault.noticed_at - SLOW_DETECTION_TIME):
-                yield clue.at, clue.restart_count
+                yield ProcessEnd(
+                    node=node, at=clue.at, is_own_failure=clue.is_own_failure, restart_count=clue.restart_count
+                )
+
+
+def _list_unreported_ends(fault: Fault, snapshot: Snapshot, reports: Mapping[str, NodeReport]) -> Iterator[ProcessEnd]:
+    """Without a service manager, a closed port shows an end. If nobody saw when, its newest fatal error dates it."""
+    for node in fault.scope.affected:
+        if any(classify(part.reason).code in CLOSED_PORT_CODES for part in _list_parts_that_are_down(node, snapshot)):
+            entries = () if fault.is_time_known else (tally.newest for tally in reports[node].tallies.values())
+            at = max((entry.at for entry in entries if entry.level == "fatal"), default=fault.noticed_at)
+            yield ProcessEnd(node=node, at=at if fault.scope.affected == (node,) else fault.noticed_at)
+
+
+def _list_parts_that_are_down(node: str, snapshot: Snapshot) -> list[Member | Balancer | AppServer]:
+    parts = snapshot.find_member(node), snapshot.find_balancer(node), snapshot.find_app_server(node)
+    return [part for part in parts if part and part.health is Health.DOWN]
 
 
 def _quote_health_answers(scope: Scope, snapshot: Snapshot) -> list[Quote]:

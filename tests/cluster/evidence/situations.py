@@ -12,9 +12,9 @@ from console.cluster.evidence.log_entries import LogEntry, LogExcerpt
 from console.cluster.evidence.quotes import Fault
 from console.cluster.evidence.reports import NodeReport
 from console.cluster.evidence.scope import choose_scope
-from console.cluster.evidence.selection import select_evidence
+from console.cluster.evidence.selection import note_failures, select_evidence
 from console.cluster.snapshot import Snapshot
-from console.cluster.snapshot.evidence import Evidence
+from console.cluster.snapshot.evidence import Evidence, HostFact
 from console.cluster.snapshot.inspection import MemberOperations, RunningOperation
 from console.presentation.card import list_causes
 from tests.cluster import faults, pictures
@@ -32,6 +32,7 @@ class Situation:
         self.snapshot = snapshot
         self.entries: dict[str, list[LogEntry]] = defaultdict(list)
         self.clues: dict[str, list[Clue]] = defaultdict(list)
+        self.runs: list[HostFact] = []
         self.excerpt_changes: dict[str, dict[str, Any]] = defaultdict(dict)
         self.reports: dict[str, NodeReport] = defaultdict(NodeReport)
         self.log(f"{SERVERS} lb1 lb2 db1 db2 db3", "Deprecated: strlen()", range(-4000, AGE_S, 9), level="warning")
@@ -59,10 +60,10 @@ class Situation:
         for node in scope.nodes:
             entries = tuple(sorted(self.entries.pop(node, ()), key=lambda entry: entry.at))
             excerpt = LogExcerpt(node=node, source="nginx", location="error.log", entries=entries)
-            self.reports[node].add_logs([replace(excerpt, **self.excerpt_changes[node])])
+            self.reports[node].add_logs([replace(excerpt, **self.excerpt_changes[node])], self.snapshot.at)
             self.reports[node].add_clues(HostClues(node=node, clues=tuple(self.clues[node])), self.snapshot.at)
         fault = Fault(scope=scope, noticed_at=self.get_time(0), is_time_known=is_time_known, now=self.snapshot.at)
-        return select_evidence(cause, fault, self.snapshot, self.reports)
+        return select_evidence(cause, note_failures(fault, self.snapshot), self.snapshot, self.reports, self.runs)
 
     def list_quoted(self, *, is_time_known: bool = True) -> list[str]:
         return [quote.text for quote in self.select(is_time_known=is_time_known).quotes]

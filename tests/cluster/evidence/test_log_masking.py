@@ -7,7 +7,9 @@ from timeit import repeat
 import pytest
 
 from console.cluster.evidence.credential_masking import mask_credentials, remove_colours
-from console.cluster.evidence.masking import MAX_TEXT_LENGTH, mask_log_text, mask_recorded_text
+from console.cluster.evidence.log_entries import LogEntry
+from console.cluster.evidence.masking import MAX_TEXT_LENGTH, mask_entry, mask_log_text, mask_recorded_text
+from tests.cluster.pictures import AT
 
 
 @pytest.mark.parametrize(
@@ -137,3 +139,11 @@ def test_the_time_grows_like_the_length(part: str) -> None:
 
 def test_the_length_is_limited() -> None:
     assert len(mask_log_text("\x00" * 100_000)) == MAX_TEXT_LENGTH
+
+
+def test_a_long_message_keeps_its_end() -> None:
+    message = f"Cannot write {'a folder in ' * 80}the cache: Permission denied"
+    masked = mask_entry(LogEntry(at=AT, level="error", source="PHP", message=message)).message
+    assert len(masked) < len(message)
+    assert masked.startswith("Cannot write")
+    assert masked.endswith("the cache: Permission denied")

@@ -7,6 +7,8 @@ from console.cluster.evidence.clues import ClueKind, Resource
 from console.cluster.evidence.log_entries import LogEntry, LogExcerpt
 from console.cluster.evidence.reports import MAX_TALLIES, MAX_TIMES, NodeReport
 from console.cluster.evidence.scope import choose_scope
+from console.cluster.snapshot import Health
+from console.cluster.snapshot.evidence import HostFact
 from console.presentation.card import list_causes, present_card
 from tests.cluster import faults, pictures
 from tests.cluster.evidence import situations
@@ -27,7 +29,9 @@ def test_the_new_error_of_one_server_is_quoted_among_steady_ones() -> None:
 @pytest.mark.parametrize(
     ("times", "is_quoted"),
     [
-        pytest.param([-2], True, id="begun"),
+        pytest.param(DURING, True, id="begun"),
+        pytest.param([-2], False, id="once on each server"),
+        pytest.param([-11, -10, -9], False, id="ceased while requests fail"),
         pytest.param([*range(-900, -3, 20), *DURING, *DURING], True, id="multiplied"),
         pytest.param([*range(-300, -200), *DURING], True, id="returned"),
         pytest.param(range(-900, 10), False, id="steady"),
@@ -60,7 +64,7 @@ def test_a_peer_whose_log_is_unread_is_not_called_unaffected() -> None:
 
 
 def test_what_healthy_peers_have_too_comes_last_or_not_at_all() -> None:
-    situation = one_server_fails().log(SERVERS, "new on all", DURING).log("app2", "own", [5], level="warning")
+    situation = one_server_fails().log(SERVERS, "new on all", DURING).log("app2", "own", [5, 6, 8], level="warning")
     situation.log("app1", "old on a peer", range(-900, 10)).log("app2", "old on a peer", DURING)
     assert situation.list_quoted() == ["own", "new on all"]
 
@@ -97,9 +101,58 @@ def test_a_console_that_opens_during_the_fault_finds_its_beginning() -> None:
     assert [change.text for change in evidence.changes] == ["php was upgraded"]
 
 
-def test_an_old_error_is_doubtful_if_the_beginning_of_the_fault_is_unknown() -> None:
-    (quote,) = all_servers_fail().select(is_time_known=False).quotes
-    assert quote.is_doubtful
+def test_an_old_error_is_quoted_with_a_doubt_only_if_it_is_as_frequent_as_the_failures() -> None:
+    assert all_servers_fail().list_quoted(is_time_known=False) == []
+    (quote,) = (
+        all_servers_fail()
+        .log("app1", "frequent", [*range(-4000, -40, 9), *range(-40, 10)])
+        .select(is_time_known=False)
+        .quotes
+    )
+    assert (quote.text, quote.is_doubtful) == ("frequent", True)
+
+
+def test_the_warnings_that_a_fault_causes_elsewhere_are_left_out() -> None:
+    situation = all_servers_fail().log("db1", "login abandoned", DURING, level="warning", source="mongod")
+    assert situation.log(SERVERS, "undefined method", DURING).list_quoted() == ["undefined method"]
+
+
+def test_a_server_keeps_its_quote_when_it_gets_no_more_requests() -> None:
+    snapshot = pictures.with_server(pictures.calm(), "app2", health=Health.DOWN, reason="HTTP 502")
+    situation = situations.Situation(pictures.with_pools(snapshot, "app2", check=Health.DOWN))
+    assert situation.log("app2", MISSING_SOCKET, [-11, -10, -9]).list_quoted() == [MISSING_SOCKET]
+
+
+@pytest.mark.parametrize("earlier_starts", [[], [-60]], ids=["first start", "second start"])
+@pytest.mark.parametrize(("is_own_failure", "quoted"), [(True, ["Cannot write pid file"]), (False, [])])
+def test_only_the_last_warning_of_a_failed_process_is_quoted(
+    is_own_failure: bool, quoted: list[str], earlier_starts: list[int]
+) -> None:
+    situation = situations.member_is_down().log("db1", "login failed", range(-9, -4), level="warning")
+    situation.log("db1", "Lock file is not empty", [*earlier_starts, -2], level="warning")
+    situation.log("db1", "Cannot write pid file", [*earlier_starts, -1], level="warning")
+    situation.add_clue("db1", ClueKind.EXIT, "mongod ended", -1, is_own_failure=is_own_failure)
+    assert situation.list_quoted() == quoted
+
+
+@pytest.mark.parametrize(("time", "is_time_known"), [(-2, True), (-7200, False)])
+def test_a_closed_port_shows_the_end_of_a_process_without_a_service_manager(time: int, is_time_known: bool) -> None:
+    situation = situations.open_files(time)
+    situation.clues.clear()
+    assert situation.list_quoted(is_time_known=is_time_known)[0] == OPEN_FILES
+
+
+def test_a_killed_member_has_neither_its_consequences_nor_an_unrelated_change() -> None:
+    situation = situations.member_is_down()
+    situation.log("db2 db3", "Heartbeat failed", DURING, level="warning", peer="db1", is_routine=True)
+    situation.runs = [
+        HostFact(
+            kind="change", source="journal", text=f"ann ran restart {node}", nodes=(node,), at=situation.get_time(-24)
+        )
+        for node in ("app2", "db3")
+    ]
+    evidence = situation.select()
+    assert [piece.text for piece in (*evidence.quotes, *evidence.changes)] == ["ann ran restart db3"]
 
 
 def test_a_flooded_log_does_not_prove_that_an_error_is_new() -> None:
@@ -166,7 +219,7 @@ def test_a_report_stays_small_and_keeps_its_counts() -> None:
     entries = [LogEntry(at=get_time(time), level="error", source="a", message="steady") for time in range(3000)]
     entries += (replace(entry, code=str(number), at=get_time(3000)) for number, entry in enumerate(entries[:1000]))
     report = NodeReport()
-    report.add_logs([LogExcerpt(node="app1", source="a", location="a", entries=tuple(entries))])
+    report.add_logs([LogExcerpt(node="app1", source="a", location="a", entries=tuple(entries))], get_time(3000))
     steady = report.tallies["a", "", "steady"]
     assert len(report.tallies) <= MAX_TALLIES
     assert len(steady.occurrences) <= MAX_TIMES

@@ -25,11 +25,11 @@ MAX_SOURCE_WIDTH = 12
 COLUMNS = (
     Column("", 4, 4),
     Column("level", 5, 5, priority=3),
-    Column("count", 6, 10, align_right=True),
+    Column("count", 6, 10, align_right=True, priority=6),
     Column("first", 8, 19, priority=5),
-    Column("nodes", 5, 30, max_share=0.19),
+    Column("nodes", 5, 30, priority=7, max_share=0.19),
     Column("source", 7, MAX_SOURCE_WIDTH, priority=4),
-    Column("message", 30, expands=True),
+    Column("message", 42, expands=True),
 )
 MAX_ROWS = 300
 """More would take so long to draw that keys have to wait. A filter searches all groups."""

@@ -1,0 +1,52 @@
+"""Finds the errors with which a process has ended.
+
+1. Its last error is the newest of the most severe ones just before its end.
+2. What the same program logged as an error right before that belongs to it, because a cause precedes its effects.
+3. A warning counts only if the process is known to have failed by itself, and only as its very last problem.
+
+Example: mongod starts after a power cut, warns of its lock file, cannot write its PID file, and exits with status 1.
+Only the PID file is quoted. If it had been killed, nothing would be.
+"""
+
+from collections.abc import Iterable, Mapping
+from datetime import datetime, timedelta
+
+from console.cluster.evidence.grouping import GroupKey
+from console.cluster.evidence.log_entries import PROBLEM_LEVELS, LogEntry
+from console.values.immutable import Immutable
+
+SHUTDOWN_TIME = timedelta(seconds=12)
+"""A failing process ends within this time."""
+SAME_FAILURE_TIME = timedelta(seconds=3)
+"""The entries of one failure are no further apart."""
+
+
+class ProcessEnd(Immutable, kw_only=True):
+    """The end of the program that runs a node."""
+
+    node: str
+    at: datetime
+    is_own_failure: bool | None = None
+    """None if only its closed port shows the end."""
+    restart_count: int = 0
+
+
+def select_last_errors(end: ProcessEnd, newest_entries: Mapping[GroupKey, LogEntry]) -> Iterable[GroupKey]:
+    """Of the errors of its node that are new."""
+    entries = {key: entry for key, entry in newest_entries.items() if _may_explain(entry, end)}
+    if not entries:
+        return ()
+    # Of entries with the same time, `max` takes the first.
+    last = max(reversed(entries.values()), key=lambda entry: (-PROBLEM_LEVELS.index(entry.level), entry.at))
+    return [key for key, entry in entries.items() if entry is last or _is_same_failure(entry, last)]
+
+
+def _may_explain(entry: LogEntry, end: ProcessEnd) -> bool:
+    if entry.is_routine or (entry.level == "warning" and not end.is_own_failure):
+        return False
+    period = SAME_FAILURE_TIME if end.is_own_failure is False else SHUTDOWN_TIME
+    return end.at - period <= entry.at <= end.at + SAME_FAILURE_TIME
+
+
+def _is_same_failure(entry: LogEntry, last: LogEntry) -> bool:
+    return entry.level != "warning" and entry.source == last.source and abs(last.at - entry.at) <= SAME_FAILURE_TIME
