@@ -58,12 +58,16 @@ class Prober:
         self._outcomes = Traffic()
         self._has_succeeded = False
         self._limited_until_s = -math.inf
-        self.result = SuccessState.NOT_MEASURED
+        self._latest = self.empty_result
         self._replies: deque[ProbeReply] = deque(maxlen=DECISIVE_REPLY_COUNT)
         self._was_fault_counted = False
         self._retry_budget = float(MAX_RETRY_BUDGET)
         self._retried_s = time.monotonic()
         self._times = ProbeSlowdownDetector()
+
+    @property
+    def result(self) -> SuccessState:
+        return self._latest.result
 
     async def run_round(
         self,
@@ -88,6 +92,8 @@ class Prober:
         if any(map(_is_timeout, replies)) and explains_timeout(start_s):
             replies = [reply for reply in replies if not _is_timeout(reply)]
         if not replies:
+            if self._latest.has_definite_failure:  # a timeout does not show that it has ended
+                return replace(self._latest, totals=self._totals)
             self._forget_replies()
             return self._make_result(reason=LOCAL_TIMEOUT_REASON, has_local_timeout=True)
         if any(map(_is_rate_limited, replies)):
@@ -97,9 +103,8 @@ class Prober:
         self.sent_requests += len(replies)
         for reply in replies:
             self.count_outcome(reply)
-        probe = self._judge(replies)
-        self.result = probe.result
-        return probe
+        self._latest = self._judge(replies)
+        return self._latest
 
     async def send_request(self) -> ProbeReply:
         reply = self._judge_refusal(await self.port.look())
@@ -120,7 +125,7 @@ class Prober:
     def _forget_replies(self) -> None:
         self._rounds.clear()
         self._replies.clear()
-        self.result = SuccessState.NOT_MEASURED
+        self._latest = self.empty_result
 
     def _choose_round_size(self, *, counted: bool, is_fault_counted: bool) -> int:
         """One request, unless only this probe can show whether some servers fail."""

@@ -1,6 +1,6 @@
 """What people and scripts read about a row of the timeline."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 
 from console.cluster.events.timeline_entry import TimelineEntry
@@ -27,6 +27,8 @@ def present_incident(incident: Incident) -> list[Row]:
     rows = [Row("impact", add_time(part.started_at, describe_interruptions(part))) for part in incident.interruptions]
     if incident.is_failure:
         is_observed = incident.is_start_known and not incident.is_reconstructed
+        services = dict(incident.concurrent_outages)
+        rows = rows or [Row("impact", f"{name} {incident.describe_concurrent_outage(name)}") for name in services]
         rows = rows or [Row("impact", "no failed requests or writes were seen" if is_observed else "unknown")]
         rows.append(Row("cause", incident.describe_evidence() or incident.cause.text))
         rows += present_evidence(incident.host_evidence, limit=1)
@@ -79,13 +81,17 @@ def describe_election_history_error(snapshot: Snapshot | None) -> str:
 
 def find_mentioned_incident(incidents: Iterable[Incident], now: datetime) -> Incident | None:
     """The recent incident that the dashboard mentions; the findings show what is still wrong."""
-    candidates = [i for i in _list_recent_incidents(incidents, now) if i.ended_at or i.interruptions]
-    newest = max((incident.started_at for incident in candidates), default=now)
-    # An outage is preferred to a later incident without one: after a lost Primary, its restart says less.
+    return find_latest_incident([i for i in _list_recent_incidents(incidents, now) if i.ended_at or i.interruptions])
+
+
+def find_latest_incident(candidates: Sequence[Incident]) -> Incident | None:
+    """An outage is preferred to a later incident without one: after a lost Primary, its restart says less."""
+    if not candidates:
+        return None
+    newest = max(incident.started_at for incident in candidates)
     return max(
         candidates,
         key=lambda i: (bool(i.interruptions) and newest - i.started_at <= RELATED_INCIDENT_WINDOW, i.started_at),
-        default=None,
     )
 
 
@@ -134,6 +140,7 @@ def incident_to_json(incident: Incident) -> dict[str, object]:
                 "lasted_s": part.duration_s,
                 "measured": part.is_duration_measured,
                 "partial": part.is_partial,
+                "all_failed_s": part.complete_s,
                 "at_least": part.is_duration_lower_bound,
                 "waiting": part.is_waiting,
                 "counts": part.counts,

@@ -1,5 +1,6 @@
 """The report of one incident: impact, cause, sequence and the actions of operators, limited to one page."""
 
+import sys
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime, timedelta
 from operator import itemgetter
@@ -11,7 +12,7 @@ from console.cluster.incidents.incident import CauseLayer, Incident, describe_in
 from console.cluster.incidents.naming import join_node_names
 from console.cluster.incidents.timeline import build_timeline
 from console.cluster.snapshot.outcomes import join_periods
-from console.cluster.text import clean
+from console.cluster.text import clean, shorten_middle
 from console.presentation.evidence import present_evidence
 from console.presentation.incidents import describe_duration, label_ending
 from console.presentation.rows import Row, Section
@@ -85,7 +86,7 @@ def build_incident_report(archive: Archive, incident: Incident, now: datetime) -
         title=clean(incident.summary, MAX_TEXT_LENGTH),
         subtitle=clean(f"Cluster {archive.cluster}, {format_time(incident.started_at)}, {incident.kind} {incident.id}"),
         sections=tuple(
-            Section(title, [Row(row.label, clean(row.value, MAX_TEXT_LENGTH)) for row in rows if row.value])
+            Section(title, [Row(row.label, _fit_text(row.value)) for row in rows if row.value])
             for title, rows in rows_by_title.items()
         ),
         charts=charts,
@@ -93,6 +94,10 @@ def build_incident_report(archive: Archive, incident: Incident, now: datetime) -
         chart_end=end,
         notes=tuple(f"{clean(note, MAX_TEXT_LENGTH)}." for note in notes),
     )
+
+
+def _fit_text(text: str) -> str:
+    return shorten_middle(clean(text, sys.maxsize), MAX_TEXT_LENGTH)
 
 
 def _describe_impact(incident: Incident, last: datetime, samples: Sequence[Sample]) -> Iterator[Row]:
@@ -109,6 +114,7 @@ def _describe_impact(incident: Incident, last: datetime, samples: Sequence[Sampl
         unaffected = "no failure was observed" if was_observed else "unknown: not observed"
         if service == "requests" and errors_per_s:
             unaffected = f"no outage was observed, but the load balancers counted up to {errors_per_s:.1f} errors/s"
+        unaffected = incident.describe_concurrent_outage(service) or unaffected
         yield Row(service, describe_interruptions(*parts).removeprefix(f"{service} ") if parts else unaffected)
         if (traffic := join_periods([part.traffic for part in parts if part.traffic])).failed:
             share = f"{100 * traffic.failure_ratio:.3g} %"

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from console.change.engine.run import Run
 from console.change.model.client_impact import ClientImpact, compare_readings, read_service
+from console.cluster.service.requests import explain_impossible_service
 from console.polling.polling import Poller
 from console.system.tasks import TaskOwner, report_failure
 from console.system.waiting import wait_until
@@ -54,11 +55,13 @@ class _ClientMeter:
         self._poller = poller
         self._before = read_service(poller.snapshot())
         self._longest_wait_s = 0.0
+        self._outage = ""
 
     async def read(self) -> ClientImpact:
         snapshot = self._poller.snapshot()
         traffic = snapshot.availability.requests.traffic
-        impact = compare_readings(self._before, read_service(snapshot))
+        self._outage = self._outage or explain_impossible_service(snapshot)
+        impact = replace(compare_readings(self._before, read_service(snapshot)), outage=self._outage)
         self._before = replace(self._before, missing_data_notes=impact.missing_data_notes)
         self._longest_wait_s = max(self._longest_wait_s, traffic.longest_wait_s)
         if impact.requests is None:

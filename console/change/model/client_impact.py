@@ -53,6 +53,8 @@ class ClientImpact(Immutable, kw_only=True):
     """The longest time between two test writes; None without them."""
     probes: Traffic = Traffic()
     """The requests of this console. They also show failures that no load balancer counts, such as those of TLS."""
+    outage: str = ""
+    """Why no request could succeed for some of the time. Clients that reach no load balancer are in no counter."""
 
     @property
     def has_traffic(self) -> bool:
@@ -76,6 +78,9 @@ class ClientImpact(Immutable, kw_only=True):
         if self.requests and self.has_traffic:
             waiting = self.requests.waiting
             counted = self.requests.describe() + (f", {waiting} still waiting" if waiting else "")
+        if self.outage and not (self.probes.failed or (self.requests and self.requests.failed)):
+            failure = f"not served for a time ({self.outage})"
+            counted = f"{failure}; counted by the load balancers: {counted}" if counted else failure
         if requests := add_probe_failures(counted, self.requests or Traffic(), self.probes):
             yield requests
         if self.write_pause_s:

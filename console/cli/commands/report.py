@@ -12,6 +12,7 @@ from console.cli.common.echo import echo
 from console.cli.common.settings import PATH_OPTION_TYPE, UsageError, get_settings, with_common_options
 from console.cluster.incidents.incident import Incident
 from console.cluster.incidents.timeline import build_timeline
+from console.presentation.incidents import find_latest_incident
 from console.replay.report import build_incident_report
 from console.replay.report_formats import render_html, render_markdown
 from console.values.times import format_time
@@ -63,7 +64,7 @@ def _select_incident(incidents: Sequence[Incident], at: datetime | None, inciden
         matches.sort(
             key=lambda i: (i.started_at.replace(second=0, microsecond=0) != at, abs(i.get_seconds_since_start(at)))
         )
-    if matches:
-        return matches[0]
+    if chosen := find_latest_incident(matches[:1] if at else matches):
+        return chosen
     known = "".join(f"\n  --id {incident.id}  {incident.title}" for incident in incidents[:MAX_LISTED_INCIDENTS])
     raise UsageError(f"No incident {f'at {format_time(at)}' if at else repr(incident_id)}. The newest are:{known}")

@@ -1,6 +1,9 @@
 """Which hosts hold each virtual address, and which could take it."""
 
-from console.cluster.snapshot import Health, Snapshot
+from math import inf
+
+from console.cluster.fault_tolerance.serving import count_serving_by_backend, group_by_backend
+from console.cluster.snapshot import Admin, Health, ProbeFailure, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
 from console.values.immutable import Immutable
 
@@ -28,6 +31,10 @@ class VirtualAddress(Immutable):
             for host in known
         )
 
+    @property
+    def is_on_no_listed_host(self) -> bool:
+        return not self.holders and self.are_hosts_read_since_change and all(host.is_known for host in self.hosts)
+
     def list_candidates(self, without: str) -> list[FailoverStatus]:
         """The other hosts that hold it or would take it."""
         return [host for host in self.hosts if host.node != without and host.can_hold_address(self.address)]
@@ -51,13 +58,37 @@ def list_lost_addresses(snapshot: Snapshot) -> list[VirtualAddress]:
     """Those that no host has; not one that is probably a mistake in the cluster file, or on a host that is not read."""
 
     def is_lost(shared: VirtualAddress) -> bool:
-        if shared.holders or not shared.are_hosts_read_since_change or not all(host.is_known for host in shared.hosts):
+        if not shared.is_on_no_listed_host or is_held_elsewhere(shared, snapshot):
             return False
         if any(host.routers and host.is_running and not host.find_router(shared.address) for host in shared.hosts):
             return False
         return len(shared.hosts) > 1 or len(snapshot.balancers) == 1
 
     return [shared for shared in list_virtual_addresses(snapshot) if is_lost(shared)]
+
+
+def is_held_elsewhere(shared: VirtualAddress, snapshot: Snapshot) -> bool:
+    """Whether a load balancer that the cluster file lacks has it. That needs two of three signs.
+
+    The site has answered since the address left the listed hosts. A listed host could take it but does not, so it hears
+    another one. Only one load balancer is listed, although an address is virtual in order to be shared.
+    """
+    if not shared.is_on_no_listed_host or any(host.held_addresses for host in shared.hosts):
+        return False
+    probes = [probe for probe in snapshot.probes if not probe.balancer]
+    if probes and all(probe.failure is ProbeFailure.UNREACHED for probe in probes):
+        return False
+    changes_s = [host.address_change_age_s for host in shared.hosts if host.address_change_age_s is not None]
+    answered = (probe for probe in probes if probe.is_answered_as_usual or probe.failure is ProbeFailure.ERROR)
+    does_site_answer = any((probe.age_s or 0.0) < min(changes_s, default=inf) for probe in answered)
+    signs = does_site_answer, bool(shared.list_candidates(without="")), len(snapshot.balancers) == 1
+    return signs.count(True) >= 2
+
+
+def is_served_elsewhere(snapshot: Snapshot) -> bool:
+    """The clients of all virtual addresses reach a load balancer that this console does not read."""
+    addresses = list_virtual_addresses(snapshot)
+    return bool(addresses) and all(is_held_elsewhere(shared, snapshot) for shared in addresses)
 
 
 def list_holders_with_balancer_down(snapshot: Snapshot) -> list[FailoverStatus]:
@@ -83,7 +114,25 @@ def find_client_fault(snapshot: Snapshot, host: FailoverStatus) -> str:
 def is_faulty_standby(snapshot: Snapshot, name: str) -> bool:
     """It would fail clients, but has none, because a peer that works holds the addresses."""
     failover = find_failover_status(snapshot, name)
-    return failover is not None and bool(failover.standby_fault)
+    if failover is None or not failover.is_known or failover.held_addresses:
+        return False
+    if failover.standby_fault:
+        return True
+    peers = list_peers_of_cut_off_balancer(snapshot, name)
+    return bool(peers) and all(set(peers) & set(shared.holders) for shared in list_virtual_addresses(snapshot, name))
+
+
+def list_peers_of_cut_off_balancer(snapshot: Snapshot, name: str) -> list[str]:
+    """If all its checks of servers fail: the load balancers through which these backends work."""
+    counts = count_serving_by_backend(snapshot)
+    backends = [backend for balancer, backend in counts if balancer == name]
+    if any(counts[name, backend] for backend in backends):
+        return []
+    entries = (entry for backend in backends for _, entry in group_by_backend(snapshot)[name, backend])
+    checks = {e.check for e in entries if e.admin is Admin.READY and not (e.backup or e.unresolved or e.state_source)}
+    if checks != {Health.DOWN}:
+        return []
+    return [peer.name for peer in snapshot.balancers if all(counts.get((peer.name, backend)) for backend in backends)]
 
 
 def list_rivals(snapshot: Snapshot, holder: FailoverStatus) -> list[FailoverStatus]:

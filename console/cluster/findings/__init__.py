@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from console.cluster.fault_tolerance.serving import group_by_state
 from console.cluster.findings import app
 from console.cluster.findings.causes import fold_consequences
+from console.cluster.findings.cut_off_balancers import fold_into_cut_off_balancers
 from console.cluster.findings.finding import (
     DIAGNOSIS_FAILED_CODE,
     FINDING_TYPES,
@@ -38,6 +39,7 @@ def diagnose(snapshot: Snapshot, history: FindingHistory | None = None) -> tuple
     history = history or FindingHistory()
     findings = fold_consequences(findings, snapshot, history)
     findings = fold_into_silent_machines(findings, snapshot)
+    findings = fold_into_cut_off_balancers(findings, snapshot, history)
     findings = fold_into_slowdowns(findings, snapshot, history)
     findings = fold_stalls(findings, snapshot, history)
     findings = history.shared_faults.fold(findings, snapshot)

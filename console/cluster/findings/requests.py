@@ -255,10 +255,15 @@ def _list_clues(snapshot: Snapshot, balancer: Balancer, backend: Route, *, all_f
         yield f"The same servers work through {other}."
     elif idle and traffic.waiting >= MIN_REQUESTS_PER_WINDOW * len(entries):
         yield f"No request is on {join_names(idle)}: check how {balancer.name} distributes them (`balance`, weights)."
-    elif all_fail and not is_broken:
+    elif (all_fail or _do_all_have_errors(entries)) and not is_broken:
         yield "All servers are affected."
     if balancer.reloads and (balancer.uptime_s or 0) < RECENT_RELOAD_S:
         yield f"{balancer.name} was reloaded {format_measured_duration(balancer.uptime_s or 0)} ago."
+
+
+def _do_all_have_errors(entries: Sequence[PoolMember]) -> bool:
+    serving = [entry for entry in entries if entry.serving and not entry.backup]
+    return len(serving) > 1 and all(entry.traffic and entry.traffic.failed for entry in serving)
 
 
 def _list_entries(snapshot: Snapshot, balancer: Balancer, backend: Route) -> list[PoolMember]:

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from console.cluster.fault_tolerance.serving import group_by_backend
 from console.cluster.findings.app import has_exited
 from console.cluster.findings.finding import Layer, affects_verdict, get_layer
-from console.cluster.snapshot import Admin, Finding, Severity, Snapshot
+from console.cluster.snapshot import Admin, Finding, Health, Severity, Snapshot
 from console.cluster.text import join_names
 
 SHARED_FAULT_CODE = "requests-failing"
@@ -81,7 +81,11 @@ class SharedFaultTracker:
                 if symptom.code in SERVER_SYMPTOM_CODES and (episode.subject or not _is_only_unread(symptom, snapshot))
             }
             episode.record(failing, now)
-            if not episode.subject and _is_shared(episode, servers, symptoms, now):
+            if (
+                not episode.subject
+                and _is_shared(episode, servers, symptoms, now)
+                and not _do_servers_pass_other_checks(servers, snapshot)
+            ):
                 episode.subject = _choose_subject(backend, snapshot)
             if episode.subject and symptoms:
                 shared = _make_shared_finding(episode.subject, servers, failing, symptoms, snapshot)
@@ -134,6 +138,15 @@ def _is_shared(episode: _Episode, servers: set[str], symptoms: Sequence[Finding]
     codes = {symptom.code for symptom in symptoms if symptom.code in SERVER_SYMPTOM_CODES}
     are_ways_different = "server-failing" in codes and len(codes) > 1
     return are_ways_different and not is_summed_up and servers <= {symptom.subject for symptom in symptoms}
+
+
+def _do_servers_pass_other_checks(names: set[str], snapshot: Snapshot) -> bool:
+    """Whether checks fail on one load balancer, while this console and another one find all servers healthy."""
+    servers = [server for server in snapshot.app_servers if server.name in names]
+    entries = [entry for server in servers for entry in server.known_pool_entries]
+    failing = {entry.balancer for entry in entries if entry.check is Health.DOWN}
+    working = {entry.balancer for entry in entries} - failing - {entry.balancer for entry in entries if entry.fault}
+    return bool(failing and working) and all(server.health is Health.UP for server in servers)
 
 
 def _choose_subject(backend: str, snapshot: Snapshot) -> str:

@@ -97,11 +97,16 @@ def find_working_balancer(subject: str, snapshot: Snapshot) -> str:
     name, _, backend_name = subject.partition("/")
     own = snapshot.find_balancer(name)
     do_checks_fail = own and not any(e.serving for _, e in group_by_backend(snapshot).get((name, backend_name), ()))
+    own_backend = own.facts.find_backend(backend_name) if own else None
+    share = own_backend.traffic.failure_ratio if own_backend and own_backend.traffic else 0.0
+    needed = 3 / share if 0 < share < 1 / 2 else 1  # if one request in ten fails, a few successes are chance
     for other in (balancer for balancer in snapshot.balancers if balancer is not own):
         backend = other.facts.find_backend(backend_name)
         traffic = (backend and backend.traffic) or Traffic()
         # An idle standby proves only that its health checks pass.
-        is_working = not (traffic.symptom or traffic.failed or traffic.waiting) and (traffic.served or do_checks_fail)
+        is_working = not (traffic.symptom or traffic.failed or traffic.waiting) and (
+            traffic.served >= needed or do_checks_fail
+        )
         if backend and is_working and count_serving_by_backend(snapshot).get((other.name, backend_name)):
             return other.name
     return ""

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from console.cluster.fault_tolerance.virtual_addresses import (
     VirtualAddress,
     find_client_fault,
+    is_held_elsewhere,
     list_holders_with_balancer_down,
     list_lost_addresses,
     list_virtual_addresses,
@@ -34,6 +35,19 @@ def detect_unassigned_address(snapshot: Snapshot) -> Iterator[Finding]:
         yield make_critical(
             shared.address, f"No host has the virtual address {shared.address} ({states}).", name and f"start {name}"
         )
+
+
+@register_diagnosis(
+    "address-held-elsewhere",
+    warning=FindingRank.REDUNDANCY,
+    step="add that load balancer: run `watchkeeper init` with the hosts of all load balancers",
+)
+def detect_address_on_unlisted_host(snapshot: Snapshot) -> Iterator[Finding]:
+    """A load balancer that is not in the cluster file has a virtual address."""
+    for shared in list_virtual_addresses(snapshot):
+        if is_held_elsewhere(shared, snapshot):
+            text = f"A load balancer outside the cluster file has {shared.address}"
+            yield make_warning(shared.address, f"{text}: its requests are not counted, and no drain applies to it.")
 
 
 @register_diagnosis(

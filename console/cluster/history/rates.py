@@ -9,8 +9,16 @@ from msgspec.structs import replace
 from console.cluster.service.failure_periods import FailurePeriodTracker
 from console.cluster.service.meter import MIN_REQUESTS_PER_WINDOW, RATE_WINDOW_S, TrafficMeter, select_lower_quartile
 from console.cluster.service.own_requests import compute_client_rates, estimate_own_requests
+from console.cluster.service.scattered_errors import ScatteredErrorDetector
 from console.cluster.service.slowdown import SlowdownDetector
-from console.cluster.service.symptoms import has_first_signs, is_recovering, judge_route, judge_servers, set_symptom
+from console.cluster.service.symptoms import (
+    has_first_signs,
+    is_recovering,
+    judge_route,
+    judge_scattered_errors,
+    judge_servers,
+    set_symptom,
+)
 from console.cluster.snapshot import Health, PoolMember, Route, Symptom, Traffic
 from console.cluster.snapshot.outcomes import add_up
 from console.cluster.views import BalancerView
@@ -39,6 +47,7 @@ class _BalancerMeters:
         self.servers: dict[tuple[str, str], TrafficMeter] = {}
         self.out_of_service: set[tuple[str, str]] = set()
         self.slowdowns: defaultdict[str, SlowdownDetector] = defaultdict(SlowdownDetector)
+        self.scattered_errors: defaultdict[str, ScatteredErrorDetector] = defaultdict(ScatteredErrorDetector)
 
 
 class RateTracker:
@@ -58,6 +67,13 @@ class RateTracker:
         sides = {True: view.facts.frontends, False: view.facts.backends or tuple(_sum_servers(view))}
         counted = _measure_routes(view, sides, meters, at_s, reloaded=reloaded)
         by_backend = _measure_servers(view, meters, at_s, reloaded=reloaded) if with_servers else {}
+        for backend in sides[False]:
+            meter = meters.routes[False, backend.name]
+            detector = meters.scattered_errors[backend.name]
+            if meter in counted[False]:
+                detector.add(meter.latest, has_symptom=meter.symptom is Symptom.ERRORS and not is_recovering(meter))
+            if detector.period_s or meter.scattered_for_s:
+                judge_scattered_errors(detector, meter, by_backend.get(backend.name, ()))
         if counted[True] or counted[False]:
             slow = [meter for meter in meters.servers.values() if with_servers and meter.symptom is Symptom.WAITING]
             self._record_client_outcomes(view.balancer, counted[True], counted[False], slow, at_s)
@@ -108,6 +124,7 @@ class RateTracker:
             ),
             at_s,
             waiting_for_s=max((meter.delay.window_s for meter in waiting), default=0.0),
+            are_errors_scattered=any(meter.scattered_for_s for meter in backends),
         )
 
 
@@ -197,7 +214,7 @@ def _apply_meter(part: PartT, meter: TrafficMeter, at_s: float, probe_shares: di
     has_signs = not meter.symptom and (has_first_signs(meter) or _is_too_early(part, recent))
     values["fault"] = meter.symptom and meter.symptom.fault
     values["traffic"] = replace(
-        recent,
+        meter.sum_beyond_window(meter.scattered_for_s) if meter.scattered_for_s > recent.window_s else recent,
         unanswered_requests=max(0, recent.unanswered_requests),
         waiting=meter.count_waiting(),
         succeeded_per_s=meter.latest.served_in_time / max(1.0, meter.latest.window_s),

@@ -19,6 +19,7 @@ from datetime import datetime, timedelta
 
 from console.cluster.findings.causes import MAX_CAUSE_DETECTION_DELAY
 from console.cluster.findings.finding import Layer, get_layer
+from console.cluster.findings.shared_faults import SHARED_FAULT_CODE
 from console.cluster.incidents.incident import CauseLayer, Incident, Problem, ServiceName
 from console.cluster.incidents.lifecycle import is_incident_of
 from console.cluster.incidents.problems import UNCERTAIN_PROBLEM_CODES, is_stalled_server, list_shared_faults
@@ -36,6 +37,14 @@ def find_related_incident(problem: Problem, incidents: Collection[Incident], sna
     related = related or _list_with_lasting_fault(problem, incidents, snapshot)
     related = related or [incident for incident in incidents if _is_related(problem, incident, snapshot)]
     return max(related, key=lambda incident: _rate(incident, snapshot.at), default=None)
+
+
+def is_remainder_of(problem: Problem, incident: Incident, now: datetime) -> bool:
+    """Whether a server has failed with all the others, and stands out only because they are repaired before it."""
+    if problem.code != "server-failing" or not _is_interrupted(incident, "requests", now):
+        return False
+    on_backends = (known for known in incident.problems if known.code == SHARED_FAULT_CODE)
+    return any(now - known.started_at > MAX_CAUSE_DETECTION_DELAY for known in on_backends)
 
 
 def _list_with_same_cause(problem: Problem, incidents: Collection[Incident], snapshot: Snapshot) -> Iterator[Incident]:
@@ -73,6 +82,8 @@ def _is_related(problem: Problem, incident: Incident, snapshot: Snapshot) -> boo
     """Rule 3."""
     level = min(other.cause_layer for other in incident.problems)
     causes = [other for other in incident.problems if other.cause_layer is level]
+    if problem.code == "address-holder-failing" and level is CauseLayer.REQUESTS:  # standbys are tested rarely
+        return _is_interrupted(incident, "requests", snapshot.at)
     if problem.cause_layer < level:
         return _explains(problem, incident, level, snapshot)
     if problem.cause_layer in (CauseLayer.NODE, CauseLayer.APPLICATION) and any(
@@ -80,7 +91,8 @@ def _is_related(problem: Problem, incident: Incident, snapshot: Snapshot) -> boo
     ):
         return True
     if problem.cause_layer is CauseLayer.NODE:
-        return False
+        is_balancer_lost = any(cause.tier == "balancer" and cause.ended_at is None for cause in causes)
+        return problem.code == "address-without-holder" and is_balancer_lost
     return _is_consequence(problem, incident, causes, snapshot)
 
 

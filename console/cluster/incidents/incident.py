@@ -31,6 +31,8 @@ class Interruption(Immutable, kw_only=True):
     """Both ends come from real requests or writes; otherwise they are estimated from states."""
     is_partial: bool = False
     """For most of the time, some of them succeeded."""
+    complete_s: float | None = None
+    """For how long all of them failed, if only some did for the rest of the time."""
     is_duration_lower_bound: bool = field(name="is_minimum", default=False)
     """It began or ended while the cluster was not observed, so it may have been longer."""
     is_waiting: bool = False
@@ -158,6 +160,8 @@ class Incident(Immutable, kw_only=True):
     """Its start was not observed, but read from the servers afterwards."""
     consequences: tuple[Consequence, ...] = ()
     interruptions: tuple[Interruption, ...] = ()
+    concurrent_outages: tuple[tuple[ServiceName, str], ...] = ()
+    """What failed meanwhile in another incident, with the ID of that one."""
     actions: tuple[OperatorAction, ...] = ()
     unobserved_periods: tuple[UnobservedPeriod, ...] = field(default=(), name="unobserved")
     problems: tuple[Problem, ...] = ()
@@ -194,6 +198,11 @@ class Incident(Immutable, kw_only=True):
         time = format_time(min(starts, default=self.started_at), now=self.started_at, zone=False)
         return f'reported at {time}: "{evidence}"' if evidence and not self.is_reconstructed else evidence
 
+    def describe_concurrent_outage(self, service: str) -> str:
+        """`failed meanwhile, see incident 20261123-031004-db1`; empty if the service did not."""
+        others = [other for name, other in self.concurrent_outages if name == service]
+        return f"failed meanwhile, see incident {others[0]}" if others else ""
+
     @property
     def title(self) -> str:
         """`db1 failed, db2 took over`."""
@@ -215,12 +224,15 @@ class Incident(Immutable, kw_only=True):
 def describe_interruptions(*parts: Interruption, is_brief: bool = False) -> str:
     """The total of one or more interruptions of the same service; unless it is brief, with its evidence."""
     service = parts[0].service
-    is_partial = all(part.is_partial for part in parts)
+    complete_s = sum(part.complete_s or (0.0 if part.is_partial else part.duration_s or 0.0) for part in parts)
+    is_partial = any(part.is_partial or part.complete_s for part in parts)
+    if running := [part for part in parts if part.ended_at is None]:
+        is_partial = all(part.is_partial for part in running)
     is_waiting = all(part.is_waiting for part in parts)
     counts = _describe_counts(join_periods([part.traffic for part in parts if part.traffic]), is_partial=is_partial)
     amount = "all " if counts and not is_waiting else ""
     subject = f"some {service}" if is_partial else f"{amount}{service}"
-    if any(part.ended_at is None for part in parts):
+    if running:
         return f"{subject} are {'waiting' if is_waiting else 'failing'}"
     verb = "stopped" if subject == "writes" else "failed"
     verb = "waited" if is_waiting else verb
@@ -234,6 +246,9 @@ def describe_interruptions(*parts: Interruption, is_brief: bool = False) -> str:
         length = "a moment"
     periods = f" in {len(parts)} periods" if len(parts) > 1 else ""
     evidence = "" if is_brief else f" ({'measured' if is_measured else 'estimated'}{counts})"
+    if is_partial and complete_s >= MIN_SHOWN_DURATION_S:
+        complete = format_measured_duration(min(complete_s, total_s))
+        return f"{service} {verb} for {length}{periods}, all of them for about {complete}{evidence}"
     return f"{subject} {verb} for {length}{periods}{evidence}"
 
 

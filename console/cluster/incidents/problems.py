@@ -42,6 +42,7 @@ PROBLEM_TYPES = {
     "member-unreachable": _ProblemType(CauseLayer.NODE, "replica_set", "{} did not answer this console"),
     "balancer-down": _ProblemType(CauseLayer.NODE, "balancer", "{} failed"),
     "address-without-holder": _ProblemType(CauseLayer.NODE, "balancer", "no host had the address {}"),
+    "balancer-cut-off": _ProblemType(CauseLayer.NODE, "balancer", "{} could not reach any server"),
     "address-holder-failing": _ProblemType(CauseLayer.NODE, "balancer", "clients failed on {}"),
     "address-with-two-holders": _ProblemType(CauseLayer.NODE, "balancer", "several hosts had the address {}"),
     "frontend-closed": _ProblemType(CauseLayer.NODE, "balancer", "{} refused clients"),

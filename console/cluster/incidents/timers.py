@@ -7,7 +7,8 @@ from msgspec.structs import replace
 
 from console.cluster.incidents.incident import Interruption, ServiceName, UnobservedPeriod
 from console.cluster.service.comparison import MIN_SYMPTOM_SHARE
-from console.cluster.service.meter import MAX_WINDOW_S
+from console.cluster.service.meter import RATE_WINDOW_S
+from console.cluster.service.scattered_errors import MAX_PERIOD_S
 from console.cluster.snapshot import Health, Snapshot, SuccessState, Traffic
 from console.cluster.snapshot.past import FailurePeriod
 
@@ -38,7 +39,8 @@ class OutageTimer:
         self._failing_at = datetime.fromtimestamp(0, UTC)
         self._noticed_at = self._failing_at
         self._complete_s = 0.0
-        """Seconds of complete failure minus seconds of partial failure."""
+        self._partial_s = 0.0
+        """For how long all have failed, and for how long only some."""
         self._is_start_measured = False
         self._has_only_waited = False
 
@@ -69,15 +71,23 @@ class OutageTimer:
                 latest = self._start(now)
             # The longer state names the whole: 10 s without any answer and 2 s with some errors are "requests failed".
             answer = snapshot.availability.by_name[self.service]
-            is_partial = answer.result is SuccessState.PARTLY
             self._has_only_waited &= answer.is_waiting
-            self._complete_s += max(0.001, (now - self._failing_at).total_seconds()) * (-1 if is_partial else 1)
+            elapsed_s = max(0.001, (now - self._failing_at).total_seconds())
+            if answer.result is SuccessState.PARTLY:
+                self._partial_s += elapsed_s
+            else:
+                self._complete_s += elapsed_s
             self._failing_at = now
-            self.latest = replace(latest, ended_at=None, is_duration_measured=False, is_partial=self._complete_s < 0)
+            is_partial = self._partial_s > self._complete_s
+            self.latest = replace(
+                latest, ended_at=None, is_duration_measured=False, is_partial=is_partial, complete_s=None
+            )
         elif self._is_visible(snapshot):
             self._working_at = now
             if latest and self.is_running:
-                self.latest = replace(latest, ended_at=now)
+                # The answer needs some seconds to follow the beginning and the end of a complete failure.
+                has_both = self._partial_s > DETECTION_DELAY.total_seconds() and self._complete_s > RATE_WINDOW_S
+                self.latest = replace(latest, ended_at=now, complete_s=round(self._complete_s) if has_both else None)
         if self.latest:
             self.latest = self._apply_evidence(self.latest, snapshot)
 
@@ -86,6 +96,7 @@ class OutageTimer:
         self._noticed_at = now
         self._failing_at = now
         self._complete_s = 0.0
+        self._partial_s = 0.0
         self._is_start_measured = False
         self._has_only_waited = True
         return Interruption(service=self.service, started_at=now, is_duration_lower_bound=self._working_at is None)
@@ -194,9 +205,9 @@ class RequestOutageTimer(OutageTimer):
         return ends
 
     def _is_related(self, period: FailurePeriod) -> bool:
-        """A few errors may be counted long before they are too many: with one request a second, up to 30 s before."""
+        """A few errors may be counted long before they are too many: scattered ones up to a minute before."""
         delay = (
-            timedelta(seconds=MAX_WINDOW_S)
+            timedelta(seconds=MAX_PERIOD_S)
             if period.has_observed_request_failures and SuccessState.PARTLY in self._results
             else DETECTION_DELAY
         )

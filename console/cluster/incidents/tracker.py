@@ -11,7 +11,7 @@ from console.cluster.events.changes import ChangeTracker
 from console.cluster.events.grouping import MAX_EVENTS, repeats_probe_finding
 from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.incidents import lifecycle
-from console.cluster.incidents.attribution import MAX_CONSEQUENCE_DELAY, find_related_incident
+from console.cluster.incidents.attribution import MAX_CONSEQUENCE_DELAY, find_related_incident, is_remainder_of
 from console.cluster.incidents.host_evidence import EvidenceKeeper, has_same_statements
 from console.cluster.incidents.incident import CauseLayer, Incident, PrimaryElection, Problem, UnobservedPeriod
 from console.cluster.incidents.naming import derive_cause_and_consequences, start_incident
@@ -93,6 +93,7 @@ class IncidentTracker:
         self._regroup(problems, snapshot)
         self._update_problems([*problems, *self._advance_timers(snapshot)], snapshot)
         self._copy_interruptions()
+        self._note_concurrent_outages()
         self._note_primary(snapshot, is_observed=gap is None)
         self._note_events(snapshot, events)
         for incident in self._recall.list_new_or_completed_incidents(snapshot, since, self._reported, self._open):
@@ -195,6 +196,8 @@ class IncidentTracker:
     def _add_problems(self, group: Sequence[Problem], snapshot: Snapshot) -> None:
         """The same new problem of one or many nodes."""
         problem = group[0]
+        if any(is_remainder_of(problem, incident, snapshot.at) for incident in self._open.values()):
+            return
         relapsed = (i for i in self._open.values() if lifecycle.is_recurrence(problem, i, snapshot))
         if incident := next(relapsed, None) or find_related_incident(problem, self._open.values(), snapshot):
             problems = {known.key: known for known in incident.problems}
@@ -218,6 +221,17 @@ class IncidentTracker:
             if owner in self._open:
                 parts = self._open[owner].interruptions
                 self._change(owner, interruptions=(*parts[:index], timer.latest, *parts[index + 1 :]))
+
+    def _note_concurrent_outages(self) -> None:
+        """An interruption belongs to one incident, but no other one may claim that clients were served."""
+        for code, (owner, _) in self._slots.items():
+            timer = self._timers[code]
+            if not timer.is_running or owner not in self._reported:
+                continue
+            for incident in list(self._open.values()):
+                lasts = any(problem.ended_at is None for problem in incident.problems)
+                if lasts and incident.id != owner and timer.service not in dict(incident.concurrent_outages):
+                    self._append(incident.id, "concurrent_outages", (timer.service, owner))
 
     def _note_primary(self, snapshot: Snapshot, *, is_observed: bool) -> None:
         if (primary := snapshot.replica_set.primary) is None:

@@ -57,7 +57,7 @@ def add_standby_results(
 
 
 def drop_faults_of_probes(view: BalancerView) -> BalancerView:
-    """For a standby whose probes have failed: its few errors are those of consoles, and reach no client."""
+    """For a standby: its few errors are those of consoles or of its former clients, and reach no client now."""
     facts = view.facts
     if any((route.errors_s or 0.0) >= MIN_CLIENT_REQUESTS_PER_S for route in (*facts.frontends, *facts.backends)):
         return view

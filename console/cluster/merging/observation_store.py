@@ -45,6 +45,8 @@ from console.cluster.observed import LatestObservations, Observation, assess_hea
 from console.cluster.service.failure_periods import FailurePeriodTracker
 from console.cluster.service.meter import MAX_WINDOW_S
 from console.cluster.service.requests import assess_requests
+from console.cluster.service.steady_answer import AnswerSteadier
+from console.cluster.service.visibility import SilenceTracker
 from console.cluster.service.writes import assess_writes
 from console.cluster.snapshot import (
     Availability,
@@ -115,6 +117,8 @@ class ObservationStore:
         self._stability = FlapDetector()
         self._uptimes = UptimeCorrector()
         self._processes = ProcessTracker()
+        self._silence = SilenceTracker()
+        self._answers = AnswerSteadier()
         self._console = ConsoleState()
         self._set_history: ReplicaSetHistory | None = None
 
@@ -131,7 +135,7 @@ class ObservationStore:
         if isinstance(view, BalancerView):
             old_view = before.view if before and isinstance(before.view, BalancerView) else None
             view = self._pool_reads.merge(old_view, view, at_s)
-            if self._is_standby_with_failed_probes(view.balancer, at_s):
+            if self._is_standby_with_old_errors(view.balancer, at_s):
                 view = drop_faults_of_probes(view)
             self._request_failures.add_balancer_reading(view, at_s)
             if old_view:
@@ -229,11 +233,13 @@ class ObservationStore:
         if before := self._latest.get_all(LeaseView).get(""):
             self.put(view, at_s, before.interval_s)
 
-    def _is_standby_with_failed_probes(self, name: str, now_s: float) -> bool:
-        """Without clients, its errors stay in the window of the counters long after a repair."""
+    def _is_standby_with_old_errors(self, name: str, now_s: float) -> bool:
+        """Without clients, the errors of probes and of its time as the holder stay in the window of the counters."""
         host = self._latest.get_all(FailoverStatus).get(name)
-        is_standby = host is not None and host.view.is_known and not host.view.held_addresses
-        return is_standby and now_s - self._probe_failed_s.get(name, float("-inf")) < 2 * MAX_WINDOW_S
+        if host is None or not host.view.is_known or host.view.held_addresses:
+            return False
+        ages_s = host.view.address_change_age_s, now_s - self._probe_failed_s.get(name, float("-inf"))
+        return any(age_s is not None and age_s < 2 * MAX_WINDOW_S for age_s in ages_s)
 
     def _forget_ended_holds(self, before: LeaseView, after: LeaseView, now_s: float) -> None:
         """A state that was lost in a reload is no longer wanted once any operator has ended its hold."""
@@ -312,7 +318,10 @@ class ObservationStore:
 
     def _assess(self, merged: Snapshot, now_s: float) -> Snapshot:
         """Like `assess_snapshot`. Diagnoses are half of the work, and loops that wait ask for many equal snapshots."""
-        merged = replace(merged, availability=_judge_service(merged))
+        merged = self._silence.add_earlier_silence(merged, now_s)
+        service = _judge_service(merged)
+        requests = self._answers.steady(service.requests, merged, now_s)
+        merged = replace(merged, availability=replace(service, requests=requests))
         diagnosed_s, before, findings = self._diagnosed or (now_s, None, ())
         if not (0 <= now_s - diagnosed_s < MAX_FINDINGS_AGE_S and merged == before):
             findings = diagnose(merged, self._findings)
@@ -371,7 +380,8 @@ def _judge_service(snapshot: Snapshot) -> ServiceAvailability:
 
 def _merge_probe(observed: Observation[Probe], now_s: float, stale_after_s: float) -> Probe:
     probe = observed.view
-    if observed.is_stale(now_s, stale_after_s):
+    # A busy console may be late with the next round.
+    if observed.is_stale(now_s, max(MAX_WINDOW_S, stale_after_s) if probe.has_definite_failure else stale_after_s):
         probe = Probe(
             name=probe.name, balancer=probe.balancer, outcomes=probe.outcomes, reason="its last result is too old"
         )

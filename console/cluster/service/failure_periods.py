@@ -1,9 +1,11 @@
 """Adds up what clients got, and notes between which readings requests began and ceased to fail."""
 
 from datetime import datetime, timedelta
+from typing import NamedTuple
 
-from console.cluster.service.comparison import FAILURE_THRESHOLDS
+from console.cluster.service.comparison import FAILURE_THRESHOLDS, MIN_SYMPTOM_COUNT
 from console.cluster.service.own_requests import OwnRequestTracker, subtract_own_requests
+from console.cluster.service.scattered_errors import MAX_PERIOD_S
 from console.cluster.snapshot import Health, Probe, SuccessState, Traffic
 from console.cluster.snapshot.past import FailurePeriod
 from console.cluster.views import BalancerView
@@ -12,8 +14,16 @@ MIN_FAILURE_RATIO = min(share for _, share in FAILURE_THRESHOLDS)
 MIN_RECOVERY_S = 3.0
 MIN_ERROR_COUNTER_QUIET_TIME_S = 8.0
 """Failures that return sooner continue their period. Requests that time out are counted in bursts."""
-RETENTION_S = 40.0
-"""With little traffic, the answer on requests follows the last error only after half a minute."""
+RETENTION_S = MAX_PERIOD_S + 10
+"""With little traffic, the answer on requests can follow the first or the last error only after a minute."""
+
+
+class _SecondStart(NamedTuple):
+    """Where a period begins if its first error was only one of those that every service has."""
+
+    bounds: tuple[float, float]
+    totals: Traffic
+    pause_s: float
 
 
 class _Readings:
@@ -24,6 +34,8 @@ class _Readings:
         self.end: tuple[float, float] | None = None
         self.totals: tuple[Traffic, Traffic] | None = None
         """Before the first and after the last failure, if the source is a counter."""
+        self.are_more_errors_expected = False
+        self._second_start: _SecondStart | None = None
         self._succeeded_s: float | None = None
         self._last_failure: tuple[float, float | None] = (0.0, None)
         self._shares: list[float] = []
@@ -49,10 +61,14 @@ class _Readings:
 
         If 30 % fail in the first second and all in the next, the failures began after 0.7 s.
         """
-        if self._is_new(at_s, MIN_ERROR_COUNTER_QUIET_TIME_S):
+        if self._is_new(at_s, MAX_PERIOD_S if self.are_more_errors_expected else MIN_ERROR_COUNTER_QUIET_TIME_S):
             self.start = since_s, at_s
             self.totals = totals
             self._shares = []
+            self._second_start = None
+        elif self.end and self.totals and self.start and self.start[1] == self._last_failure[1]:
+            if (self.totals[1] - self.totals[0]).failed == 1:
+                self._second_start = _SecondStart((since_s, at_s), totals[0], since_s - self.start[0])
         elif self.start and self.start[1] == self._last_failure[1] and self._shares and share:
             start_s = self.start[1] - (self.start[1] - self.start[0]) * min(1.0, self._shares[0] / share)
             self.start = start_s, start_s
@@ -60,6 +76,19 @@ class _Readings:
         self._shares = [*self._shares[-1:], share] if share else []
         self.end = None
         self._last_failure = (since_s, at_s)
+        self._drop_stray_first_error(at_s, totals[1])
+
+    def _drop_stray_first_error(self, at_s: float, totals: Traffic) -> None:
+        """It does not belong to the later errors if many of these came in less time than the pause after it."""
+        second = self._second_start
+        if (
+            second
+            and at_s - second.bounds[1] <= second.pause_s
+            and (totals - second.totals).failed >= MIN_SYMPTOM_COUNT
+        ):
+            self.start = second.bounds
+            self.totals = second.totals, totals
+            self._second_start = None
 
     def _is_new(self, at_s: float, recovery_s: float) -> bool:
         return self.start is None or (self.end is not None and at_s - self.end[1] > recovery_s)
@@ -87,7 +116,9 @@ class FailurePeriodTracker:
             state.add_success(at_s)
             (self._uncounted.discard if view.facts.has_response_counters else self._uncounted.add)(view.balancer)
 
-    def add_counts(self, balancer: str, counted: Traffic, at_s: float, waiting_for_s: float) -> None:
+    def add_counts(
+        self, balancer: str, counted: Traffic, at_s: float, waiting_for_s: float, *, are_errors_scattered: bool = False
+    ) -> None:
         """What a load balancer has counted since its last reading, and for how long requests have piled up there."""
         self.counted_until_s[balancer] = at_s
         before = self.totals
@@ -102,6 +133,7 @@ class FailurePeriodTracker:
                 readings.start = at_s - waiting_for_s, at_s - waiting_for_s
         elif counted.answered:
             readings.add_success(at_s)
+        readings.are_more_errors_expected = are_errors_scattered
 
     def add_probe_result(self, probe: Probe, at_s: float) -> None:
         before = self._probes.get(probe.name, Probe(name=probe.name))

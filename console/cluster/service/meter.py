@@ -25,6 +25,7 @@ from math import inf
 from msgspec.structs import replace
 
 from console.cluster.service.counters import ZERO_COUNTERS, count_between, have_counters_fallen
+from console.cluster.service.scattered_errors import MAX_PERIOD_S
 from console.cluster.snapshot import Admin, Health, PoolMember, Route, Symptom, Traffic
 from console.cluster.snapshot.outcomes import join_periods
 
@@ -76,6 +77,10 @@ class TrafficMeter:
         """The latest judgement; the time of a symptom does not become part of the past."""
         self.has_recovered = False
         """The errors in the window have ended; only a new one changes that."""
+        self.scattered_for_s = 0.0
+        """While its backend has scattered errors: their period, over which it is then judged."""
+        self._last_minute: deque[Traffic] = deque()
+        self._last_minute_s = 0.0
         self.unserved = Traffic()
         """The intervals in a row with refusals, and without a success."""
         self.past_before_refusals = Traffic()
@@ -128,6 +133,12 @@ class TrafficMeter:
         count = bisect_left(list(accumulate(interval.window_s for interval in reversed(self.intervals))), seconds) + 1
         return self.recent if count >= len(self.intervals) else join_periods(self.intervals[-count:])
 
+    def sum_beyond_window(self, seconds: float) -> Traffic:
+        """Like `sum_last`, for up to a minute."""
+        newest_first = list(reversed(self._last_minute))
+        ends_s = list(accumulate(interval.window_s for interval in newest_first))
+        return join_periods(newest_first[: bisect_left(ends_s, seconds - MIN_INTERVAL_S / 2) + 1])
+
     def forget_failures(self, part: PoolMember, at_s: float) -> None:
         """Judge only what happens after this reading."""
         self._reading = part
@@ -135,6 +146,8 @@ class TrafficMeter:
         self.symptom = None
         self.has_recovered = False
         self.intervals.clear()
+        self._last_minute.clear()
+        self._last_minute_s = 0.0
         self.recent = Traffic()
         self._end_delay()
 
@@ -160,10 +173,17 @@ class TrafficMeter:
         self._was_reloaded = False
         self.has_served |= interval.served > 0
         self.intervals.append(interval)
+        self._remember(interval)
         self._follow_refusals(interval)
         self._drop_ended_errors()
         self._shorten_window()
         return True
+
+    def _remember(self, interval: Traffic) -> None:
+        self._last_minute.append(interval)
+        self._last_minute_s += interval.window_s
+        while self._last_minute_s - self._last_minute[0].window_s >= MAX_PERIOD_S:
+            self._last_minute_s -= self._last_minute.popleft().window_s
 
     def _follow_refusals(self, interval: Traffic) -> None:
         if interval.served or not (interval.refused or self.recent.refused):

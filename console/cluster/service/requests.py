@@ -22,6 +22,7 @@ from console.cluster.fault_tolerance.serving import count_serving_by_backend, gr
 from console.cluster.fault_tolerance.virtual_addresses import (
     is_balancer_out_of_vip_rotation,
     is_faulty_standby,
+    is_served_elsewhere,
     list_holders_with_balancer_down,
     list_lost_addresses,
     list_virtual_addresses,
@@ -31,6 +32,7 @@ from console.cluster.service.meter import (
     MIN_DELAY_MS,
     MIN_HARMFUL_WAIT_S,
     MIN_REQUESTS_PER_WINDOW,
+    RATE_WINDOW_S,
     is_out_by_check,
 )
 from console.cluster.service.own_requests import subtract_own_requests
@@ -194,7 +196,15 @@ def _is_pending(snapshot: Snapshot) -> bool:
     return any(probe.traffic.failed or probe.sent_requests < needed for probe in probes)
 
 
+def explain_impossible_service(snapshot: Snapshot) -> str:
+    """Why the states of the nodes alone show that no request can succeed; empty if they do not."""
+    answers = (*_judge_states(snapshot), *_judge_addresses(snapshot))
+    return next((answer.evidence for answer in answers if answer.result is SuccessState.NO), "")
+
+
 def _judge_states(snapshot: Snapshot) -> Iterator[Availability]:
+    if is_served_elsewhere(snapshot):
+        return
     balancers = snapshot.balancers
     full = [b.name for b in balancers if any(route.saturated for route in b.facts.frontends)]
     if balancers and all(balancer.health is Health.DOWN for balancer in balancers):
@@ -238,7 +248,9 @@ def _judge_counters(
     balancers = snapshot.balancers
     routes = add_up([part.traffic for part in harmful if isinstance(part, Route) and part.traffic])
     # With few requests, a second without a success is chance.
-    is_certain = routes.answered - routes.served + routes.waiting >= MIN_COMPLETE_FAILURE_COUNT or not traffic.served
+    unserved = routes.answered - routes.served + routes.waiting
+    is_sparse = routes.window_s > 2 * RATE_WINDOW_S and unserved < routes.served
+    is_certain = (unserved >= MIN_COMPLETE_FAILURE_COUNT and not is_sparse) or not traffic.served
     is_complete = routes.attempts and _count_served_per_s(traffic, snapshot) <= 0 and is_certain
     is_complete = is_complete and not _has_working_peer(snapshot)
     result = SuccessState.NO if is_complete else SuccessState.PARTLY
@@ -252,8 +264,10 @@ def _judge_counters(
         return
     success_rate = _count_successes_per_s(route for balancer in balancers for route in balancer.facts.backends)
     error_rate = sum(count_errors_per_s(balancer) or 0.0 for balancer in balancers)
-    has_share = error_rate and success_rate and not is_complete
-    figure = f"{100 * error_rate / (error_rate + success_rate):.0f} %" if has_share else ""
+    ratio = error_rate / (error_rate + success_rate) if error_rate and success_rate else 0.0
+    if is_sparse:  # the rates are those of a few requests
+        ratio = _subtract_probes(traffic, snapshot).failure_ratio
+    figure = f"{100 * ratio:.0f} %" if 0 < ratio < 1 and not is_complete else ""
     share = figure or ("all" if is_complete else "some")
     outcome = "errors" if routes.failed >= routes.succeeded - routes.served else "refusals or redirects"
     yield _make_answer(result, f"the load balancers count {outcome} for {share} of the requests", balancers, figure)
@@ -377,7 +391,9 @@ def _make_answer(
 def list_failing_probes(snapshot: Snapshot) -> list[Probe]:
     """The probes that fail for a reason outside this machine and its network."""
     failing = [probe for probe in snapshot.probes if probe.failure and not is_probe_blocked(probe, snapshot)]
-    if failing and (is_console_offline(snapshot) or is_console_impaired(snapshot)):
+    if failing and is_console_impaired(snapshot):
+        return [probe for probe in failing if probe.has_definite_failure]
+    if failing and is_console_offline(snapshot):
         return [probe for probe in failing if probe.failure is not ProbeFailure.UNREACHED]
     return failing
 
@@ -401,6 +417,9 @@ def has_failing_client_probe(balancer: str, snapshot: Snapshot) -> bool:
 def is_probe_blocked(probe: Probe, snapshot: Snapshot) -> bool:
     """The probe gets no answer at all, while the counters show that clients are served quickly at its address."""
     if probe.failure is not ProbeFailure.UNREACHED or probe.result is not SuccessState.NO:
+        return False
+    # This console has trusted the site before. The counted clients may still have their old connections.
+    if probe.outcomes.succeeded and classify(probe.reason).code is ReasonCode.TLS:
         return False
     # The counted clients may all use another address that leads to the same load balancers.
     if any(other.balancer == probe.balancer and other.is_answered_as_usual for other in snapshot.probes):

@@ -10,6 +10,7 @@ add to the successes, whereas a fault takes their place. comparison.py has the t
    count, and its other outcomes count if the backend has a symptom too.
 5. If a backend waits while its healthy servers answer quickly, only the other servers have the symptom.
 6. Errors that have ended return only with a new error.
+7. A few errors among successes can fall on one server by chance, so they are compared over all their time.
 
 Example: a backend has served 60 requests in each window. If it now serves 60 and answers 60 more with 404, a scanner
 has arrived, and there is no symptom. If it serves 20 and answers 40 with 429, it has refusals by rule 3.
@@ -20,6 +21,7 @@ from itertools import takewhile
 
 from console.cluster.service.comparison import (
     FAILURE_THRESHOLDS,
+    MIN_SYMPTOM_COUNT,
     OUTLIER_FACTOR,
     has_displaced_successes,
     has_lost_successes,
@@ -34,6 +36,7 @@ from console.cluster.service.meter import (
     TrafficMeter,
     is_out_by_check,
 )
+from console.cluster.service.scattered_errors import MIN_FAILURES, ScatteredErrorDetector
 from console.cluster.snapshot import PoolMember, Symptom, Traffic
 from console.cluster.snapshot.outcomes import add_up, join_periods
 
@@ -117,6 +120,42 @@ def judge_servers(servers: Sequence[tuple[PoolMember, TrafficMeter]], backend: S
     return backend
 
 
+def judge_scattered_errors(
+    detector: ScatteredErrorDetector, backend: TrafficMeter, servers: Sequence[tuple[PoolMember, TrafficMeter]]
+) -> None:
+    """Rule 7: correct the symptoms that the short window has given to a backend and its servers."""
+    period_s = detector.period_s
+    outcomes = {meter: meter.sum_beyond_window(period_s) for _, meter in servers if period_s}
+    total = add_up(list(outcomes.values()))
+    outliers = {meter for meter, own in outcomes.items() if _has_more_errors(own, total - own)}
+    has_outlier_left = any(meter in outliers and not entry.serving for entry, meter in servers)
+    if has_outlier_left or any(_fails_all_the_time(meter, total - own) for meter, own in outcomes.items()):
+        detector.forget()
+        outcomes = {}
+    for meter in outcomes.keys() - outliers:
+        are_few = meter.recent.failed <= outcomes[meter].failed and meter.recent.failed < MIN_FAILURES
+        if meter.symptom is Symptom.ERRORS and meter.recent.succeeded and are_few:
+            meter.symptom = None
+    is_fault = detector.is_fault and backend.symptom in (None, Symptom.ERRORS)
+    for meter in (backend, *(meter for _, meter in servers)):
+        meter.scattered_for_s = period_s if is_fault and meter.symptom in (None, Symptom.ERRORS) else 0.0
+        if meter.scattered_for_s and (meter is backend or meter in outliers):
+            meter.symptom = Symptom.ERRORS
+            meter.has_recovered = False
+
+
+def _has_more_errors(own: Traffic, peers: Traffic) -> bool:
+    """Small numbers differ much by chance, so the peers get one more error, and the usual factor is doubled."""
+    expected = (peers.failed + 1) * own.answered / max(1, peers.answered)
+    return own.failed >= MIN_SYMPTOM_COUNT and (not peers.failed or own.failed >= 2 * OUTLIER_FACTOR * expected)
+
+
+def _fails_all_the_time(meter: TrafficMeter, peers: Traffic) -> bool:
+    """Whether it has failed so many requests in a row that the errors which it shares do not explain that."""
+    in_a_row = sum(part.failed for part in takewhile(lambda part: not part.served, reversed(meter.intervals)))
+    return meter.symptom is Symptom.ERRORS and in_a_row >= (MIN_SYMPTOM_COUNT if peers.failed > 1 else 2)
+
+
 def _does_stall_continue(entry: PoolMember, meter: TrafficMeter, suspicion: Symptom | None, peers: Traffic) -> bool:
     """Whether a stalled server keeps its symptom although it can no longer be compared with its peers.
 
@@ -194,6 +233,8 @@ def _do_all_give_up(traffic: Traffic) -> bool:
 
 def is_recovering(meter: TrafficMeter) -> bool:
     """Whether so many requests have been served since the last bad outcome that three more would have been expected."""
+    if meter.scattered_for_s:
+        return False
     symptom = meter.symptom
     if symptom is None or symptom is Symptom.WAITING:
         is_quick = (meter.latest.response_ms or 0.0) < MIN_DELAY_MS

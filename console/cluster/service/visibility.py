@@ -1,21 +1,62 @@
 """Whether missing answers are a problem of this console, and not of the cluster."""
 
+from msgspec.structs import replace
+
 from console.cluster.fault_tolerance.primary import find_login_refusal
-from console.cluster.snapshot import AppServer, Balancer, Health, Member, ProbeFailure, ReplicaSetFacts, Snapshot
+from console.cluster.snapshot import AppServer, Balancer, Health, Member, Probe, ReplicaSetFacts, Snapshot
+from console.cluster.snapshot.machines import list_shared_machines
 from console.values.reason import ReasonCode, classify
+
+MIN_CERTAIN_SILENCE_S = 10.0
+"""A shorter silence may be the first sign of this console's starvation."""
+
+
+class SilenceTracker:
+    """Remembers the load balancers and members that did not answer while this console had enough CPU time."""
+
+    def __init__(self) -> None:
+        self._silent_since_s: dict[str, float] = {}
+        self._certain: set[str] = set()
+
+    def add_earlier_silence(self, snapshot: Snapshot, now_s: float) -> Snapshot:
+        parts: tuple[Balancer | Member, ...] = (*snapshot.balancers, *snapshot.replica_set.members)
+        silent = {part.name for part in parts if is_unresponsive(part)}
+        self._certain &= silent
+        if snapshot.console_state.is_cpu_starved:
+            self._silent_since_s = {}
+            state = replace(snapshot.console_state, nodes_silent_before=tuple(sorted(self._certain)))
+            return replace(snapshot, console_state=state)
+        self._silent_since_s = {name: self._silent_since_s.get(name, now_s) for name in silent}
+        self._certain |= {name for name in silent if now_s - self._silent_since_s[name] >= MIN_CERTAIN_SILENCE_S}
+        return snapshot
 
 
 def is_console_impaired(snapshot: Snapshot) -> bool:
     """It has just been suspended, or it misses answers while it gets too little CPU time."""
     if not snapshot.console_state.is_cpu_starved:
         return snapshot.console_state.suspended_s > 0
-    # What a load balancer sees too is not caused by this console.
-    servers = (server for server in snapshot.app_servers if not _fails_for_balancer(server))
-    parts: list[AppServer | Balancer | Member] = [*snapshot.balancers, *snapshot.replica_set.members, *servers]
-    misses_probe = any(probe.has_local_timeout or probe.failure is ProbeFailure.UNREACHED for probe in snapshot.probes)
+    lost = _find_lost_nodes(snapshot)
+    misses_probe = any(_misses_answer(probe) for probe in snapshot.probes if probe.balancer not in lost)
     if misses_probe and not any(entry.fault for server in snapshot.app_servers for entry in server.known_pool_entries):
         return True
+    parts = (part for tier in _list_tiers(snapshot) for part in tier if part.name not in lost)
     return is_only_write_probe_late(snapshot.replica_set.facts) or any(map(is_unresponsive, parts))
+
+
+def _misses_answer(probe: Probe) -> bool:
+    return probe.has_local_timeout or (probe.failure is not None and not probe.has_definite_failure)
+
+
+def _find_lost_nodes(snapshot: Snapshot) -> set[str]:
+    """Those whose silence this console has not caused: it is older, or other nodes miss them or their machine too."""
+    lost = set(snapshot.console_state.nodes_silent_before)
+    lost.update(server.name for server in snapshot.app_servers if _fails_for_balancer(server))
+    lost.update(member.name for member in snapshot.replica_set.members if member.health is Health.DOWN)
+    parts = [part for tier in _list_tiers(snapshot) for part in tier]
+    for names in (machine.node_names for machine in list_shared_machines(snapshot.nodes)):
+        if lost & names and not any(part.health is Health.UP for part in parts if part.name in names):
+            lost |= names
+    return lost
 
 
 def _fails_for_balancer(server: AppServer) -> bool:

@@ -93,5 +93,7 @@ class ConsoleState(Immutable, kw_only=True):
     """It gets too little CPU time to keep its deadlines."""
     suspended_s: float = 0.0
     """For how long it did not run."""
+    nodes_silent_before: tuple[str, ...] = ()
+    """While it is starved: the load balancers and members that did not answer before that either."""
     failures: tuple[str, ...] = ()
     """Its background tasks that have raised an exception: `reading lb1: KeyError: 'web'`."""

@@ -8,6 +8,7 @@ from msgspec import field
 from console.cluster.snapshot.outcomes import AnswerCounters, Fault, Traffic
 from console.cluster.snapshot.service import SuccessState
 from console.values.immutable import Immutable, Uncompared
+from console.values.reason import ReasonCode, classify
 
 
 class Slowdown(Immutable, kw_only=True):
@@ -118,6 +119,13 @@ class Probe(Immutable, kw_only=True):
     """Successes and failures as a client sees them, since the address first answered."""
     age_s: Uncompared[float | None] = None
     slowdown: Slowdown | None = None
+
+    @property
+    def has_definite_failure(self) -> bool:
+        """Something has rejected it, or answered wrongly. A busy console can cause a timeout, but not this."""
+        if self.failure is ProbeFailure.UNREACHED:
+            return classify(self.reason).code in (ReasonCode.TLS, ReasonCode.CONNECTION_REFUSED)
+        return self.failure is not None
 
     @property
     def is_answered_as_usual(self) -> bool:

@@ -16,6 +16,8 @@ from console.presentation.plan_json import event_to_json
 from console.session import Session
 from console.values.outcome import Outcome
 from plugins.memory import World
+from tests.change.action_cases import start_confirmed
+from tests.change.actions.balancers.pair import make_plan, run_action
 from tests.change.engine.altered_plans import make_step, start_steps
 from tests.change.engine.runs import NAMED, finish, measure_duration_s, reach, read_details
 from tests.change.engine.test_service_guard import send_traffic
@@ -130,3 +132,14 @@ async def test_an_error_in_measuring_does_not_change_the_outcome(session: Sessio
         run = session.start(session.make_plan("drain", "app2"), NAMED)
         assert await run.wait() is Outcome.DONE
     assert run.events[-1].full_message == "Drain app2: done"
+
+
+@pytest.mark.thorough
+async def test_an_outage_that_no_counter_shows_is_in_the_result(tmp_path: Path) -> None:
+    async with memory_session(tmp_path, failover=True) as (session, world):
+        await run_action(session, "stop", "lb1")
+        world.kill("lb2")
+        await session.refresh()
+        run = start_confirmed(session, await make_plan(session, "start", "lb1"))
+        assert await run.wait() is Outcome.DONE
+        assert run.client_impact.describe().startswith("Clients: not served for a time (no running load balancer has")

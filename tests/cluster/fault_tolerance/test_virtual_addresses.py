@@ -36,7 +36,8 @@ def make_snapshot(*hosts: FailoverStatus | None, health: Health = Health.UP) -> 
     ("hosts", "is_lost"),
     [
         ((STANDBY, STANDBY), True),
-        ((STANDBY,), True),
+        ((STANDBY,), False),
+        ((STOPPED,), True),
         ((STANDBY, None), False),
         ((STANDBY, HOLDER), False),
         ((STANDBY, UNREAD), False),

@@ -115,7 +115,7 @@ def test_the_outage_belongs_to_the_later_of_two_faults() -> None:
     assert (first.summary, second.summary) == ("db2 failed", "db3 failed, majority lost, writes are failing")
     broken = failing("app2")
     first, second = list_failures(feed(HEALTHY, (60, broken), (9, kill(broken, "lb1", "lb2")), (9, broken), HEALTHY))
-    assert first.impact == ("some requests failed for about 78 s (estimated)",)
+    assert first.impact == ("requests failed for about 78 s, all of them for about 9 s (estimated)",)
     assert second.impact == ("requests failed for about 9 s (estimated)",)
 
 

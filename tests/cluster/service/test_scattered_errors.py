@@ -1,0 +1,100 @@
+"""A fault of some requests is one steady answer, finding and incident, which agree with the clients."""
+
+from itertools import groupby
+
+import pytest
+
+from console.cluster.snapshot import Snapshot
+from tests.cluster.service.site import QUICK, Site, summarize
+
+ERROR = (500, 0.005)
+SEEDS = [0, *(pytest.param(seed, marks=pytest.mark.thorough) for seed in range(1, 6))]
+
+
+def start(seed: int = 0, users_per_s: float = 3) -> Site:
+    site = Site(seed=seed)
+    site.users_per_s = users_per_s
+    site.start_probe()
+    site.run(30)
+    return site
+
+
+def send_errors(site: Site, count: int, interval_s: float, server: str = "") -> None:
+    for number in range(count):
+        site.after(0.4 + number * interval_s, lambda: site.send(ERROR, server=server))
+
+
+def list_verdicts(snapshots: list[Snapshot]) -> list[str]:
+    return [verdict for verdict, _ in groupby(summarize(snapshot)[0] for snapshot in snapshots)]
+
+
+def collect_causes(snapshots: list[Snapshot]) -> set[str]:
+    return {cause for snapshot in snapshots for cause in summarize(snapshot)[2]}
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_a_page_that_fails_on_all_servers_is_one_fault(seed: int) -> None:
+    site = start(seed)
+    send_errors(site, 37, 2.5)
+    snapshots = site.run(115)
+    assert list_verdicts(snapshots) == ["HEALTHY", "CRITICAL", "HEALTHY"]
+    assert collect_causes(snapshots) == {"requests-failing lb1/app"}
+    assert snapshots[80].findings[0].message.endswith("All servers are affected.")
+    [incident] = site.tracker.incidents
+    [interruption] = incident.interruptions
+    assert interruption.duration_s == pytest.approx(90, abs=2)
+    assert interruption.traffic.failed == 37
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_a_page_that_fails_on_one_server_names_it_until_it_leaves(seed: int) -> None:
+    site = start(seed)
+    send_errors(site, 24, 2.5, "app2")
+    assert {str(summarize(s)[2]) for s in site.run(60)[25:]} == {"['server-failing app2']"}
+    site.down.add("app2")
+    assert not site.run(4)[-1].availability.is_failing
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize(("count", "interval_s"), [(5, 4.0), (12, 10.0), (9, 0.05)], ids=["one user", "rare", "burst"])
+def test_a_few_errors_are_no_fault(count: int, interval_s: float, seed: int) -> None:
+    site = start(seed)
+    send_errors(site, count, interval_s)
+    assert list_verdicts(site.run(count * interval_s + 10)) == ["HEALTHY"]
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_single_errors_before_and_after_an_outage_are_not_part_of_it(seed: int) -> None:
+    site = start(seed, 5)
+    send_errors(site, 3, 17)
+    site.run(6)
+    site.answers = dict.fromkeys(site.answers, ERROR)
+    site.run(20)
+    site.answers = dict.fromkeys(site.answers, QUICK)
+    assert not any(snapshot.availability.is_failing for snapshot in site.run(30)[4:])
+    [incident] = site.tracker.incidents
+    assert [part.duration_s for part in incident.interruptions] == [pytest.approx(20, abs=2)]
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_rare_successes_do_not_make_the_verdict_alternate(seed: int) -> None:
+    site = start(seed, 8)
+    site.answers = dict.fromkeys(site.answers, ERROR)
+    for number in range(1, 10):
+        site.after(4 * number, lambda: site.send(QUICK))
+    assert list_verdicts(site.run(75)[10:]) == ["CRITICAL", "NOT SERVING"]
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_servers_that_are_repaired_in_turn_have_one_incident_with_both_times(seed: int) -> None:
+    site = start(seed, 5)
+    site.answers = dict.fromkeys(site.answers, ERROR)
+    site.run(60)
+    for name in site.answers:
+        site.answers[name] = QUICK
+        site.run(17)
+    [incident] = site.tracker.incidents
+    [interruption] = incident.interruptions
+    assert interruption.duration_s == pytest.approx(94, abs=2)
+    assert interruption.complete_s == pytest.approx(60, abs=5)
+    assert "all of them for about" in incident.summary

@@ -1,0 +1,108 @@
+"""The verdict, its cause and the incident say what clients get, whatever this console reads or misses."""
+
+import pytest
+from msgspec.structs import replace
+
+from console.cluster.merging.observation_store import assess_snapshot
+from console.cluster.service.visibility import SilenceTracker
+from console.cluster.snapshot import Health, ProbeFailure, Snapshot, Traffic
+from console.cluster.snapshot.failover import FailoverStatus
+from console.instances.prober import Prober
+from console.ports.protocols import ProbeReply
+from console.presentation.card import list_causes
+from console.presentation.incidents import find_latest_incident, present_incident
+from console.values.reason import Reason, ReasonCode
+from tests.cluster.fault_tolerance.test_virtual_addresses import ADDRESS, HOLDER, STANDBY, STOPPED, make_snapshot
+from tests.cluster.incidents.series import kill
+from tests.cluster.incidents.test_steady_faults import TIMEOUT, hang, list_incidents, watch
+from tests.cluster.pictures import calm, with_balancer, with_node, with_pools
+from tests.cluster.service.site import summarize
+from tests.cluster.service.test_requests import SERVERS, SILENT, WORKING, with_console, with_probes
+
+MISSING_CHAIN = Reason("TLS: unable to get local issuer certificate", ReasonCode.TLS)
+REJECTED = replace(SILENT, reason=MISSING_CHAIN, outcomes=Traffic(succeeded=9, failed=3))
+UNREAD_BALANCER = with_balancer(calm(), "lb1", health=Health.UNKNOWN, reason=TIMEOUT)
+
+
+def ban_lb1(*hosts: FailoverStatus) -> Snapshot:
+    snapshot = make_snapshot(*hosts)
+    for name in SERVERS:
+        snapshot = with_pools(snapshot, name, "lb1", check=Health.DOWN, check_says="connection refused")
+    return snapshot
+
+
+@pytest.mark.parametrize("snapshot", [calm(), UNREAD_BALANCER], ids=["all are read", "answers are missed"])
+def test_a_busy_console_does_not_doubt_a_rejected_certificate(snapshot: Snapshot) -> None:
+    verdict, _, causes = summarize(with_console(with_probes(snapshot, REJECTED), is_cpu_starved=True))
+    assert (verdict, causes[0]) == ("NOT SERVING", "address-failing site")
+
+
+async def test_a_timeout_of_a_busy_console_does_not_end_a_definite_failure() -> None:
+    class Port:
+        reason: str = MISSING_CHAIN
+
+        async def look(self) -> ProbeReply:
+            return ProbeReply(failure=ProbeFailure.UNREACHED, reason=self.reason)
+
+    port = Port()
+    prober = Prober("site", "", port)
+    await prober.run_round(counted=True)
+    port.reason = TIMEOUT
+    probe = await prober.run_round(counted=True, explains_timeout=lambda _: True)
+    assert (probe.result, probe.reason) == ("no", MISSING_CHAIN)
+
+
+def test_a_busy_console_does_not_doubt_a_machine_that_the_other_nodes_miss_too() -> None:
+    snapshot = with_balancer(hang("app1"), "lb1", health=Health.UNKNOWN, reason=TIMEOUT)
+    snapshot = with_console(snapshot, is_cpu_starved=True)
+    assert summarize(snapshot)[0] == "UNKNOWN"
+    assert summarize(with_node(with_node(snapshot, "lb1", machine="pw1"), "app1", machine="pw1"))[0] == "DEGRADED"
+
+
+@pytest.mark.parametrize(("silent_s", "verdict"), [(3, "UNKNOWN"), (20, "DEGRADED")])
+def test_a_busy_console_does_not_doubt_an_older_silence(silent_s: int, verdict: str) -> None:
+    tracker = SilenceTracker()
+    for second in range(silent_s):
+        tracker.add_earlier_silence(UNREAD_BALANCER, second)
+    starved = tracker.add_earlier_silence(with_console(UNREAD_BALANCER, is_cpu_starved=True), 60)
+    assert summarize(assess_snapshot(starved))[0] == verdict
+
+
+@pytest.mark.parametrize("hosts", [(STANDBY,), (STOPPED,), (STANDBY, STANDBY)])
+def test_a_site_may_serve_through_a_load_balancer_that_is_not_listed(hosts: tuple[FailoverStatus, ...]) -> None:
+    verdict, requests, causes = summarize(with_probes(make_snapshot(*hosts), WORKING))
+    assert (verdict, requests, causes[0]) == ("DEGRADED", "yes", f"address-held-elsewhere {ADDRESS}")
+    assert summarize(with_probes(make_snapshot(*hosts), SILENT))[0] == "NOT SERVING"
+
+
+def test_an_answer_from_before_the_loss_of_an_address_shows_no_other_holder() -> None:
+    snapshot = make_snapshot(replace(STOPPED, address_change_age_s=2.0), STANDBY)
+    assert summarize(with_probes(snapshot, replace(WORKING, age_s=3.0)))[0] == "NOT SERVING"
+
+
+def test_a_banned_load_balancer_is_the_one_cause_and_only_a_warning_after_the_move() -> None:
+    banned = ban_lb1(HOLDER, STANDBY)
+    snapshots = watch((9, make_snapshot(HOLDER, STANDBY)), (20, banned), (9, ban_lb1(STANDBY, HOLDER)))
+    assert {cause.key for s in snapshots for cause in list_causes(s)} == {("balancer-cut-off", "lb1")}
+    assert banned.findings[0].fix_action == "move-address lb1"
+    assert summarize(snapshots[-1])[:2] == ("DEGRADED", "yes")
+    [incident] = list_incidents(snapshots)
+    assert (incident.title, incident.interruptions[0].duration_s) == ("lb1 could not reach any server", 20)
+
+
+def test_a_load_balancer_that_notices_the_return_of_the_servers_last_is_not_cut_off() -> None:
+    snapshots = watch((9, hang(*SERVERS)), (2, ban_lb1(HOLDER, STANDBY)))
+    assert "balancer-cut-off" not in {finding.code for finding in snapshots[-1].findings}
+
+
+def test_an_address_that_is_lost_after_its_load_balancers_belongs_to_their_incident() -> None:
+    down, lost = (kill(make_snapshot(host, STOPPED), "lb1", "lb2") for host in (HOLDER, STOPPED))
+    [incident] = list_incidents(watch((9, calm()), (12, down), (20, lost), (9, calm())))
+    assert incident.interruptions[0].duration_s == 32
+
+
+def test_a_second_fault_during_an_outage_neither_denies_nor_hides_it() -> None:
+    outage = kill(calm(), "lb1", "lb2")
+    first, second = list_incidents(watch((9, calm()), (20, outage), (9, kill(outage, "db3")), (9, calm())))
+    assert present_incident(second)[0].value == f"requests failed meanwhile, see incident {first.id}"
+    assert find_latest_incident([second, first]) is first
