@@ -47,7 +47,7 @@ lint: $(READY)  ## format, lint, spelling, types and import rules
 	$(BIN)/lint-imports
 
 test-thorough: $(READY)  ## the other tests that need no cluster: faults, kills, variants, every screen
-	$(PARALLEL_PYTEST) -m "not live and not hosts and not slow and thorough"
+	$(PARALLEL_PYTEST) -m "not live and not hosts and not slow and thorough" $(ARGS)
 
 test-live: programs  ## the tests on real mongod, haproxy, nginx and sshd processes
 	$(BIN)/pytest -m "live and not slow" --ignore tests/screens --numprocesses 2 --dist loadgroup --timeout 300
