@@ -10,6 +10,8 @@ from console.change.model.plan import Plan
 
 OPTION_PATTERN = re.compile(r"`--(?P<quoted>[\w-]+)(?: (?P<value>[^` ]+))?`|`[^`]*`|(?<![\w-])--(?P<bare>[\w-]+)")
 """An option in backticks, with or without a value; a command in backticks, which stays as it is; or a bare option."""
+WORDS_BEFORE_FIELD = ("with ", "leave out ", "use ")
+"""After these, an option means the field itself and not its value: "leave out to" would be no sentence."""
 
 
 def name_fields_in_plan(plan: Plan, fields: Collection[str]) -> Plan:
@@ -29,7 +31,7 @@ def name_fields(text: str, fields: Collection[str]) -> str:
         if name not in fields:
             return match[0]
         if match["bare"]:
-            return name
+            return f"the field {name}" if match.string.endswith(WORDS_BEFORE_FIELD, 0, match.start()) else name
         return f'"{match["value"] or "yes"}" in the field {name}'  # an option without a value is a switch
 
     renamed = OPTION_PATTERN.sub(name_field, text)

@@ -155,6 +155,11 @@ def test_a_plan_hash_runs_only_that_plan(tmp_path: Path, memory: str) -> None:
     assert watchkeeper(tmp_path, *same, made["hash"])[0] == 0
 
 
+def test_without_a_terminal_a_drain_also_reports_its_sticky_clients(tmp_path: Path, memory: str) -> None:
+    code, _, err = watchkeeper(tmp_path, "run", "drain", "app2", "--reason", "x", "--yes", "--cluster", memory)
+    assert (code, "app2 still serves its sticky clients" in err) == (0, True)
+
+
 def test_without_a_terminal_the_console_prints_one_status(tmp_path: Path, memory: str) -> None:
     code, out, _ = watchkeeper(tmp_path, "--cluster", memory)
     assert code == 0

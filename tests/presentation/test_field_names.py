@@ -4,7 +4,7 @@ import pytest
 
 from console.presentation.field_names import name_fields
 
-FIELDS = ("keep-away", "persist", "size", "hours")
+FIELDS = ("keep-away", "persist", "size", "hours", "to")
 
 
 @pytest.mark.parametrize(
@@ -13,6 +13,8 @@ FIELDS = ("keep-away", "persist", "size", "hours")
         ("`--keep-away yes` prevents that.", '"yes" in the field keep-away prevents that.'),
         ("`--persist` prevents this.", '"yes" in the field persist prevents this.'),
         ("choose a larger --size, or more --hours", "choose a larger size, or more hours"),
+        ("leave out --to", "leave out the field to"),
+        ("give another member with --to", "give another member with the field to"),
     ],
 )
 def test_an_option_becomes_its_field(text: str, shown: str) -> None:

@@ -392,6 +392,9 @@ async def follow_run(started: Run, as_json: bool, *, details: bool = False) -> i
         else:
             async for event in started.follow():
                 await _handle_event(event, started, as_json)
+            if await started.wait() is Outcome.DONE and started.remaining_clients_note:
+                with ignore_output_errors():
+                    echo(clean(started.remaining_clients_note, limit=1000), err=True)
     return EXIT_NEEDS_MANUAL_CHECK if started.stopped_by_guard else EXIT_CODES[await started.wait()]
 
 
