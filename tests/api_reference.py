@@ -72,8 +72,9 @@ def describe_methods(methods: list[Function]) -> list[str]:
     for node in methods:
         twin = TWIN_DOCSTRING.fullmatch(get_docstring(node))
         if twin and twin[1] in lines and arguments[twin[1]] == arguments[node.name]:
+            lines[twin[1]] = lines[twin[1]].replace(" Raises Refused or Unclear.", "")  # the page says that once
             lines[twin[1]] += f" Shown by `{node.name}`{twin[2] or ''}."
-        else:
+        elif node.name != "close" or len(methods) == 1:  # `Closes` describes it for all ports
             lines[node.name] = describe_function(node)
     return list(lines.values())
 

@@ -27,7 +27,7 @@ DEFAULT_PORT = 80
 """The port of a server if no configuration has one."""
 HTTPS_PORT = 443
 UNTESTED_TLS_NOTE = (
-    "health checks use TLS: add `ca_file` to [health] if the certificate is not signed by a public authority, "
+    "health checks use TLS: add `ca_file` to [health] if the certificate is not signed by a public CA, "
     "or repeat with --discover, which tests the certificates"
 )
 
@@ -296,7 +296,7 @@ class InitTemplate:
         if any("certificate_sha256" in table for _, table in with_tls):
             yield (
                 "certificates of servers are pinned: when one is renewed, add its fingerprint to `certificate_sha256`; "
-                "if an authority has signed them, repeat with --ca-file FILE instead"
+                "if a CA has signed them, repeat with --ca-file FILE instead"
             )
 
     def _describe_repeated_checks(self) -> Iterator[str]:

@@ -93,7 +93,7 @@ def _explain_host_key_error(
     if "revoked" in error.reason:
         return Reason(f"{name} presented a revoked host key: do not connect until you know why", ReasonCode.HOST_KEY)
     if key is None:
-        fix = "add the authority that signed its certificate to known_hosts"
+        fix = "add the CA that signed its certificate to known_hosts"
         return Reason(f"{name}: {error.reason}", ReasonCode.HOST_KEY, fix=fix)
     if target.known_keys.keys:
         return Reason(

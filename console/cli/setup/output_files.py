@@ -53,7 +53,7 @@ def write_cluster_file(path: Path, template: InitTemplate, *, force: bool, asks:
         references = store_secrets(template, get_settings().config_dir / "secrets", path.stem)
         for file, text in authorities.items():
             _write(file, text)
-            echo(f"wrote {file}: the certificate authority", err=True)
+            echo(f"wrote {file}: the certificate of the CA", err=True)
         _write(path, render_template(replace(template, reference_by_secret=references)))
 
 

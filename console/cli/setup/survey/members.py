@@ -104,7 +104,7 @@ class MemberSearch:
         if not tls.is_offered or (lacks_certificate and not tls.is_required):
             self._facts.append(f"{source} does not require TLS")
             return run_blocking(self._ask_members(seeds))
-        self._facts.append(f"TLS with {tls.ca_file or 'the authorities of the system'}, from {source}")
+        self._facts.append(f"TLS with {tls.ca_file or 'the CAs of the system'}, from {source}")
         if not lacks_certificate:
             return run_blocking(self._ask_members(self._add_tls(seeds, tls.authorities)))
 

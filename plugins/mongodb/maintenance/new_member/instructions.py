@@ -87,9 +87,7 @@ class InstructionWriter:
             f"  -subj {quote(f'/CN={self._host_name}')} -addext {quote(f'subjectAltName={name}')}",
         )
         subject = "" if settings.get(AUTH_MODE, "keyFile") == "keyFile" else ", with the members' O, OU and DC"
-        self._add_text(
-            f"Have your authority sign {path}.csr for server and client use{subject}; save it as {path}.crt."
-        )
+        self._add_text(f"Have your CA sign {path}.csr for server and client use{subject}; save it as {path}.crt.")
         self._add_lines(
             f"install --backup=numbered -m 400 -o {self._user} \\",
             f"  {key} {quote(path)} &&",

@@ -120,7 +120,7 @@ def list_trust_defects(files: Sequence[NamedFile], settings: Settings, address: 
             continue
         links = (_may_be_issued_by(own, issuer) for own in chain for issuers in authorities for issuer in issuers)
         if authorities and all(authorities) and not any(links):
-            yield f"{file.label} was not issued by an authority in {authority_files[0].label}"
+            yield f"{file.label} was not issued by a CA in {authority_files[0].label}"
         if name and file.setting == CERTIFICATE_FILE and not _has_name(chain[0], name):
             yield f"{file.label} is not a certificate for {name}"
 

@@ -56,7 +56,7 @@ async def follow_plan(site: Site, action: str, host: str) -> str:
             site.bob.run_script(lines)
         elif heading.startswith("Grant"):
             await site.grant(site.alice, *lines.split()[3:])
-        elif heading.startswith("Have your authority"):
+        elif heading.startswith("Have your CA"):
             request, signed = re.findall(r"/\S+\w", heading)
             authority = site.layout.path("ca.pem"), site.layout.path("ca.key")
             site.lab.write(host, signed, sign_request(site.lab.run(host, "cat", request), *authority))

@@ -213,7 +213,7 @@ async def test_differences_from_the_running_process(host: MemberHost, mongod: In
             ({"net.port": None}, False, f"net.port is 27017, but {mongod.port}"),
             ({TLS_MODE: "preferTLS"}, True, "net.tls.mode is preferTLS, but allowTLS"),
             ({TLS_MODE: "preferTLS", CERTIFICATE_FILE: "@/other-name.pem"}, False, "not a certificate for 127.0.0.1"),
-            ({TLS_MODE: "preferTLS", CERTIFICATE_FILE: "@/other/valid.pem"}, False, "not issued by an authority"),
+            ({TLS_MODE: "preferTLS", CERTIFICATE_FILE: "@/other/valid.pem"}, False, "not issued by a CA"),
         ):
             verdict, detail, fix = await verify(changes)
             assert (verdict, text in detail, "secret" in detail, bool(fix)) == (is_passed, True, False, True), detail
