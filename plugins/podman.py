@@ -60,7 +60,7 @@ class PodmanResizer(ContainerResizer):
             arg for name, option in LIMIT_OPTIONS.items() if limits.get(name) for arg in (option, str(limits[name]))
         ]
         if size.memory_bytes is None and limits.get("Memory"):
-            args += ["--memory", str(limits["Memory"]), "--memory-swap", str(self._get_swap_bytes(limits["Memory"]))]
+            args += self._make_memory_options(limits["Memory"])
         if size.cpus is None and (limits.get("CpuQuota") or 0) > 0:
             args += ["--cpus", f"{limits['CpuQuota'] / get_cpu_period_us(limits):g}"]
         return args

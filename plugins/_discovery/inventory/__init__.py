@@ -6,6 +6,7 @@ from typing import Any
 
 from console import api
 from plugins._shared.containers import podman_version
+from plugins._shared.host.cgroups import get_effective_size
 from plugins._shared.host.services import (
     Service,
     find_service_on_port,
@@ -109,7 +110,7 @@ async def _read_size(shell: api.Shell, limits: api.Size) -> api.Size:
     )
     if host is None:
         return limits
-    return api.Size(cpus=limits.cpus or int(host[1]), memory_bytes=limits.memory_bytes or int(host[2]) * 1024)
+    return get_effective_size(limits, api.Size(cpus=int(host[1]), memory_bytes=int(host[2]) * 1024))
 
 
 def _find_failover_service(units: Sequence[Service]) -> dict[str, str]:

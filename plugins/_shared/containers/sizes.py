@@ -54,6 +54,7 @@ class ContainerResizer:
         self._meter = CgroupMeter(self._commands)
         self._limits: Mapping[str, Any] = {}
         """The HostConfig of the container, as last read."""
+        self._host_size = Size()
 
     async def look(self) -> SizeView:
         """The limits of a running container, or those for the next start of a stopped one."""
@@ -62,23 +63,23 @@ class ContainerResizer:
         try:
             container = await inspect_container(self._commands, self.engine_command, self._name)
             self._limits = container["HostConfig"]
-            host_size = await read_host_size(self._commands)
+            self._host_size = await read_host_size(self._commands)
             if container["State"].get("Status") == "running":
                 cgroup = await find_cgroup(self._commands, int(container["State"].get("Pid") or 0))
                 usage = await self._meter.read(cgroup)
             else:
                 usage = CgroupUsage(_parse_limits(self._limits), used_memory_bytes=0)
             notes = _list_notes(self._name, (container.get("Config") or {}).get("Labels") or {})
-            size = get_effective_size(usage.limits, host_size)
-            unlimited = tuple(name for name in size.known if name not in _parse_limits(self._limits).known)
-            forbidden = await self._check_engine() or await self._commands.find_sudo_problem([self._make_argv(size)])
+            size = get_effective_size(usage.limits, self._host_size)
+            forbidden = await self._check_engine() or await self._check_sudo(size)
+            irremovable = self._list_irremovable_limits(size)
         except ReadError as problem:
             return SizeView(node=node, size=None, reason=str(problem), live=live)
         except MALFORMED as problem:
             reason = f"unexpected output of {self.engine_command} inspect: {problem}"
             return SizeView(node=node, size=None, reason=reason, live=live)
-        view = usage.to_view(node, host_size, live=live, forbidden=forbidden)
-        return replace(view, notes=notes, irremovable_limits=unlimited)  # for `update`, 0 means "unchanged"
+        view = usage.to_view(node, self._host_size, live=live, forbidden=forbidden)
+        return replace(view, notes=notes, irremovable_limits=irremovable)
 
     async def resize(self, size: Size) -> None:
         try:
@@ -106,12 +107,19 @@ class ContainerResizer:
         """Why this engine cannot change a size, with an alternative; empty: it can. Raises ReadError."""
         return ""
 
+    async def _check_sudo(self, size: Size) -> str:
+        """The missing rule, if any. Raises ReadError."""
+        return await self._commands.find_sudo_problem([self._make_argv(size)])
+
+    def _list_irremovable_limits(self, size: Size) -> tuple[str, ...]:
+        """Those that it does not have yet: for `update`, 0 means "unchanged"."""
+        return tuple(name for name in size.known if name not in _parse_limits(self._limits).known)
+
     def _make_argv(self, size: Size) -> list[str]:
         reject_config_only_fields(size, self._commands.node, "a container")
         argv = [self.engine_command, "update", *self._repeat_limits(size)]
         if size.memory_bytes is not None:
-            # Both in one call: the engine refuses memory above the current limit of memory and swap.
-            argv += ["--memory", str(size.memory_bytes), "--memory-swap", str(self._get_swap_bytes(size.memory_bytes))]
+            argv += self._make_memory_options(size.memory_bytes)
         if size.cpus is not None:
             argv += self._make_cpu_options(size.cpus)
         return [*argv, self._name]
@@ -119,6 +127,10 @@ class ContainerResizer:
     def _repeat_limits(self, size: Size) -> list[str]:
         """Options that repeat current limits which the engine would otherwise reset."""
         return []
+
+    def _make_memory_options(self, memory_bytes: int) -> list[str]:
+        """Both in one call: the engine refuses memory above the current limit of memory and swap."""
+        return ["--memory", str(memory_bytes), "--memory-swap", str(self._get_swap_bytes(memory_bytes))]
 
     def _make_cpu_options(self, cpus: float) -> list[str]:
         return ["--cpus", f"{cpus:g}"]

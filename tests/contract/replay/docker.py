@@ -1,4 +1,4 @@
-"""docker or podman, replayed from their command line references: `inspect`, `start`, `stop` and `update`."""
+"""docker or podman, replayed from their command line references: `inspect`, `start`, `stop`, `exec` and `update`."""
 
 import json
 
@@ -22,11 +22,16 @@ class Docker(ReplayHost):
         self.stop_timeout_s: int | None = None
         """Its own `--stop-timeout`."""
         self.labels: dict[str, str] = {}
+        self.image = "app"
+        self.command = ["app"]
+        self.exec_result = said()
         super().__init__({"podman" if podman else "docker": self._docker})
 
     def _docker(self, arguments: list[str]) -> Completed:
         if arguments == ["--version"]:
             return said(f"podman version {self.podman}\n")
+        if arguments[:2] == ["exec", NAME]:
+            return self.exec_result
         if arguments[-1] != NAME:
             return said(status=1, stderr=f"Error response from daemon: No such container: {arguments[-1]}")
         match arguments:
@@ -72,6 +77,8 @@ class Docker(ReplayHost):
         return {
             "Id": "4c01db0b339c",
             "Name": f"/{NAME}",
+            "Path": self.command[0],
+            "Args": self.command[1:],
             "RestartCount": int(self.status in ("restarting", "initialized")),
             "State": {
                 "Status": self.status,
@@ -81,14 +88,14 @@ class Docker(ReplayHost):
                 "ExitCode": self.exit_code,
                 "Error": "",
             },
-            "Config": {"StopTimeout": self.stop_timeout_s, "Labels": self.labels},
+            "Config": {"Image": self.image, "StopTimeout": self.stop_timeout_s, "Labels": self.labels},
             "HostConfig": {"Memory": 0, "MemorySwap": 0, "NanoCpus": 0, "CpuPeriod": 0, "CpuQuota": 0, **self.limits},
         }
 
     def _apply(self) -> None:
-        memory_bytes = self.limits.get("Memory")
+        memory_bytes = self.limits.get("Memory", 0)
         self.files[f"/proc/{PID}/cgroup"] = f"0::{GROUP}\n"
-        self.files[f"{FILES}/memory.max"] = f"{memory_bytes}\n" if memory_bytes else "max\n"
+        self.files[f"{FILES}/memory.max"] = f"{memory_bytes}\n" if 0 < memory_bytes < 2**62 else "max\n"
         self.files[f"{FILES}/memory.current"] = f"{GIB}\n"
         quota = self.limits.get("CpuQuota") or self.limits.get("NanoCpus", 0) // 10_000
-        self.files[f"{FILES}/cpu.max"] = f"{quota} 100000\n" if quota else "max 100000\n"
+        self.files[f"{FILES}/cpu.max"] = f"{quota} 100000\n" if quota > 0 else "max 100000\n"

@@ -5,12 +5,12 @@ from typing import Any
 import pytest
 
 from console.cluster.snapshot import ServiceState, Size
-from console.ports.protocols import Refused
+from console.ports.protocols import Completed, Refused
 from console.system.waiting import wait_until
 from tests.contract.nodes import made
 from tests.contract.podman import LIMITS, podman
 from tests.contract.replay.docker import NAME, Docker
-from tests.contract.replay.host import GIB
+from tests.contract.replay.host import GIB, said
 
 
 def of(host: Docker, port: str, **table: Any) -> Any:
@@ -198,6 +198,45 @@ async def test_the_restart_loop_of_a_real_podman_is_stopped() -> None:
 
 
 async def test_the_limits_that_a_rollback_could_not_remove_are_reported() -> None:
-    host = Docker()
+    host = Docker(podman="5.4.0")
     host.limits = {"Memory": GIB}
     assert (await of(host, "size").look()).irremovable_limits == ("cpus",)
+
+
+async def test_a_rollback_removes_the_first_limits_of_a_docker_container() -> None:
+    host = Docker()
+    sized = of(host, "size")
+    before = await sized.look()
+    kernel_files = dict(host.files)
+    await sized.resize(Size(cpus=0.5, memory_bytes=2 * GIB))
+    assert (await sized.look()).size == Size(cpus=0.5, memory_bytes=2 * GIB)
+    await sized.resize(before.size)
+    assert (await sized.look()).size == before.size
+    assert (host.files, before.irremovable_limits) == (kernel_files, ())
+
+
+async def test_a_resize_to_the_whole_host_keeps_the_form_of_existing_limits() -> None:
+    host = Docker()
+    limits = {"Memory": GIB, "MemorySwap": GIB, "NanoCpus": 10**9}
+    host.limits = dict(limits)
+    sized = of(host, "size")
+    before = await sized.look()
+    await sized.resize(before.most)
+    await sized.resize(before.size)
+    assert host.limits == limits
+
+
+async def test_a_sudo_rule_that_allows_no_quota_still_allows_a_resize() -> None:
+    host = Docker()
+
+    def sudo(words: list[str]) -> Completed:
+        if "--cpu-quota" in words:
+            return said(status=1)
+        return said("Options: !authenticate") if words[1] == "-l" else host._programs["docker"](words[2:])
+
+    host._programs["sudo"] = sudo
+    sized = of(host, "size", sudo=True)
+    view = await sized.look()
+    assert (view.forbidden, set(view.irremovable_limits)) == ("", {"cpus", "memory_bytes"})
+    await sized.resize(Size(cpus=1.0))
+    assert host.limits == {"NanoCpus": 10**9}
