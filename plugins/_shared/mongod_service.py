@@ -44,6 +44,8 @@ async def find_mongod_service(
     notes += [
         f"mongod's path {api.clean(path)} is relative; set `{key}`" for key, path in paths.items() if path[:1] != "/"
     ]
+    if service.plugin != "systemd" and "--config" in options:  # outside of a container, mongod reports the path itself
+        paths["config_path"] = options["--config"]
     return [service], {key: on_host for key, path in paths.items() if (on_host := service.to_host_path(path))}, notes
 
 

@@ -98,3 +98,10 @@ async def test_the_options_of_a_mongod_behind_bash_are_found() -> None:
     assert (await read("member", 27017, answers)).settings["data_path"] == "/d"
     hidden = await read("member", 27017, answers | {"/proc/7/": "/bin/bash\0/opt/start.sh\0"})
     assert "through a script, so its paths are unknown" in hidden.notes[0]
+
+
+async def test_the_configuration_file_of_a_container_is_named_by_its_path_on_the_host() -> None:
+    mounts = [{"Destination": "/conf", "Source": "/srv/conf"}]
+    container = json.dumps(["/db", "mongo:8.0", {}, ["mongod", "-f", "/conf/mongod.conf"], mounts, {}, 0, 0])
+    answers = {"docker ps": "1", "docker inspect": container, "/srv/conf/mongod.conf": "storage: {dbPath: /data}"}
+    assert (await read("member", 27017, answers)).settings["config_path"] == "/srv/conf/mongod.conf"
