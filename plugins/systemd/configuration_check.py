@@ -8,13 +8,13 @@ from msgspec.structs import replace
 
 from console import api
 from plugins._shared.host import sudo
-from plugins._shared.host.configuration_check import TIMEOUT_S, find_error, judge_result
+from plugins._shared.host.configuration_check import MISSING_RULE_FIX, TIMEOUT_S, find_error, judge_result
 from plugins._shared.host.facts import LoginName, ReadError
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import describe_failure
+from plugins._shared.host.program_tests import TestableProgram, find_program
 
 from .loaded_files import find_changeable_path, list_loaded_files, may_contain
-from .program_tests import TestableProgram, find_program
 from .start_command import Environment, StartCommand, expand_arguments, read_environment, read_start_command
 
 PATH_VARIABLES = ("APACHE_CONFDIR", "APACHE_ENVVARS", "HTTPD_INSTANCE", "PHPRC", "PHP_INI_SCAN_DIR")
@@ -26,7 +26,6 @@ LIBRARY_VARIABLE_PATTERN = re.compile(r"(LD|OPENSSL|LUA)_\w+")
 SIMPLE_PREPARATIONS = ("chgrp", "chmod", "chown", "install", "mkdir", "rm", "sleep", "touch", "true")
 """As `ExecStartPre`, they change only the paths in their arguments."""
 NOT_FOUND_STATUS = 127
-MISSING_RULE_FIX = "add the sudo rule that `watchkeeper config roles` prints"
 
 
 class UnitConfigurationTest:

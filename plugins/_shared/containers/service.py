@@ -3,11 +3,13 @@
 import re
 import time
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
 
 import msgspec
 
 from console import api
+from plugins._shared.containers.configuration_check import ContainerTest, prepare_test
 from plugins._shared.host.facts import ReadError
 from plugins._shared.host.node_commands import CommandRunner, make_node_runner, reject_malformed
 from plugins._shared.host.service_processes import ServiceScope, verify_service_process
@@ -122,6 +124,25 @@ class ContainerService:
             scope = _make_scope(self._name, await inspect_container(self._commands, self.engine_command, self._name))
         return await verify_service_process(self._commands, scope, process)
 
+    async def verify_configuration(self, node: str) -> api.Verification | None:
+        """None for a stopped container: nothing can run in it, and a start that fails takes nothing away."""
+        with reject_malformed(f"unexpected output of {self.engine_command} inspect"):
+            container = await inspect_container(self._commands, self.engine_command, self._name)
+            status = str(container["State"].get("Status", ""))
+            process_id = int(container["State"].get("Pid") or 0)
+            if SERVICE_STATES.get(status) is api.ServiceState.STOPPED:
+                return None
+            test = prepare_test(self.engine_command, self._name, container)
+        if test is None:
+            return None
+        if status != "running":
+            return api.Verification(None, f"{self._name} is {api.clean(status)}", f"read `logs {node}`")
+        return await test.run(self._commands, process_id)
+
+    async def read_program_name(self) -> str:
+        test = await self._prepare_test()
+        return test.program_name if test else ""
+
     async def log(self, lines: int) -> str:
         """The last lines of stdout and stderr, by time. Raises ShellError with the fix."""
         result = await self._commands.read_log(self._make_log_argv(lines), privileged=True)
@@ -139,7 +160,17 @@ class ContainerService:
         inspect = await make_inspect_argv(self._commands, self.engine_command, self._name)
         reads = [SudoCommand(inspect, note=INSPECT_SUDO_NOTE), log]
         verbs: tuple[api.Verb, ...] = () if use is api.Use.READ_ONLY else ("stop", "start")
-        return await self._commands.list_permissions([*reads, *(SudoCommand(self._make_argv(verb)) for verb in verbs)])
+        rules = await self._commands.list_permissions([*reads, *(SudoCommand(self._make_argv(verb)) for verb in verbs)])
+        if verbs and self.uses_sudo:
+            with suppress(ReadError):  # the command of the test is known only when sudo allows `inspect`
+                test = await self._prepare_test()
+                rules += await test.list_permissions(self._commands) if test else ()
+        return rules
+
+    async def _prepare_test(self) -> ContainerTest | None:
+        with reject_malformed(f"unexpected output of {self.engine_command} inspect"):
+            container = await inspect_container(self._commands, self.engine_command, self._name)
+            return prepare_test(self.engine_command, self._name, container)
 
     async def _stop(self) -> None:
         """Podman 4.3 confirms a stop between two automatic starts, but ignores it. Such a stop is repeated."""

@@ -24,6 +24,7 @@ FILE_ERROR_PATTERN = re.compile(
 PATH_PATTERN = re.compile(r"(?<![\w/.])/[^\s'\"<>()\[\],:;]*[\w*]")
 INSPECT_PATHS_SCRIPT = load_script(__file__, "inspect_paths.sh")
 INVALID_CONFIGURATION_FIX = "correct the file first: the service would not start again"
+MISSING_RULE_FIX = "add the sudo rule that `watchkeeper config roles` prints"
 HAPROXY_ERROR_PATTERN = re.compile(r"^\[ALERT\][^:\n]*: (?:config : )?(.+)", re.MULTILINE)
 NGINX_ERROR_PATTERN = re.compile(r"\[emerg\] (?:\d+#\d+: )?(.+)")
 NGINX_PARSED_PATTERN = re.compile(r"syntax is ok$", re.MULTILINE)
