@@ -118,8 +118,8 @@ def _install(checkout: Path, shared: Path) -> str:
     if not (shared / "libraries").exists():
         link_folder(Path(sysconfig.get_path("purelib")), shared / "libraries")
     for part in ("console", "plugins", "themes"):
+        compileall.compile_dir(checkout / part, quiet=1)  # there, the result also serves the next run
         link_folder(checkout / part, shared / name / part)
-    compileall.compile_dir(shared / name, quiet=1)
     program = shared / name / "watchkeeper"
     program.write_text(
         f"#!/usr/bin/python3\nimport sys\nsys.path.append('{machine.SHARED}/libraries')\n"

@@ -4,6 +4,8 @@ import os
 import shutil
 import signal
 import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from tests.live.hosts import base, machine, network
@@ -82,8 +84,14 @@ class Machines:
 
     def reboot(self, name: str) -> None:
         """Returns when it has booted."""
+        with self.expect_reboot(name):
+            os.kill(self._find_init(name), REBOOT_SIGNAL)
+
+    @contextmanager
+    def expect_reboot(self, name: str) -> Iterator[None]:
+        """Waits at the end until the machine has booted again."""
         init = self._find_init(name)
-        os.kill(init, REBOOT_SIGNAL)
+        yield
         wait_until(f"{name} has shut down", lambda: self._find_init(name) not in (None, init))
         self.wait_until_booted(name)
 

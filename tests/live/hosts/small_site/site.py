@@ -21,6 +21,8 @@ from tests.live.hosts.small_site.machines import BALANCERS, HOSTS, MACHINES, SER
 from tests.live.working_day import Console
 
 VARIANTS = ("packages", "docker")
+REFUSED = 3
+"""The exit code."""
 SUDO_ANSWER = {"sudo password": SUDO_PASSWORD}
 
 
@@ -66,6 +68,11 @@ class SmallSite(Machines):
     def type_line(self, line: str, answers: Mapping[str, str] | None = None, exit_code: int = 0) -> str:
         """Run a line in alice's terminal, and enter her sudo password; returns the output."""
         return type_line(self.alice, line, {**SUDO_ANSWER, **(answers or {})}, exit_code).output
+
+    def run_action(self, command: str, exit_code: int = 0) -> str:
+        """alice runs a safe or degraded plan, such as `drain pw3`; returns the output as one line."""
+        line = f"watchkeeper run {command} --reason test --confirm {command.split()[1]} --again"
+        return " ".join(self.type_line(line, exit_code=exit_code).split())
 
     @contextmanager
     def open_console(self, *options: str) -> Iterator[Console]:
