@@ -10,6 +10,7 @@ from console.change.journal import Journal
 from console.change.runbook.library import load_runbook
 from console.cli.commands.runbook_run import adapt_for_unattended_run
 from plugins.memory import cluster_file
+from tests.change.runbook.shared_machines import put_on_machines
 from tests.cli.conftest import Typing, watchkeeper
 
 pytestmark = pytest.mark.virtual_time
@@ -369,6 +370,19 @@ def test_rolling_patch_without_a_terminal_restarts_the_nodes(tmp_path: Path, mem
     assert "does not wait for patches" in err
     plans = [line["plan"] for line in map(json.loads, out.splitlines()) if line["kind"] == "plan"]
     assert [plan["title"] for plan in plans] == ["Restart app1", "Restart db2"]
+
+
+@pytest.mark.thorough
+def test_on_a_shared_machine_a_patch_stops_all_roles_but_a_script_restarts_only_the_named_one(tmp_path: Path) -> None:
+    path = tmp_path / "machines.toml"
+    path.write_text(put_on_machines(cluster_file("machines", failover=True)))
+    command = ("--cluster", str(path), "runbook", "run", "rolling-patch", "--param", "only=db3")
+    code, out, _ = watchkeeper(tmp_path, *command, "--dry-run")
+    assert (code, out.splitlines()[0]) == (0, "machine     pw3: app3 (server) and db3 (member)")
+    assert "Stop app3" in out
+    code, out, _ = watchkeeper(tmp_path, *command, "--reason", "patch", "--confirm", "machines", "--json")
+    titles = [line["plan"]["title"] for line in map(json.loads, out.splitlines()) if line["kind"] == "plan"]
+    assert (code, titles) == (0, ["Restart db3"])
 
 
 def test_rolling_patch_at_a_terminal_waits_for_patches(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -5,6 +5,7 @@ from typing import Literal
 
 from msgspec.structs import replace
 
+from console.change.actions.balancers.handover import gives_up_address
 from console.change.model.action import ParameterValue, Tier
 from console.change.model.plan import Check, Plan, PlanError, describe_blocking_checks
 from console.change.planning.data_wait import PlanFactory
@@ -137,7 +138,9 @@ def count_elections(stages: Iterable[DryRunStage]) -> int:
 
 def combine_impacts(stages: Iterable[DryRunStage]) -> Impact | None:
     """The impact at the worst moment of each tier; None if fewer than two stages change anything."""
-    impacts = [stage.plan.impact for stage in stages if stage.status == "ok" and stage.plan is not None]
+    plans = [stage.plan for stage in stages if stage.status == "ok" and stage.plan is not None]
+    # Of equal impacts the first is shown, so that must be one that also breaks connections.
+    impacts = [plan.impact for plan in sorted(plans, key=gives_up_address, reverse=True)]
     if len(impacts) < 2:
         return None
     app = max(impacts, key=lambda i: (-i.after.servers_up, -i.after_next_loss.servers_up, *_rank_risk(i)))
@@ -151,7 +154,7 @@ def combine_impacts(stages: Iterable[DryRunStage]) -> Impact | None:
     return Impact(
         grade=max((impact.grade for impact in impacts), key=list(SafetyGrade).index),
         summary="; ".join(dict.fromkeys(impact.summary for impact in worst)),
-        before=impacts[0].before,
+        before=plans[0].impact.before,
         after=_merge_redundancy(app.after, members.after),
         after_next_loss=_merge_redundancy(app.after_next_loss, members.after_next_loss),
         considerations=tuple(dict.fromkeys(message for impact in worst for message in impact.considerations)),

@@ -6,14 +6,15 @@ from pathlib import Path
 import pytest
 
 from console.change.runbook import Runbook, RunbookError
-from console.change.runbook.dry_run import count_elections, predict_machines
+from console.change.runbook.dry_run import combine_impacts, count_elections, predict_machines
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import BY_MACHINE_DIR, adapt_to_machines, load_runbook
+from console.change.runbook.operator import StageTask
 from console.cluster.snapshot import Severity
 from console.presentation.card import list_causes
 from plugins.memory import world
 from tests.change.actions.balancers.pair import make_plan, run_action
-from tests.change.runbook.operator import followed, told
+from tests.change.runbook.operator import Says, followed, told
 from tests.change.runbook.shared_machines import (
     NODES_BY_MACHINE,
     Rebooter,
@@ -41,6 +42,7 @@ async def test_three_machines_get_three_reboots(tmp_path: Path) -> None:
     async with open_site(tmp_path) as session:
         stages = await session.read_and_dry_run(BY_MACHINE, BY_MACHINE.resolve_values({}))
         assert [stage.message for stage in stages if stage.status == "refused"] == []
+        assert "requests in flight break" in combine_impacts(stages).summary
         term = world(CLUSTER).term
         operator = Rebooter()
         run, events = await followed(await start_patch(session, operator))
@@ -49,6 +51,23 @@ async def test_three_machines_get_three_reboots(tmp_path: Path) -> None:
     assert world(CLUSTER).term - term == count_elections(stages) == 1
     assert (list_leftovers(), operator.warnings, told(events, "changed")) == (set(), [], [])
     assert [notice for notice in operator.notices if not notice.startswith("keeping ")] == []
+
+
+async def test_the_address_returns_after_the_election_that_a_high_priority_causes(tmp_path: Path) -> None:
+    primary_by_stage = {}
+
+    def record_primary(task: StageTask) -> bool:
+        primary_by_stage[task.stage.name] = world(CLUSTER).primary
+        return True
+
+    world(CLUSTER).takeover_delay_s = 20
+    async with open_site(tmp_path) as session:
+        await run_action(session, "set-priority", "db1", priority=2)
+        stages = await session.read_and_dry_run(BY_MACHINE, BY_MACHINE.resolve_values({"only": "pw1"}))
+        assert (count_elections(stages), stages[-1].status) == (2, "ok")
+        await followed(await start_patch(session, Says(record_primary), only="pw1"))
+    assert (primary_by_stage["start the member"], primary_by_stage["start the load balancer"]) == ("db2", "db1")
+    assert list_leftovers() == set()
 
 
 @pytest.mark.parametrize(

@@ -77,6 +77,11 @@ def make_address_release_steps(
     return (wait, step) if moves else (step,)
 
 
+def gives_up_address(plan: Plan) -> bool:
+    """Whether it moves an address that clients use: only such a plan waits for a quiet moment."""
+    return any(isinstance(step.proof, BalancerIdle) for step in plan.steps)
+
+
 def plan_pool_restore(snapshot: Snapshot, name: str) -> RestorePools:
     """From the load balancer that has its clients meanwhile, or any other in service; never one that ignores a hold."""
     up = [b.name for b in snapshot.balancers if b.health is Health.UP and b.name != name]
