@@ -36,6 +36,8 @@ async def test_the_screens_are_as_approved(
 
     skip_unused_work(monkeypatch)
     stopped_clock(monkeypatch)
+    # The samples, the states seen on the way, and the order of the history depend on the speed of the machine.
+    monkeypatch.setattr("console.monitor.ChangeTracker.detect_changes", lambda *_: ())
     monkeypatch.setattr(SnapshotFeed, "chart_samples", property(lambda feed: (feed.session.take_sample(),)))
     monkeypatch.setattr(Table, "_highlight_changes", lambda *_: None)
     app = make_console(CLUSTER, lambda _: open_site(tmp_path), tmp_path)
@@ -54,6 +56,7 @@ async def test_the_screens_are_as_approved(
         await wait_for_question(driver, "patch")
         await compare("reboot")
         power_on("pw1")
+        await app.feed.session.refresh(*NODES_BY_MACHINE["pw1"])
         await driver.press("shift+tab", "enter")
         await confirm(driver, "start the load balancer")
         await confirm(driver, "start the server")

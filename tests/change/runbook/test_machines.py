@@ -58,9 +58,10 @@ async def test_the_address_returns_after_the_election_that_a_high_priority_cause
 
     def record_primary(task: StageTask) -> bool:
         primary_by_stage[task.stage.name] = world(CLUSTER).primary
+        if task.stage.name == "start the member":  # in memory, only a new configuration causes a takeover
+            asyncio.get_running_loop().call_later(20, world(CLUSTER)._elect, "db1")
         return True
 
-    world(CLUSTER).takeover_delay_s = 20
     async with open_site(tmp_path) as session:
         await run_action(session, "set-priority", "db1", priority=2)
         stages = await session.read_and_dry_run(BY_MACHINE, BY_MACHINE.resolve_values({"only": "pw1"}))
