@@ -8,7 +8,7 @@ Example: mongod starts after a power cut, warns of its lock file, cannot write i
 Only the PID file is quoted. If it had been killed, nothing would be.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from datetime import datetime, timedelta
 
 from console.cluster.evidence.grouping import GroupKey
@@ -31,11 +31,11 @@ class ProcessEnd(Immutable, kw_only=True):
     restart_count: int = 0
 
 
-def select_last_errors(end: ProcessEnd, newest_entries: Mapping[GroupKey, LogEntry]) -> Iterable[GroupKey]:
+def select_last_errors(end: ProcessEnd, newest_entries: Mapping[GroupKey, LogEntry]) -> list[GroupKey]:
     """Of the errors of its node that are new."""
     entries = {key: entry for key, entry in newest_entries.items() if _may_explain(entry, end)}
     if not entries:
-        return ()
+        return []
     # Of entries with the same time, `max` takes the first.
     last = max(reversed(entries.values()), key=lambda entry: (-PROBLEM_LEVELS.index(entry.level), entry.at))
     return [key for key, entry in entries.items() if entry is last or _is_same_failure(entry, last)]

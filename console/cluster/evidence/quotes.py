@@ -120,7 +120,11 @@ class QuoteChooser:
         keys: set[GroupKey] = set()
         for end in self._fault.ends:
             tallies = self._reports[end.node].tallies
-            keys.update(select_last_errors(end, {key: t.newest for key, t in tallies.items() if key in errors}))
+            entries = {key: tally.newest for key, tally in tallies.items() if key in errors}
+            new_entries = {
+                key: entry for key, entry in entries.items() if entry.level != "warning" or not errors[key].rank.is_old
+            }
+            keys.update(select_last_errors(end, new_entries) or select_last_errors(end, entries))
         return keys
 
     def _group_tallies(self) -> dict[GroupKey, dict[str, ErrorTally]]:
@@ -198,8 +202,9 @@ class QuoteChooser:
         fault = self._fault
         other_node = self._find_node(entry.peer)
         for end in fault.ends:
-            is_consequence = other_node == end.node != node
-            if is_consequence or (node == end.node and occurrences[-1][0] <= end.at):
+            if node == end.node:
+                _, occurrences = novelty.split_at(occurrences, end.at)
+            if not occurrences or other_node == end.node != node:
                 return False
         if entry.is_routine and node in self._scope.peers:
             return False  # it only misses the affected node, as the finding does

@@ -37,6 +37,8 @@ BACKGROUND_THREADS = (
     "QueryAnalysis",
 )
 """They report errors after every start, stop and election."""
+CANCELLATION_ERRORS = ("AuthenticationAbandoned", "ClientDisconnect")
+"""The client no longer wants the answer. PHP's driver abandons a login each time that it looks for the Primary."""
 FATAL_OUTPUT_IDS = ("6384300", "4757800", "31430", "31431")
 """The records that wrap what a process prints while it ends, and while it collects its backtrace."""
 WIREDTIGER_PANIC = -31804
@@ -74,6 +76,8 @@ def _parse(record: Record) -> Iterator[LogEntry]:
         message = _describe_event(title, attributes, error)
         is_problem = "signal" not in attributes and _is_failure(head, title, error)
     level = LEVEL_BY_SEVERITY.get(head["severity"], "debug")
+    if level == "info" and title.startswith("ERROR: "):  # older titles have their real level in the text
+        level = "error"
     heading = f"{head['time']} {head['severity']} {head['component']} [{head['thread']}] {title}"
     frames = [f"  at {found[1]}" for found in map(FUNCTION_PATTERN.search, record.lines[1:]) if found]
     yield record.make_entry(
@@ -108,6 +112,8 @@ def _is_failure(head: Mapping[str, str], title: str, error: str) -> bool:
     Background jobs fail until there is a Primary, and replication explains each choice with words such as `cannot`.
     They therefore need a stronger sign.
     """
+    if error.startswith(CANCELLATION_ERRORS):
+        return False
     if head["thread"].startswith(BACKGROUND_THREADS):
         return bool(find_system_error(error))
     return bool(error) or (head["component"] not in MEMBERSHIP_COMPONENTS and guess_level(title) != "info")

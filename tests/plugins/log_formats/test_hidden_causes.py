@@ -52,3 +52,16 @@ def test_the_placeholders_of_mongod_are_filled_with_masked_values() -> None:
     }
     [entry] = read(json.dumps(record))
     assert entry.message == "Cannot write pid file to /run/mongodb/pid: No such file or directory ?"
+
+
+@pytest.mark.parametrize(
+    ("title", "error", "level"),
+    [
+        ("Failed to authenticate", "AuthenticationFailed: SCRAM authentication failed", "warning"),
+        ("Failed to authenticate", "AuthenticationAbandoned: Overridden by new authentication session", "info"),
+        ("ERROR: Cannot write pid file", "No such file or directory", "error"),
+    ],
+)
+def test_the_real_level_of_what_mongod_calls_information(title: str, error: str, level: str) -> None:
+    record = {"t": {"$date": "2026-12-28T16:00:00.000+00:00"}, "s": "I", "c": "ACCESS", "msg": title}
+    assert [entry.level for entry in read(json.dumps(record | {"attr": {"error": error}}))] == [level]
