@@ -72,8 +72,7 @@ class RateTracker:
             detector = meters.scattered_errors[backend.name]
             if meter in counted[False]:
                 detector.add(meter.latest, has_symptom=meter.symptom is Symptom.ERRORS and not is_recovering(meter))
-            if detector.period_s or meter.scattered_for_s:
-                judge_scattered_errors(detector, meter, by_backend.get(backend.name, ()))
+            judge_scattered_errors(detector, meter, by_backend.get(backend.name, ()))
         if counted[True] or counted[False]:
             slow = [meter for meter in meters.servers.values() if with_servers and meter.symptom is Symptom.WAITING]
             self._record_client_outcomes(view.balancer, counted[True], counted[False], slow, at_s)

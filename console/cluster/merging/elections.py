@@ -10,6 +10,8 @@ from console.cluster.views import MemberView
 from console.values.duration import format_short_duration
 
 ELECTION_WINDOW_S = 60.0
+MAX_REPORT_AGE_S = 8.0
+"""A Primary that has not reported for longer may have been lost: the others replace it after 10 s."""
 
 
 class ElectionCounter:
@@ -37,6 +39,7 @@ class PrimaryGapTimer:
     def __init__(self) -> None:
         self._primaries: frozenset[str] = frozenset()
         """The addresses that accept writes."""
+        self._primary_reported_s = 0.0
         self._ended_s: float | None = None
         self._last_gap: tuple[int | None, float] | None = None
         """(term, seconds without a Primary before it)."""
@@ -60,7 +63,10 @@ class PrimaryGapTimer:
         elif not before and self._primaries and self._ended_s is not None:
             self._last_gap = (view.itself.term, max(0.0, at_s - self._ended_s))
         elif before and self._primaries - before:
-            self._last_gap = (view.itself.term, 0.0)  # it reported before the old one stepped down
+            is_overlap = at_s - self._primary_reported_s <= MAX_REPORT_AGE_S  # the old one is about to step down
+            self._last_gap = (view.itself.term, 0.0) if is_overlap else None
+        if view.itself.writable:
+            self._primary_reported_s = at_s
 
     def add_times(self, replica_set: ReplicaSet, now_s: float) -> ReplicaSet:
         primary = replica_set.primary

@@ -85,6 +85,7 @@ MAX_SNAPSHOT_AGE_S = 1.0
 """A sample of the load may be this old: a snapshot of a large cluster takes long."""
 MAX_FINDINGS_AGE_S = 0.25
 """Without a new observation, findings are reused for this long: a few depend on the time, like an overdue hold."""
+MAX_READ_DURATION_S = 30.0
 MAX_APPROVAL_AGE = timedelta(days=1)
 """Older requests for approval are ignored."""
 
@@ -138,8 +139,8 @@ class ObservationStore:
             if self._is_standby_with_old_errors(view.balancer, at_s):
                 view = drop_faults_of_probes(view)
             self._request_failures.add_balancer_reading(view, at_s)
-            if old_view:
-                reloaded = _was_reloaded(old_view, view)
+            if before and old_view:
+                reloaded = _was_reloaded(old_view, view, at_s - before.at_s)
                 self._reloads[view.balancer] = self._reloads.get(view.balancer, 0) + reloaded
                 self._lost_states = update_states_lost_on_reload(self._lost_states, old_view, view, reloaded)
                 self._lost_states = drop_outdated_states(
@@ -388,7 +389,10 @@ def _merge_probe(observed: Observation[Probe], now_s: float, stale_after_s: floa
     return replace(probe, age_s=observed.get_age_s(now_s))
 
 
-def _was_reloaded(before: BalancerView, view: BalancerView) -> bool:
+def _was_reloaded(before: BalancerView, view: BalancerView, elapsed_s: float) -> bool:
+    """Its uptime must have started again: on a busy host, that of the same process can fall by a second."""
     if before.process_id is not None and view.process_id is not None and before.process_id != view.process_id:
         return True
-    return before.uptime_s is not None and view.uptime_s is not None and view.uptime_s < before.uptime_s
+    if before.uptime_s is None or view.uptime_s is None:
+        return False
+    return view.uptime_s < min(before.uptime_s, elapsed_s + MAX_READ_DURATION_S)

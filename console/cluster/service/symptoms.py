@@ -124,6 +124,8 @@ def judge_scattered_errors(
     detector: ScatteredErrorDetector, backend: TrafficMeter, servers: Sequence[tuple[PoolMember, TrafficMeter]]
 ) -> None:
     """Rule 7: correct the symptoms that the short window has given to a backend and its servers."""
+    if not (detector.is_fault or backend.scattered_for_s or any(meter.symptom for _, meter in servers)):
+        return
     period_s = detector.period_s
     outcomes = {meter: meter.sum_beyond_window(period_s) for _, meter in servers if period_s}
     total = add_up(list(outcomes.values()))

@@ -66,6 +66,11 @@ def test_an_overlap_of_old_and_new_primary_has_no_gap(heard: Heard) -> None:
     assert heard.gap_s(5.01, said("db1", 2)) == 0.0
 
 
+def test_the_gap_is_unknown_if_the_loss_of_the_old_primary_was_missed(heard: Heard) -> None:
+    heard.hear(12.0, said("db2", 2, leads=True))
+    assert heard.gap_s(12.5, said("db1", 1, health=Health.DOWN)) is None
+
+
 def test_each_change_of_the_primary_has_its_own_gap(heard: Heard) -> None:
     heard.hear(5.0, said("db1", 1))
     heard.hear(5.5, said("db2", 2, leads=True))

@@ -120,3 +120,7 @@ def test_a_snapshot_without_a_new_observation_has_exact_ages_and_current_finding
     assert second.app_servers[0].age_s == layout.stale_after_s - 0.05
     stale = store.make_snapshot(layout.stale_after_s + 0.05, AT)
     assert "server-down" in {finding.code for finding in first.findings} - {finding.code for finding in stale.findings}
+
+
+def test_an_uptime_that_falls_by_a_second_is_no_reload() -> None:
+    assert board((LOOK, 1.0), (replace(LOOK, uptime_s=99), 2.0)).make_snapshot(2.0, AT).balancers[0].reloads == 0
