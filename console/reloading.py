@@ -6,12 +6,19 @@ from contextlib import asynccontextmanager
 from typing import Protocol
 
 from console.cluster.findings.console_state import report_cluster_file_changed, report_cluster_file_invalid
+from console.cluster.identity.typed_names import can_take_role
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot import Finding
 from console.config.addresses import find_address_errors
 from console.config.clusterfile import ClusterFile, ClusterFileError
 from console.config.editing import NewNode, append_node
-from console.inspection.new_node import draft_node_table, find_configured_node, resolve_host
+from console.inspection.new_node import (
+    choose_node_name,
+    draft_node_table,
+    find_configured_node,
+    require_address,
+    resolve_host,
+)
 from console.instances.plugin_instances import PluginInstances
 from console.instances.sudo_password import HostQuestion, admit_listed_hosts, admit_new_host, offer_sudo_password
 from console.polling.polling import Poller
@@ -93,6 +100,10 @@ class FileReloader:
         await self.reload()
         async with self._lock:
             file = self._session.file
+            machine = host if can_take_role(file.layout, host, role) else ""
+            if machine:
+                address = await require_address(file, self._session.plugins.shells, role, machine)
+                host = f"{choose_node_name(machine, role, file.layout.names)}={address}"
             is_name = any(node.name == host for node in file.table.nodes)
             if name := host if is_name else find_configured_node(file, role, host):
                 if domain and not any((node.name, node.domain) == (name, domain) for node in file.table.nodes):
@@ -103,7 +114,7 @@ class FileReloader:
             is_outdated = await asyncio.to_thread(self._stored.has_changed)
             if is_outdated and self.findings:
                 raise ClusterFileError(self.findings[0].message)
-            node = draft_node_table(file, role, resolved, domain)
+            node = draft_node_table(file, role, resolved, domain, machine=machine)
             await admit_new_host(self._stored, node, ask)
             self.new_nodes[node.name] = node
             try:

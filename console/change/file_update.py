@@ -1,4 +1,4 @@
-"""The edit with which the cluster file follows the cluster: a removed node leaves it, or a unit gets its new name.
+"""The edit with which the cluster file follows the cluster: a node joins or leaves, or a unit gets its new name.
 
 1. An edit is shown and confirmed, and it is in the journal before the file is written.
 2. There is none for a node with an unfinished run, which needs it, or for one through which others are reached.
@@ -7,25 +7,29 @@
 import asyncio
 import difflib
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
+from typing import Self
 
 from console.change.journal import Journal, events
 from console.cluster.findings.unfinished_runs import RECOVERY_ADVICE, has_unfinished_run
+from console.cluster.identity.typed_names import can_take_role
 from console.cluster.removed_nodes import find_reason_to_keep
 from console.cluster.snapshot import Health, Node, Snapshot
 from console.cluster.text import clean, format_name_suggestion, join_names
+from console.config.balancer_edits import add_balancer
 from console.config.clusterfile import ClusterFile, ClusterFileError
-from console.config.editing import find_unwritable_reason, read_editable_text, replace_text
-from console.config.node_edits import parse_text, remove_node, rename_units
+from console.config.editing import append_node, find_unwritable_reason, read_editable_text, replace_text
+from console.config.node_edits import remove_node, rename_units, set_node_value
+from console.config.node_references import is_used_as_host, remove_references
+from console.inspection.new_node import choose_machine_name, choose_node_name, draft_node_table, require_address
+from console.ports.protocols import Shells
 from console.ports.secrets import hide_secrets
 from console.system.error import OperatorError
 from console.toml.textfile import decode_text
 from console.values.immutable import Immutable
 
 TABLE_START_PATTERN = re.compile(r"(?m)^(?=[ \t]*\[\[)")
-HOST_SETTINGS = ("ssh", "host", "tunnel")
-"""The settings that can name a node, to use its address."""
 
 
 class FileUpdate(Immutable, kw_only=True):
@@ -49,39 +53,108 @@ class FileUpdate(Immutable, kw_only=True):
         return [clean(hide_secrets(f"{line[0]} {line[1:]}"), limit=1000) for line in changed]
 
 
+class FileDraft:
+    """An edit in the making, of the file as it is on disk. Errors within its block become a ClusterFileError."""
+
+    def __init__(self, file: ClusterFile, node: str) -> None:
+        self._stored = file
+        self._node = node
+        self._removed_nodes: list[str] = []
+        try:
+            self._old_text = read_editable_text(file.path)
+        except (OSError, ValueError) as error:
+            raise self._explain(error) from None
+        self.text = self._old_text
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        if isinstance(error, ValueError) and not isinstance(error, OperatorError):
+            raise self._explain(error) from None
+
+    @property
+    def file(self) -> ClusterFile:
+        """With the changes so far."""
+        return self._decode()
+
+    def remove_nodes(self, snapshot: Snapshot, names: Iterable[str], successor_by_role: Mapping[str, str]) -> None:
+        """Raises OperatorError if one of them is still needed."""
+        nodes = list(filter(None, map(snapshot.find_node, names)))
+        for node in nodes:
+            if obstacle := _find_obstacle_to_removal(snapshot, node):
+                raise OperatorError(f"Cannot remove {node.name} from the cluster file: {obstacle}")
+            self.text = remove_node(remove_references(self.text, self.file, node.name, successor_by_role), node.name)
+            self._removed_nodes.append(node.name)
+        for node in nodes:
+            if node.name != node.address and is_used_as_host(self.text, node.name):
+                raise ValueError(f"another table reaches a host by the name {node.name}, and needs its address")
+
+    def finish(self, title: str, notes: Iterable[str]) -> FileUpdate:
+        self._decode()
+        return FileUpdate(
+            node=self._node,
+            title=title,
+            path=self._stored.path,
+            old_text=self._old_text,
+            new_text=self.text,
+            notes=tuple(notes),
+            removed_nodes=tuple(self._removed_nodes),
+        )
+
+    def _decode(self) -> ClusterFile:
+        text = decode_text(self.text.encode("utf-8", "surrogateescape"))
+        return ClusterFile.decode(text, self._stored.path, self._stored.plugins)
+
+    def _explain(self, error: Exception) -> ClusterFileError:
+        reason = getattr(error, "strerror", None) or error
+        return ClusterFileError(f"Cannot update {self._node} in {self._stored.path}: {reason}. Edit the file by hand")
+
+
 def draft_file_update(file: ClusterFile, snapshot: Snapshot, name: str) -> FileUpdate:
-    """The edit for this node, made from the file as it is on disk. Raises OperatorError."""
+    """The edit for this node. If it names a machine whose nodes have all left, they leave together.
+
+    Raises OperatorError.
+    """
     node = snapshot.find_node(name)
     if node is None:
         suggestion = format_name_suggestion(name, [other.name for other in snapshot.nodes])
         raise OperatorError(f"There is no node '{name}' in the cluster file; {suggestion}`status` lists all")
     reason_to_keep = find_reason_to_keep(snapshot, node)
-    if reason_to_keep and not node.renamed_units:
-        raise OperatorError(f"No unit of {name} has a new name, and the cluster file still needs it: {reason_to_keep}")
-    try:
-        old_text = read_editable_text(file.path)
-        stored = _decode(old_text, file)
+    with FileDraft(file, name) as draft:
+        if node.renamed_units and (reason_to_keep or node.is_spare or "balancer" in node.roles):
+            draft.text = _rename_units(draft.text, draft.file, node)
+            note = "If your sudo rules name the old unit, run `watchkeeper config roles` next."
+            return draft.finish(f"update the unit of {name} in {file.path}", [note])
+        if node.is_spare and _has_joined(snapshot, name):
+            draft.text = set_node_value(draft.text, name, "spare", None)
+            note = f"The console will then warn you if {name} drops out of the cluster."
+            return draft.finish(f"mark {name} as in use in {file.path}", [note])
         if reason_to_keep:
-            title = f"update the unit of {name} in {file.path}"
-            new_text = _rename_units(old_text, stored, node)
-            notes: tuple[str, ...] = ("If your sudo rules name the old unit, run `watchkeeper config roles` next.",)
-        else:
-            title = f"remove {name} from {file.path}"
-            new_text = _remove_node(old_text, snapshot, node)
-            notes = tuple(_list_removal_notes(snapshot, node))
-    except (OSError, ValueError) as error:
-        reason = getattr(error, "strerror", None) or error
-        raise ClusterFileError(f"Cannot update {name} in {file.path}: {reason}. Edit the file by hand") from None
-    _decode(new_text, file)
-    return FileUpdate(
-        node=name,
-        title=title,
-        path=file.path,
-        old_text=old_text,
-        new_text=new_text,
-        notes=notes,
-        removed_nodes=() if reason_to_keep else (name,),
-    )
+            problem = f"No unit of {name} has a new name, and the cluster file still needs it"
+            raise OperatorError(f"{problem}: {reason_to_keep}")
+        nodes = [other for other in snapshot.nodes if other is node or other.machine == name]
+        if any(find_reason_to_keep(snapshot, other) for other in nodes):
+            nodes = [node]
+        names = [each.name for each in nodes]
+        draft.remove_nodes(snapshot, names, {})
+        return draft.finish(f"remove {join_names(names)} from {file.path}", _list_removal_notes(snapshot, nodes))
+
+
+async def draft_new_balancer(file: ClusterFile, shells: Shells | None, host: str, domain: str) -> FileUpdate:
+    """The tables for one more load balancer, made from those of the last one. Raises OperatorError."""
+    if not file.layout.balancers:
+        raise OperatorError(f"{file.path} has no load balancer whose settings could be used. Run `watchkeeper init`")
+    machine = choose_machine_name(host)
+    is_further_role = can_take_role(file.layout, machine, "balancer")
+    name = choose_node_name(machine, "balancer", file.layout.names) if is_further_role else machine
+    address = await require_address(file, shells, "balancer", host)
+    with FileDraft(file, name) as draft:
+        node = draft_node_table(draft.file, "balancer", f"{name}={address}", domain, machine=machine)
+        draft.text = append_node(draft.text, node.toml_text)
+        draft.text = add_balancer(draft.text, draft.file, name, like=file.layout.balancers[-1].name)
+        note = f"The console will connect to {name}, and make each change of a server there too."
+        return draft.finish(f"add the load balancer {name} to {file.path}", [note])
 
 
 async def save_file_update(update: FileUpdate, snapshot: Snapshot, journal: Journal) -> None:
@@ -96,9 +169,9 @@ async def save_file_update(update: FileUpdate, snapshot: Snapshot, journal: Jour
 
 
 def _is_current(update: FileUpdate, snapshot: Snapshot) -> bool:
-    for node in filter(None, map(snapshot.find_node, update.removed_nodes)):
-        if find_reason_to_keep(snapshot, node) or has_unfinished_run(snapshot, node.name):
-            return False
+    nodes = filter(None, map(snapshot.find_node, update.removed_nodes))
+    if any(_find_obstacle_to_removal(snapshot, node) for node in nodes):
+        return False
     try:
         return read_editable_text(update.path) == update.old_text
     except (OSError, ValueError):
@@ -111,10 +184,6 @@ def _list_lines_of_changed_tables(text: str, other_text: str) -> list[str]:
     return "".join(table for table in TABLE_START_PATTERN.split(text) if table not in other_tables).splitlines()
 
 
-def _decode(text: str, file: ClusterFile) -> ClusterFile:
-    return ClusterFile.decode(decode_text(text.encode("utf-8", "surrogateescape")), file.path, file.plugins)
-
-
 def _rename_units(text: str, file: ClusterFile, node: Node) -> str:
     for table in file.table.nodes:
         if table.name == node.name:
@@ -122,29 +191,25 @@ def _rename_units(text: str, file: ClusterFile, node: Node) -> str:
     raise ValueError(f"it has no node {node.name}")
 
 
-def _remove_node(text: str, snapshot: Snapshot, node: Node) -> str:
+def _has_joined(snapshot: Snapshot, name: str) -> bool:
+    member = snapshot.find_member(name)
+    return bool(snapshot.find_app_server(name) or snapshot.find_balancer(name) or (member and member.configured))
+
+
+def _find_obstacle_to_removal(snapshot: Snapshot, node: Node) -> str:
     if has_unfinished_run(snapshot, node.name):
-        raise OperatorError(f"Cannot remove {node.name} from the cluster file: a run is unfinished; {RECOVERY_ADVICE}")
-    edited = remove_node(text, node.name)
-    if node.name != node.address and node.name in _list_host_names(parse_text(edited)):
-        raise ValueError(f"another table reaches a host by the name {node.name}, and needs its address")
-    return edited
+        return f"a run is unfinished; {RECOVERY_ADVICE}"
+    return find_reason_to_keep(snapshot, node)
 
 
-def _list_host_names(value: object, key: str = "") -> Iterator[str]:
-    if isinstance(value, dict):
-        for own_key, item in value.items():
-            yield from _list_host_names(item, own_key)
-    elif isinstance(value, list):
-        for item in value:
-            yield from _list_host_names(item, key)
-    elif isinstance(value, str) and key in HOST_SETTINGS:
-        yield from re.split(r"[\s,@:/]+", value)
-
-
-def _list_removal_notes(snapshot: Snapshot, node: Node) -> Iterator[str]:
-    yield f"The console will no longer watch {node.name}. Nothing is changed on its host."
-    if "member" in node.roles:
+def _list_removal_notes(snapshot: Snapshot, nodes: Sequence[Node]) -> Iterator[str]:
+    names = [node.name for node in nodes]
+    roles = {role for node in nodes for role in node.roles if not node.is_spare}
+    unread = [each.name for each in snapshot.balancers if each.health is not Health.UP and each.name not in names]
+    yield f"The console will no longer watch {join_names(names)}. Nothing is changed on its host."
+    if "member" in roles:
         yield "Make sure that its mongod does not start again: its data is out of date."
-    if "app" in node.roles and (unread := [b.name for b in snapshot.balancers if b.health is not Health.UP]):
+    if "balancer" in roles:
+        yield "Make sure that it gets no clients again: it will miss every drain."
+    if "app" in roles and unread:
         yield f"It may still be in a backend of {join_names(unread)}, which cannot be read."

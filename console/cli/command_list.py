@@ -11,7 +11,7 @@ COMMAND_MODULES_BY_TASK = {
         "fleet": "fleet",
     },
     "Look into the nodes": {"logs": "logs", "operations": "operations", "raw": "logs"},
-    "Change the cluster": {"plan": "change", "run": "change", "runbook": "runbook"},
+    "Change the cluster": {"plan": "change", "run": "change", "runbook": "runbook", "replace": "replace"},
     "Find out what happened": {"timeline": "timeline", "report": "report", "replay": "replay", "journal": "journal"},
     "Run it as a service": {"record": "record", "serve": "serve"},
     "About this installation": {

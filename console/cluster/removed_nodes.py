@@ -1,10 +1,13 @@
 """Which nodes of the cluster file are no longer a part of the cluster.
 
 1. A node is removed if it has left each of its roles: it is in no backend, and not in the replica set's configuration.
-   What cannot be read is not empty, and no load balancer is ever removed.
+   What cannot be read is not empty.
 2. A removed member counts only when it is off. While it runs, clients may use its old data, so it must stay watched.
+3. A load balancer has left when it is stopped and takes no virtual address, or its machine gives no sign of life.
+   Another one must be up.
 """
 
+from console.cluster.findings.machines import gives_no_sign_of_life
 from console.cluster.snapshot import Health, Node, Snapshot
 
 
@@ -12,29 +15,61 @@ def find_reason_to_keep(snapshot: Snapshot, node: Node) -> str:
     """Why the cluster file still needs this node, with the way on; empty if it does not."""
     if node.identity_problem:
         return node.identity_problem
-    if node.is_spare or not node.roles or "balancer" in node.roles:
-        return "it is a spare node, a load balancer, or has no role. Edit the file by hand"
-    if "app" in node.roles:
-        server = snapshot.find_app_server(node.name)
-        if server is None or not any(balancer.health is Health.UP for balancer in snapshot.balancers):
-            return "no load balancer can be read. Run `config test`"
-        if server.entries:
-            return f"it is in a backend. Run `remove-server {node.name}` first"
-    if "member" in node.roles:
-        member = snapshot.find_member(node.name)
-        if member is None or not snapshot.replica_set.is_known:
-            return "the replica set cannot be read. Run `config test`"
-        if member.configured:
-            return f"it is in the replica set. Run `remove-member {node.name}` first"
-        if not _is_off(member.health, node):
-            return f"its mongod may still run. Stop it first, on its host or with `stop {node.name}`"
+    if not node.roles:
+        return "it has no role. Edit the file by hand"
+    for role in node.roles:
+        if use := _describe_use(snapshot, node.name, role):
+            return use
+    if "member" in node.roles and not is_member_off(snapshot, node.name):
+        return f"its mongod may still run. Stop it first, on its host or with `stop {node.name}`"
     return ""
 
 
+def is_in_use(snapshot: Snapshot, name: str, role: str) -> bool:
+    """Also if that is unknown."""
+    return bool(_describe_use(snapshot, name, role))
+
+
+def is_member_off(snapshot: Snapshot, name: str) -> bool:
+    """A spare that has not joined counts as off."""
+    member = snapshot.find_member(name)
+    node = snapshot.find_node(name)
+    return member is None or node is None or _is_off(member.health, node)
+
+
 def is_removed_and_off(snapshot: Snapshot, node: Node) -> bool:
-    """A server that runs outside the backends is not meant: a reload of the load balancers may have dropped it."""
+    """Whether to advise its removal from the file.
+
+    Not for a spare, for a load balancer, which may only have failed, or for a server that runs outside the backends,
+    which a reload of the load balancers may have dropped.
+    """
+    if node.is_spare or "balancer" in node.roles:
+        return False
     server = snapshot.find_app_server(node.name)
     return not find_reason_to_keep(snapshot, node) and (server is None or _is_off(server.health, node))
+
+
+def _describe_use(snapshot: Snapshot, name: str, role: str) -> str:
+    if role == "member":
+        if not (snapshot.replica_set.is_known and snapshot.replica_set.members):
+            return "the replica set cannot be read. Run `config test`"
+        member = snapshot.find_member(name)
+        return f"it is in the replica set. Run `remove-member {name}` first" if member and member.configured else ""
+    if not any(balancer.health is Health.UP for balancer in snapshot.balancers):
+        return "no load balancer can be read. Run `config test`"
+    if role == "balancer":
+        return "" if _has_balancer_left(snapshot, name) else f"it may still get clients. Run `stop {name}` first"
+    server = snapshot.find_app_server(name)
+    if server and not all(_has_balancer_left(snapshot, entry.balancer) for entry in server.entries):
+        return f"it is in a backend. Run `remove-server {name}` first"
+    return ""
+
+
+def _has_balancer_left(snapshot: Snapshot, name: str) -> bool:
+    balancer = snapshot.find_balancer(name)
+    if balancer is None or gives_no_sign_of_life(snapshot, name):
+        return True
+    return balancer.health is Health.DOWN and (balancer.failover is None or balancer.failover.is_stopped_and_disabled)
 
 
 def _is_off(health: Health, node: Node) -> bool:

@@ -40,11 +40,11 @@ class NewNode(Immutable, kw_only=True):
         return [f"{self.name}={self.address}", *([f"--domain={self.domain}"] if self.domain else [])]
 
 
-def format_node_table(settings: Mapping[str, Any]) -> str:
+def format_table(array: str, settings: Mapping[str, Any]) -> str:
     table = load_tomlkit().table()
     for key, value in settings.items():
         table[key] = make_inline_table(value) if isinstance(value, dict) else value
-    return f"[[nodes]]\n{table.as_string()}"
+    return f"[[{array}]]\n{table.as_string()}"
 
 
 def make_inline_table(values: Mapping[str, Any]) -> Any:

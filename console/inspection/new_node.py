@@ -1,7 +1,7 @@
 """The `[[nodes]]` table for a host that is not in the cluster file yet."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Collection
 from contextlib import suppress
 from typing import Any
 
@@ -10,7 +10,7 @@ from console.cluster.identity.nodes import NodeIndex
 from console.cluster.text import clean
 from console.config.addresses import MAX_PORT
 from console.config.clusterfile import ClusterFile, ClusterFileError
-from console.config.editing import NewNode, find_unwritable_reason, format_node_table
+from console.config.editing import NewNode, find_unwritable_reason, format_table
 from console.config.tables import NodeSettings, NodeTable
 from console.inspection.dns import resolve_here, resolve_on_host
 from console.ports.capabilities import supports
@@ -18,6 +18,7 @@ from console.ports.protocols import ShellError, Shells, TrustsHosts
 
 HOST_SYNTAX = "[NAME=]HOST[:PORT]"
 NAME_PATTERN = re.compile(r"\w[\w.-]{0,252}", re.ASCII)
+SUFFIX_BY_ROLE = {"balancer": "lb", "app": "app", "member": "db"}
 
 
 def parse_host(text: str) -> tuple[str, str, int | None]:
@@ -28,6 +29,17 @@ def parse_host(text: str) -> tuple[str, str, int | None]:
     if not is_host or (name and not NAME_PATTERN.fullmatch(name)) or not (port is None or 0 < port <= MAX_PORT):
         raise ClusterFileError(f"expected {HOST_SYNTAX}, such as db4 or db4=10.0.1.24:27017")
     return name, host, port
+
+
+def choose_machine_name(text: str) -> str:
+    """The given name, or else the short name of the host. Raises ClusterFileError."""
+    name, host, _ = parse_host(text)
+    return name or (host.replace(":", "_") if is_ip(host) else host.partition(".")[0])
+
+
+def choose_node_name(machine: str, role: str, taken: Collection[str]) -> str:
+    """As `init` does it: the first node of a machine has its name, and the others add their role."""
+    return f"{machine}-{SUFFIX_BY_ROLE[role]}" if machine in taken else machine
 
 
 def find_configured_node(file: ClusterFile, role: str, text: str) -> str:
@@ -72,6 +84,19 @@ async def resolve_host(file: ClusterFile, shells: Shells | None, role: str, text
     return ""
 
 
+async def require_address(file: ClusterFile, shells: Shells | None, role: str, text: str) -> str:
+    """`HOST[:PORT]` for a new node on this host, which may be a machine of the file. Raises ClusterFileError."""
+    listed = [node.address for node in file.layout.nodes if node.machine_name == text]
+    resolved = (await resolve_host(file, shells, role, text)).rpartition("=")[2]
+    if not listed and not resolved:
+        raise ClusterFileError(f"The name {text} does not resolve. Check it, or give NAME=ADDRESS")
+    if not listed:
+        return resolved
+    # The name of a node may mean another host in DNS.
+    ips = {await _resolve(file, shells, host) or host for host in (listed[0], resolved or listed[0])}
+    return resolved if resolved and len(ips) == 1 else listed[0]
+
+
 async def _resolve(file: ClusterFile, shells: Shells | None, host: str) -> str:
     return await _resolve_in_cluster(file, shells, host) or await resolve_here(host)
 
@@ -84,11 +109,18 @@ async def _resolve_in_cluster(file: ClusterFile, shells: Shells | None, host: st
     return ""
 
 
-def draft_node_table(file: ClusterFile, role: str, text: str, domain: str) -> NewNode:
-    """The table for a host, with the settings that all other nodes of its role have. Raises ClusterFileError."""
+def draft_node_table(file: ClusterFile, role: str, text: str, domain: str, *, machine: str = "") -> NewNode:
+    """The table for a host, with the settings that all other nodes of its role have. Raises ClusterFileError.
+
+    With `machine`, the node shares the shell of that machine's other nodes, whatever their addresses are.
+    """
     name, host, port = parse_host(text)
     nodes = file.table.nodes
-    neighbours = [node for node in nodes if normalize_host(node.address) == normalize_host(host)]
+    neighbours = [
+        node
+        for node in file.layout.nodes
+        if normalize_host(node.address) == normalize_host(host) or node.machine_name == machine
+    ]
     name = name or join_address(host.replace(":", "_"), port if neighbours else None).replace(":", "-")
     if any(node.name == name for node in nodes):
         raise ClusterFileError(f"{name} is already the name of a node: give another one, as in NAME={host}")
@@ -97,30 +129,36 @@ def draft_node_table(file: ClusterFile, role: str, text: str, domain: str) -> Ne
     if clean(domain) != domain:
         raise ClusterFileError("failure domain: expected a short name, such as rack-a")
     defaults = getattr(file.table.roles, role) or NodeSettings()
-    settings = _find_shared_settings([node for node in nodes if role in node.roles], name)
-    if neighbours:  # the service of its role is that of another node there
-        settings = {"port": settings.get("port"), "service": {}, "size": {}, "data_path": "", "log_path": ""}
+    settings = _find_shared_settings(file, role, name)
+    if any(role in node.roles for node in neighbours):  # the service of its role is that of another node there
+        settings = {"port": settings.get("port"), "service": {}, "size": {}}
+        settings |= dict.fromkeys(("data_path", "log_path", "config_path"), "")
+    if neighbours:
         settings["ssh"] = file.shell_hosts_by_node.get(neighbours[0].name, "") if file.table.shell else None
+    if role == "balancer":
+        settings["failover"] = {}  # not allowed before it has a [[balancers]] table
     settings["port"] = port or settings.get("port")
     table: dict[str, Any] = {"name": name, "address": host, "roles": [role]}
     table |= {"domain": domain} if domain else {}
     for key, value in settings.items():
-        if value is not None and (key == "ssh" or (value or None) != (getattr(defaults, key) or None)):
+        if value is not None and (key in ("ssh", "health") or (value or None) != (getattr(defaults, key) or None)):
             table[key] = value
     return NewNode(
         name=name,
         address=join_address(host, port),
         domain=domain,
-        toml_text=format_node_table(table),
+        toml_text=format_table("nodes", table),
         cluster_file_path=str(file.path),
         unwritable_file_reason=find_unwritable_reason(file.path),
     )
 
 
-def _find_shared_settings(peers: Sequence[NodeTable], name: str) -> dict[str, Any]:
+def _find_shared_settings(file: ClusterFile, role: str, name: str) -> dict[str, Any]:
     """The settings of a single peer are not copied: they may name its own virtual machine."""
-    values = {key: [getattr(peer, key) for peer in peers] for key in NodeSettings.__struct_fields__}
-    values["ssh"] = [_adapt_shell_name(peer, name) for peer in peers]
+    peers = [node for node in file.table.nodes if role in node.roles]
+    machines = {node.name: node.machine_name for node in file.layout.nodes}
+    values = {key: [getattr(peer, key) for peer in peers] for key in (*NodeSettings.__struct_fields__, "health")}
+    values["ssh"] = [_adapt_shell_name(peer, machines.get(peer.name, peer.name), name) for peer in peers]
     return {
         key: found[0]
         for key, found in values.items()
@@ -128,8 +166,8 @@ def _find_shared_settings(peers: Sequence[NodeTable], name: str) -> dict[str, An
     }
 
 
-def _adapt_shell_name(peer: NodeTable, name: str) -> str | None:
+def _adapt_shell_name(peer: NodeTable, machine: str, name: str) -> str | None:
     """`ops@db4` for `ops@db1`; None for an `ssh` that does not follow from the name."""
     if not peer.ssh:
         return peer.ssh
-    return peer.ssh.replace(peer.name, name) if peer.name in peer.ssh else None
+    return peer.ssh.replace(machine, name) if machine in peer.ssh else None

@@ -14,7 +14,8 @@ from console.change.planning.registry import ACTIONS
 from console.change.runbook import Runbook
 from console.change.runbook.error import RunbookError
 from console.cluster.incidents.incident import Incident
-from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot import Health, Snapshot
+from console.cluster.snapshot.machines import list_machines
 from console.config.locations import find_runbooks
 from console.values.times import format_time
 
@@ -43,6 +44,7 @@ SYNONYMS = {
     "end-operation": "kill cancel killop",
     "rolling-patch": "reboot maintenance kernel os",
     "rolling-update": "deploy release",
+    "replace": "host hardware lost swap",
     "add-capacity": "scale out",
 }
 """By the name of a view, a command, an action or a bundled runbook."""
@@ -125,6 +127,9 @@ def list_action_entries(snapshot: Snapshot, selected: tuple[str, str] | None) ->
     for name in list_successors(snapshot):
         description = f"Make {name} Primary: step down in its favour"
         yield Entry(f"{PROMOTE_ACTION_NAME} {name}", description, "action", verb=PROMOTE_ACTION_NAME)
+    for machine in sorted(list_machines(snapshot.nodes), key=lambda machine: machine.main_node.health is Health.UP):
+        if not machine.is_spare:
+            yield Entry(f"replace {machine.name}", "Replace this machine, alive or dead", "guide", verb="replace")
 
 
 def list_incident_entries(incidents: Iterable[Incident], now: datetime) -> Iterator[Entry]:

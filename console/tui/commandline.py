@@ -35,8 +35,8 @@ RECOVERY_COMMANDS = ("journal resume", "journal undo", "journal close")
 REPLAY_VERBS = ("replay", "save", "export", "live")
 """They check their own arguments."""
 NODE_VERBS = ("show", "logs", "raw", "operations")
-OPENING_VERBS = (*NODE_VERBS, "runbook", "report")
-"""They open a node, a runbook or an incident. They cannot be abbreviated, as `:run` is a command of its own."""
+OPENING_VERBS = (*NODE_VERBS, "runbook", "report", "replace")
+"""They open a screen about what follows them. They cannot be abbreviated, as `:run` is a command of its own."""
 
 
 class InvalidCommandError(OperatorError):

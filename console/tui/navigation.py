@@ -13,6 +13,7 @@ from console.change.actions.nodes.service import is_down
 from console.change.engine.run import Run
 from console.change.model.action import ParameterValue
 from console.change.planning.registry import find_action
+from console.change.replacement.machines import Replacement, define_replacement, require_machine
 from console.change.runbook import Runbook
 from console.change.runbook.batch import make_batch_runbook
 from console.change.runbook.library import load_runbook
@@ -53,6 +54,7 @@ from console.tui.screens.node.screen import DetailScreen
 from console.tui.screens.operations import OperationsScreen
 from console.tui.screens.plan.run import RunScreen
 from console.tui.screens.plan.screen import PlanScreen
+from console.tui.screens.replacement import NewMachineDialog, ReplacementScreen
 from console.tui.screens.runbooks.library import RunbooksScreen
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 from console.tui.screens.runbooks.run import RunbookRunScreen
@@ -258,6 +260,8 @@ class Navigator(ReplayNavigator):
             session = self._app.feed.session
             with show_errors(self._app):
                 self._app.push_screen(FileUpdateDialog(session, session.draft_file_update(step.node_to_update)))
+        elif step.machine_to_replace:
+            self._open_replacement(step.machine_to_replace)
         elif step.runbook:
             self.open_runbook(load_runbook(step.runbook, self._app.config_dir))
         elif row:
@@ -283,6 +287,25 @@ class Navigator(ReplayNavigator):
             self._app.show_notice(f"Cannot save the theme: {error.strerror} ({self._app.config_dir})", "error")
         else:
             self._app.show_notice(f"Theme {name} saved for {self._app.cluster} in {path}")
+
+    def _open_replacement(self, arguments: str) -> None:
+        """Show the steps for `OLD NEW`; without the new host, ask for it first. Raises OperatorError."""
+        feed = self._app.feed
+        layout = feed.session.file.layout
+
+        def show_steps(replacement: Replacement | None) -> None:
+            if replacement:
+                self._app.push_screen(ReplacementScreen(feed, replacement))
+
+        hosts, options = parse_arguments(arguments)
+        domain = str(options.pop("domain", ""))
+        if options or len(hosts) not in (1, 2):
+            raise OperatorError("Type: replace OLD NEW, and optionally --domain NAME")
+        machine = require_machine(layout, hosts[0])[0].machine_name
+        if len(hosts) == 1:
+            self._app.push_screen(NewMachineDialog(feed.session, machine, domain), show_steps)
+        else:
+            show_steps(define_replacement(layout, feed.session.snapshot, machine, hosts[1], domain))
 
     def open_runbook(self, runbook: Runbook, resumed_run: RunbookProgress | None = None) -> None:
         """Show the preview of a runbook, to start it or to resume one of its runs."""
@@ -393,6 +416,8 @@ class Navigator(ReplayNavigator):
             app.theme = app.theme_library.find(target).name
         elif verb == "runbook":
             self.open_runbook(load_runbook(target, app.config_dir))
+        elif verb == "replace":
+            self._open_replacement(target)
         elif verb == "report":
             await self.open_report(target)
         elif verb not in NODE_VERBS:

@@ -21,6 +21,7 @@ from .config import read_config
 from .configuration_check import list_process_files, verify_configuration
 from .discovery import ConfigReader
 from .grant import add_script_step
+from .new_host import compare_hosts
 from .proxies import ProxyConfig
 from .raw import fetch_documents
 from .runtime import CommandNotSentError, NoAnswerError, RuntimeApi
@@ -75,6 +76,7 @@ class HAProxy(ServerCommands):
         access = StateFileAccess(context.name, shell, settings.deadline_s, sudo=settings.sudo) if shell else None
         super().__init__(context.name, runtime, StateFiles(access, settings.config))
         self._settings = settings
+        self._units = next((node.service_units for node in context.lines if node.name == context.name), ())
         self.shell_name = self._runtime.shell_name
         self._level: tuple[int, bool] | None = None
         self._config: Mapping[str, ProxyConfig] = {}
@@ -180,6 +182,10 @@ class HAProxy(ServerCommands):
         except api.Refused:
             pid = None
         return await verify_configuration(self._host_shell, self._settings, pid)
+
+    async def compare_new_balancer(self, new: api.NewBalancer) -> api.Preparation:
+        paths = await self._list_loaded_files() or [self._settings.config]
+        return await compare_hosts(self._name, new, self._settings, paths, self._units)
 
     async def read_program_name(self) -> str:
         """A `checker` that the site has chosen is run in addition to the test of the service."""

@@ -21,7 +21,7 @@ async def read_config(path: str, runtime: RuntimeApi, deadline_s: float) -> Mapp
         async with asyncio.timeout(deadline_s):
             if runtime.shell:
                 return parse_config(
-                    await _read_remote(path, CommandRunner(runtime.shell, deadline_s), runtime.closed_files)
+                    await read_remote_file(path, CommandRunner(runtime.shell, deadline_s), runtime.closed_files)
                 )
             return parse_config(await asyncio.to_thread(_read, Path(path))) if runtime.is_local_file else {}
     except TimeoutError:
@@ -79,7 +79,7 @@ def _find_state_file(name: str, backend: ProxyConfig, global_paths: Mapping[str,
     return join(global_paths["server-state-base"], file) if file else ""
 
 
-async def _read_remote(path: str, commands: CommandRunner, closed_files: ClosedFiles | None) -> str:
+async def read_remote_file(path: str, commands: CommandRunner, closed_files: ClosedFiles | None) -> str:
     with override_output_limit(CONFIG_LIMIT_BYTES):
         result = await commands.run(["cat", "--", path])
         if closed_files and "Permission denied" in result.stderr:

@@ -99,6 +99,11 @@ class Keepalived:
     def command(self, verb: api.Verb) -> str:
         return self._commands.format_command(self._change_argvs[verb])
 
+    async def compare_new_balancer(self, new: api.NewBalancer) -> api.Preparation:
+        from .new_host import compare_hosts  # noqa: PLC0415 - to start faster
+
+        return await compare_hosts(self._commands.node, new, self._settings.unit, sudo=self._settings.sudo)
+
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         signal, read = await self._make_read_argvs()
         note = READ_SUDO_NOTE.format(path=self._settings.data_file)

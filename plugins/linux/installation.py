@@ -4,6 +4,7 @@ import hmac
 import posixpath
 import re
 import secrets
+import shlex
 from contextlib import suppress
 
 import msgspec
@@ -76,6 +77,11 @@ class LinuxInstallation:
     def list_paths(self) -> list[str]:
         directory = self._settings.directory
         return [directory, *(posixpath.join(directory, path) for _, path in self._files)]
+
+    def replace_host_command(self, old_host: str, new_host: str) -> str:
+        old = old_host.replace(".", r"\.")
+        script = shlex.quote(rf"/mongodb:/s%([/@,]){old}([^-.[:alnum:]]|$)%\1{new_host}\2%I")
+        return f"sed -i -E --follow-symlinks {shlex.join(self.connection_files)} -e \\\n  {script}"
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         """A sudo rule for each file that the user may not read."""

@@ -8,7 +8,7 @@ from console.api import Context, MemberConfig, MemberView, RawDocument, Refused,
 
 from .lease import MemoryLease
 from .maintenance import MemoryMaintenance
-from .members import MEMBERS, SPARE_MEMBERS, to_member_address, to_member_name
+from .members import MEMBERS, to_member_address, to_member_name
 from .views import make_member_view, make_spare_view
 from .world import MemoryPort
 
@@ -44,7 +44,7 @@ class MemoryReplicaSet(MemoryMaintenance):
 
     @property
     def spares(self) -> tuple[str, ...]:
-        return SPARE_MEMBERS
+        return tuple(self.world.spares)
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
         return self.to_raw_documents(make_member_view(self.world, to_member_name(node)))

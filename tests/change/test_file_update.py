@@ -47,7 +47,7 @@ async def run_action(session: Session, action: str, target: str) -> None:
     [
         (calm(), "app2", "Run `remove-server app2` first"),
         (calm(), "db3", "Run `remove-member db3` first"),
-        (calm(), "lb1", "by hand"),
+        (calm(), "lb1", "Run `stop lb1` first"),
         (calm(), "app22", "no node 'app22'"),
         (begun(), "app2", "no load balancer can be read"),
         (replace(MEMBER_DOWN, replica_set=ReplicaSet()), "db3", "replica set cannot be read"),

@@ -39,7 +39,7 @@ OTHER_SIZES = {
     "topology": ("60x20", "80x24", "100x30", PICTURE_SIZE),
     "too-small": ("20x5",),
 }
-SIZES_BY_SCREEN = {"replay": SIZES[1:], "flow": SIZES[1:]}
+SIZES_BY_SCREEN = {"replay": SIZES[1:], "flow": SIZES[1:], "replace": SIZES[1:]}
 SCREEN_NAME = re.compile(r"^(too-small|runbook-list|runbook-reading|\w+)-?")
 """The name of a case is that of its screen, then that of its state."""
 

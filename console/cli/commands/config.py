@@ -13,7 +13,7 @@ import console
 from console.change.journal import JOURNAL_FILE
 from console.change.model.action import Action
 from console.change.planning.registry import ACTIONS
-from console.cli.commands.config_update import update
+from console.cli.commands.config_update import add_balancer, update
 from console.cli.commands.roles import roles
 from console.cli.commands.status import read_snapshot
 from console.cli.common.blocking import run_blocking
@@ -81,6 +81,7 @@ def config() -> None:
 
 config.add_command(roles)
 config.add_command(update)
+config.add_command(add_balancer)
 
 
 @config.command()

@@ -1,7 +1,10 @@
-"""The command `config update`."""
+"""The commands `config update` and `config add-balancer`."""
+
+from collections.abc import Awaitable, Callable
 
 import click
 
+from console.change.file_update import FileUpdate, draft_new_balancer
 from console.cli.commands.change import ask_line, can_ask, open_session
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo
@@ -10,43 +13,73 @@ from console.cluster.text import clean
 from console.config.clusterfile import ClusterFile
 from console.config.node_names import complete_node_name
 from console.presentation.lines import capitalize
+from console.session import Session
 from console.system.error import OperatorError
+
+YES_OPTION = click.option("--yes", is_flag=True, help="Change the cluster file without asking.")
 
 
 @click.command()
 @click.argument("node")
-@click.option("--yes", is_flag=True, help="Change the cluster file without asking.")
+@YES_OPTION
 @with_common_options
 def update(node: str, yes: bool) -> None:
     """Remove a node from the cluster file, or rename its unit.
 
-    Use it after remove-server or remove-member, or when an upgrade has replaced a unit. Prints the lines that change.
-    Exit code 3 if the file was not changed.
+    Use it after remove-server, remove-member or the stop of a load balancer, or when an upgrade has replaced a unit.
+    Prints the lines that change. Exit code 3 if the file was not changed.
     """
     file = get_settings().read_cluster_file()
-    if not run_blocking(_update(file, complete_node_name(file.layout, node), yes)):
-        raise click.exceptions.Exit(3)
+    name = complete_node_name(file.layout, node)
+
+    async def draft(session: Session) -> FileUpdate:
+        await session.refresh(name)
+        return session.draft_file_update(name)
+
+    raise click.exceptions.Exit(run_blocking(_edit(file, draft, yes)))
 
 
-async def _update(file: ClusterFile, node: str, is_confirmed: bool) -> bool:
-    """Return whether the file was changed."""
+@click.command("add-balancer")
+@click.argument("host", metavar="[NAME=]HOST")
+@click.option("--domain", default="", metavar="NAME", help="Its failure domain.")
+@YES_OPTION
+@with_common_options
+def add_balancer(host: str, domain: str, yes: bool) -> None:
+    """Add a load balancer to the cluster file.
+
+    It gets the settings of the others. Prints the new lines. Exit code 3 if the file was not changed.
+    """
+
+    async def draft(session: Session) -> FileUpdate:
+        return await draft_new_balancer(session.file, session.plugins.shells, host, domain)
+
+    raise click.exceptions.Exit(run_blocking(_edit(get_settings().read_cluster_file(), draft, yes)))
+
+
+async def _edit(file: ClusterFile, draft: Callable[[Session], Awaitable[FileUpdate]], is_confirmed: bool) -> int:
+    """Return the exit code."""
     async with open_session(file, read_only=get_settings().read_only) as session:
-        await session.refresh(node)
         try:
-            edit = session.draft_file_update(node)
-            for line in edit.changed_lines:
-                echo(line)
-            for note in edit.notes:
-                echo(note, err=True)
-            question = f"{capitalize(edit.title)}? Type yes to confirm"
-            if not is_confirmed and not (can_ask() and await ask_line(question) == "yes"):
+            if not await confirm_and_save(session, await draft(session), is_confirmed=is_confirmed):
                 raise OperatorError(f"{file.path} was not changed; --yes makes this edit")
-            await session.save_file_update(edit)
         except OperatorError as error:
             echo(clean(str(error), limit=1000), err=True)
-            return False
-        echo(f"{file.path} was updated", err=True)
-        for copy in await session.sync_journal_copies():
-            if copy.missing_count or copy.has_diverged:
-                echo(clean(copy.summary, limit=1000), err=True)
-        return True
+            return 3
+        return 0
+
+
+async def confirm_and_save(session: Session, edit: FileUpdate, *, is_confirmed: bool = False) -> bool:
+    """Print an edit, and return whether it was confirmed and made. Raises OperatorError."""
+    for line in edit.changed_lines:
+        echo(line)
+    for note in edit.notes:
+        echo(note, err=True)
+    question = f"{capitalize(edit.title)}? Type yes to confirm"
+    if not is_confirmed and not (can_ask() and await ask_line(question) == "yes"):
+        return False
+    await session.save_file_update(edit)
+    echo(f"{edit.path} was updated", err=True)
+    for copy in await session.sync_journal_copies():
+        if copy.missing_count or copy.has_diverged:
+            echo(clean(copy.summary, limit=1000), err=True)
+    return True

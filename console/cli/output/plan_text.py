@@ -42,10 +42,15 @@ def print_plan(plan: Plan, *, details: bool = False, hint: str = "") -> None:
     print_line(make_text(f"{plan.title} on {plan.cluster}", "bold"))
     if details or not sys.stdout.isatty():
         _print_details(plan, is_for_people=sys.stdout.isatty())
-    elif has_symbols():
-        print_line(convert_lines([*present_short_plan(plan, tables.stdout.width, hint), ()]))
     else:
-        for line in filter(None, present_short_plan(plan, tables.stdout.width, hint)):
+        print_lines([*present_short_plan(plan, tables.stdout.width, hint), ()])
+
+
+def print_lines(lines: Iterable[Line]) -> None:
+    if has_symbols():
+        print_line(convert_lines(lines))
+    else:
+        for line in filter(None, lines):
             echo(_spell_out(line))
 
 

@@ -20,6 +20,7 @@ from console.cluster.findings.finding import (
     DiagnosisScope,
     FindingRank,
     Layer,
+    NextStep,
     affects_verdict,
     get_layer,
     make_warning,
@@ -40,7 +41,13 @@ from console.cluster.snapshot import (
     Snapshot,
     SuccessState,
 )
-from console.cluster.snapshot.machines import NOUN_BY_ROLE, MachineNodes, list_shared_machines
+from console.cluster.snapshot.machines import (
+    NOUN_BY_ROLE,
+    MachineNodes,
+    get_machine_name,
+    list_machines,
+    list_shared_machines,
+)
 from console.cluster.text import join_names
 from console.values.freshness import is_not_read_yet
 from console.values.reason import ReasonCode, classify
@@ -72,13 +79,19 @@ def fold_into_silent_machines(findings: list[Finding], snapshot: Snapshot) -> li
     return findings
 
 
+def _suggest_check_or_replacement(finding: Finding, snapshot: Snapshot) -> NextStep:
+    machine = get_machine_name(snapshot.nodes, finding.subject)
+    return NextStep(label=f"check its power and network, or else replace {machine}", machine_to_replace=machine)
+
+
 @register_diagnosis(
     SILENT_MACHINE_CODE,
     critical=FindingRank.OUTAGE,
     warning=FindingRank.REDUNDANCY - 2,
     info=FindingRank.NOTICE + 10,
     layer=Layer.HOST,
-    step="check its power and network",
+    preferred_steps=(_suggest_check_or_replacement,),
+    advice="check its power and network. If it is lost for good, [replace it](../how-to/replace-a-machine.md)",
     scope=DiagnosisScope.ON_DEMAND,
     is_based_on_timeouts=True,
 )
@@ -92,15 +105,23 @@ def report_silent_machine(machine: MachineNodes, symptoms: Sequence[Finding]) ->
 
 def is_machine_silent(machine: MachineNodes, snapshot: Snapshot) -> bool:
     """The rules of this module; False if this console's own network or load may be the reason."""
+    return _is_lifeless(machine, snapshot) and not (is_console_offline(snapshot) or is_console_impaired(snapshot))
+
+
+def gives_no_sign_of_life(snapshot: Snapshot, node_name: str) -> bool:
+    """The rules of this module for the machine of any node, also one with a single role."""
+    machines = (machine for machine in list_machines(snapshot.nodes) if node_name in machine.node_names)
+    return any(_is_lifeless(machine, snapshot) for machine in machines) and not is_console_offline(snapshot)
+
+
+def _is_lifeless(machine: MachineNodes, snapshot: Snapshot) -> bool:
     parts = list(_list_read_parts(machine, snapshot))
     if any(map(_has_answered, parts)) or not any(map(_has_no_answer, parts)):
         return False
     # A server without a health check is never read.
     if any(is_not_read_yet(part) for part in parts if not isinstance(part, AppServer)):
         return False
-    if any(_is_reached_by_others(part, snapshot) for part in parts):
-        return False
-    return not (is_console_offline(snapshot) or is_console_impaired(snapshot))
+    return not any(_is_reached_by_others(part, snapshot) for part in parts)
 
 
 def _describe_node(node: Node) -> str:

@@ -16,6 +16,7 @@ from console.ports.protocols.inspection import *
 from console.ports.protocols.journal import *
 from console.ports.protocols.lease import *
 from console.ports.protocols.maintenance import *
+from console.ports.protocols.new_hosts import *
 from console.ports.protocols.node import *
 from console.ports.protocols.permissions import *
 from console.ports.protocols.replica_set import *

@@ -7,6 +7,7 @@ from contextlib import suppress
 from textual.app import ComposeResult
 from textual.containers import Horizontal
 from textual.content import Content
+from textual.screen import ScreenResultType
 from textual.widgets import Button, Input
 
 from console.change.model.action import Action
@@ -22,8 +23,8 @@ from console.tui.widgets.fields import TextField
 from console.tui.widgets.styled_text import Cell, draw_line, draw_paragraph
 
 
-class HostDialog(Dialog[str]):
-    """Asks for a host and its failure domain; returns the name of its node, or None."""
+class HostDialog(Dialog[ScreenResultType]):
+    """Asks for a host and its failure domain; returns None if it is cancelled."""
 
     def __init__(self, session: Session, question: str, label: str, values: dict[str, str]) -> None:
         super().__init__(Button(label, id="go", compact=True))
@@ -57,13 +58,13 @@ class HostDialog(Dialog[str]):
 
     async def _finish(self) -> None:
         try:
-            name = await self._submit()
+            result = await self._submit()
         except OperatorError as error:
             self._error = str(error)
             self.set_focus(self.query(Input).first())
         else:
             if self.is_active:
-                self.dismiss(name)
+                self.dismiss(result)
         self._is_working = False
         redraw_text_blocks(self, "script")
 
@@ -76,11 +77,11 @@ class HostDialog(Dialog[str]):
     def _draw_details(self, width: int) -> list[Content]: ...
 
     @abstractmethod
-    async def _submit(self) -> str:
-        """Return the name of the node. Raises OperatorError."""
+    async def _submit(self) -> ScreenResultType:
+        """Return the result of the dialog. Raises OperatorError."""
 
 
-class NewHostDialog(HostDialog):
+class NewHostDialog(HostDialog[str]):
     """Reads a host, so that the plan that adds it can be made; this changes nothing."""
 
     def __init__(self, session: Session, action: Action, host: str, domain: str) -> None:
@@ -111,7 +112,7 @@ class NewHostDialog(HostDialog):
         return bool(answer)
 
 
-class AdoptMemberDialog(HostDialog):
+class AdoptMemberDialog(HostDialog[str]):
     """Adds a member of the replica set to the cluster file."""
 
     def __init__(self, session: Session, address: str) -> None:

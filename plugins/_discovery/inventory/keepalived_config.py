@@ -39,6 +39,7 @@ class AddressReader:
     def __init__(self, shell: api.Shell, config_id: str) -> None:
         self.addresses: list[str] = []
         self.peers: list[str] = []
+        self.files: list[str] = []
         self.notes: list[str] = []
         """The lines that may have a virtual address which is not among `addresses`."""
         self._shell = shell
@@ -136,7 +137,8 @@ class AddressReader:
             raise api.Refused(f"this user cannot read {pattern}")
         if TRUNCATION_MARK in result.stdout:
             raise api.Refused(f"{pattern} is too large")
-        files = (part.partition("\n") for part in result.stdout.split("\n#")[1:])
+        files = [part.partition("\n") for part in result.stdout.split("\n#")[1:]]
+        self.files += [path for path, _, _ in files if path not in self.files]
         return [_Line(path, *numbered) for path, _, text in files for numbered in enumerate(text.split("\n"), 1)]
 
 

@@ -32,7 +32,7 @@ def test_a_machine_that_is_off_is_one_finding_that_names_its_roles() -> None:
     [cause] = (finding for finding in OFF.findings if not finding.cause)
     assert cause.message.endswith("does not answer. It runs app2 (server), db2 (member) and lb2 (load balancer).")
     assert (cause.severity, make_title(cause)) == (Severity.WARNING, "The machine pw2 does not answer")
-    assert suggest_next_step(cause, OFF).label == "check its power and network"
+    assert suggest_next_step(cause, OFF).label == "check its power and network, or else replace pw2"
     assert {"app2", "db2", "lb2"} <= {finding.subject for finding in OFF.findings if finding.cause}
 
 

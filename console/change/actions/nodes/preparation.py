@@ -1,18 +1,17 @@
 """One check for a new host that is not prepared: all that differs from its peers, and the lines that correct it."""
 
-import re
 import shlex
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
 from console.change.actions.members.candidate import check_version, list_setup_checks
 from console.change.actions.nodes.boot_check import check_start_at_boot
 from console.change.actions.nodes.installation_checks import check_items
+from console.change.actions.nodes.instructions import complete_instructions, describe_boot_fix
 from console.change.model.abridged import Abridged
 from console.change.model.plan import Check, Plan
 from console.cluster.fault_tolerance.installations import list_differences, list_servers_reporting_item
-from console.cluster.identity.shell_names import make_ssh_argv
 from console.cluster.snapshot import Health, Node, Snapshot, SpareMember
 from console.cluster.snapshot.installation import ComparedItemKind
 from console.cluster.snapshot.preparation import FileCopy, Instruction, Preparation
@@ -21,7 +20,6 @@ from console.cluster.text import pluralize
 from console.values.freshness import NOT_READ_YET_REASON
 from console.values.reason import ReasonCode, classify
 
-QUOTED_COMMAND_PATTERN = re.compile(r"\brun `([^`]+)`")
 PEERS_BY_ROLE = {"member": "members", "app": "servers"}
 
 
@@ -107,16 +105,15 @@ def _list_denials(snapshot: Snapshot, node: Node) -> Iterator[str]:
 
 def _make_check(snapshot: Snapshot, node: Node, role: str, found: Preparation, shell_names: Mapping[str, str]) -> Check:
     differences = list(found.differences)
-    instructions = [*_describe_copies(found.copies, node.name, shell_names), *found.instructions]
+    instructions = [*found.instructions, *describe_boot_fix(node)]
     if node.boot_problem:
         differences.append(f"it does not start at boot: {node.boot_problem}")
-        lines = tuple(QUOTED_COMMAND_PATTERN.findall(node.boot_fix))
-        instructions.append(Instruction("" if lines else f"On {node.name}, {node.boot_fix}.", lines, node.name))
     if found.restart_line:
         instructions.append(Instruction("", (found.restart_line,), node.name))
     if _lacks_permissions(snapshot, node, role):
         differences.append("your user lacks permissions")
         instructions.append(Instruction("Grant those that this command prints:", (_format_roles_command(node, role),)))
+    blocks = complete_instructions(snapshot, node.name, found.copies, instructions, shell_names)
     peers = f"the other {PEERS_BY_ROLE[role]}"
     return Check(
         name=f"preparation of {node.name}",
@@ -125,7 +122,7 @@ def _make_check(snapshot: Snapshot, node: Node, role: str, found: Preparation, s
         expected=Abridged(f"like {peers}"),
         fix="prepare the host as the plan shows, then try again",
         is_warning_only=not found.differences,
-        preparation=Preparation(differences=tuple(differences), instructions=_join_instructions(instructions)),
+        preparation=Preparation(differences=tuple(differences), instructions=blocks),
     )
 
 
@@ -133,34 +130,6 @@ def _report_unchecked_settings(node: Node, problem: str) -> Check:
     actual = f"not checked: {problem}"
     expected = Abridged("like those of its peers")
     return Check(name=f"settings of {node.name}", ok=False, actual=actual, expected=expected, is_warning_only=True)
-
-
-def _join_instructions(instructions: Iterable[Instruction]) -> tuple[Instruction, ...]:
-    """Lines without a text of their own continue those for the same host."""
-    joined: list[Instruction] = []
-    for each in instructions:
-        if not each.text and joined and joined[-1].lines and joined[-1].node == each.node:
-            joined[-1] = replace(joined[-1], lines=(*joined[-1].lines, *each.lines))
-        else:
-            joined.append(replace(each, text=each.text or f"Enter on {each.node}, as root:"))
-    return tuple(joined)
-
-
-def _describe_copies(copies: Sequence[FileCopy], target: str, shell_names: Mapping[str, str]) -> Iterator[Instruction]:
-    """tar keeps owner and mode, writes nothing to a terminal, and replaces nothing if the source fails."""
-    lines = []
-    for copy in copies:
-        read = ("sudo", "tar", "-chPf", "-", copy.path)
-        write = ("sudo", "tar", "-xPf", "-", "--backup=numbered", copy.path)
-        lines.append(f"{_format_ssh(shell_names.get(copy.source, copy.source), read)} |")
-        lines.append(f"  {_format_ssh(shell_names.get(target, target), write)}")
-    if lines:
-        yield Instruction("Enter on this machine, as a user with sudo on both hosts:", tuple(lines))
-
-
-def _format_ssh(shell_name: str, argv: Sequence[str]) -> str:
-    """The command is quoted twice, because two shells read it."""
-    return shlex.join([*make_ssh_argv(shell_name), shlex.join(argv)])
 
 
 def _format_roles_command(node: Node, role: str) -> str:

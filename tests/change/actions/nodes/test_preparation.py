@@ -65,7 +65,9 @@ async def test_one_check_has_all_differences_and_their_lines(session: Session) -
     assert check.result == "failed"
     for subject in ("version is 5.0.1", "bindIp", "at boot", "permissions"):
         assert subject in check.actual
-    assert format_lines_to_copy(made) == "edit  `it`\nenable it\nrestart it"
+    copy, corrections, _ = list_instructions(made)
+    assert corrections.lines == ("edit  `it`", "enable it", "restart it")
+    assert format_lines_to_copy(made) == "\n".join(copy.lines)
     assert "    edit  `it`" in ["".join(span.text for span in line) for line in present_short_plan(made, 80)]
     assert decode_plan(encode_plan(made)).checks == made.checks
 
@@ -73,9 +75,9 @@ async def test_one_check_has_all_differences_and_their_lines(session: Session) -
 async def test_a_path_is_quoted_for_both_shells(session: Session) -> None:
     ready = session.make_plan("add-secondary", "db4")
     made = add_preparation_check(observe(session, UNPREPARED), ready, "member", {"db1": "gate,ops@db1:2222"})
-    read, write = map(shlex.split, list_instructions(made)[0].lines)
-    assert read[:4] == ["ssh", "-J", "gate", "ssh://ops@db1:2222"]
-    assert shlex.split(read[4])[-1] == shlex.split(write[2])[-1] == KEY_PATH
+    words = shlex.split("\n".join(list_instructions(made)[0].lines).replace("\\\n", ""))
+    assert words[:5] == ["ssh", "-t", "-J", "gate", "ssh://ops@db1:2222"]
+    assert shlex.split(words[6]) == shlex.split(words[-2]) == [KEY_PATH]
 
 
 async def test_correct_files_need_only_a_restart(session: Session) -> None:

@@ -1,0 +1,70 @@
+"""Turns the corrections for a new host into blocks of lines, each for one shell."""
+
+import re
+import shlex
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+from msgspec.structs import replace
+
+from console.cluster.identity.shell_names import make_ssh_argv
+from console.cluster.snapshot import Node, Snapshot
+from console.cluster.snapshot.machines import get_machine_name
+from console.cluster.snapshot.preparation import FileCopy, Instruction
+
+QUOTED_COMMAND_PATTERN = re.compile(r"\brun `([^`]+)`")
+SENT_ARCHIVE = ".wk-out.tar"
+RECEIVED_ARCHIVE = ".wk-in.tar"
+"""The names differ, because both hosts may share the home directory."""
+
+
+def complete_instructions(
+    snapshot: Snapshot,
+    target: str,
+    copies: Sequence[FileCopy],
+    instructions: Iterable[Instruction],
+    shell_names: Mapping[str, str],
+) -> tuple[Instruction, ...]:
+    """First the copies. Lines without a text of their own continue those for the same host."""
+    blocks = []
+    for source in dict.fromkeys(copy.source for copy in copies):
+        paths = [copy.path for copy in copies if copy.source == source]
+        lines = format_copy(shell_names.get(source, source), shell_names.get(target, target), paths)
+        blocks.append(Instruction("Enter on this machine; sudo may ask for your password on both hosts:", lines))
+    for each in instructions:
+        if not each.text and blocks and blocks[-1].lines and blocks[-1].node == each.node:
+            blocks[-1] = replace(blocks[-1], lines=(*blocks[-1].lines, *each.lines))
+        else:
+            machine = get_machine_name(snapshot.nodes, each.node)
+            blocks.append(replace(each, text=each.text or f"Enter on {machine}, as root:"))
+    return tuple(blocks)
+
+
+def describe_boot_fix(node: Node) -> Iterator[Instruction]:
+    if node.boot_problem:
+        lines = tuple(QUOTED_COMMAND_PATTERN.findall(node.boot_fix))
+        yield Instruction("" if lines else f"On {node.name}, {node.boot_fix}.", lines, node.name)
+
+
+def format_copy(source_shell: str, target_shell: str, paths: Sequence[str]) -> tuple[str, ...]:
+    """One command, so that no pasted line is taken for a password. tar keeps owner and mode.
+
+    sudo needs a terminal to ask, and a terminal would show and damage the files. So they wait in an archive that only
+    the user can read, which is deleted as soon as it is opened.
+    """
+    arguments = [f"  {shlex.quote(shlex.quote(path))} \\" for path in paths]  # two shells read them
+    pack = f"umask 077; sudo tar -chPf - >{SENT_ARCHIVE}"
+    return (
+        f"{_format_ssh(source_shell, pack, '-t')} \\",
+        *arguments,
+        f"  '|| ! rm {SENT_ARCHIVE}' &&",
+        f"{_format_ssh(source_shell, f'exec <{SENT_ARCHIVE}; rm {SENT_ARCHIVE}; cat')} |",
+        f"  {_format_ssh(target_shell, f'umask 077; cat >{RECEIVED_ARCHIVE}')} &&",
+        f"{_format_ssh(target_shell, f'exec <{RECEIVED_ARCHIVE}; rm {RECEIVED_ARCHIVE}; sudo tar -xPf -', '-t')} \\",
+        *arguments,
+        "  --backup=numbered",
+    )
+
+
+def _format_ssh(shell_name: str, script: str, *options: str) -> str:
+    program, *destination = make_ssh_argv(shell_name)
+    return shlex.join([program, *options, *destination, script])

@@ -1,0 +1,128 @@
+"""The two machines of a replacement, and the reasons for which one cannot replace the other."""
+
+from collections.abc import Mapping, Sequence
+
+from console.cluster.identity.address import normalize_host
+from console.cluster.identity.typed_names import list_named_nodes
+from console.cluster.layout import Layout, NodeLine
+from console.cluster.removed_nodes import is_in_use
+from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.machines import NOUN_BY_ROLE
+from console.cluster.text import format_name_suggestion, join_names
+from console.inspection.new_node import choose_machine_name, choose_node_name, parse_host
+from console.system.error import OperatorError
+from console.values.immutable import Immutable
+
+
+class NodePair(Immutable):
+    """The nodes that have one role before and after the replacement."""
+
+    old: str
+    new: str
+
+
+class Replacement(Immutable, kw_only=True):
+    """The new nodes may not be in the cluster file yet, and the old ones no longer."""
+
+    old_machine: str
+    new_machine: str
+    new_host: str
+    """As the operator has typed it."""
+    domain: str = ""
+    old_nodes: tuple[str, ...]
+    pair_by_role: Mapping[str, NodePair]
+
+    @property
+    def title(self) -> str:
+        return f"Replace {self.old_machine} with {self.new_machine}"
+
+    @property
+    def new_nodes(self) -> tuple[str, ...]:
+        return tuple(dict.fromkeys(pair.new for pair in self.pair_by_role.values()))
+
+
+def define_replacement(layout: Layout, snapshot: Snapshot, old: str, new_host: str, domain: str = "") -> Replacement:
+    """Raises OperatorError."""
+    old_nodes = require_machine(layout, old)
+    old_machine = old_nodes[0].machine_name
+    listed = _list_nodes_of_new_host(layout, new_host)
+    if listed == old_nodes:
+        raise OperatorError(
+            f"{old_machine} cannot replace itself. If you have installed it again at the same address, restore its "
+            "configuration and `start` its nodes; otherwise name another host"
+        )
+    new_machine = listed[0].machine_name if listed else choose_machine_name(new_host)
+    taken = set(layout.names)
+    pairs = {}
+    for role in NOUN_BY_ROLE:
+        if old_node := _find_only_node([node for node in old_nodes if not node.spare], role):
+            new_node = _find_only_node(listed, role)
+            _check_pair(snapshot, role, old_node, new_node)
+            name = new_node.name if new_node else choose_node_name(new_machine, role, taken)
+            pairs[role] = NodePair(old_node.name, name)
+            taken.add(name)
+    if not pairs:
+        raise OperatorError(f"{old_machine} has no role to replace. Run `config update {old_machine}` instead")
+    if len(pairs) > 1 and parse_host(new_host)[2]:
+        raise OperatorError(f"{old_machine} has several roles: name the new host without a port")
+    return Replacement(
+        old_machine=old_machine,
+        new_machine=new_machine,
+        new_host=new_host,
+        domain=domain,
+        old_nodes=tuple(node.name for node in old_nodes),
+        pair_by_role=pairs,
+    )
+
+
+def require_machine(layout: Layout, typed: str) -> list[NodeLine]:
+    """All nodes of the machine with this name, address or node. Raises OperatorError."""
+    if nodes := _list_machine_nodes(layout, [typed, *list_named_nodes(layout, typed)]):
+        return nodes
+    machines = list(dict.fromkeys(node.machine_name for node in layout.nodes))
+    suggestion = format_name_suggestion(typed, machines)
+    raise OperatorError(f"There is no machine '{typed}' in the cluster file; {suggestion}`status` lists all")
+
+
+def _list_nodes_of_new_host(layout: Layout, text: str) -> list[NodeLine]:
+    """Those that an earlier start of this replacement has added, or the operator."""
+    name, host, port = parse_host(text)
+    at_address = [
+        node.name
+        for node in layout.nodes
+        if normalize_host(node.address) == normalize_host(host) and port in (None, node.port)
+    ]
+    nodes = _list_machine_nodes(layout, [choose_machine_name(text), *at_address])
+    if nodes and name and not at_address:
+        raise OperatorError(f"{name} is already in the cluster file, at {nodes[0].address}: give another name")
+    return nodes
+
+
+def _list_machine_nodes(layout: Layout, names: Sequence[str]) -> list[NodeLine]:
+    machines = {node.machine_name for node in layout.nodes if node.name in names or node.machine_name in names}
+    if len(machines) > 1:
+        raise OperatorError(f"'{names[0]}' is ambiguous: type {join_names(machines, 'or')}")
+    return [node for node in layout.nodes if node.machine_name in machines]
+
+
+def _find_only_node(nodes: Sequence[NodeLine], role: str) -> NodeLine | None:
+    found = [node for node in nodes if role in node.roles]
+    if len(found) > 1:
+        names = join_names(node.name for node in found)
+        raise OperatorError(f"{names} have the same role on one machine. Add and remove such nodes one by one")
+    return found[0] if found else None
+
+
+def _check_pair(snapshot: Snapshot, role: str, old: NodeLine, new: NodeLine | None) -> None:
+    """A mistyped name must not make the cluster smaller, and a new member must not differ silently from the old."""
+    if new and not new.spare and is_in_use(snapshot, old.name, role):
+        raise OperatorError(
+            f"{new.machine_name} already has a {NOUN_BY_ROLE[role]}: name a new machine. "
+            f"If {new.name} was added in the place of {old.name}, take {old.name} out of the cluster first"
+        )
+    member = snapshot.find_member(old.name) if role == "member" else None
+    if member and member.configured and (member.arbiter or member.hidden or member.delay_s or not member.votes):
+        raise OperatorError(
+            f"{old.name} is an arbiter, hidden, delayed or without a vote, but its replacement would be an ordinary "
+            f"member. If you want that, run `remove-member {old.name}` first"
+        )

@@ -1,0 +1,177 @@
+"""The steps of a replacement in their order, and which of them a snapshot shows as done.
+
+1. A node that works leaves only after its successor works.
+2. A node that is lost leaves first: it adds nothing, and a member can only be added while all others answer.
+3. The old load balancer stops before its peers are told of the new one. It would no longer hear them, and would take
+   the virtual address too.
+4. What cannot be read is not done.
+
+Example: pw1 has no power. pw1-db is removed and pw4-db added, then the same for the servers, and pw4 gets the
+configuration of the load balancer pw2, which now lists the right servers.
+"""
+
+from collections.abc import Iterator, Mapping
+from enum import Enum, auto
+
+from msgspec.structs import replace
+
+from console.change.actions.members.configuration import HEALTHY_STATES
+from console.change.actions.pools.add_server import list_backends_without_server
+from console.change.actions.pools.persist import PERSIST_PARAMETER, YES
+from console.change.model.action import ParameterValue
+from console.change.replacement.machines import NodePair, Replacement
+from console.cluster.fault_tolerance.reachability import is_unreachable_by_all
+from console.cluster.findings.machines import gives_no_sign_of_life
+from console.cluster.removed_nodes import is_in_use, is_member_off
+from console.cluster.snapshot import Admin, Health, Snapshot
+from console.values.immutable import Immutable
+
+PERSIST = {PERSIST_PARAMETER.name: YES}
+
+
+class Task(Enum):
+    """What a step does if it is no action."""
+
+    ADD_SPARE_NODES = auto()
+    COPY_BALANCER_FILES = auto()
+    SHARE_ADDRESS = auto()
+    ADD_BALANCER_TABLE = auto()
+    MOVE_BACKGROUND_TASKS = auto()
+    UPDATE_CONNECTION_STRINGS = auto()
+    REMOVE_OLD_NODES = auto()
+
+
+class ReplacementStep(Immutable):
+    """One action, one edit of the cluster file, or something that a person does on the hosts."""
+
+    title: str
+    is_done: bool = False
+    action: str = ""
+    target: str = ""
+    parameters: Mapping[str, ParameterValue] = {}
+    task: Task | None = None
+    note: str = ""
+    obstacle: str = ""
+    """Why it cannot be done now, with the way on."""
+
+
+def list_steps(replacement: Replacement, snapshot: Snapshot) -> list[ReplacementStep]:
+    pairs = replacement.pair_by_role
+    is_lost = any(gives_no_sign_of_life(snapshot, name) for name in replacement.old_nodes)
+    steps: list[ReplacementStep] = []
+    last_steps: list[ReplacementStep] = []
+    if pair := pairs.get("member"):
+        member = snapshot.find_member(pair.old)
+        leaves_first = is_lost or bool(member and member.configured and not member.up)
+        (steps if leaves_first else last_steps).extend(_retire_member(snapshot, pair.old, is_lost=is_lost))
+        steps.append(_add_member(snapshot, pair))
+    if pair := pairs.get("app"):
+        (steps if is_lost else last_steps).append(_remove_server(snapshot, pair.old))
+        steps.append(_add_server(snapshot, pair.new))
+    if pair := pairs.get("balancer"):
+        balancer_steps = list(_replace_balancer(snapshot, pair, is_lost=is_lost))
+        is_needed_first = is_lost and not list_other_balancers(snapshot, pair)  # no server can be added without one
+        steps = [*balancer_steps, *steps] if is_needed_first else [*steps, *balancer_steps]
+    return [
+        ReplacementStep(
+            f"Add {replacement.new_machine} to the cluster file, as a spare",
+            all(map(snapshot.find_node, replacement.new_nodes)),
+            task=Task.ADD_SPARE_NODES,
+        ),
+        *steps,
+        *last_steps,
+        *_update_application(replacement, snapshot),
+        ReplacementStep(f"Remove {replacement.old_machine} from the cluster file", task=Task.REMOVE_OLD_NODES),
+    ]
+
+
+def list_other_balancers(snapshot: Snapshot, pair: NodePair) -> list[str]:
+    """Those that stay, unless their machines are lost too."""
+    others = (balancer.name for balancer in snapshot.balancers if balancer.name not in (pair.old, pair.new))
+    return [name for name in others if not gives_no_sign_of_life(snapshot, name)]
+
+
+def _add_member(snapshot: Snapshot, pair: NodePair) -> ReplacementStep:
+    name = pair.new
+    step = ReplacementStep(f"Add the member {name}", action="add-secondary", target=name, parameters={"votes": 1})
+    member = snapshot.find_member(name)
+    if member is None or not member.configured:
+        has_both = is_in_use(snapshot, pair.old, "member")
+        return replace(step, note=f"The set has one more vote until {pair.old} is removed." if has_both else "")
+    if not (member.up and member.state in HEALTHY_STATES):
+        return replace(step, obstacle=f"{name} is {member.state}. Wait until it is SECONDARY; see `logs {name}`.")
+    if not member.votes:
+        return replace(step, obstacle=f"{name} has no vote. Run `remove-member {name}`, so that it is added again.")
+    return replace(step, is_done=True)
+
+
+def _retire_member(snapshot: Snapshot, name: str, *, is_lost: bool) -> Iterator[ReplacementStep]:
+    member = snapshot.find_member(name)
+    is_removed = not is_in_use(snapshot, name, "member")
+    removal = ReplacementStep(f"Remove the member {name}", is_removed, "remove-member", name)
+    if member and member.writable:
+        yield replace(removal, action="step-down", note=f"{name} is the Primary, so it steps down first.")
+    elif snapshot.replica_set.primary is None:
+        way_on = "Start the other members. If most of them are lost for good, run the runbook `recover-majority`."
+        yield replace(removal, obstacle=f"The replica set has no Primary. {way_on}")
+    elif member and is_unreachable_by_all(member):
+        yield replace(removal, note="Continue only if it is lost for good, and make sure that it stays off.")
+    else:
+        yield removal
+    if not is_lost:
+        yield ReplacementStep(f"Stop {name}", is_member_off(snapshot, name), "stop", name)
+
+
+def _add_server(snapshot: Snapshot, name: str) -> ReplacementStep:
+    step = ReplacementStep(f"Add the server {name}", action="add-server", target=name, parameters=PERSIST)
+    server = snapshot.find_app_server(name)
+    readable = {balancer.name for balancer in snapshot.balancers if balancer.health is Health.UP}
+    lacking = {balancer for balancer, _ in list_backends_without_server(snapshot, name)}
+    if server is None or not server.entries or lacking & readable:
+        return step
+    if server.is_serving:
+        return replace(step, is_done=True)
+    if server.admin_states != {Admin.READY}:
+        return replace(step, action="ready", parameters={}, note=f"{name} is in the backends, but out of service.")
+    return replace(step, obstacle=f"{name} is in the backends, but serves no clients. See `logs {name}`.")
+
+
+def _remove_server(snapshot: Snapshot, name: str) -> ReplacementStep:
+    is_removed = not is_in_use(snapshot, name, "app")
+    return ReplacementStep(f"Remove the server {name}", is_removed, "remove-server", name, PERSIST)
+
+
+def _replace_balancer(snapshot: Snapshot, pair: NodePair, *, is_lost: bool) -> Iterator[ReplacementStep]:
+    new = snapshot.find_balancer(pair.new)
+    is_listed = new is not None
+    works = bool(new and new.health is Health.UP and (new.failover is None or new.failover.is_running))
+    has_address = any(balancer.failover for balancer in snapshot.balancers)
+    stops_first = has_address and bool(list_other_balancers(snapshot, pair))
+    is_stopped = not is_in_use(snapshot, pair.old, "balancer")
+    stop = ReplacementStep(f"Stop the load balancer {pair.old}", is_stopped, "stop", pair.old)
+    yield ReplacementStep(f"Configure the load balancer {pair.new}", is_listed, task=Task.COPY_BALANCER_FILES)
+    if stops_first and not is_lost:
+        yield replace(stop, note="If the console cannot reach it, switch its machine off instead.")
+    if has_address:
+        yield ReplacementStep(f"Configure the virtual address on {pair.new}", is_listed, task=Task.SHARE_ADDRESS)
+    yield ReplacementStep(
+        f"Add the load balancer {pair.new} to the cluster file",
+        is_listed,
+        task=Task.ADD_BALANCER_TABLE,
+        note="" if has_address else f"Afterwards, send the clients of {pair.old} to {pair.new}, for example in DNS.",
+    )
+    yield ReplacementStep(f"Start the load balancer {pair.new}", works, "start", pair.new)
+    if not stops_first and not is_lost:
+        by_hand = f"There is no virtual address. Move the clients yourself, then stop {pair.old} on its host."
+        yield replace(stop, obstacle="" if has_address else by_hand)
+
+
+def _update_application(replacement: Replacement, snapshot: Snapshot) -> Iterator[ReplacementStep]:
+    if "member" in replacement.pair_by_role:
+        yield ReplacementStep("Update the connection strings", task=Task.UPDATE_CONNECTION_STRINGS)
+    if (pair := replacement.pair_by_role.get("app")) and snapshot.installations:
+        others = (each for each in snapshot.installations if each.node != pair.old)
+        old = snapshot.find_installation(pair.old)
+        had_none = old is None or old.runs_background_tasks is False
+        is_done = had_none or any(each.runs_background_tasks for each in others)
+        yield ReplacementStep("Move the background tasks", is_done, task=Task.MOVE_BACKGROUND_TASKS)

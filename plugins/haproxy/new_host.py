@@ -1,0 +1,115 @@
+"""What a new host lacks to run HAProxy like a peer.
+
+It is prepared when it has the peer's backends, and HAProxy accepts its configuration there. The files need not be
+equal, so they may also come from a configuration management.
+"""
+
+import posixpath
+import re
+import shlex
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from itertools import pairwise
+
+from console import api
+from plugins._shared.host.closed_files import ClosedFiles
+from plugins._shared.host.facts import InterfaceAddresses, ReadError
+from plugins._shared.host.node_commands import CommandRunner
+from plugins._shared.new_host import DEADLINE_S, list_missing_files
+
+from .config import parse_backends, read_remote_file
+from .config_file import Settings
+from .configuration_check import verify_configuration
+from .sections import Line, parse_lines
+
+BASE_BY_FILE_KEYWORD = {
+    **dict.fromkeys(("crt", "crt-list"), "crt-base"),
+    **dict.fromkeys(("ca-file", "ca-verify-file", "crl-file"), "ca-base"),
+    **dict.fromkeys(("-f", "file", "lf-file", "lua-load", "ssl-dh-param-file", "tls-ticket-keys"), ""),
+}
+"""The words that precede a file, each with the setting that has the folder for a relative path."""
+MAP_FILE_PATTERN = re.compile(r"\bmap\w*\((/[^,)]+)")
+NONLOCAL_BIND_PATH = "/proc/sys/net/ipv4/ip_nonlocal_bind"
+NONLOCAL_BIND_LINES = (
+    "echo net.ipv4.ip_nonlocal_bind=1 >/etc/sysctl.d/90-haproxy.conf",
+    "sysctl -p /etc/sysctl.d/90-haproxy.conf",
+)
+
+
+async def compare_hosts(
+    source: str, new: api.NewBalancer, settings: Settings, paths: Sequence[str], units: Sequence[str]
+) -> api.Preparation:
+    """`paths` are the files and folders that the source has loaded. Raises Refused."""
+    if not settings.config:
+        raise api.Refused("set `config` to the path of haproxy.cfg")
+    peer = CommandRunner(new.peer_shells[source], DEADLINE_S, sudo=settings.sudo, host=source)
+    host = CommandRunner(new.shell, DEADLINE_S, sudo=settings.sudo, host=new.name)
+    wanted = await _read_lines(peer, paths)
+    present = await _read_lines(host, paths)
+    if not wanted:
+        raise api.Refused(f"{settings.config} on {source} is missing or empty")
+    differences = []
+    copied = []
+    instructions = []
+    if backends := parse_backends(wanted).keys() - parse_backends(present).keys():
+        differences.append(f"{settings.config} lacks the backend {api.join_names(backends)}")
+        copied = [*paths, *await list_missing_files(host, _list_named_files(wanted))]
+    elif error := await _find_error(new.shell, settings):
+        differences.append(f"its configuration is {error}")
+        copied = await list_missing_files(host, _list_named_files(present))
+    if foreign := await _list_foreign_addresses(peer, wanted if backends else present, new.virtual_addresses):
+        differences.append(f"`bind` names {api.join_names(foreign)} of {source}")
+        instructions.append(api.Instruction(f"On {new.name}, write its own address into these `bind` lines."))
+    if await _binds_any_address(peer) and not await _binds_any_address(host):
+        differences.append("it cannot listen on a virtual address that it does not hold")
+        instructions.append(api.Instruction("", NONLOCAL_BIND_LINES, new.name))
+    if not units:
+        instructions.append(api.Instruction(f"Restart HAProxy on {new.name}."))
+    return api.Preparation(
+        differences=tuple(differences),
+        copies=tuple(api.FileCopy(source, path) for path in copied),
+        instructions=tuple(instructions),
+        restart_line=shlex.join(["systemctl", "restart", *units]) if units else "",
+    )
+
+
+async def _read_lines(host: CommandRunner, paths: Sequence[str]) -> list[Line]:
+    """A missing file has none. Of a folder, HAProxy loads the files that end in .cfg."""
+    closed_files = ClosedFiles(host.shell, DEADLINE_S) if host.uses_sudo else None
+    listing = await host.run(["env", "LC_ALL=C", "find", "-L", *paths, "-maxdepth", "1", "-type", "f"])
+    if "Permission denied" in listing.stderr:
+        raise ReadError(f"this user cannot open the folder of {paths[0]} on {host.host}")
+    files = [file for file in listing.stdout.splitlines() if file in paths or file.endswith(".cfg")]
+    return list(parse_lines("\n".join([await read_remote_file(file, host, closed_files) for file in files])))
+
+
+async def _find_error(shell: api.Shell, settings: Settings) -> str:
+    """Empty also if the test is not permitted: the start of the load balancer is proved later."""
+    with suppress(api.Refused):
+        verification = await verify_configuration(shell, settings, None)
+        if verification.is_passed is False:
+            return verification.detail
+    return ""
+
+
+def _list_named_files(lines: Sequence[Line]) -> Iterator[str]:
+    last_values = {line.words[0]: line.words[-1] for line in lines}
+    for line in lines:
+        if line.words[0] == "errorfile":
+            yield line.words[-1]
+        for keyword, word in pairwise(line.words):
+            yield from MAP_FILE_PATTERN.findall(word)
+            if keyword in BASE_BY_FILE_KEYWORD and not word.startswith("@"):
+                yield posixpath.join(last_values.get(BASE_BY_FILE_KEYWORD[keyword], ""), word)
+
+
+async def _list_foreign_addresses(peer: CommandRunner, lines: Sequence[Line], virtual: Sequence[str]) -> set[str]:
+    """The peer's own addresses in `bind` lines."""
+    own = {address.ip for address in await peer.read_fact(InterfaceAddresses()) if address.interface != "lo"}
+    binds = (line.words[1] for line in lines if line.words[0] == "bind" and line.words[1:])
+    bound = {part.rpartition("@")[2].rpartition(":")[0].strip("[]") for bind in binds for part in bind.split(",")}
+    return bound & own - set(virtual)
+
+
+async def _binds_any_address(host: CommandRunner) -> bool:
+    return (await host.run(["cat", NONLOCAL_BIND_PATH])).stdout.strip() == "1"

@@ -1,0 +1,159 @@
+"""What a new host and its peers lack to share the virtual addresses.
+
+1. The new host gets the files of a peer, with its own address and interface.
+2. It gets a lower priority than all peers, so that its start moves no address and breaks no connection.
+3. With unicast, every host lists all others. The one listed address that none of them has is that of the old host.
+
+Example: pw2 has priority 108 and lists the lost pw1. pw4 gets 107 and lists pw2, and pw2 lists pw4 instead of pw1.
+"""
+
+import re
+import shlex
+from collections.abc import Iterator, Sequence
+
+from console import api
+from plugins._discovery.inventory.addresses import make_address_reader
+from plugins._discovery.inventory.keepalived_config import AddressReader
+from plugins._shared.host.facts import SYSTEM_PATH, Fact, InterfaceAddresses
+from plugins._shared.host.node_commands import CommandRunner
+from plugins._shared.host.services import Service, list_units
+from plugins._shared.new_host import DEADLINE_S, list_missing_files
+
+SETTING_PATTERN = r'^\s*(priority|(unicast|mcast)_src_ip|script|notify\w*)\s+"?[^ "]+'
+"""The only settings that leave the host; of a script, not its arguments."""
+DEFAULT_PRIORITY = 100
+
+
+class _Route(api.Immutable):
+    interface: str
+    own_ip: str
+
+
+class _RouteTo(Fact[_Route]):
+    """How a host would send to an address."""
+
+    ip: str
+
+    def make_argv(self) -> Sequence[str]:
+        return "sh", "-c", f'{SYSTEM_PATH} ip -o route get "$1"', "sh", self.ip
+
+    def parse(self, result: api.Completed) -> _Route:
+        [(interface, own_ip)] = re.findall(r" dev ([\w.-]+) .*?\bsrc ([\da-f.:]+)", result.stdout)
+        return _Route(interface, own_ip)
+
+
+class _Host:
+    """The addresses of one host, and its configuration on disk."""
+
+    def __init__(self, name: str, shell: api.Shell, *, sudo: bool) -> None:
+        self.name = name
+        self.commands = CommandRunner(shell, DEADLINE_S, sudo=sudo, host=name)
+        self.ips: set[str] = set()
+        self.config = AddressReader(shell, name)
+        self._settings: list[list[str]] = []
+
+    async def read(self, unit: str) -> None:
+        """A missing configuration is an empty one. Raises Refused or ShellError."""
+        self.ips = {address.ip for address in await self.commands.read_fact(InterfaceAddresses())}
+        is_root = self.commands.uses_sudo and await self.commands.is_allowed_by_sudo(["env"])
+        shell = api.ReadingShell(self.commands.shell, as_root=is_root)
+        units = await list_units(self.commands.shell, [unit.removesuffix(".service")])
+        service = units[0] if units else Service(plugin="systemd", name=unit, program="keepalived")
+        self.config, path = await make_address_reader(shell, service)
+        if (await shell.run(["test", "-e", path])).status == 0:
+            await self.config.read(path)
+            found = await shell.run(["grep", "-ohE", SETTING_PATTERN, "--", *self.config.files])
+            self._settings = [line.replace('"', "").split() for line in found.stdout.splitlines()]
+
+    def list_values(self, pattern: str) -> list[str]:
+        return [words[-1] for words in self._settings if words and re.fullmatch(pattern, words[0])]
+
+    @property
+    def priorities(self) -> list[int]:
+        return list(filter(None, map(api.parse_digits, self.list_values("priority"))))
+
+    def sends_to(self, other: "_Host") -> bool:
+        return not self.config.peers or not other.ips.isdisjoint(self.config.peers)
+
+
+async def compare_hosts(source_name: str, new: api.NewBalancer, unit: str, *, sudo: bool) -> api.Preparation:
+    """Raises Refused or ShellError."""
+    host = _Host(new.name, new.shell, sudo=sudo)
+    peers = [_Host(name, shell, sudo=sudo) for name, shell in new.peer_shells.items()]
+    await api.run_together(*(each.read(unit) for each in (host, *peers)))
+    source = next(peer for peer in peers if peer.name == source_name)
+    if not source.config.addresses:
+        raise api.Refused(f"no virtual address was found in the configuration on {source.name}")
+    own_differences = list(_list_differences(host, source, peers))
+    unaware = [peer for peer in peers if not peer.sends_to(host)]
+    if not own_differences and not unaware:
+        return api.Preparation()
+    old_ip = _find_old_ip(host, peers)
+    listed_ips = [ip for ip in source.config.peers if ip in host.ips] or source.config.peers
+    new_ip = (await host.commands.read_fact(_RouteTo((listed_ips or source.config.addresses)[0]))).own_ip
+    copied = []
+    instructions = []
+    if own_differences:
+        scripts = await list_missing_files(host.commands, source.list_values(r"script|notify\w*"))
+        copied = [*source.config.files, *scripts]
+        edits = await _list_own_edits(host, source, peers, old_ip, new_ip)
+        instructions.append(api.Instruction("", _format_sed(source.config.files, edits), host.name))
+    for peer in unaware:
+        if old_ip in peer.config.peers:
+            *lines, last = _format_sed(peer.config.files, [_replace_peer(old_ip, new_ip)])
+            reload = f"  systemctl reload {shlex.quote(unit)}"
+            instructions.append(api.Instruction("", (*lines, f"{last} &&", reload), peer.name))
+        else:
+            instructions.append(api.Instruction(f"On {peer.name}, add {new_ip} to unicast_peer, and reload {unit}."))
+    return api.Preparation(
+        differences=(*own_differences, *(f"unicast_peer on {peer.name} lacks {new_ip}" for peer in unaware)),
+        copies=tuple(api.FileCopy(source.name, path) for path in copied),
+        instructions=tuple(instructions),
+    )
+
+
+def _list_differences(host: _Host, source: _Host, peers: Sequence[_Host]) -> Iterator[str]:
+    if missing := set(source.config.addresses) - set(host.config.addresses):
+        yield f"keepalived on {host.name} lacks {api.join_names(missing)}"
+        return
+    for peer in peers:
+        if not host.sends_to(peer) or (peer.config.peers and not host.config.peers):
+            yield f"unicast_peer on {host.name} lacks {peer.name}"
+        if not peer.ips.isdisjoint(host.list_values(r"\w+_src_ip")):
+            yield f"{host.name} would send from the address of {peer.name}"
+        if host.priorities == peer.priorities and max(host.priorities, default=1) > 1:
+            yield f"{host.name} has the same priority as {peer.name}"
+
+
+def _find_old_ip(host: _Host, peers: Sequence[_Host]) -> str:
+    """Rule 3; empty if no peer lists it. Raises Refused."""
+    unknown = {ip for peer in peers for ip in peer.config.peers}.difference(host.ips, *(peer.ips for peer in peers))
+    if len(unknown) > 1:
+        raise api.Refused(f"it is unclear which of the peers {api.join_names(unknown)} is replaced")
+    return next(iter(unknown), "")
+
+
+async def _list_own_edits(host: _Host, source: _Host, peers: Sequence[_Host], old_ip: str, new_ip: str) -> list[str]:
+    """The commands of sed that make the source's files those of the new host."""
+    theirs = await source.commands.read_fact(_RouteTo(new_ip))
+    ours = await host.commands.read_fact(_RouteTo(theirs.own_ip))
+    lowest = min((priority for peer in peers for priority in peer.priorities), default=DEFAULT_PRIORITY)
+    edits = [rf"s/\bpriority\s+[0-9]+/priority {max(1, lowest - 1)}/", r"s/state\s+MASTER/state BACKUP/"]
+    edits += [_replace_peer(ip, theirs.own_ip) for ip in (old_ip, new_ip) if ip in source.config.peers]
+    edits.append(rf"s/(_src_ip\s+)\S+/\1{new_ip}/")
+    if ours.interface != theirs.interface:
+        edits.append(f"s/{_match_word(theirs.interface)}/{ours.interface}/g")
+    return edits
+
+
+def _replace_peer(old_ip: str, new_ip: str) -> str:
+    return f"/unicast_peer/,/}}/s/{_match_word(old_ip)}/{new_ip}/"
+
+
+def _match_word(word: str) -> str:
+    return r"\b" + word.replace(".", r"\.") + r"\b"
+
+
+def _format_sed(files: Sequence[str], edits: Sequence[str]) -> tuple[str, ...]:
+    parts = [f"sed -i -E --follow-symlinks {shlex.join(files)}", *(f"  -e {shlex.quote(edit)}" for edit in edits)]
+    return tuple(" \\\n".join(parts).splitlines())

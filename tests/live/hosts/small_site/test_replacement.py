@@ -1,0 +1,149 @@
+"""A machine is lost or retired, and an operator with a sudo password does only what the console shows."""
+
+# ruff: noqa: T201 - the screens explain a failure
+import json
+import re
+import termios
+import time
+
+import pytest
+
+from tests.live.hosts.site.administrator import FOUND_FILE, SUDO_PASSWORD
+from tests.live.hosts.site.clients import send_request
+from tests.live.hosts.site.database import wait_until
+from tests.live.hosts.site.terminal import CommandLine
+from tests.live.hosts.small_site.site import SmallSite
+from tests.live.terminal import COLUMNS
+from tests.live.working_day import ENTER, ESCAPE, SHIFT_TAB, TAB, Console
+
+pytestmark = [pytest.mark.hosts, pytest.mark.timeout(900)]
+
+BLOCK_PATTERN = re.compile(r"(?m)^( +)Enter on (.+?)[,;] (?:as root|sudo may).*\n((?:\1  .*\n)+)")
+MACHINE_FINDING = r"(?s)machine pw1 does not answer.*pw1 \(load balancer\), pw1-app \(server\) and pw1-db \(member\)"
+TALL_ROWS = 80
+MAX_QUESTIONS = 30
+
+
+def enter_shown_lines(site: SmallSite, text: str) -> None:
+    for _, place, lines in BLOCK_PATTERN.findall(f"{text}\n"):
+        if place == "this machine":
+            assert site.type_line(lines, {r".*\[sudo\] password": SUDO_PASSWORD}).count("[sudo] password") == 2
+        for machine in re.findall(r"pw\d", place):
+            site.run(machine, lines)
+
+
+class ReplacingConsole(Console):
+    def replace_silent_machine(self, site: SmallSite) -> None:
+        self._screen.resize(TALL_ROWS, COLUMNS)  # so that no line needs scrolling
+        termios.tcsetwinsize(self._keyboard, (TALL_ROWS, COLUMNS))
+        self._enter_command("replace pw1")
+        self._fill_in("host", "pw4")
+        self.type(SHIFT_TAB)
+        self._press_button("Show the steps")
+        for _ in range(MAX_QUESTIONS):
+            purpose = self.wait_for(r"ress Enter to (see the \w+|check \w+|continue|close)")[1]
+            print(time.strftime("%T"), self.screen, flush=True)
+            self.read_during(enter_shown_lines, site, self.screen)
+            self.type(ENTER)
+            if purpose == "close":
+                return
+            if purpose == "see the edit":
+                self._confirm_edit()
+            elif purpose == "see the plan":
+                self._follow_plan(site)
+            self.wait_for("Reading the hosts")
+        pytest.fail("the steps do not end")
+
+    def _confirm_edit(self) -> None:
+        self.wait_for("Keep it", bold=True)
+        print(self.screen)
+        self.type(TAB)
+        self._press_button("Change the file")
+
+    def _follow_plan(self, site: SmallSite) -> None:
+        if self.wait_for(r"(as root:)|\$ watchkeeper .*run ")[1]:
+            print(self.screen)
+            self.read_during(enter_shown_lines, site, self.screen)
+        self._run_plan("replace")
+        print(self.screen)
+        self.type(ESCAPE)
+
+
+def check_pw4_has_replaced_pw1(site: SmallSite) -> None:
+    """By the programs themselves. At the end, pw4 must keep the site working without pw2."""
+    members = site.database.run({"replSetGetConfig": 1})["config"]["members"]
+    assert {member["host"][:3]: member["votes"] for member in members} == {"pw2": 1, "pw3": 1, "pw4": 1}
+    for balancer in ("pw2", "pw4"):
+        assert site.read_server_states(balancer) == {"pw2": "UP", "pw3": "UP", "pw4-app": "UP"}
+        assert site.run(balancer, "awk '$1 == \"server\" {print $2}' /etc/haproxy/haproxy.cfg").split() == [
+            "pw2",
+            "pw3",
+            "pw4-app",
+        ]
+        assert site.run(balancer, "find /home -name '*.tar'").strip() == ""
+    assert site.find_address_holders() == ["pw2"]
+    assert not re.search(r"(?m)^[^#]*(pw1|spare)", site.type_line(f"cat {FOUND_FILE}"))
+    site.cut_power("pw2")
+    wait_until("pw4 has the address", lambda: site.find_address_holders() == ["pw4"])
+    wait_until("pw4 misses pw2", lambda: site.read_server_states("pw4")["pw2"] == "DOWN")
+    wait_until(
+        "a client writes",
+        lambda: not send_request(site.virtual_address, "POST", "/write", json.dumps({"id": str(time.time())})),
+    )
+
+
+def test_a_power_cut_is_one_finding_and_a_stopped_sshd_is_none(site: SmallSite) -> None:
+    with site.open_console() as console:
+        site.run("pw1", "systemctl stop ssh; systemctl kill --signal=KILL user.slice")
+        console.wait_for("2 of 3 seen")
+        console.read_during(time.sleep, 20)
+        print(console.screen)
+        assert "The machine" not in console.output
+        site.run("pw1", "systemctl start ssh")
+        console.wait_until_healthy("pw1-db")
+        cut_s = time.monotonic()
+        console.read_during(site.cut_power, "pw1")
+        console.wait_for(MACHINE_FINDING)
+        print(f"{console.screen}\nFIGURE: the finding is shown after {time.monotonic() - cut_s:.1f} s")
+        console.wait_for(r"(?s)\A(?!.*Also ).*or else replace pw1")
+        print(f"{console.screen}\nFIGURE: it is the only one after {time.monotonic() - cut_s:.1f} s")
+
+
+def test_a_dead_machine_is_replaced_on_the_screens(site: SmallSite) -> None:
+    site.cut_power("pw1")
+    site.power_on("pw4")
+    with ReplacingConsole(site.alice.make_command("watchkeeper")) as console:
+        console.enter_sudo_password(SUDO_PASSWORD)
+        console.wait_for(r"requests ok.*writes ok")
+        with site.make_clients() as clients:
+            started_s = time.monotonic()
+            console.replace_silent_machine(site)
+            console.type("1")
+            console.wait_until_healthy(r"[\w-]+")
+        print(f"{console.screen}\nFIGURE: {time.monotonic() - started_s:.0f} s, {clients.request_count} requests")
+    assert (clients.failures, clients.count_lost_writes()) == ([], 0)
+    check_pw4_has_replaced_pw1(site)
+
+
+@pytest.mark.parametrize("variant", ["packages"])
+def test_a_living_machine_is_replaced_on_the_command_line(site: SmallSite) -> None:
+    site.power_on("pw4")
+    with site.make_clients() as clients, CommandLine(site.alice, "watchkeeper replace pw1 pw4") as terminal:
+        terminal.wait_for("sudo password")
+        answer = SUDO_PASSWORD
+        for _ in range(MAX_QUESTIONS):
+            terminal.output = ""
+            terminal.type(f"{answer}\n")
+            while not (asked := re.search(r"Type (\S+) to confirm: \Z|type stop: \Z|(has replaced)", terminal.output)):
+                assert terminal.read(1.0) or terminal.process.poll() is None, terminal.screen
+            text = re.sub(r"\x1b\[[\d;?]*\w", "", terminal.output)
+            print(time.strftime("%T"), text[-4000:], flush=True)
+            if asked[2]:
+                break
+            enter_shown_lines(site, text)
+            answer = asked[1] or ""
+        terminal.finish({})
+    print(f"FIGURE: of {clients.request_count} requests, these failed: {clients.failures}")
+    assert clients.count_lost_writes() == 0
+    assert "HEALTHY" in site.type_line("watchkeeper status")
+    check_pw4_has_replaced_pw1(site)
