@@ -95,3 +95,21 @@ def test_a_host_is_added_at_the_plain_prompt(tmp_path: Path, site_file: Path) ->
 def test_the_socket_of_haproxy_is_given_to_the_group(tmp_path: Path) -> None:
     output = roles(tmp_path, "--use", "operator", "--group", "operators", shell="silent").output
     assert "stats socket /run/haproxy/admin.sock mode 660 level admin group operators\n" in output
+
+
+@pytest.mark.virtual_time
+@pytest.mark.thorough
+def test_a_script_adds_a_balancer_only_with_an_option(tmp_path: Path, site_file: Path) -> None:
+    code, lines, _ = watchkeeper(tmp_path, "config", "add-balancer", "lb3=lb3")
+    assert (code, "+ [[balancers]]" in lines, site_file.read_text()) == (3, True, TEXT)
+    assert watchkeeper(tmp_path, "config", "add-balancer", "lb2=lb2", "--yes")[0] == 3
+    assert watchkeeper(tmp_path, "config", "add-balancer", "lb3=lb3", "--yes")[0] == 0
+    assert site_file.read_text().count('name = "lb3"') == 2
+
+
+@pytest.mark.virtual_time
+def test_a_script_gets_only_the_steps_of_a_replacement(tmp_path: Path, site_file: Path) -> None:
+    assert watchkeeper(tmp_path, "replace", "app3", "app4=app4")[0] == 2
+    code, steps, _ = watchkeeper(tmp_path, "replace", "app3", "app4=app4", "--dry-run")
+    assert (code, site_file.read_text()) == (0, TEXT)
+    assert steps.index("Add the server app4") < steps.index("Remove the server app3") < steps.index("Step 1 of 4")

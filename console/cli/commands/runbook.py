@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Mapping
+from functools import partial
 from pathlib import Path
 
 import click
@@ -20,6 +21,7 @@ from console.change.runbook.estimate import estimate_duration
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import adapt_to_machines, load_runbook
 from console.change.runbook.markdown_report import render_markdown
+from console.change.runbook.new_hosts import propose_new_hosts
 from console.change.runbook.progress import list_runbook_runs, read_progress
 from console.change.runbook.report_reader import read_report
 from console.change.runbook.schema import encode_schema
@@ -42,6 +44,7 @@ from console.cli.commands.team import (
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.help import CommandGroup
+from console.cli.common.password_prompt import confirm_new_host
 from console.cli.common.settings import JSON_LINES_OPTION, UsageError, get_settings, with_common_options
 from console.cli.output.report_svg import render_html_report, write_screenshots
 from console.cli.output.tables import format_row, print_labelled_values, print_sections
@@ -53,6 +56,7 @@ from console.presentation.plan_json import plan_to_json
 from console.presentation.plans import present_impact, present_result
 from console.presentation.rows import Row, Section, make_labelled_rows, make_note_row
 from console.presentation.runbooks import DRY_RUN_STATUS, present_machines, present_purpose, present_stages
+from console.session import Session
 
 CONFIRM_OPTION = click.option(
     "--confirm", metavar="CLUSTER", help="Confirm the plans of all stages, with the cluster's name."
@@ -157,11 +161,12 @@ def run(
 
     async def execute() -> int:
         async with open_session(file, read_only=get_settings().read_only) as session:
+            named = await _watch_new_hosts(session, book, values)
             adapted = adapt_to_machines(book, (await session.refresh()).nodes)
-            adapted.check_node_names(values, session.snapshot)
+            adapted.check_node_names(named, session.snapshot)
             if not targets:  # else they are checked already
-                validate_stage_arguments(adapted, values, session.snapshot, session.plan_on_snapshot)
-            started = await RunbookRun.start(session, operator, adapted, values, reason)
+                validate_stage_arguments(adapted, named, session.snapshot, session.plan_on_snapshot)
+            started = await RunbookRun.start(session, operator, adapted, named, reason)
             return await follow_stages(session, operator, started, as_json)
 
     raise click.exceptions.Exit(run_blocking(execute()))
@@ -207,6 +212,8 @@ def resume(
             check_questions_answerable(book, file, confirm)
             if takeover:
                 await confirm_takeover(session, takeover, progress.reason, is_confirmed=take_over)
+            else:  # only this operator may choose a host to connect to
+                await _watch_new_hosts(session, book, progress.parameter_values)
             operator = TerminalOperator(progress.reason, confirm_plans=confirm is not None, accept_state=accept_state)
             resumed = await RunbookRun.resume(session, operator, run_id)
             if roll_back:
@@ -276,6 +283,12 @@ async def _make_batch(action: str, targets: tuple[str, ...]) -> Runbook:
         return make_batch_runbook(snapshot, action, [session.complete_target(action, typed) for typed in targets])
 
 
+async def _watch_new_hosts(
+    session: Session, book: Runbook, values: Mapping[str, ParameterValue]
+) -> dict[str, ParameterValue]:
+    return await propose_new_hosts(book, values, partial(session.reloader.propose_node, ask=confirm_new_host))
+
+
 def _drop_stages(book: Runbook) -> Runbook:
     """A copy without stages, because a rollback asks none of their questions."""
     return Runbook(book.name, replace(book.table, stages=[]), book.path, book.text)
@@ -284,8 +297,10 @@ def _drop_stages(book: Runbook) -> Runbook:
 async def _print_dry_run(book: Runbook, values: Mapping[str, ParameterValue], as_json: bool) -> int:
     """Print the plan of every stage, assuming that the previous ones succeed; returns 3 if one would be refused."""
     async with open_session(get_settings().read_cluster_file()) as session:
+        values = await _watch_new_hosts(session, book, values)
         book = adapt_to_machines(book, (await session.refresh()).nodes)
         stages = await session.read_and_dry_run(book, values)
+        session.discard_unused_hosts()
         machines = [] if as_json else present_machines(book, values, session.snapshot)
     for machine in machines:
         print_labelled_values([machine._replace(label=f"machine     {machine.label}")])

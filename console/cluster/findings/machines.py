@@ -41,11 +41,11 @@ from console.cluster.snapshot import (
     Snapshot,
     SuccessState,
 )
+from console.cluster.snapshot.cluster import PlannedStop
 from console.cluster.snapshot.machines import (
-    NOUN_BY_ROLE,
     MachineNodes,
-    get_machine_name,
-    list_machines,
+    describe_node,
+    find_machine,
     list_shared_machines,
 )
 from console.cluster.text import join_names
@@ -74,14 +74,17 @@ def fold_into_silent_machines(findings: list[Finding], snapshot: Snapshot) -> li
         names = machine.node_names
         symptoms = [finding for finding in findings if finding.subject in names and _may_follow_silence(finding)]
         if symptoms and is_machine_silent(machine, snapshot):
-            [cause] = report_silent_machine(machine, symptoms)
+            [cause] = report_silent_machine(machine, symptoms, snapshot)
             findings = fold_below(cause, symptoms, findings)
     return findings
 
 
 def _suggest_check_or_replacement(finding: Finding, snapshot: Snapshot) -> NextStep:
-    machine = get_machine_name(snapshot.nodes, finding.subject)
-    return NextStep(label=f"check its power and network, or else replace {machine}", machine_to_replace=machine)
+    machine = find_machine(snapshot.nodes, finding.subject)
+    name = machine.name if machine else finding.subject
+    if machine and (stop := _find_planned_stop(snapshot, machine)):
+        return NextStep(label=f"wait for the reboot of {name}, or ask {stop.owner}")
+    return NextStep(label=f"check its power and network, or else replace {name}", machine_to_replace=name)
 
 
 @register_diagnosis(
@@ -95,9 +98,11 @@ def _suggest_check_or_replacement(finding: Finding, snapshot: Snapshot) -> NextS
     scope=DiagnosisScope.ON_DEMAND,
     is_based_on_timeouts=True,
 )
-def report_silent_machine(machine: MachineNodes, symptoms: Sequence[Finding]) -> Iterator[Finding]:
+def report_silent_machine(machine: MachineNodes, symptoms: Sequence[Finding], snapshot: Snapshot) -> Iterator[Finding]:
     """Nothing answers on a machine with several roles. It is as severe as the worst finding on these roles."""
-    message = f"The machine {machine.name} does not answer. It runs {join_names(map(_describe_node, machine.nodes))}."
+    message = f"The machine {machine.name} does not answer. It runs {join_names(map(describe_node, machine.nodes))}."
+    if stop := _find_planned_stop(snapshot, machine):
+        message += f" They were {stop.describe(snapshot.at)}."
     severities = (symptom.severity for symptom in symptoms if affects_verdict(symptom))
     severity = min(severities, key=list(Severity).index, default=Severity.INFO)
     yield replace(make_warning(machine.main_node.name, message), severity=severity)
@@ -110,8 +115,8 @@ def is_machine_silent(machine: MachineNodes, snapshot: Snapshot) -> bool:
 
 def gives_no_sign_of_life(snapshot: Snapshot, node_name: str) -> bool:
     """The rules of this module for the machine of any node, also one with a single role."""
-    machines = (machine for machine in list_machines(snapshot.nodes) if node_name in machine.node_names)
-    return any(_is_lifeless(machine, snapshot) for machine in machines) and not is_console_offline(snapshot)
+    machine = find_machine(snapshot.nodes, node_name)
+    return machine is not None and _is_lifeless(machine, snapshot) and not is_console_offline(snapshot)
 
 
 def _is_lifeless(machine: MachineNodes, snapshot: Snapshot) -> bool:
@@ -124,9 +129,10 @@ def _is_lifeless(machine: MachineNodes, snapshot: Snapshot) -> bool:
     return not any(_is_reached_by_others(part, snapshot) for part in parts)
 
 
-def _describe_node(node: Node) -> str:
-    nouns = [noun for role, noun in NOUN_BY_ROLE.items() if role in node.roles]
-    return f"{node.name} ({', '.join(nouns)})" if nouns else node.name
+def _find_planned_stop(snapshot: Snapshot, machine: MachineNodes) -> PlannedStop | None:
+    """Only if all its nodes were stopped, as for a reboot."""
+    stops = [snapshot.find_planned_stop(node.name) for node in machine.nodes]
+    return stops[0] if all(stops) else None
 
 
 def _may_follow_silence(finding: Finding) -> bool:

@@ -10,7 +10,7 @@ from console.cluster.findings.requirements import check_requirements
 from console.cluster.findings.titles import make_title
 from console.cluster.headroom.recommendations import advise
 from console.cluster.sizing import GB, Need, Sizing, SizingRow
-from console.cluster.snapshot import Admin, Health, Probe, Severity, Snapshot, SuccessState
+from console.cluster.snapshot import Admin, Health, Hold, Probe, Severity, Snapshot, SuccessState
 from console.cluster.snapshot.machines import list_machines
 from console.cluster.verdict.next_step import suggest_next_step
 from console.presentation.card import list_causes
@@ -156,3 +156,12 @@ def test_a_machine_needs_what_its_roles_need_together() -> None:
     assert "Enlarge the machine pw1: it has 17 GB of 24 GB memory." in messages
     separate = replace(site, nodes=calm().nodes)
     assert not any(advice.message.startswith("Enlarge") for advice in advise(separate, sizing, 100))
+
+
+def test_the_reboot_of_a_stopped_machine_is_not_taken_for_its_loss() -> None:
+    stop = Hold(target="", admin=Admin.MAINT, owner="ann", reason="patch", since=OFF.at, until=None, stopped=True)
+    holds = tuple(replace(stop, target=name) for name in ("lb2", "app2", "db2"))
+    snapshot = switch_off(replace(make_small_site(), holds=holds), "pw2")
+    [cause] = (finding for finding in snapshot.findings if finding.code == "machine-silent")
+    assert "They were stopped by ann" in cause.message
+    assert suggest_next_step(cause, snapshot).label == "wait for the reboot of pw2, or ask ann"

@@ -14,6 +14,7 @@ from console.change.runbook.batch import is_batch_runbook
 from console.change.runbook.context import describe_running_runbook
 from console.change.runbook.dry_run import DryRunStage
 from console.change.runbook.library import adapt_to_machines
+from console.change.runbook.new_hosts import find_adding_action
 from console.change.runbook.parameters import ParameterError, ParameterTable
 from console.change.runbook.progress import RunbookProgress
 from console.presentation.change_marks import mark_targets
@@ -23,6 +24,7 @@ from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.feed import SnapshotFeed
 from console.tui.form import CONFIRM_FIELD_NAME, Form, compose_field, draw_confirm_prompt
+from console.tui.screens.new_host import NewHostDialog
 from console.tui.screens.plan.layout import ChangeLayout
 from console.tui.screens.runbooks.preview_text import (
     DryRunRefusal,
@@ -199,8 +201,27 @@ class RunbookPreviewScreen(Form[None]):
             value = parameter.complete_node_names(parameter.resolve_value(self._values), session.file.layout)
             parameter.check_node_name(value, session.snapshot)
         except ParameterError as error:
-            return error.problem
+            may_be_new = self._values.get(parameter.name) and find_adding_action(self._runbook, parameter)
+            return f"for a new host, press Enter; {error.problem}" if may_be_new else error.problem
         return ""
+
+    def _focus_next_incomplete(self, current: Input) -> None:
+        """Enter on an unknown spare node reads it as a new host."""
+
+        def use_host(name: str | None) -> None:
+            current.value = name or current.value
+            self.action_reload()
+
+        for parameter in self._runbook.table.parameters:
+            action = find_adding_action(self._runbook, parameter)
+            if action and current.value and parameter.name == current.name and current.name in self._errors:
+                self.app.push_screen(NewHostDialog(self._feed.session, action, current.value, ""), use_host)
+                return
+        super()._focus_next_incomplete(current)
+
+    def action_back(self) -> None:
+        self._feed.session.discard_unused_hosts()
+        super().action_back()
 
     def _resolve_values(self) -> dict[str, ParameterValue]:
         values = self._runbook.resolve_values(self._values)
