@@ -44,7 +44,6 @@ SYNONYMS = {
     "end-operation": "kill cancel killop",
     "rolling-patch": "reboot maintenance kernel os",
     "rolling-update": "deploy release",
-    "replace": "host hardware lost swap",
     "add-capacity": "scale out",
 }
 """By the name of a view, a command, an action or a bundled runbook."""
@@ -129,7 +128,7 @@ def list_action_entries(snapshot: Snapshot, selected: tuple[str, str] | None) ->
         yield Entry(f"{PROMOTE_ACTION_NAME} {name}", description, "action", verb=PROMOTE_ACTION_NAME)
     for machine in sorted(list_machines(snapshot.nodes), key=lambda machine: machine.main_node.health is Health.UP):
         if not machine.is_spare:
-            yield Entry(f"replace {machine.name}", "Replace this machine, alive or dead", "guide", verb="replace")
+            yield Entry(f"replace {machine.name}", "Replace this machine with a new host", "guide", verb="replace")
 
 
 def list_incident_entries(incidents: Iterable[Incident], now: datetime) -> Iterator[Entry]:

@@ -101,6 +101,8 @@ PLAIN = {
     "logs.faults": "logs app2 --short",  # its lines begin with their severity
     "guided.unwind": "runbook resume 1a2b3c4d --unwind",
     "guided.run": "follow",
+    "replacement.next": "replace app3 app4",
+    "replacement.again": "replace app3 app4 --dry-run",
     "dashboard.period": "charts 1h",
     "detail.period": "charts 1h app2",
     "dashboard.replay": "replay --event -1",

@@ -65,7 +65,7 @@ async def test_one_check_has_all_differences_and_their_lines(session: Session) -
     assert check.result == "failed"
     for subject in ("version is 5.0.1", "bindIp", "at boot", "permissions"):
         assert subject in check.actual
-    copy, corrections, _ = list_instructions(made)
+    copy, _, corrections, _ = list_instructions(made)
     assert corrections.lines == ("edit  `it`", "enable it", "restart it")
     assert format_lines_to_copy(made) == "\n".join(copy.lines)
     assert "    edit  `it`" in ["".join(span.text for span in line) for line in present_short_plan(made, 80)]
