@@ -251,7 +251,7 @@ COMMANDS = (
     Command("guided.run", "R", "change", "Show the running change, step by step", "navigator.show_progress"),
     Command("guided.next", "tab", "next", "Go to the next field or button", "app.focus_next", False),
     Command("guided.back", "escape", "back", "Leave the runbook running; r shows it again", "screen.back"),
-    Command("replacement.next", "enter", "next step", "Open the next step; nothing changes yet", "screen.open_step"),
+    Command("replacement.next", "enter", "next step", NEXT_STEP_HELP, "screen.open_step"),
     Command("replacement.copy", "c", "copy", "Copy the next block of commands", "app.copy"),
     Command("replacement.again", "ctrl+r", "refresh", "Read the cluster and the hosts again", "screen.reload"),
     Command("replacement.back", "escape", "back", "Leave; the same command continues here", "screen.back"),

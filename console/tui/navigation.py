@@ -254,20 +254,25 @@ class Navigator(ReplayNavigator):
             self.open_page("operations", "replica_set", step.target)
         elif step.opens_unfinished_runs:
             self._app.action_open_view("unfinished")
-        elif step.member_to_adopt:
-            self._app.push_screen(AdoptMemberDialog(self._app.feed.session, step.member_to_adopt))
-        elif step.node_to_update:
-            session = self._app.feed.session
+        elif step.member_to_adopt or step.node_to_update or step.machine_to_replace:
             with show_errors(self._app):
-                self._app.push_screen(FileUpdateDialog(session, session.draft_file_update(step.node_to_update)))
-        elif step.machine_to_replace:
-            self._open_replacement(step.machine_to_replace)
+                self._open_change_of_nodes(step)
         elif step.runbook:
             self.open_runbook(load_runbook(step.runbook, self._app.config_dir))
         elif row:
             self.open_page("detail", *row)
         else:
             self._app.show_notice(f"Do this by hand: {step.label}")
+
+    def _open_change_of_nodes(self, step: NextStep) -> None:
+        """Raises OperatorError."""
+        session = self._app.feed.session
+        if step.member_to_adopt:
+            self._app.push_screen(AdoptMemberDialog(session, step.member_to_adopt))
+        elif step.node_to_update:
+            self._app.push_screen(FileUpdateDialog(session, session.draft_file_update(step.node_to_update)))
+        else:
+            self._open_replacement(step.machine_to_replace)
 
     def action_reverse_last_change(self) -> None:
         """Show the plan of the action that reverses the last change."""

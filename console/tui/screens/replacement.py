@@ -100,7 +100,9 @@ class ReplacementScreen(View[None]):
             self.app.push_screen(dialog, lambda _: self.action_reload())
         elif step.action and not step.obstacle:
             with show_errors(self.app):
-                self.app.push_screen(PlanScreen(self._feed, step.action, step.target, step.parameters), self._show_run)
+                reason = self._guide.replacement.title
+                plan = PlanScreen(self._feed, step.action, step.target, step.parameters, reason)
+                self.app.push_screen(plan, self._show_run)
         else:
             self._guide.accept_host_work()
             self.action_reload()

@@ -33,26 +33,40 @@ def enter_shown_lines(site: SmallSite, text: str) -> None:
 
 
 class ReplacingConsole(Console):
-    def replace_silent_machine(self, site: SmallSite) -> None:
+    def replace_pw1(self, site: SmallSite, host: str) -> None:
         self._screen.resize(TALL_ROWS, COLUMNS)  # so that no line needs scrolling
         termios.tcsetwinsize(self._keyboard, (TALL_ROWS, COLUMNS))
         self._enter_command("replace pw1")
-        self._fill_in("host", "pw4")
+        self._fill_in("host", host)
         self.type(SHIFT_TAB)
         self._press_button("Show the steps")
-        for _ in range(MAX_QUESTIONS):
-            purpose = self.wait_for(r"ress Enter to (see the \w+|check \w+|continue|close)")[1]
+        step = "none"
+        while step != "DONE":
+            pattern = rf"(?s)(?!{step} )(Step \d+|DONE) .*ress Enter to (see the \w+|check \w+|continue|close)"
+            step, purpose = self.wait_for(pattern).groups()
             print(time.strftime("%T"), self.screen, flush=True)
             self.read_during(enter_shown_lines, site, self.screen)
             self.type(ENTER)
-            if purpose == "close":
-                return
             if purpose == "see the edit":
                 self._confirm_edit()
             elif purpose == "see the plan":
                 self._follow_plan(site)
-            self.wait_for("Reading the hosts")
-        pytest.fail("the steps do not end")
+            elif purpose == "check again":
+                self.wait_for("Reading the hosts")
+                step = "none"
+
+    def _confirm_plan(self, command: str) -> None:
+        """The reason is filled in."""
+        self.wait_for(r"\$ watchkeeper .*run ")
+        self._record_plan(command)
+        self.read_during(time.sleep, 1)  # the focus follows the form
+        if self.is_bold(self.wait_for(r"\n +reason(?=  )").end() - 1):
+            self.type(ENTER)
+        if name := re.search(r"confirm +type (\S+)", self.screen):
+            self._fill_in("confirm", name[1])
+            self._press_enter()
+        else:
+            self._press_button(r"Cancel +\w")
 
     def _confirm_edit(self) -> None:
         self.wait_for("Keep it", bold=True)
@@ -117,8 +131,7 @@ def test_a_dead_machine_is_replaced_on_the_screens(site: SmallSite) -> None:
         console.wait_for(r"requests ok.*writes ok")
         with site.make_clients() as clients:
             started_s = time.monotonic()
-            console.replace_silent_machine(site)
-            console.type("1")
+            console.replace_pw1(site, "pw4")
             console.wait_until_healthy(r"[\w-]+")
         print(f"{console.screen}\nFIGURE: {time.monotonic() - started_s:.0f} s, {clients.request_count} requests")
     assert (clients.failures, clients.count_lost_writes()) == ([], 0)
