@@ -4,6 +4,7 @@ import json
 import os
 import subprocess
 import sys
+import tomllib
 from pathlib import Path
 
 import pytest
@@ -155,9 +156,11 @@ def test_a_plan_hash_runs_only_that_plan(tmp_path: Path, memory: str) -> None:
     assert watchkeeper(tmp_path, *same, made["hash"])[0] == 0
 
 
-def test_without_a_terminal_a_drain_also_reports_its_sticky_clients(tmp_path: Path, memory: str) -> None:
-    code, _, err = watchkeeper(tmp_path, "run", "drain", "app2", "--reason", "x", "--yes", "--cluster", memory)
-    assert (code, "app2 still serves its sticky clients" in err) == (0, True)
+@pytest.mark.parametrize("command", ["run drain app2", "runbook run drain app1 app2"])
+def test_without_a_terminal_a_drain_also_reports_its_sticky_clients(tmp_path: Path, memory: str, command: str) -> None:
+    name = tomllib.loads(Path(memory).read_text())["name"]
+    code, out, err = watchkeeper(tmp_path, *command.split(), "--reason=x", f"--confirm={name}", "--cluster", memory)
+    assert (code, "app2 still serves its sticky clients" in " ".join((out + err).split())) == (0, True)
 
 
 def test_without_a_terminal_the_console_prints_one_status(tmp_path: Path, memory: str) -> None:

@@ -14,6 +14,7 @@ from itertools import dropwhile, takewhile
 
 from msgspec.structs import replace
 
+from console.change.engine.remaining_clients import describe_remaining_clients
 from console.change.journal import events
 from console.change.journal.stage_numbers import describe_stage_key
 from console.change.model.action import ParameterValue
@@ -172,7 +173,11 @@ class RunbookRun:
             return
         outcome = Outcome.ROLLED_BACK if self.progress.is_rolling_back else Outcome.DONE
         await self._record_end(outcome)
-        sentences = [f"{self.progress.runbook.table.title}: {outcome}", *self.progress.drill_summaries]
+        progress = self.progress
+        snapshot = self._context.session.snapshot
+        notes = (describe_remaining_clients(plan, snapshot) for plan in self._stage.completed_plans)
+        progress.client_notes = list(filter(None, notes))
+        sentences = [f"{progress.runbook.table.title}: {outcome}", *progress.drill_summaries, *progress.client_notes]
         yield RunbookEvent(kind="finished", message=reduce(join_sentences, sentences))
 
     async def _run_stages(self) -> AsyncIterator[RunbookEvent]:

@@ -55,6 +55,8 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
     """Boot ID of each target's host when its first stage was reached; empty: unknown."""
     changed_at_by_target: dict[str, datetime] = msgspec.field(default_factory=dict)
     """When the last change of each target began."""
+    client_notes: list[str] = msgspec.field(default_factory=list)
+    """The drained servers that still had clients at the end. This is not stored."""
     drill_summaries: list[str] = msgspec.field(default_factory=list)
     """The results of the stages with `measure`."""
     outcome: str = ""

@@ -48,6 +48,7 @@ class StageRunner:
         self._session = context.session
         self._progress = context.progress
         self.current_run: Run | None = None
+        self.completed_plans: list[Plan] = []
         self.cancelled = False
         """The operator has stopped the run: do not wait any more."""
         self.state_accepted = False
@@ -249,6 +250,7 @@ class StageRunner:
         self.current_run = None
         if outcome is not Outcome.DONE or run.stopped_by_guard:
             raise StageError(run.events[-1].message)
+        self.completed_plans.append(run.plan)
         if run.drill_summary:
             await self._context.record(events.StageMeasured(stage=task.key, message=run.drill_summary))
 

@@ -206,7 +206,7 @@ def _draw_result(progress: RunbookProgress, message: str, width: int) -> list[Co
         Outcome.ROLLED_BACK: Cell(" ○ ROLLED BACK  ", styles.INACTIVE),
     }.get(progress.result, Cell(" ▲ UNFINISHED  ", styles.WARNING))
     if progress.is_finished:
-        message = " ".join([progress.runbook.table.title + ".", *progress.drill_summaries])
+        message = " ".join([progress.runbook.table.title + ".", *progress.drill_summaries, *progress.client_notes])
         hint = "Report: " + shell.format_command("runbook", "report", progress.id, "--html")
     else:
         hint = "Its completed changes remain. To resume it or roll it back: Esc, then u."
