@@ -65,6 +65,15 @@ def describe_function(node: Function) -> str:
     return f"- `{''.join(prefixes)}{node.name}({arguments}) -> {ast.unparse(node.returns)}`: {get_docstring(node)}"
 
 
+def drop_general_rules(method: Function, line: str) -> str:
+    """The page states once what holds for every `look`, and for every change."""
+    if method.name == "look":
+        return line.replace(" Never raises.", "")
+    if get_docstring(method).startswith("Return"):
+        return line
+    return line.replace(" Raises Refused or Unclear.", "").replace("; idempotent.", ".")
+
+
 def describe_methods(methods: list[Function]) -> list[str]:
     """A method that only shows the command of another one with the same arguments is named in the line of that one."""
     arguments = {node.name: ast.unparse(node.args) for node in methods}
@@ -72,10 +81,9 @@ def describe_methods(methods: list[Function]) -> list[str]:
     for node in methods:
         twin = TWIN_DOCSTRING.fullmatch(get_docstring(node))
         if twin and twin[1] in lines and arguments[twin[1]] == arguments[node.name]:
-            lines[twin[1]] = lines[twin[1]].replace(" Raises Refused or Unclear.", "")  # the page says that once
             lines[twin[1]] += f" Shown by `{node.name}`{twin[2] or ''}."
         elif node.name != "close" or len(methods) == 1:  # `Closes` describes it for all ports
-            lines[node.name] = describe_function(node)
+            lines[node.name] = drop_general_rules(node, describe_function(node))
     return list(lines.values())
 
 

@@ -21,6 +21,11 @@ from tests.faults.catalogue import tabulate_marks
 ROOT = Path(__file__).resolve().parents[1]
 DOCS = ROOT / "docs"
 ANIMATION = ROOT / "screenshots/animation.svg"
+USUAL_KEYS = (
+    *("`esc` back", "`ctrl+r` refresh", "`c` copy", "`tab` next", "`shift+tab` previous"),
+    *("`PgUp` page up", "`PgDn` page down"),
+)
+"""Many screens have them, so the table lists them once."""
 CODE_BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.DOTALL | re.MULTILINE)
 
 
@@ -89,10 +94,11 @@ def list_options() -> str:
 
 def list_keys() -> str:
     """One row for each screen."""
-    rows = ["| screen | keys |", "|---|---|"]
+    rows = ["| screen | keys |", "|---|---|", f"| Wherever they apply | {', '.join(USUAL_KEYS)} |"]
     for scope, title in SCREEN_TITLES.items():
-        commands = ", ".join(f"`{keys}` {command.title}" for keys, command in DEFAULT_KEYMAP.list_commands(scope))
-        rows.append(f"| {title} | {commands} |")
+        commands = [f"`{keys}` {command.title}" for keys, command in DEFAULT_KEYMAP.list_commands(scope)]
+        if own := [command for command in commands if command not in USUAL_KEYS]:
+            rows.append(f"| {title} | {', '.join(own)} |")
     return "\n".join(rows)
 
 
