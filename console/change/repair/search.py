@@ -71,9 +71,9 @@ class RepairSearch:
 
     def _is_planned_work(self) -> bool:
         """An operator has stopped the node. A move of the address stops it too, but as a part of its repair."""
-        name = self._finding.subject
-        is_stopped = self._snapshot.find_planned_stop(name) and name not in self._attempts.list_targets("move-address")
-        return bool(is_stopped) and self._finding.severity is not Severity.CRITICAL
+        moved = self._attempts.list_targets("move-address")
+        are_stopped = all(self._snapshot.find_planned_stop(name) and name not in moved for name in self._suspects)
+        return are_stopped and self._finding.severity is not Severity.CRITICAL
 
     def _describe_wait(self, candidates: list[Candidate]) -> str:
         """Rule 1. States are seen at once, so the step that a state requires does not wait."""

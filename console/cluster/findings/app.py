@@ -294,6 +294,7 @@ def _may_be_served(entries: Sequence[ServerEntry]) -> bool:
     layer=Layer.POOL,
     step="repair another server before you change {subject}",
     preferred_steps=(suggest_restoring_server,),
+    correction="repair another server before you change {hosts}",
     advice="bring another one back before you change this one",
     is_based_on_timeouts=True,
 )

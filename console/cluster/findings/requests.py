@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
+from console.cluster.fault_tolerance.failed_nodes import may_have_clients
 from console.cluster.fault_tolerance.serving import count_serving_by_backend, group_by_backend
 from console.cluster.findings.app import is_stalled
 from console.cluster.findings.finding import (
@@ -37,6 +38,7 @@ from console.cluster.service.requests import (
 )
 from console.cluster.snapshot import (
     Admin,
+    AppServer,
     Balancer,
     Fault,
     Finding,
@@ -103,7 +105,9 @@ def detect_failing_server(snapshot: Snapshot) -> Iterator[Finding]:
 
     Critical if clients get errors, or wait for seconds.
     """
-    for server in list_faulty_servers(snapshot):
+    faulty = list_faulty_servers(snapshot)
+    # The last errors of a server that was taken out must not hide one that still fails its clients.
+    for server in [server for server in faulty if not _is_taken_out(server)] or faulty:
         entries = [entry for entry in server.entries if _has_current_fault(entry) or _recovers_alone(entry, snapshot)]
         harmful = any(affects_clients(entry, snapshot) for entry in entries)
         if harmful or any(entry.serving for entry in entries):
@@ -275,6 +279,10 @@ def _is_saturated(snapshot: Snapshot, balancer: Balancer, backend: Route) -> boo
         return backend.saturated
     serving = [entry for entry in _list_entries(snapshot, balancer, backend) if entry.serving and not entry.backup]
     return bool(serving) and all(entry.saturated for entry in serving)
+
+
+def _is_taken_out(server: AppServer) -> bool:
+    return not any(entry.admin is Admin.READY or may_have_clients(entry, Admin.MAINT) for entry in server.entries)
 
 
 def _has_current_fault(entry: PoolMember) -> bool:

@@ -13,6 +13,7 @@ from tests.change.repair.site import SERVERS, Site
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 
 CHECK_APP2 = "correct this error on app2, unless the restart has ended it"
+CHECK_APP3 = CHECK_APP2.replace("app2", "app3")
 CORRECT_ALL = "correct this error on app1, app2 and app3"
 CASES: dict[str, tuple[Callable[[Site], object], list[str]]] = {
     "stopped-server": (lambda site: site.stop("app2"), ["start app2"]),
@@ -25,6 +26,19 @@ CASES: dict[str, tuple[Callable[[Site], object], list[str]]] = {
     ),
     "broken-release": (lambda site: site.break_servers(*SERVERS), ["restart app1", CORRECT_ALL]),
     "failing-logins": (lambda site: site.break_servers(*SERVERS, failures=3), [CORRECT_ALL]),
+    "two-servers": (
+        lambda site: site.break_servers("app2", "app3"),
+        [
+            "maint app2",
+            "maint app3",
+            "restart app2",
+            CHECK_APP2,
+            "ready app2",
+            "restart app3",
+            CHECK_APP3,
+            "ready app3",
+        ],
+    ),
     "two-faults": (
         Site.cause_two_faults,
         ["maint app2", "start db3 (failed)", "resync db3", "restart app2", CHECK_APP2, "ready app2"],
