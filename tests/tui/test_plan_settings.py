@@ -156,6 +156,6 @@ async def test_an_odd_size_is_shown_rounded_and_is_no_change() -> None:
     size = Size(cpus=2.0, memory_bytes=25273536512, cache_bytes=GIB)
     async with opened(StillSession(with_node(calm(), "db2", size=size))) as pilot:
         pilot.app.navigator.open_plan("resize", "db2")
-        await pilot.see("~23.54GiB")
+        await pilot.until(lambda: "~23.54GiB" in "".join(pilot.lines))
         await pilot.pause()
         assert "Nothing to change yet" in pilot.words

@@ -3,10 +3,11 @@
 from console.change.engine.run import Confirmation
 from console.change.model.plan import Plan
 from console.change.planning.registry import find_action
-from console.cluster.fault_tolerance.write_concern import describe_blocking_locks
+from console.cluster.fault_tolerance.write_concern import describe_blocking_locks, describe_blocking_losses
 from console.cluster.identity.typed_names import list_named_nodes
 from console.cluster.layout import Layout
 from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.activity import Effect
 from console.values.duration import format_rounded_duration
 from console.values.immutable import Immutable
 
@@ -63,7 +64,10 @@ def find_required_confirmation(
     plan: Plan, snapshot: Snapshot, *, uses_lease: bool, cooldown_s: float, own_run: str = ""
 ) -> RequiredConfirmation:
     """`own_run` is the interrupted run that continues: its own lease and change are no obstacle."""
-    if uses_lease and (problem := describe_blocking_locks(snapshot.replica_set) or snapshot.lease_error):
+    problem = describe_blocking_locks(snapshot.replica_set) or snapshot.lease_error
+    if not problem and plan.effect is Effect.START:
+        problem = describe_blocking_losses(snapshot.replica_set)
+    if uses_lease and problem:
         if find_action(plan.action).needs_lease(plan):
             refusal = f"Not possible without the lease: {problem}"
             return RequiredConfirmation(plan=plan, text_to_type=plan.text_to_type, refusal=refusal)

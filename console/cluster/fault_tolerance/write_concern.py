@@ -67,6 +67,15 @@ def describe_blocking_locks(replica_set: ReplicaSet) -> str:
     return ""
 
 
+def describe_blocking_losses(replica_set: ReplicaSet) -> str:
+    """The same for members that are down. The Primary still answers reads, so the lease seems to be available."""
+    voters = [member for member in replica_set.members if member.configured and member.voting and member.data_bearing]
+    down = [member.name for member in voters if member.health is Health.DOWN]
+    if replica_set.primary and down and len(voters) - len(down) < min(replica_set.majority, len(voters)):
+        return f"no majority can store it without {join_names(down)}"
+    return ""
+
+
 def explain_unmet_concern(replica_set: ReplicaSet) -> str:
     """Why the Primary cannot get writes acknowledged, even if every unread member works; empty if it may."""
     primary = replica_set.primary

@@ -47,14 +47,14 @@ class CardFollower:
             if step.repair.grade:
                 await self._run(step)
             return
-        causes = self._list_causes()
+        subject = self._find_subject_of_instruction()
         if self.steps[-1:] != [now]:
             self.steps.append(now)
         for node in self.session.snapshot.nodes:
             if re.search(rf"\b{node.name}\b", now):
                 await self.work_on(node.name)
         if step.action not in ("start", "ready"):  # any other follows only if the fault remains
-            await wait_until(lambda: self._list_causes()[:1] != causes[:1], EFFECT_TIME_S, interval_s=0.5)
+            await wait_until(lambda: self._find_subject_of_instruction() != subject, EFFECT_TIME_S, interval_s=0.5)
         if step.action and self._read_card() == now:
             await self._run(step)
 
@@ -90,8 +90,11 @@ class CardFollower:
         card = present_card(self.session.snapshot)
         return card.texts["Now"] if card else ""
 
-    def _list_causes(self) -> list[tuple[str, str]]:
-        return [cause.key for cause in list_causes(self.session.snapshot)]
+    def _find_subject_of_instruction(self) -> str:
+        """Empty without a card, and if the card offers an action."""
+        snapshot = self.session.snapshot
+        card = present_card(snapshot)
+        return list_causes(snapshot)[0].subject if card and not card.grade.label else ""
 
     def _find_step(self) -> NextStep:
         snapshot = self.session.snapshot

@@ -133,13 +133,13 @@ def test_a_slow_rhythm_is_known_at_the_third_outage() -> None:
     assert [assess_cluster(s).condition for s in snapshots[15::100]] == ["HEALTHY", "HEALTHY", "DEGRADED"]
 
 
-def test_a_recurring_fault_keeps_its_repair_and_ends_with_it() -> None:
+def test_a_recurring_fault_keeps_its_step_until_the_server_is_taken_out() -> None:
     repaired = with_pools(calm(), "app2", admin=Admin.MAINT)
     snapshots = watch(*[START, (5, failing("app2"))] * 3, (1, calm()), (1, repaired))
     assert get_step(snapshots[-3]) == "maint app2"
     assert snapshots[-2].availability == calm().availability
     assert [finding.severity for finding in snapshots[-2].findings] == [Severity.WARNING]
-    assert collect_verdicts(snapshots[-1:]) == {"HEALTHY"}
+    assert [finding.code for finding in snapshots[-1].findings] == ["server-not-repaired", "server-drained"]
 
 
 LEASE = Lease(owner="ann", run="0badcafe", says="Restart app2", reason="update", fence=1, left_s=50.0)
