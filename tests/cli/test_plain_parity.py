@@ -84,6 +84,8 @@ PLAIN = {
     "journal.detail": "journal show",
     "records.detail": "journal show --json",
     "findings.mend": "plan drain app2",
+    "dashboard.step": "plan drain app2",
+    "progress.step": "plan drain app2",
     "unfinished.resume": "resume 1a2b3c4d",
     "unfinished.undo": "undo 1a2b3c4d",
     "unfinished.close": "close 1a2b3c4d",

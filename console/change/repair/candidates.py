@@ -113,7 +113,7 @@ def _list_repairs(
     member = snapshot.find_member(name)
     if node and (node.is_in_restart_loop or node.service_state in (ServiceState.STOPPED, ServiceState.PARTIAL)):
         yield Candidate("start", name, Need.REQUIRED, needs_correction=node.is_in_restart_loop and not member)
-        if member and attempts.find_used_up("start", name):
+        if member and attempts.find_used_up("start", name) and not _lacks_resource(finding, name, snapshot):
             remark = " if its data is damaged; otherwise correct the error there, and start it"
             yield Candidate("resync", name, Need.OPTIONAL, remark=remark)
     elif server := snapshot.find_app_server(name):
@@ -122,6 +122,11 @@ def _list_repairs(
         yield from _list_for_balancer(finding, balancer, snapshot)
     elif member:
         yield from _list_for_member(member, snapshot)
+
+
+def _lacks_resource(finding: Finding, name: str, snapshot: Snapshot) -> bool:
+    evidence = snapshot.find_evidence(finding)
+    return evidence is not None and any(fact.resource and name in fact.nodes for fact in evidence.facts)
 
 
 def _list_for_server(

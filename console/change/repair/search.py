@@ -58,8 +58,7 @@ class RepairSearch:
         postponed = []
         for candidate, plan in self._make_plans(candidates):
             if self._can_offer(candidate, plan):
-                grade = "" if self._is_unanswered(plan) else _describe_grade(plan)
-                return replace(self._make_repair(candidate), grade=grade)
+                return self._offer(candidate, plan)
             if self._can_follow_correction(candidate, plan):
                 postponed.append((candidate, plan))
         if postponed:
@@ -101,7 +100,7 @@ class RepairSearch:
         """Rule 2. A plan whose checks still wait for a host keeps its place, so that the step does not jump."""
         if candidate.needs_correction or self._attempts.find_used_up(candidate.action, candidate.target):
             return False
-        if self._is_too_harmful(candidate, plan) or self._lacks_resource(candidate):
+        if self._is_too_harmful(candidate, plan):
             return False
         return self._is_unanswered(plan) or (bool(plan.steps) and not plan.blocking_checks)
 
@@ -115,12 +114,13 @@ class RepairSearch:
         is_unsafe = plan.impact.grade is SafetyGrade.UNSAFE
         return is_unsafe or (candidate.must_be_harmless and not plan.impact.is_harmless)
 
-    def _lacks_resource(self, candidate: Candidate) -> bool:
-        """A new process would meet the same shortage."""
+    def _offer(self, candidate: Candidate, plan: Plan) -> Repair:
+        """A new process would meet the same shortage. A log may have reported that, so it selects no other action."""
         evidence = self._snapshot.find_evidence(self._finding)
-        if evidence is None or candidate.action in DETOUR_ACTIONS:
-            return False
-        return describe_shortage_repair(evidence, (candidate.target,)) is not None
+        is_repair = candidate.action not in DETOUR_ACTIONS
+        if is_repair and evidence and describe_shortage_repair(evidence, (candidate.target,)):
+            return self._put_correction_first(candidate, plan)
+        return replace(self._make_repair(candidate), grade="" if self._is_unanswered(plan) else _describe_grade(plan))
 
     def _is_unanswered(self, plan: Plan) -> bool:
         node = self._snapshot.find_node(plan.target)

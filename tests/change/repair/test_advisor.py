@@ -12,6 +12,7 @@ from console.change.review.shown_plan import ShownPlan
 from console.cli.commands.status import read_snapshot
 from console.cli.common.settings import Settings
 from console.cli.root import root
+from console.cluster.evidence.clues import Clue, ClueKind, Resource
 from console.presentation.card import list_causes, present_card
 from console.presentation.status_json import finding_to_json
 from console.session import Session
@@ -82,6 +83,17 @@ async def test_a_restart_is_offered_again_for_a_later_fault(tmp_path: Path) -> N
         site.world.pause("db3")
         await asyncio.sleep(10)
         assert present_card(session.snapshot).texts["Now"] == "restart db3"
+
+
+async def test_a_shortage_is_corrected_before_the_start(tmp_path: Path) -> None:
+    site = Site(tmp_path.name)
+    async with site.open_console(tmp_path) as session:
+        end = Clue(kind=ClueKind.EXIT, source="systemd", subject="mongod", text="killed", resource=Resource.MEMORY)
+        site.world.clues["db3"] = [end]
+        site.stop("db3")
+        await asyncio.sleep(10)
+        texts = present_card(session.snapshot).texts
+        assert (texts["Now"], texts["Then"]) == ("give db3 more memory, or lower its use", "start db3")
 
 
 async def test_a_reopened_plan_does_not_show_its_old_refusal(tmp_path: Path) -> None:
