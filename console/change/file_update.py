@@ -5,8 +5,6 @@
 """
 
 import asyncio
-import difflib
-import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Self
@@ -18,6 +16,7 @@ from console.cluster.removed_nodes import find_reason_to_keep
 from console.cluster.snapshot import Health, Node, Snapshot
 from console.cluster.text import clean, format_name_suggestion, join_names
 from console.config.balancer_edits import add_balancer
+from console.config.changed_lines import list_changed_lines
 from console.config.clusterfile import ClusterFile, ClusterFileError
 from console.config.editing import append_node, find_unwritable_reason, read_editable_text, replace_text
 from console.config.node_edits import remove_node, rename_units, set_node_value
@@ -28,8 +27,6 @@ from console.ports.secrets import hide_secrets
 from console.system.error import OperatorError
 from console.toml.textfile import decode_text
 from console.values.immutable import Immutable
-
-TABLE_START_PATTERN = re.compile(r"(?m)^(?=[ \t]*\[\[)")
 
 
 class FileUpdate(Immutable, kw_only=True):
@@ -45,12 +42,8 @@ class FileUpdate(Immutable, kw_only=True):
 
     @property
     def changed_lines(self) -> list[str]:
-        """Each begins with - or +; without secrets."""
-        old = _list_lines_of_changed_tables(self.old_text, self.new_text)
-        new = _list_lines_of_changed_tables(self.new_text, self.old_text)
-        _, _, *lines = difflib.unified_diff(old, new, n=0)
-        changed = (line for line in lines if line[0] != "@" and line[1:].strip())
-        return [clean(hide_secrets(f"{line[0]} {line[1:]}"), limit=1000) for line in changed]
+        """Without secrets."""
+        return [clean(hide_secrets(line), limit=1000) for line in list_changed_lines(self.old_text, self.new_text)]
 
 
 class FileDraft:
@@ -176,12 +169,6 @@ def _is_current(update: FileUpdate, snapshot: Snapshot) -> bool:
         return read_editable_text(update.path) == update.old_text
     except (OSError, ValueError):
         return False
-
-
-def _list_lines_of_changed_tables(text: str, other_text: str) -> list[str]:
-    """A comparison of whole texts would mix up the equal lines of neighbouring nodes."""
-    other_tables = set(TABLE_START_PATTERN.split(other_text))
-    return "".join(table for table in TABLE_START_PATTERN.split(text) if table not in other_tables).splitlines()
 
 
 def _rename_units(text: str, file: ClusterFile, node: Node) -> str:

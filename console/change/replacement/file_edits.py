@@ -42,7 +42,9 @@ async def draft_spare_nodes(file: ClusterFile, shells: Shells | None, replacemen
 
 def draft_balancer_table(file: ClusterFile, pair: NodePair) -> FileUpdate:
     with FileDraft(file, pair.new) as draft:
-        draft.text = add_balancer(draft.text, draft.file, pair.new, like=pair.old)
+        names = [balancer.name for balancer in file.layout.balancers]
+        model = pair.old if pair.old in names or not names else names[-1]
+        draft.text = add_balancer(draft.text, draft.file, pair.new, like=model)
         note = f"From now on, each change of a server is also made on {pair.new}."
         return draft.finish(f"add the load balancer {pair.new} to {file.path}", [note])
 

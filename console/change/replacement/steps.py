@@ -62,7 +62,7 @@ def list_steps(replacement: Replacement, snapshot: Snapshot) -> list[Replacement
     last_steps: list[ReplacementStep] = []
     if pair := pairs.get("member"):
         member = snapshot.find_member(pair.old)
-        leaves_first = is_lost or bool(member and member.configured and not member.up)
+        leaves_first = is_lost or bool(member and member.configured and is_unreachable_by_all(member))
         (steps if leaves_first else last_steps).extend(_retire_member(snapshot, pair.old, is_lost=is_lost))
         steps.append(_add_member(snapshot, pair))
     if pair := pairs.get("app"):

@@ -57,6 +57,7 @@ async def test_a_new_balancer_gets_the_tables_of_a_peer_with_its_own_host(tmp_pa
     update = await draft_new_balancer(file, None, "lb3=192.0.2.3", "")
     assert parse_text(update.new_text) == parse_text(BALANCERS + BALANCER.format(3))
     assert {line[0] for line in update.changed_lines} == {"+"}
+    assert update.changed_lines[:2] == ["+ [[balancers]]", '+ name = "lb3"']
     assert update.new_text.count("\n") == update.new_text.count(newline)
 
 

@@ -37,7 +37,9 @@ class ReplacingConsole(Console):
         self._screen.resize(TALL_ROWS, COLUMNS)  # so that no line needs scrolling
         termios.tcsetwinsize(self._keyboard, (TALL_ROWS, COLUMNS))
         self._enter_command("replace pw1")
-        self._fill_in("host", host)
+        self.wait_for("Which machine replaces pw1")
+        self.type(host)
+        self.wait_for(f"host +{host}")
         self.type(SHIFT_TAB)
         self._press_button("Show the steps")
         step = "none"

@@ -1,0 +1,48 @@
+"""The lines in which two texts of a cluster file differ.
+
+They are compared table by table: a comparison of whole texts would mix up the equal lines of neighbouring nodes.
+"""
+
+import difflib
+import re
+from collections.abc import Iterator
+
+from console.config.node_edits import NAME_LINE_PATTERN
+
+TABLE_START_PATTERN = re.compile(r"(?m)^(?=[ \t]*\[(?![ \t]*(?:nodes|balancers|probes)\.))")
+
+Table = list[str]
+"""Its lines, without those that are empty or only a comment."""
+
+
+def list_changed_lines(old_text: str, new_text: str) -> Iterator[str]:
+    """Each begins with - or +. If several tables change, a line that begins with a space says which one follows."""
+    pairs = list(_pair_changed_tables(_split_tables(old_text), _split_tables(new_text)))
+    for old, new in pairs:
+        if old and new and len(pairs) > 1:
+            yield f"  {_get_heading(new)}"
+        _, _, *lines = difflib.unified_diff(old, new, n=0)
+        yield from (f"{line[0]} {line[1:]}" for line in lines if line[0] != "@")
+
+
+def _split_tables(text: str) -> list[Table]:
+    return [
+        [line for line in table.splitlines() if line.strip() and not line.lstrip().startswith("#")]
+        for table in TABLE_START_PATTERN.split(text)
+    ]
+
+
+def _pair_changed_tables(old_tables: list[Table], new_tables: list[Table]) -> Iterator[tuple[Table, Table]]:
+    """A table that is added or removed is paired with an empty one."""
+    unpaired = [table for table in new_tables if table and table not in old_tables]
+    for old in (table for table in old_tables if table and table not in new_tables):
+        new = next((table for table in unpaired if _get_heading(table) == _get_heading(old)), [])
+        if new:
+            unpaired.remove(new)
+        yield old, new
+    yield from (([], new) for new in unpaired)
+
+
+def _get_heading(table: Table) -> str:
+    """`[[nodes]] name = "db1"`."""
+    return " ".join(line.strip() for line in (table[0], *filter(NAME_LINE_PATTERN.match, table[1:])))
