@@ -7,8 +7,11 @@ from pathlib import Path
 
 import pytest
 
+from console.change.actions.pools.operations import BackendServer
+from console.change.actions.pools.proofs import HasAdminState
 from console.change.model.plan import PlanError
 from console.change.planning.registry import find_action
+from console.cluster.snapshot import Admin
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.presentation.card import list_causes
@@ -138,3 +141,8 @@ async def test_a_resize_leaves_memory_for_the_other_roles(
     await asyncio.sleep(60)
     checks = session.make_plan("resize", "db1", parameters).checks
     assert [check.result for check in checks if check.name == "memory left on pw1 for app1 and lb1"] == results
+
+
+def test_a_proof_tells_a_server_from_the_load_balancer_with_its_name() -> None:
+    proof = HasAdminState(((BackendServer("pw1", "shop", "pw1"), Admin.DRAIN),))
+    assert proof.description == "the server pw1 is draining on pw1 (shop)"

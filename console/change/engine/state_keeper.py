@@ -12,7 +12,7 @@ from console.change.actions.pools.lost_states import (
     make_restore_operation,
 )
 from console.change.actions.pools.operations import SetAdminState
-from console.change.actions.pools.proofs import STATE_LABELS
+from console.change.actions.pools.proofs import STATE_LABELS, name_server
 from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Confirmation, Run, RunRefused
@@ -115,5 +115,6 @@ async def restore_held_servers(cluster: LiveCluster, reason: str) -> tuple[Outco
 
 
 def _describe_restore(op: SetAdminState) -> str:
-    states = join_names(f"{location.server} {STATE_LABELS[admin]}" for location, admin in op.states)
+    locations = [location for location, _ in op.states]
+    states = join_names(f"{name_server(location, locations)} {STATE_LABELS[admin]}" for location, admin in op.states)
     return f"keeping {states} after a reload of {join_names(op.changed_balancers)}"

@@ -30,7 +30,7 @@ class HasAdminState(Immutable, Proof, tag="AdminIs"):
         clauses = []
         for admin in sorted({admin for _, admin in self.states}):
             entries = [entry for entry, state in self.states if state is admin]
-            clauses.append(f"{entries[0].server} is {STATE_LABELS[admin]} on {format_backends(entries)}")
+            clauses.append(f"{name_server(entries[0], entries)} is {STATE_LABELS[admin]} on {format_backends(entries)}")
         clauses += (f"{name} is still down" for name in self.down_balancers)
         clauses += (f"{name} has not returned" for name in self.unreachable_balancers)
         return ", ".join(clauses)
@@ -90,7 +90,7 @@ class HasWeight(Immutable, Proof, tag="WeightIs"):
         clauses = []
         for weight in sorted({weight for _, weight in self.weights}):
             entries = [entry for entry, wanted in self.weights if wanted == weight]
-            clauses.append(f"{entries[0].server} has weight {weight} on {format_backends(entries)}")
+            clauses.append(f"{name_server(entries[0], entries)} has weight {weight} on {format_backends(entries)}")
         return ", ".join(clauses)
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
@@ -129,6 +129,11 @@ def find_health_failure(
         if admin is Admin.READY and pool.stopping:
             return ProofResult(False, f"{entry} receives no new clients, as its health check requests")
     return None
+
+
+def name_server(entry: BackendServer, entries: Iterable[BackendServer]) -> str:
+    """`the server pw1` if one of these load balancers has the same name, as on a shared machine."""
+    return f"the server {entry.server}" if any(other.balancer == entry.server for other in entries) else entry.server
 
 
 def format_backends(entries: Iterable[BackendServer]) -> str:

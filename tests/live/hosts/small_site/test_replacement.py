@@ -85,6 +85,10 @@ class ReplacingConsole(Console):
         self.type(ESCAPE)
 
 
+def can_write(site: SmallSite) -> bool:
+    return not send_request(site.virtual_address, "POST", "/write", json.dumps({"id": str(time.time())}))
+
+
 def check_pw4_has_replaced_pw1(site: SmallSite) -> None:
     """By the programs themselves. At the end, pw4 must keep the site working without pw2."""
     members = site.database.run({"replSetGetConfig": 1})["config"]["members"]
@@ -102,10 +106,7 @@ def check_pw4_has_replaced_pw1(site: SmallSite) -> None:
     site.cut_power("pw2")
     wait_until("pw4 has the address", lambda: site.find_address_holders() == ["pw4"])
     wait_until("pw4 misses pw2", lambda: site.read_server_states("pw4")["pw2"] == "DOWN")
-    wait_until(
-        "a client writes",
-        lambda: not send_request(site.virtual_address, "POST", "/write", json.dumps({"id": str(time.time())})),
-    )
+    wait_until("a client writes", lambda: can_write(site))
 
 
 def test_a_power_cut_is_one_finding_and_a_stopped_sshd_is_none(site: SmallSite) -> None:
@@ -123,6 +124,22 @@ def test_a_power_cut_is_one_finding_and_a_stopped_sshd_is_none(site: SmallSite) 
         print(f"{console.screen}\nFIGURE: the finding is shown after {time.monotonic() - cut_s:.1f} s")
         console.wait_for(r"(?s)\A(?!.*Also ).*or else replace pw1")
         print(f"{console.screen}\nFIGURE: it is the only one after {time.monotonic() - cut_s:.1f} s")
+
+
+@pytest.mark.parametrize("variant", ["packages"])
+def test_the_last_machine_recovers_the_majority(site: SmallSite) -> None:
+    site.cut_power("pw1")
+    site.cut_power("pw3")
+    wait_until("pw2 misses both", lambda: site.read_server_states("pw2")["pw3"] == "DOWN")
+    with CommandLine(site.alice, "watchkeeper") as console:
+        console.wait_for("sudo password")
+        console.type(f"{SUDO_PASSWORD}\n")
+        console.wait_for("recover-majority")
+        print(console.screen)
+    line = "watchkeeper runbook run recover-majority --param survivor=pw2 --reason lost --confirm passwork"
+    site.type_line(f"{line} --dry-run")
+    assert "lost: pw1-app, pw3" in site.type_line(line, {"Have you checked": "y"})
+    assert can_write(site)
 
 
 def test_a_dead_machine_is_replaced_on_the_screens(site: SmallSite) -> None:
