@@ -1,5 +1,6 @@
 """From the finding on a dead machine to its replacement, with the real engine on the cluster in memory."""
 
+import asyncio
 from pathlib import Path
 
 import pytest
@@ -8,6 +9,7 @@ from console import api
 from console.presentation.card import list_causes
 from console.session import Session
 from plugins.keepalived.new_host import compare_hosts
+from plugins.memory import PROVIDES
 from plugins.memory.nodes import MemoryFailover
 from tests.change.replacement.site import (
     NEW_HOST,
@@ -51,9 +53,12 @@ async def test_the_screens_are_as_approved(
         driver.app.feed.refresh()
         await as_approved.check_all_sizes(driver, f"replace-{state}")
 
+    class ComparingFailover(MemoryFailover):
+        compare_new_balancer = compare_keepalived
+
     hosts = TwoHosts(tmp_path)
     skip_unused_work(monkeypatch)
-    monkeypatch.setattr(MemoryFailover, "compare_new_balancer", compare_keepalived, raising=False)
+    monkeypatch.setitem(PROVIDES, "failover", ComparingFailover)
     monkeypatch.chdir(tmp_path)
     file = write_site(Path())
     async with drive(make_console("shop", lambda _: Session.open(file, tmp_path), tmp_path), (80, 24)) as driver:
@@ -73,6 +78,7 @@ async def test_the_screens_are_as_approved(
         await driver.press("escape")
         await do_steps_in_another_console(driver, 4)
         await driver.see("Step 6 of 11")
+        await asyncio.sleep(30)  # until the simulated requests of the new server no longer count
         copy_balancer_files()
         await driver.press("enter")
         await check("lines", "Step 7 of 11")

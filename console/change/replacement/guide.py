@@ -80,7 +80,8 @@ class ReplacementGuide:
             try:
                 self._require_no_obstacle(snapshot)
                 work = await self._read_host_work(step.task, snapshot)
-                if work and (step.task in self._accepted_tasks or not work.preparation.differences):
+                is_accepted = work and not work.is_required and step.task in self._accepted_tasks
+                if is_accepted or (work and not work.preparation.differences):
                     steps[index] = replace(step, is_done=True)
                     continue
                 return ReplacementProgress(tuple(steps), await self._draft_update(step.task, snapshot), work)

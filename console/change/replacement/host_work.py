@@ -8,9 +8,11 @@ from console.change.actions.nodes.instructions import complete_instructions, des
 from console.change.replacement.machines import NodePair
 from console.change.replacement.steps import list_other_balancers
 from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addresses
+from console.cluster.findings.machines import gives_no_sign_of_life
 from console.cluster.identity.address import split
 from console.cluster.identity.nodes import NodeIndex
 from console.cluster.layout import Layout
+from console.cluster.removed_nodes import is_in_use
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.snapshot.database_access import AccessQuery
 from console.cluster.snapshot.machines import get_machine_name
@@ -21,7 +23,11 @@ from console.instances.plugin_instances import PluginInstances
 from console.ports.capabilities import supports
 from console.ports.protocols import ComparesNewBalancers, EditsConnectionStrings, NewBalancer, Refused, ShellError
 from console.ports.protocols.declaration import UNSUPPORTED_REASON
+from console.system.error import OperatorError
 from console.values.immutable import Immutable
+from console.values.reason import ReasonCode, classify
+
+TEMPORARY_CODES = (ReasonCode.NO_ANSWER, ReasonCode.CONNECTION_CLOSED, ReasonCode.CONNECTION_REFUSED)
 
 
 class HostWork(Immutable):
@@ -35,7 +41,10 @@ class HostWork(Immutable):
 async def read_balancer_work(
     plugins: PluginInstances, snapshot: Snapshot, pair: NodePair, plugin_by_balancer: Mapping[str, object]
 ) -> HostWork:
-    """Compare the new host with one that stays, or else with the old one. What cannot be checked blocks nothing."""
+    """Compare the new host with one that stays, or else with the old one.
+
+    What can never be checked blocks nothing. Raises OperatorError if a host that should answer does not.
+    """
     peers = list_other_balancers(snapshot, pair) or [pair.old]
     shell_names = plugins.shell_name_by_node
     try:
@@ -43,6 +52,8 @@ async def read_balancer_work(
             plugin_by_balancer.get(peers[0]), _open_hosts(plugins, snapshot, pair.new, peers)
         )
     except (Refused, ShellError) as problem:
+        if classify(str(problem)).code in TEMPORARY_CODES and not gives_no_sign_of_life(snapshot, peers[0]):
+            raise OperatorError(f"Cannot compare {pair.new} with {peers[0]}: {problem}") from None
         by_hand = Instruction(f"Configure {pair.new} by hand, so that it takes the place of {pair.old}.")
         unchecked = Preparation(differences=(f"not checked: {problem}",), instructions=(by_hand,))
         return HostWork(unchecked, is_required=False)
@@ -85,7 +96,8 @@ async def read_connection_work(
     """It is not required: drivers find the new member through any other that their string names."""
     members = NodeIndex(layout.role("member"))
     new_host = next(node.address for node in members if node.name == pair.new)
-    in_use = {server.name for server in snapshot.app_servers if server.entries and server.health is Health.UP}
+    running = (server.name for server in snapshot.app_servers if server.health is Health.UP)
+    in_use = {name for name in running if is_in_use(snapshot, name, "app")}
     answers = await read_database_access(plugins, snapshot, AccessQuery())
     read = [access for access in answers if access.server in in_use and access.strings]
     machines_by_line: dict[str, list[str]] = {}

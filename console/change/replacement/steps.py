@@ -16,6 +16,7 @@ from enum import Enum, auto
 from msgspec.structs import replace
 
 from console.change.actions.members.configuration import HEALTHY_STATES
+from console.change.actions.members.elections import KEEP_AWAY_PARAMETER
 from console.change.actions.pools.add_server import list_backends_without_server
 from console.change.actions.pools.persist import PERSIST_PARAMETER, YES
 from console.change.model.action import ParameterValue
@@ -110,7 +111,8 @@ def _retire_member(snapshot: Snapshot, name: str, *, is_lost: bool) -> Iterator[
     is_removed = not is_in_use(snapshot, name, "member")
     removal = ReplacementStep(f"Remove the member {name}", is_removed, "remove-member", name)
     if member and member.writable:
-        yield replace(removal, action="step-down", note=f"{name} is the Primary, so it steps down first.")
+        note = f"{name} is the Primary, so it steps down first."
+        yield replace(removal, action="step-down", parameters={KEEP_AWAY_PARAMETER.name: YES}, note=note)
     elif snapshot.replica_set.primary is None:
         way_on = "Start the other members. If most of them are lost for good, run the runbook `recover-majority`."
         yield replace(removal, obstacle=f"The replica set has no Primary. {way_on}")

@@ -8,6 +8,7 @@ from console.change.replacement.guide import ReplacementGuide, ReplacementProgre
 from console.change.replacement.machines import define_replacement
 from console.change.replacement.steps import ReplacementStep
 from console.cli.commands.change import (
+    DETAILS_OPTION,
     EXIT_CODES,
     ask_line,
     can_ask,
@@ -32,8 +33,9 @@ from console.values.outcome import Outcome
 @click.option("--domain", default="", metavar="NAME", help="Failure domain of the new machine.")
 @click.option("--reason", default="", metavar="TEXT", help="Reason for the changes (recorded in the journal).")
 @click.option("--dry-run", "is_dry", is_flag=True, help="Print the steps and the next one, and change nothing.")
+@DETAILS_OPTION
 @with_common_options
-def replace(old: str, new: str, domain: str, reason: str, is_dry: bool) -> None:
+def replace(old: str, new: str, domain: str, reason: str, is_dry: bool, details: bool) -> None:
     """Replace a machine, alive or dead, step by step.
 
     NEW is a host with the packages and the application: [NAME=]HOST. You confirm each change, and each edit of the
@@ -56,34 +58,37 @@ def replace(old: str, new: str, domain: str, reason: str, is_dry: bool) -> None:
                 print_lines([(), *present_next_step(replacement, progress, tables.stdout.width)])
                 if is_dry or progress.next_step is None:
                     return
-                await _do_step(session, guide, progress, reason.strip() or replacement.title)
+                await _do_step(session, guide, progress, reason.strip() or replacement.title, details=details)
                 progress = await guide.read_progress()
 
     run_blocking(follow())
 
 
-async def _do_step(session: Session, guide: ReplacementGuide, progress: ReplacementProgress, reason: str) -> None:
+async def _do_step(
+    session: Session, guide: ReplacementGuide, progress: ReplacementProgress, reason: str, *, details: bool
+) -> None:
     """Raises Exit if the operator declines, or a change fails."""
     step = progress.next_step
     if progress.file_update:
         if not await confirm_and_save(session, progress.file_update):
             _stop()
     elif step and step.action and not step.obstacle:
-        await _run_action(session, step, reason)
+        await _run_action(session, step, reason, details=details)
     else:
         await _wait_for_enter(describe_enter(progress))
         guide.accept_host_work()
 
 
-async def _run_action(session: Session, step: ReplacementStep, reason: str) -> None:
+async def _run_action(session: Session, step: ReplacementStep, reason: str, *, details: bool) -> None:
     await session.refresh_for_plan(step.action, step.target, step.parameters)
     plan = await session.wait_for_plan(step.action, step.target, step.parameters)
     if plan.blocking_checks:
-        print_plan(plan)
+        print_plan(plan, details=details)
         await _wait_for_enter("Correct this in another terminal. Then press Enter to check it.")
         return
-    confirmation = await confirm_plan(session.find_required_confirmation(plan), reason, yes=False, confirm=None)
-    if exit_code := await follow_run(session.start(plan, confirmation), as_json=False):
+    required = session.find_required_confirmation(plan)
+    confirmation = await confirm_plan(required, reason, yes=False, confirm=None, details=details)
+    if exit_code := await follow_run(session.start(plan, confirmation), as_json=False, details=details):
         raise click.exceptions.Exit(exit_code)
 
 

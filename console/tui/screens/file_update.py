@@ -15,12 +15,14 @@ from console.tui.widgets import styles
 from console.tui.widgets.common import TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import Cell, draw_paragraph
 
+MAX_SHORT_EDIT_LINES = 10
+
 
 class FileUpdateDialog(Dialog[None]):
     """It stays open after an error, so that the lines can be given to the owner of the file."""
 
     def __init__(self, session: Session, update: FileUpdate) -> None:
-        super().__init__(Button("Change the file", id="go", compact=True), "Keep it")
+        super().__init__(Button("Change the file", id="go", compact=True))
         self._session = session
         self._update = update
         self._error = ""
@@ -29,6 +31,9 @@ class FileUpdateDialog(Dialog[None]):
     def compose_content(self) -> ComposeResult:
         yield TextBlock(self._draw_question, id="asks")
         yield VerticalScroll(TextBlock(self._draw_edit), id="page", can_focus=False)
+
+    def on_mount(self) -> None:
+        self.set_class(len(self._update.changed_lines) > MAX_SHORT_EDIT_LINES, "long")
 
     def _draw_question(self, width: int) -> list[Content]:
         question = draw_paragraph((), f"{capitalize(self._update.title)}?", width, styles.BOLD)

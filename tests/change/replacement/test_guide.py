@@ -1,16 +1,20 @@
 """The steps of a replacement, from the first edit of the cluster file to the last."""
 
 from pathlib import Path
+from unittest.mock import AsyncMock
 
 import pytest
 
+from console.api import Preparation, Refused, ShellError, describe_timeout
 from console.change.journal.past_changes import read_all_records
 from console.change.planning.registry import find_action
 from console.cluster.snapshot import Admin
 from console.presentation.card import list_causes
+from console.presentation.replacement import describe_enter
 from console.session import Session
 from console.system.error import OperatorError
-from plugins.memory import world
+from plugins.memory import PROVIDES, MemoryBalancer, world
+from tests.change.new_nodes import open_without_spares
 from tests.change.replacement.site import NEW_HOST, cut_power_of_pw1, do_step, make_guide, open_site
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
@@ -136,3 +140,22 @@ async def test_a_machine_gets_a_further_role_under_its_own_name(
         assert await session.resolve_and_refresh_target(find_action("add-server"), "pw4") == "pw4-app"
         node = session.file.layout.nodes[-1]
         assert (node.machine, node.address, node.service) == ("pw4", "192.0.2.4", True)
+
+
+@pytest.mark.thorough
+async def test_neither_a_timeout_nor_a_difference_can_be_skipped(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    lacking = Preparation(differences=("it lacks a backend",))
+    answers = [ShellError(describe_timeout(10)), Refused("permission denied"), lacking, lacking]
+
+    class ComparingBalancer(MemoryBalancer):
+        compare_new_balancer = AsyncMock(side_effect=answers)
+
+    monkeypatch.setitem(PROVIDES, "balancer", ComparingBalancer)
+    async with open_without_spares(tmp_path) as session:
+        guide = make_guide(session, "lb1", "lb3=lb3")
+        await do_step(session, guide, await guide.read_progress())
+        for purpose in ("check again", "continue", "check it", "check it"):
+            assert describe_enter(await guide.read_progress()).endswith(f"{purpose}.")
+            guide.accept_host_work()

@@ -71,7 +71,7 @@ class ReplacingConsole(Console):
             self._press_button(r"Cancel +\w")
 
     def _confirm_edit(self) -> None:
-        self.wait_for("Keep it", bold=True)
+        self.wait_for("Cancel(?= +Change the file)", bold=True)
         print(self.screen)
         self.type(TAB)
         self._press_button("Change the file")
