@@ -36,7 +36,7 @@ def test_each_machine_is_rebooted_once_and_no_request_fails(site: SmallSite) -> 
             try:
                 console.patch_all_hosts(reboot)
             finally:
-                print(*clients.failures, sep="\n")
+                print(console.screen, *clients.failures, sep="\n")
         console.wait_until_healthy()
     journal = asyncio.run(site.alice.succeed("journal", "export")).stdout
     moves = list_move_periods(journal)
