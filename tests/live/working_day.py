@@ -16,6 +16,7 @@ ENTER, TAB, SHIFT_TAB, ESCAPE = "\r", "\t", "\x1b[Z", "\x1b"
 REASON = "routine"
 RUN_TIMEOUT_S = 300.0
 STEADY_S = 8.0
+KEY_TIMEOUT_S = 15.0
 UNCHECKED = re.compile(r"not\s+(checked|read\s+yet)", re.IGNORECASE)
 DASHBOARD = r"\A Watchkeeper "
 RUNBOOK_PROBLEM = r"INPUT NEEDED|Yes, continue"
@@ -187,7 +188,25 @@ class Console(Terminal):
             self._press_button("Done, continue")
             return
         self._record_plan(stage)
-        if name := self.wait_for(r"confirm +type (\S+)|To run it: Tab.*\s+(?:Stop|Start) ")[1]:
+        self._confirm_stage()
+        if self._is_still_asking(stage):
+            # On busy cores, old data can withdraw a plan for a moment. Its form then ignores Enter, and is cleared.
+            print(self.screen, flush=True)
+            self.figures.append(f"{stage}: the confirmation had to be entered again")
+            self._confirm_stage()
+
+    def _is_still_asking(self, stage: str) -> bool:
+        ends_s = time.monotonic() + KEY_TIMEOUT_S
+        while re.search(rf"(?s)of \d+: {re.escape(stage)}.*(To run it|shows\s+the\s+new\s+plan)", self.screen):
+            if time.monotonic() > ends_s:
+                return True
+            self.read(0.5)
+        return False
+
+    def _confirm_stage(self) -> None:
+        if "Press Enter again" in self.screen:
+            self._press_enter()
+        elif name := self.wait_for(r"confirm +type (\S+)|To run it: Tab.*\s+(?:Stop|Start) ")[1]:
             self._type_into("confirm", name)
             self._press_enter()
         else:

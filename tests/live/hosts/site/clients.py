@@ -34,7 +34,7 @@ def send_request(address: str, method: str, path: str, body: str | None = None) 
 class Clients:
     """One reader and one writer, in threads that run during a `with` block."""
 
-    def __init__(self, address: str, database: Database) -> None:
+    def __init__(self, address: str, database: Database, pause_s: float = PAUSE_S) -> None:
         self.successes_at_s: list[float] = []
         """The monotonic time of each successful answer."""
         self.failures: list[str] = []
@@ -42,6 +42,7 @@ class Clients:
         """The Unix time of each of the `failures`."""
         self.acknowledged_writes: list[str] = []
         self._address, self._database = address, database
+        self._pause_s = pause_s
         self._stopping = threading.Event()
         self._threads = [threading.Thread(target=target) for target in (self._read, self._write)]
 
@@ -64,11 +65,11 @@ class Clients:
         return len(entries) - self._database.run({"count": "entries", "query": {"_id": {"$in": entries}}}, "app")["n"]
 
     def _read(self) -> None:
-        while not self._stopping.wait(PAUSE_S):
+        while not self._stopping.wait(self._pause_s):
             self._send("GET", "/read")
 
     def _write(self) -> None:
-        while not self._stopping.wait(PAUSE_S):
+        while not self._stopping.wait(self._pause_s):
             entry = uuid.uuid4().hex
             if self._send("POST", "/write", json.dumps({"id": entry})):
                 self.acknowledged_writes.append(entry)

@@ -83,7 +83,7 @@ class SmallSite(Machines):
             yield console
 
     def make_clients(self) -> Clients:
-        return Clients(self.virtual_address, self.database)
+        return Clients(self.virtual_address, self.database, pause_s=0.3)
 
     def read_server_states(self, balancer: str) -> dict[str, str]:
         """What HAProxy on this machine says about each server; empty if it does not run."""
