@@ -89,8 +89,8 @@ class Prober:
         if lost := [reply.reason for reply in replies if classify(reply.reason).code is ReasonCode.TUNNEL_LOST]:
             self._forget_replies()
             return self._make_result(reason=lost[0])
-        if any(map(_is_timeout, replies)) and explains_timeout(start_s):
-            replies = [reply for reply in replies if not _is_timeout(reply)]
+        if any(map(is_timeout, replies)) and explains_timeout(start_s):
+            replies = [reply for reply in replies if not is_timeout(reply)]
         if not replies:
             if self._latest.has_definite_failure:  # a timeout does not show that it has ended
                 return replace(self._latest, totals=self._totals)
@@ -223,7 +223,7 @@ class Prober:
         return [reply for replies in self._rounds for reply in replies if reply.failure]
 
 
-def _is_timeout(reply: ProbeReply) -> bool:
+def is_timeout(reply: ProbeReply) -> bool:
     return reply.failure is ProbeFailure.UNREACHED and classify(reply.reason).code is ReasonCode.NO_ANSWER
 
 
@@ -245,7 +245,7 @@ def is_conclusive_failure(reply: ProbeReply) -> bool:
 
 def count_answer(reply: ProbeReply) -> Traffic:
     """As a load balancer counts it: by its status, whatever was expected."""
-    if _is_timeout(reply):
+    if is_timeout(reply):
         return Traffic(abandoned=1)
     if reply.status is None:
         return Traffic(succeeded=int(reply.failure is None), failed=int(reply.failure is ProbeFailure.ERROR))

@@ -8,19 +8,22 @@ such as failing servers, or a probe whose name and certificate belong to a CDN i
    address, the answer at the virtual address is compared instead.
 3. A missing answer proves nothing: it may listen only on the virtual address, or only this console may not reach it.
 4. A new fault must show in CONFIRMING_ROUNDS rounds in a row.
+5. A request that timed out is repeated if that host has answered the one before, or if this console was too busy.
+   Otherwise one slow answer would hide a fault.
 
 Example: lb1 answers under the site's name, and the certificate of lb2 has expired. lb2 has a fault by rule 2. If both
 refuse connections to their own addresses and listen on the virtual one, both are not checked by rule 3.
 """
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+import time
+from collections.abc import Callable, Mapping, Sequence
 from enum import IntEnum, auto
 from ipaddress import ip_address
 
 from console.cluster.snapshot.failover import FailoverStatus, StandbyResult
 from console.cluster.text import join_names
 from console.instances.plugin_instances import PluginInstances
-from console.instances.prober import Prober, is_conclusive_failure
+from console.instances.prober import RETRIES_ON_TIMEOUT, Prober, is_conclusive_failure, is_timeout
 from console.ports.capabilities import supports
 from console.ports.protocols import ListsListeners, ProbeReply, ProbesOtherAddress
 from console.ports.secrets import hide_secrets
@@ -68,11 +71,14 @@ class StandbyProber:
         plugins: PluginInstances,
         address_by_node: Mapping[str, str],
         count_reply: Callable[[str, ProbeReply], None],
+        explains_timeout: Callable[[float], bool],
     ) -> None:
         """`count_reply` gets each reply with its load balancer, so that it does not count as that for a client."""
         self._failover_plugins = plugins.failover_plugins
         self._address_by_node = address_by_node
         self._count_reply = count_reply
+        self._explains_timeout = explains_timeout
+        self._answering_targets: set[tuple[Prober, str]] = set()
         self._site_probers = [p for p in plugins.probers if not p.balancer and supports(p.port, ProbesOtherAddress)]
         self._own_probers = {p.balancer: p for p in plugins.probers if p.balancer in plugins.failover_plugins}
         self.faulty_nodes: set[str] = set()
@@ -113,19 +119,19 @@ class StandbyProber:
             are_peers_silent = all(_rate(reply) is _Quality.MISSING for reply in references)
             if is_doubtful and are_peers_silent and not sample.is_bound_to_virtual_address:
                 held = ((peer.host.node, address) for peer in peers for address in peer.host.held_addresses)
-                references = [await self._count(node, prober.send_to(address)) for node, address in held]
+                references = [await self._send(node, prober, address) for node, address in held]
             results.append(_judge(sample, peers, references))
         return results
 
     async def _run_own_probes(self, hosts: Sequence[FailoverStatus]) -> list[StandbyResult]:
         """The probes that the cluster file gives to single load balancers."""
         hosts = [host for host in hosts if host.node in self._own_probers]
-        replies = await run_together(*(self._count(h.node, self._own_probers[h.node].port.look()) for h in hosts))
+        replies = await run_together(*(self._send(h.node, self._own_probers[h.node]) for h in hosts))
         samples = [_Sample(host, reply) for host, reply in zip(hosts, replies, strict=True)]
         return [_judge(sample, (), [peer.reply for peer in _list_peers(sample, samples)]) for sample in samples]
 
     async def _take_sample(self, prober: Prober, host: FailoverStatus) -> _Sample:
-        request = self._count(host.node, prober.send_to(self._address_by_node[host.node]))
+        request = self._send(host.node, prober, self._address_by_node[host.node])
         plugin = self._failover_plugins[host.node]
         if not (supports(plugin, ListsListeners) and supports(prober.port, ProbesOtherAddress)):
             return _Sample(host, await request)
@@ -133,9 +139,19 @@ class StandbyProber:
         reply, listeners = await run_together(request, plugin.list_listeners(port))
         return _Sample(host, reply, port, listeners)
 
-    async def _count(self, node: str, request: Awaitable[ProbeReply]) -> ProbeReply:
-        reply = await request
-        self._count_reply(node, reply)
+    async def _send(self, node: str, prober: Prober, address: str = "") -> ProbeReply:
+        """Rule 5. Without an address, the request goes to that of the probe."""
+        target = prober, address
+        for _ in range(1 + RETRIES_ON_TIMEOUT):
+            start_s = time.monotonic()
+            reply = await (prober.send_to(address) if address else prober.port.look())
+            self._count_reply(node, reply)
+            if not is_timeout(reply):
+                self._answering_targets.add(target)
+                return reply
+            if target not in self._answering_targets and not self._explains_timeout(start_s):
+                break
+        self._answering_targets.discard(target)
         return reply
 
 

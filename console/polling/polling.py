@@ -141,7 +141,7 @@ class Poller:
         self._failover = FailoverSources(plugins.failover_plugins, intervals.balancers_s, self._activity)
         self._readers = InspectionReaders(plugins, self._store.layout.nodes, self.snapshot, self.read_installations)
         self._sources += [*self._probes, *self._failover.sources]
-        self._standbys = StandbySource(plugins, self._store, intervals.probes_s, self.snapshot)
+        self._standbys = StandbySource(plugins, self._store, intervals.probes_s, self.snapshot, self._stalls)
         if self._standbys.prober.has_work:
             self._sources.append(self._standbys)
         stagger_reads(self._sources, self._probes)
@@ -341,7 +341,7 @@ class Poller:
             await asyncio.sleep(read_s + RATE_SAMPLE_INTERVAL_S - time.monotonic())
             read_s = time.monotonic()
             snapshot = await self._read(repeated)
-        return snapshot
+        return await self.read_standbys() if self._standbys.has_missed_host(snapshot) else snapshot
 
     async def read_replica_set_history(self) -> None:
         """Read now what the replica set remembers."""

@@ -128,6 +128,8 @@ def detect_nodes_not_read_yet(snapshot: Snapshot) -> Iterator[Finding]:
     rows: list[AppServer | Balancer | Member] = [*snapshot.app_servers, *snapshot.balancers, *replica_set.members]
     impaired = is_console_impaired(snapshot)
     names = [row.name for row in rows if is_not_read_yet(row) or (impaired and is_unresponsive(row))]
+    standby_results = (balancer.failover.standby_result for balancer in snapshot.balancers if balancer.failover)
+    names += [result.node for result in standby_results if result and is_not_read_yet(result)]
     if not replica_set.is_known and any(member.health is Health.UP for member in replica_set.members):
         names.append(snapshot.replica_set.title)
     if not names:

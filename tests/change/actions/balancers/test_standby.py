@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from console.change.model.plan import describe_blocking_checks
+from console.cluster.findings.console_state import detect_nodes_not_read_yet
 from console.cluster.snapshot import ProbeFailure
 from console.cluster.verdict.next_step import suggest_next_step
 from console.ports.protocols import ProbeReply
@@ -16,6 +17,7 @@ from console.system.waiting import wait_until
 from console.values.outcome import Outcome
 from plugins.memory import World
 from plugins.memory.election import VIRTUAL_ADDRESS
+from plugins.memory.nodes import MemoryFailover, MemoryProbe
 from tests.change.action_cases import start_confirmed
 from tests.change.actions.balancers.pair import make_plan, open_pair, run_action
 from tests.change.engine.test_service_guard import send_traffic
@@ -86,6 +88,47 @@ async def test_a_fault_is_a_finding_until_its_repair(tmp_path: Path) -> None:
         world.vrrp_election.replies.clear()
         await asyncio.sleep(8)
         assert (session.snapshot.findings, session.snapshot.fault_tolerance.balancers) == ((), 1)
+
+
+@pytest.mark.parametrize("slow_host", ["lb1", "lb2"])
+async def test_a_slow_answer_hides_no_fault(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, slow_host: str) -> None:
+    look_at = MemoryProbe.look_at
+    timeouts = {slow_host: SILENT, VIRTUAL_ADDRESS: SILENT}
+
+    async def time_out_once(probe: MemoryProbe, address: str) -> ProbeReply:
+        return timeouts.pop(address, None) or await look_at(probe, address)
+
+    async with open_site(tmp_path) as (session, world):
+        damage(world, "lb2", EXPIRED)
+        monkeypatch.setattr(MemoryProbe, "look_at", time_out_once)
+        snapshot = await session.poller.read_standbys()
+        assert slow_host not in timeouts
+        assert ("standby-failing", "lb2") in [finding.key for finding in snapshot.findings]
+
+
+async def test_a_standby_that_is_read_late_is_still_tested(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    look = MemoryFailover.look
+    is_slow = True
+
+    async def look_unless_slow(plugin: MemoryFailover, *, thorough: bool = False) -> object:
+        if is_slow:
+            raise TimeoutError
+        return await look(plugin, thorough=thorough)
+
+    monkeypatch.setattr(MemoryFailover, "look", look_unless_slow)
+    async with open_site(tmp_path) as (session, world):
+        damage(world, "lb2", EXPIRED)
+        is_slow = False
+        assert ("standby-failing", "lb2") in [finding.key for finding in (await session.refresh()).findings]
+
+
+async def test_check_does_not_pass_before_the_standbys_are_tested(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(MemoryFailover, "list_listeners", lambda *_: asyncio.sleep(25))
+    async with open_site(tmp_path) as (session, _):
+        [finding] = detect_nodes_not_read_yet(session.snapshot)
+        assert "lb1 and lb2 is unknown" in finding.message
 
 
 async def test_a_fault_after_the_confirmation_refuses_the_run(tmp_path: Path) -> None:
