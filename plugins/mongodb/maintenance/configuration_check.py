@@ -52,6 +52,8 @@ async def verify_configuration(
     if process:
         if not unit and not process.get_option("config"):
             return api.Verification(True, "mongod was started without a configuration file")
+        if process.pid == 1:
+            raise api.Refused("mongod runs in a container, where only the syntax of its file can be tested")
         await host.require_process_on_host(process)
     path = parse_arguments(source.argv).get("--config", "")
     subject = api.clean(path) or "its arguments"
