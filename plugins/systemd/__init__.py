@@ -97,7 +97,10 @@ class SystemdService:
         return await verify_service_process(self._commands, scope, process)
 
     async def verify_configuration(self, node: str) -> api.Verification | None:
-        test = await prepare_test(self._commands, self._unit)
+        try:
+            test = await prepare_test(self._commands, self._unit)
+        except UnitNotLoadedError as problem:
+            raise ReadError((await self._describe_unloaded_unit(problem)).reason) from None
         return await test.run() if test else None
 
     async def read_program_name(self) -> str:

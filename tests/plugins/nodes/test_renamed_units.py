@@ -6,7 +6,7 @@ import pytest
 
 from console.cluster.snapshot import ServiceState
 from console.instances.service_group import ServiceGroup
-from console.ports.protocols import Completed
+from console.ports.protocols import Completed, Refused
 from tests.contract.replay.host import said
 from tests.contract.replay.systemd import Systemd
 from tests.plugins.nodes.systemd_service import service
@@ -41,3 +41,8 @@ async def test_only_one_unit_with_another_version_is_its_successor(old: str, uni
     view = await ServiceGroup({old: service(UpgradedHost(units), unit=old)}).look()
     assert (view.state, view.renamed_units) == (ServiceState.UNKNOWN, ((old, new),) if new else ())
     assert (f"is now {new}; run `watchkeeper config update db1`" if new else "not found") in view.reason
+
+
+async def test_the_test_of_the_configuration_names_the_new_unit_too() -> None:
+    with pytest.raises(Refused, match=r"is now php8\.3-fpm; run `watchkeeper config update db1`"):
+        await service(UpgradedHost(["php8.3-fpm"]), unit="php8.2-fpm").verify_configuration("db1")

@@ -134,6 +134,8 @@ def _suggest_service_fix(node: Node) -> str:
     """For a service that is not in the state that a plan needs."""
     if not node.has_service:
         return "add it to the cluster file"
+    if node.renamed_units:
+        return "update the cluster file first"
     if node.service_state is ServiceState.STOPPED:
         return f"run `start {node.name}`"
     if node.service_state is ServiceState.RUNNING:
