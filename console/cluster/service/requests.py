@@ -269,7 +269,7 @@ def _judge_counters(
         ratio = _subtract_probes(traffic, snapshot).failure_ratio
     figure = f"{100 * ratio:.0f} %" if 0 < ratio < 1 and not is_complete else ""
     share = figure or ("all" if is_complete else "some")
-    outcome = "errors" if routes.failed >= routes.succeeded - routes.served else "refusals or redirects"
+    outcome = "errors" if is_sparse or routes.failed >= routes.succeeded - routes.served else "refusals or redirects"
     yield _make_answer(result, f"the load balancers count {outcome} for {share} of the requests", balancers, figure)
 
 

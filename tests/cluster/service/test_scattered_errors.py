@@ -46,6 +46,13 @@ def test_a_page_that_fails_on_all_servers_is_one_fault(seed: int) -> None:
     assert interruption.traffic.failed == 37
 
 
+def test_a_scanner_does_not_turn_the_errors_into_refusals() -> None:
+    site = start()
+    site.repeat(2.0, lambda: site.send((404, 0.0)))
+    send_errors(site, 20, 2.5)
+    assert "count errors for" in site.run(45)[-1].availability.requests.evidence
+
+
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_page_that_fails_on_one_server_names_it_until_it_leaves(seed: int) -> None:
     site = start(seed)
