@@ -180,13 +180,19 @@ def _list_for_balancer(finding: Finding, balancer: Balancer, snapshot: Snapshot)
             yield Candidate("restart", name, Need.POSSIBLE)
     elif any(frontend.closed for frontend in balancer.facts.frontends):
         yield Candidate("reload", name, Need.POSSIBLE)
-    elif finding.severity is Severity.CRITICAL or (
-        balancer.failover and find_client_fault(snapshot, balancer.failover)
-    ):
+    elif _fails_requests(finding, balancer, snapshot):
         has_old_files = (balancer.uptime_s or 0) > RECENT_RELOAD_S
         has_servers = any(e.serving and e.balancer == name for s in snapshot.app_servers for e in s.entries)
         is_full = any(frontend.saturated for frontend in balancer.facts.frontends)
         yield Candidate("reload", name, Need.POSSIBLE, needs_correction=is_full or not (has_old_files and has_servers))
+
+
+def _fails_requests(finding: Finding, balancer: Balancer, snapshot: Snapshot) -> bool:
+    """A fault of a virtual address itself is one of the program that moves it."""
+    host = balancer.failover
+    if host and finding.subject in host.addresses:
+        return False
+    return finding.severity is Severity.CRITICAL or bool(host and find_client_fault(snapshot, host))
 
 
 def _list_for_member(member: Member, snapshot: Snapshot) -> Iterator[Candidate]:

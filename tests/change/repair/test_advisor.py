@@ -96,6 +96,14 @@ async def test_a_shortage_is_corrected_before_the_start(tmp_path: Path) -> None:
         assert (texts["Now"], texts["Then"]) == ("give db3 more memory, or lower its use", "start db3")
 
 
+async def test_no_reload_is_offered_for_an_address_with_two_holders(tmp_path: Path) -> None:
+    site = Site(tmp_path.name)
+    async with site.open_console(tmp_path) as session:
+        with patch.object(type(site.world.vrrp_election), "elect_master_hosts", return_value=["lb1", "lb2"]):
+            await asyncio.sleep(30)
+            assert present_card(session.snapshot).texts["Now"] == "check that the hosts can exchange VRRP packets"
+
+
 async def test_a_reopened_plan_does_not_show_its_old_refusal(tmp_path: Path) -> None:
     site = Site(tmp_path.name)
     site.break_configuration("db3")
