@@ -155,5 +155,5 @@ def _match_word(word: str) -> str:
 
 
 def _format_sed(files: Sequence[str], edits: Sequence[str]) -> tuple[str, ...]:
-    parts = [f"sed -i -E --follow-symlinks {shlex.join(files)}", *(f"  -e {shlex.quote(edit)}" for edit in edits)]
-    return tuple(" \\\n".join(parts).splitlines())
+    script = "".join(f"\n  {edit}" for edit in edits)
+    return tuple(shlex.join(["sed", "-i", "-E", "--follow-symlinks", *files, "-e", script]).splitlines())

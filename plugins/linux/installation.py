@@ -80,8 +80,8 @@ class LinuxInstallation:
 
     def replace_host_command(self, old_host: str, new_host: str) -> str:
         old = old_host.replace(".", r"\.")
-        script = shlex.quote(rf"/mongodb:/s%([/@,]){old}([^-.[:alnum:]]|$)%\1{new_host}\2%I")
-        return f"sed -i -E --follow-symlinks {shlex.join(self.connection_files)} -e \\\n  {script}"
+        edit = rf"/mongodb:/s%([/@,]){old}([^-.[:alnum:]]|$)%\1{new_host}\2%I"
+        return shlex.join(["sed", "-i", "-E", "--follow-symlinks", *self.connection_files, "-e", f"\n  {edit}"])
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         """A sudo rule for each file that the user may not read."""

@@ -50,7 +50,7 @@ class FolderHost(MemoryShell):
         return self._execute(argv)
 
     def enter(self, lines: Sequence[str]) -> None:
-        result = self._execute(["sh", "-ec", "\n".join(["systemctl() { :; }", *lines])])
+        result = self._execute(["sh", "-ec", "  \n".join(["systemctl() { :; }", *lines])])  # as a screen pads them
         assert result.status == 0, result.stderr
 
     def _execute(self, argv: Sequence[str]) -> api.Completed:

@@ -3,6 +3,7 @@
 A replacement is no runbook, because the cluster file changes between its steps, and a runbook keeps one version of it.
 """
 
+from functools import partial
 from typing import Protocol
 
 from msgspec.structs import replace
@@ -17,8 +18,11 @@ from console.cluster.snapshot import Health, Snapshot
 from console.config.clusterfile import ClusterFile
 from console.instances.plugin_instances import PluginInstances
 from console.system.error import OperatorError
-from console.values.freshness import get_reason
+from console.system.waiting import wait_until
+from console.values.freshness import get_reason, is_not_read_yet
 from console.values.immutable import Immutable
+
+FIRST_READ_TIMEOUT_S = 30.0
 
 
 class GuidedSession(Protocol):
@@ -58,7 +62,8 @@ class ReplacementGuide:
         replacement = self.replacement
         listed = self._session.file.layout.names
         names = [name for name in (*replacement.old_nodes, *replacement.new_nodes) if name in listed]
-        snapshot = await self._session.refresh(*names)
+        refresh = partial(self._session.refresh, *names)
+        snapshot = await wait_until(refresh, FIRST_READ_TIMEOUT_S, holds=partial(_were_read, names), interval_s=1.0)
         if _is_complete(replacement, snapshot):
             self._progress = ReplacementProgress(tuple(replace(step, is_done=True) for step in self._progress.steps))
         else:
@@ -129,6 +134,12 @@ class ReplacementGuide:
             case Task.REMOVE_OLD_NODES:
                 return file_edits.draft_last_edit(file, snapshot, self.replacement)
         return None
+
+
+def _were_read(names: list[str], snapshot: Snapshot) -> bool:
+    """The first read of a dead host outlasts a refresh, and until its end the host counts as alive."""
+    hosts = [node for node in snapshot.nodes if node.has_shell]
+    return not any(is_not_read_yet(part) for part in (*hosts, *snapshot.balancers) if part.name in names)
 
 
 def _is_complete(replacement: Replacement, snapshot: Snapshot) -> bool:

@@ -9,7 +9,10 @@ class Instruction(Immutable):
     text: str
     """Empty for lines that only need the name of their node."""
     lines: tuple[str, ...] = ()
-    """For a shell. They contain no secret, and `clean` must leave each unchanged."""
+    """For a shell. They contain no secret, and `clean` must leave each unchanged.
+
+    Avoid a backslash at the end of one: a copy from the screen may add spaces after it.
+    """
     node: str = ""
     """On whose host root enters them; empty: they are for the machine of the console."""
 

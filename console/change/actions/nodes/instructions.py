@@ -51,20 +51,21 @@ def format_copy(source_shell: str, target_shell: str, paths: Sequence[str]) -> t
     sudo needs a terminal to ask, and a terminal would show and damage the files. So they wait in an archive that only
     the user can read, which is deleted as soon as it is opened.
     """
-    arguments = [f"  {shlex.quote(shlex.quote(path))} \\" for path in paths]  # two shells read them
-    pack = f"umask 077; sudo tar -chPf - >{SENT_ARCHIVE}"
-    return (
-        f"{_format_ssh(source_shell, pack, '-t')} \\",
-        *arguments,
-        f"  '|| ! rm {SENT_ARCHIVE}' &&",
-        f"{_format_ssh(source_shell, f'exec <{SENT_ARCHIVE}; rm {SENT_ARCHIVE}; cat')} |",
-        f"  {_format_ssh(target_shell, f'umask 077; cat >{RECEIVED_ARCHIVE}')} &&",
-        f"{_format_ssh(target_shell, f'exec <{RECEIVED_ARCHIVE}; rm {RECEIVED_ARCHIVE}; sudo tar -xPf -', '-t')} \\",
-        *arguments,
-        "  --backup=numbered",
+    first, *others = map(shlex.quote, paths)
+    name_files = [f"set -- {first}", *(f'set -- "$@" {path}' for path in others)]
+    pack = [*name_files, f'umask 077; sudo tar -chPf - "$@" >{SENT_ARCHIVE} || ! rm {SENT_ARCHIVE}']
+    send = [f"exec <{SENT_ARCHIVE}; rm {SENT_ARCHIVE}; cat"]
+    receive = [f"umask 077; cat >{RECEIVED_ARCHIVE}"]
+    unpack = [*name_files, f"exec <{RECEIVED_ARCHIVE}; rm {RECEIVED_ARCHIVE}", 'sudo tar -xPf - --backup=numbered "$@"']
+    parts = (
+        f"{_format_ssh(source_shell, pack, '-t')} &&",
+        f"{_format_ssh(source_shell, send)} |",
+        f"  {_format_ssh(target_shell, receive)} &&",
+        _format_ssh(target_shell, unpack, "-t"),
     )
+    return tuple("\n".join(parts).splitlines())
 
 
-def _format_ssh(shell_name: str, script: str, *options: str) -> str:
+def _format_ssh(shell_name: str, script: Sequence[str], *options: str) -> str:
     program, *destination = make_ssh_argv(shell_name)
-    return shlex.join([program, *options, *destination, script])
+    return shlex.join([program, *options, *destination, "\n  ".join(script)])

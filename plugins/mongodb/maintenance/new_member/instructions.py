@@ -51,9 +51,9 @@ class InstructionWriter:
         if path.startswith("/") and not has_other_options and all(may_be_shown(*item) for item in wanted.items()):
             self._add_lines(
                 f"cp -p --backup=numbered {quote(path)} {quote(f'{path}.old')}",
-                "printf '%s\\n' \\",
-                *(f"  {quote(line)} \\" for line in format_config(wanted)),
-                f"  >{quote(path)}",
+                "{",
+                *(f"  printf '%s\\n' {quote(line)}" for line in format_config(wanted)),
+                f"}} >{quote(path)}",
             )
             return
         place = f"{self._unit.name} or its configuration file" if has_other_options or not path else path

@@ -24,6 +24,12 @@ TALL_ROWS = 80
 MAX_QUESTIONS = 30
 
 
+@pytest.fixture(autouse=True)
+def slow_clients(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Their TLS handshakes would take the CPU time that the fourth machine needs."""
+    monkeypatch.setattr("tests.live.hosts.site.clients.PAUSE_S", 0.5)
+
+
 def enter_shown_lines(site: SmallSite, text: str) -> None:
     for _, place, lines in BLOCK_PATTERN.findall(f"{text}\n"):
         if place == "this machine":
@@ -85,6 +91,24 @@ class ReplacingConsole(Console):
         self.type(ESCAPE)
 
 
+def follow_command(site: SmallSite) -> None:
+    with CommandLine(site.alice, "watchkeeper replace pw1 pw4") as terminal:
+        terminal.wait_for("sudo password")
+        answer = SUDO_PASSWORD
+        for _ in range(MAX_QUESTIONS):
+            terminal.output = ""
+            terminal.type(f"{answer}\n")
+            while not (asked := re.search(r"Type (\S+) to confirm: \Z|type stop: \Z|(has replaced)", terminal.output)):
+                assert terminal.read(1.0) or terminal.process.poll() is None, terminal.screen
+            text = re.sub(r"\x1b\[[\d;?]*\w", "", terminal.output)
+            print(time.strftime("%T"), text[max(0, text.rfind("Step ") - 300) :], flush=True)
+            if asked[2]:
+                break
+            enter_shown_lines(site, text)
+            answer = asked[1] or ""
+        terminal.finish({})
+
+
 def can_write(site: SmallSite) -> bool:
     return not send_request(site.virtual_address, "POST", "/write", json.dumps({"id": str(time.time())}))
 
@@ -142,6 +166,7 @@ def test_the_last_machine_recovers_the_majority(site: SmallSite) -> None:
     assert can_write(site)
 
 
+@pytest.mark.parametrize("variant", ["packages"])
 def test_a_dead_machine_is_replaced_on_the_screens(site: SmallSite) -> None:
     site.cut_power("pw1")
     site.power_on("pw4")
@@ -160,22 +185,24 @@ def test_a_dead_machine_is_replaced_on_the_screens(site: SmallSite) -> None:
 @pytest.mark.parametrize("variant", ["packages"])
 def test_a_living_machine_is_replaced_on_the_command_line(site: SmallSite) -> None:
     site.power_on("pw4")
-    with site.make_clients() as clients, CommandLine(site.alice, "watchkeeper replace pw1 pw4") as terminal:
-        terminal.wait_for("sudo password")
-        answer = SUDO_PASSWORD
-        for _ in range(MAX_QUESTIONS):
-            terminal.output = ""
-            terminal.type(f"{answer}\n")
-            while not (asked := re.search(r"Type (\S+) to confirm: \Z|type stop: \Z|(has replaced)", terminal.output)):
-                assert terminal.read(1.0) or terminal.process.poll() is None, terminal.screen
-            text = re.sub(r"\x1b\[[\d;?]*\w", "", terminal.output)
-            print(time.strftime("%T"), text[-4000:], flush=True)
-            if asked[2]:
-                break
-            enter_shown_lines(site, text)
-            answer = asked[1] or ""
-        terminal.finish({})
+    with site.make_clients() as clients:
+        follow_command(site)
     print(f"FIGURE: of {clients.request_count} requests, these failed: {clients.failures}")
     assert clients.count_lost_writes() == 0
     assert "HEALTHY" in site.type_line("watchkeeper status")
     check_pw4_has_replaced_pw1(site)
+
+
+def test_a_dead_machine_is_replaced_on_the_command_line(site: SmallSite) -> None:
+    site.cut_power("pw1")
+    site.power_on("pw4")
+    wait_until("pw2 misses pw1", lambda: site.read_server_states("pw2").get("pw1", "DOWN") == "DOWN")
+    wait_until("a client writes", lambda: can_write(site))
+    started_s = time.monotonic()
+    with site.make_clients() as clients:
+        follow_command(site)
+    print(f"FIGURE: {time.monotonic() - started_s:.0f} s, {clients.request_count} requests, failed: {clients.failures}")
+    assert "HEALTHY" in site.type_line("watchkeeper status")
+    assert clients.count_lost_writes() == 0
+    check_pw4_has_replaced_pw1(site)
+    assert clients.failures == []
