@@ -133,7 +133,7 @@ class InitTemplate:
     tls_settings: Mapping[tuple[str, int], Mapping[str, TomlValue]] = field(default_factory=dict)
     """For the health check at each address and port whose certificate was tested."""
     pin_reasons: Mapping[str, str] = field(default_factory=dict)
-    """Why no CA confirms a certificate, by its fingerprint."""
+    """By fingerprint: a server with that certificate, and why no CA confirms it."""
     left_out_backends: Mapping[str, str] = field(default_factory=dict)
     """The reason for each."""
 

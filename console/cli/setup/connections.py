@@ -29,7 +29,11 @@ async def add_tls_settings(template: InitTemplate) -> InitTemplate:
         tester = CertificateTester(template.authorities, template.ca_file, context.tunnel)
         results = await run_together(*(tester.test(*key, server.check.host) for key, server in servers.items()))
     tested = {key: result for key, result in zip(servers, results, strict=True) if result}
-    pins = {result.fingerprint: result.problem for result in tested.values() if result.fingerprint}
+    pins = {
+        result.fingerprint: f"{join_address(*key)}: {result.problem}"
+        for key, result in tested.items()
+        if result.fingerprint
+    }
     # With one list for all servers, they share one table, and can exchange their certificates.
     pinned = sorted(pins)
     settings = {

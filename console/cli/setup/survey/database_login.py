@@ -58,6 +58,8 @@ class DatabaseLogin:
         if self._answers.asks and (complete := ask_until_valid(USER_QUESTION, partial(self._ask_for_password, found))):
             return complete
         fix = "repeat with --operator-user NAME=FILE"
+        if not self._answers.may_search:
+            fix += " and --monitor-user NAME=FILE"
         return replace(found, notes=(f"MongoDB needs a login, so its state and hidden members are unknown: {fix}",))
 
     def _ask_for_password(self, found: WrittenSet, username: str) -> WrittenSet:
