@@ -7,6 +7,7 @@ from functools import cache
 
 from msgspec.structs import replace
 
+from console.manual.keywords import load_keywords
 from console.manual.markup import format_row, list_table_rows, make_topic_name, unfold_tables
 from console.manual.search import MIN_SIMILARITY, list_search_words, search_topics
 from console.manual.topics import KIND_BY_TABLE, Topic, split_page
@@ -55,6 +56,9 @@ class Manual:
                 excerpts[match.topic] = match.excerpt
         return excerpts
 
+    def list_guide_names(self) -> list[str]:
+        return [topic.name for topic in self._list_topics("tutorial", "how-to") if topic.name == topic.page_name]
+
     def list_nearest_names(self, typed: str, min_similarity: float = 0.0) -> list[str]:
         return get_close_matches(typed.lower(), self.topics, cutoff=min_similarity)
 
@@ -98,7 +102,8 @@ class Manual:
         return max(guides, key=lambda guide: len(command.findall(guide.own_text)), default=None)
 
     def _list_related(self, topic: Topic) -> Iterator[Topic]:
-        """What it names, then the guides with its words in their title, then the sections that name it."""
+        """Topics with it as a keyword, what it names, guides with its words in their title, sections that name it."""
+        yield from (other for other in self.topics.values() if topic.name in load_keywords().get(other.name, ()))
         named = re.findall(r"`([\w-]+)", topic.text)
         yield from (other for other in self._list_topics(*KIND_BY_TABLE.values()) if other.name in named)
         sections = [*self._list_topics("how-to"), *self._list_topics("explanation")]

@@ -2,19 +2,21 @@
 
 Readers do not know the words of the manual, so any word or its synonym may match. A topic ranks higher if:
 
-- it has more of the typed words, or has them next to each other;
-- they are in its title, or in the links that lead to it;
+- it has more of the typed words, above all the rare ones, or has them next to each other;
+- they are in its title, in its keywords, or in the links that lead to it;
 - it is a guide, and not a page for developers.
 """
 
+import math
 import sqlite3
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import closing
 from difflib import get_close_matches
 from itertools import pairwise
 from typing import NamedTuple
 
+from console.manual.keywords import load_keywords
 from console.manual.markup import LINK, find_in_prose, remove_markup
 from console.manual.topics import Topic
 from console.presentation.search import IGNORED_WORDS, SYNONYMS, split_words
@@ -29,6 +31,12 @@ MIN_BEGINNING_LENGTH = 3
 """`logfile` finds `log`, but `isolate` does not find `is`."""
 MIN_SIMILARITY = 0.8
 """A word counts as misspelt from this similarity on, which two swapped letters of five still have."""
+FILLER_WORDS = split_words(
+    "about am an and any anything are as at be been but by can could did does for from get gets getting give got has "
+    "have if in into it its just me my need needed of on or our please should so some something that there this us "
+    "want was we were what when where which why will with would you your"
+)
+"""A question has them, and they are rare enough in titles to decide the ranking by chance."""
 EXCERPT_WORDS = 14
 CREATE_INDEX = "CREATE VIRTUAL TABLE topics USING fts5(title, text, name UNINDEXED, tokenize=porter)"
 SELECT_NAMES = "SELECT name FROM topics WHERE topics MATCH ?"
@@ -53,6 +61,7 @@ def list_search_words(text: str) -> list[str]:
 def search_topics(query: str, topics: Collection[Topic], synonyms: Mapping[str, str]) -> list[Match]:
     """The best match first. `synonyms` has, for a word of the manual, the other words that mean it."""
     words = list_search_words(query)
+    words = [word for word in words if word not in FILLER_WORDS] or words
     if not words:
         return []
     phrases = [f'"{first} {second}"' for first, second in pairwise(words)]
@@ -64,16 +73,26 @@ def search_topics(query: str, topics: Collection[Topic], synonyms: Mapping[str, 
             term = _make_term(word, synonyms)
             is_known = index.execute(SELECT_NAMES, [term]).fetchone()
             terms.append(term if is_known else _make_term(_find_nearest_word(word, topics), synonyms))
-        counted = [*terms, *(f"title: ({term})" for term in terms)]  # a word in the title counts twice
-        word_counts = Counter(name for term in counted for (name,) in index.execute(SELECT_NAMES, [term]))
+        coverage = _measure_coverage(index, terms, len(topics))
         rows = index.execute(SELECT_MATCHES, [" OR ".join(terms + phrases)]).fetchall()
     by_name = {topic.name: topic for topic in topics}
     matches = []
     for name, score, excerpt in rows:
         topic = by_name[name]
         weight = WEIGHT_BY_PAGE.get(topic.page_name) or WEIGHT_BY_KIND.get(topic.kind, 1.0)
-        matches.append(Match(topic, excerpt, score * weight * word_counts[name]))
+        matches.append(Match(topic, excerpt, score * weight * coverage[name]))
     return sorted(matches, key=lambda match: match.score, reverse=True)
+
+
+def _measure_coverage(index: sqlite3.Connection, terms: list[str], topic_count: int) -> Mapping[str, float]:
+    """How much of the query each topic has. A word in the title counts twice; `server` counts less than `patch`."""
+    coverage = defaultdict[str, float](float)
+    for term in terms:
+        anywhere = index.execute(SELECT_NAMES, [term]).fetchall()
+        in_title = index.execute(SELECT_NAMES, [f"title: ({term})"]).fetchall()
+        for (name,) in (*anywhere, *in_title):
+            coverage[name] += math.log(1 + topic_count / len(anywhere))
+    return coverage
 
 
 def _find_nearest_word(word: str, topics: Collection[Topic]) -> str:
@@ -98,5 +117,6 @@ def _make_rows(topics: Collection[Topic]) -> Iterator[tuple[str, str, str]]:
         for link in find_in_prose(LINK, topic.own_text):
             link_labels[link["target"]].add(link["label"])
     for topic in topics:
-        title = " ".join([topic.title, SYNONYMS.get(topic.name, ""), *sorted(link_labels[topic.name])])
+        keywords = load_keywords().get(topic.name, ())
+        title = " ".join([topic.title, *keywords, SYNONYMS.get(topic.name, ""), *sorted(link_labels[topic.name])])
         yield title, remove_markup(topic.own_text), topic.name

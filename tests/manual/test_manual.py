@@ -7,6 +7,7 @@ import pytest
 from console.change.planning.registry import ACTIONS
 from console.cluster.findings.finding import FINDING_TYPES
 from console.config.locations import BUNDLED_RUNBOOKS_DIR
+from console.manual.keywords import load_keywords
 from console.manual.manual import Manual, load_manual
 from console.manual.markup import make_topic_name
 from tests.documents import DOCS
@@ -43,6 +44,14 @@ def test_every_page_has_a_name_of_its_own_and_every_link_is_a_topic() -> None:
     assert {name for topic in topics.values() for name in topic.linked_names} <= set(topics)
 
 
+def test_every_guide_has_keywords_and_all_keywords_have_a_topic() -> None:
+    assert set(load_manual().list_guide_names()) <= set(load_keywords()) <= set(load_manual().topics)
+
+
+def test_a_finding_links_to_the_guide_that_has_it_as_a_keyword() -> None:
+    assert "(recover-a-majority)" in read("no primary")
+
+
 def test_an_action_has_its_guide_but_not_one_that_only_uses_it() -> None:
     assert "## Guide: [Move the Primary]" in read("step-down")
     assert "## Guide: [Recover a lost majority]" not in read("start")
@@ -72,6 +81,7 @@ def test_a_page_is_adapted_to_the_terminal_except_for_its_code() -> None:
     [
         pytest.param("renewing certificates", "renew-a-certificate", id="stems"),
         pytest.param("interrupted change", "resume-a-run", id="glossary"),
+        pytest.param("our users get a 502", "read-the-errors", id="symptom"),
         pytest.param("vip", "move-address", id="words of the finder"),
         pytest.param("member-laggign", "member-lagging", id="misspelt name"),
         pytest.param("set up a webhok", "recording/webhook", id="misspelt word"),

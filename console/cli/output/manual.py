@@ -70,6 +70,7 @@ def print_matches(matches: Mapping[Topic, str]) -> None:
         tables.print_line(Text(f"  watchkeeper help {topic.name}", "cyan"))
         if excerpt:
             tables.print_line(Text(f"  {shorten(excerpt, _get_width() - 2, placeholder='...')}"))
+    tables.print_line(Text("\nAll guides, by task: watchkeeper help contents"))
 
 
 def _get_width() -> int:
