@@ -166,8 +166,10 @@ def power_off(process: Process) -> None:
 
 
 def leave_groups(name: str) -> None:
-    """Remove the control groups of a stopped host."""
+    """Remove the control groups of a host, and end what is left in them: its init outlasts a killed systemd-nspawn."""
     for top in groups(name):
+        for process in _list_processes(top):
+            process.end()
         for folder in sorted((top, *top.rglob("*/")), reverse=True) if top.is_dir() else ():
             _remove_group(folder)
 
@@ -177,6 +179,14 @@ def groups(name: str) -> list[Path]:
     if (GROUPS / "cgroup.controllers").is_file():
         return [GROUPS / name]
     return [GROUPS / controller / name for controller in CONTROLLERS if (GROUPS / controller).is_dir()]
+
+
+def _list_processes(group: Path) -> list[Process]:
+    processes = []
+    for path in group.rglob("cgroup.procs"):
+        with suppress(OSError, psutil.Error):  # the group or a process has just ended
+            processes += [Process.of(int(pid)) for pid in path.read_text().split()]
+    return processes
 
 
 def _join_groups(pid: int, name: str) -> None:

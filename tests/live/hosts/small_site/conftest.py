@@ -1,10 +1,12 @@
 import os
 import shutil
+import signal
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from tests.live.hosts.lab import interrupt
 from tests.live.hosts.site.site import find_missing_requirement
 from tests.live.hosts.small_site.site import VARIANTS, SmallSite
 
@@ -32,8 +34,10 @@ def variant(request: pytest.FixtureRequest) -> str:
 @pytest.fixture
 def site(small_sites_dir: Path, variant: str) -> Iterator[SmallSite]:
     site = SmallSite(small_sites_dir / variant)
+    previous = signal.signal(signal.SIGTERM, interrupt)  # otherwise it would leave the machines running
     try:
         site.boot()
         yield site
     finally:
         site.cut_all_power()
+        signal.signal(signal.SIGTERM, previous)
