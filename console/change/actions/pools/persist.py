@@ -72,7 +72,9 @@ def add_write_step(
             lines.append(line)
     if not lines:
         return plan
-    step = make_write_step(f"update {lines[0].location.server} in the load balancers' configuration", lines)
+    server = lines[0].location.server
+    subject = f"the server {server}" if snapshot.find_balancer(server) else server
+    step = make_write_step(f"update {subject} in the load balancers' configuration", lines)
     return replace(plan, steps=(*plan.steps, step))
 
 
