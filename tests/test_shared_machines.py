@@ -70,6 +70,19 @@ async def test_a_power_cut_of_the_primary_with_the_virtual_address_is_one_findin
     assert [finding.key for finding in list_causes(session.snapshot)] == [("machine-silent", "app1")]
 
 
+async def test_lag_is_a_consequence_of_the_power_cut_only_just_after_the_election(session: Session) -> None:
+    await asyncio.sleep(40)
+    for name in ("lb1", "app1", "db1"):
+        world("shop").silent_hosts.add(name)
+        world("shop").pause(name)
+    await asyncio.sleep(5)
+    world("shop").set_lag("db3", 17)
+    await asyncio.sleep(8)
+    assert [finding.code for finding in list_causes(session.snapshot)] == ["machine-silent"]
+    await asyncio.sleep(30)
+    assert [finding.code for finding in list_causes(session.snapshot)] == ["machine-silent", "member-lagging"]
+
+
 async def test_a_machine_whose_sshd_alone_is_down_is_not_called_silent(session: Session) -> None:
     """Its load balancer is read through SSH."""
     world("shop").silent_hosts |= {"lb2", "app2", "db2"}

@@ -1,5 +1,6 @@
 """Explains why a connection to a host failed, with the fix."""
 
+import errno
 import socket
 
 from console.api import Reason, ReasonCode, ShellError, classify
@@ -61,6 +62,8 @@ def _explain_network_error(error: Exception, name: str, label: str, target: Targ
         case ConnectionRefusedError():
             fix = "check that sshd is running there and listens on this port"
             return Reason(f"{label} refused the connection: {fix}", ReasonCode.CONNECTION_REFUSED)
+        case OSError(errno=errno.EHOSTUNREACH):
+            return Reason(f"{label}: no route to host", ReasonCode.NO_ANSWER, fix="check that the host is up")
     return f"{label}: {getattr(error, 'strerror', None) or error or type(error).__name__}"
 
 

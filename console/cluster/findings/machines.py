@@ -12,6 +12,7 @@ so pw1 is not silent.
 """
 
 from collections.abc import Iterator, Sequence
+from datetime import timedelta
 
 from msgspec.structs import replace
 
@@ -26,6 +27,7 @@ from console.cluster.findings.finding import (
     make_warning,
     register_diagnosis,
 )
+from console.cluster.findings.history import ELECTION_CODE, FindingHistory
 from console.cluster.findings.replica_set import find_peers_that_reach_member
 from console.cluster.findings.shared_faults import fold_below
 from console.cluster.service.visibility import is_console_impaired, is_console_offline
@@ -64,19 +66,37 @@ UNANSWERED_CODES = (
     ReasonCode.TUNNEL_LOST,
 )
 """Every other failure needs a machine that runs."""
+AFTERMATH_CODES = (ELECTION_CODE, "member-lagging")
+AFTERMATH_TIME = timedelta(seconds=20)
 
 ReadPart = AppServer | Balancer | Member | Node
 
 
-def fold_into_silent_machines(findings: list[Finding], snapshot: Snapshot) -> list[Finding]:
+def fold_into_silent_machines(findings: list[Finding], snapshot: Snapshot, history: FindingHistory) -> list[Finding]:
     """The findings, with those on the roles of each silent machine as consequences of one finding on it."""
     for machine in list_shared_machines(snapshot.nodes):
         names = machine.node_names
         symptoms = [finding for finding in findings if finding.subject in names and _may_follow_silence(finding)]
         if symptoms and is_machine_silent(machine, snapshot):
             [cause] = report_silent_machine(machine, symptoms, snapshot)
-            findings = fold_below(cause, symptoms, findings)
+            aftermath = _list_aftermath_of_election(findings, symptoms, snapshot, history)
+            findings = fold_below(cause, [*symptoms, *aftermath], findings)
     return findings
+
+
+def _list_aftermath_of_election(
+    findings: Sequence[Finding], symptoms: Sequence[Finding], snapshot: Snapshot, history: FindingHistory
+) -> list[Finding]:
+    """The new warnings just after the loss of its member has caused an election.
+
+    Servers then reconnect, and a secondary lags until it stops waiting for the silent Primary.
+    """
+    onsets = [history.get_onset(symptom, snapshot.at) for symptom in symptoms if get_layer(symptom) is Layer.MEMBER]
+    elected_at = history.election_at
+    if not onsets or elected_at is None or max(snapshot.at - elected_at, elected_at - min(onsets)) > AFTERMATH_TIME:
+        return []
+    warnings = (f for f in findings if f.code in AFTERMATH_CODES and f.severity is Severity.WARNING)
+    return [warning for warning in warnings if elected_at - history.get_onset(warning, snapshot.at) <= AFTERMATH_TIME]
 
 
 def _suggest_check_or_replacement(finding: Finding, snapshot: Snapshot) -> NextStep:
@@ -144,7 +164,7 @@ def _list_read_parts(machine: MachineNodes, snapshot: Snapshot) -> Iterator[Read
         yield machine.latest_read_node
     for name in machine.node_names:
         yield from filter(None, (snapshot.find_balancer(name), snapshot.find_app_server(name)))
-        if (member := snapshot.find_member(name)) and member.configured:
+        if (member := snapshot.find_member(name)) and (member.configured or _has_no_answer(member)):
             yield member
 
 

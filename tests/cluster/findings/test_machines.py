@@ -5,7 +5,7 @@ from msgspec.structs import replace
 
 from console.cluster.fault_tolerance.simulation import simulate_server_in_maint
 from console.cluster.fault_tolerance.whatif import SafetyGrade, assess_impact
-from console.cluster.findings.machines import is_machine_silent
+from console.cluster.findings.machines import gives_no_sign_of_life, is_machine_silent
 from console.cluster.findings.requirements import check_requirements
 from console.cluster.findings.titles import make_title
 from console.cluster.headroom.recommendations import advise
@@ -165,3 +165,14 @@ def test_the_reboot_of_a_stopped_machine_is_not_taken_for_its_loss() -> None:
     [cause] = (finding for finding in snapshot.findings if finding.code == "machine-silent")
     assert "They were stopped by ann" in cause.message
     assert suggest_next_step(cause, snapshot).label == "wait for the reboot of pw2, or ask ann"
+
+
+def test_a_machine_stays_silent_after_its_member_was_removed() -> None:
+    outdated = Reason("last seen 11 s ago", ReasonCode.OUTDATED)
+    snapshot = replace(
+        with_member(OFF, "db2", configured=False, votes=0),
+        nodes=tuple(replace(node, reason=node.reason and outdated) for node in OFF.nodes),
+        balancers=tuple(replace(each, reason=each.reason and outdated) for each in OFF.balancers),
+        app_servers=tuple(replace(each, reason=each.reason and outdated) for each in OFF.app_servers),
+    )
+    assert gives_no_sign_of_life(snapshot, "lb2")
