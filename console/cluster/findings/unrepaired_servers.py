@@ -89,7 +89,7 @@ def _list_own_faults(findings: Iterable[Finding], snapshot: Snapshot) -> Iterato
     for finding in findings:
         if finding.code in FAULT_BY_CODE and not finding.cause and not finding.is_paused:
             server = snapshot.find_app_server(finding.subject)
-            if server and Admin.READY in server.admin_states:
+            if server and Admin.READY in server.admin_states and not snapshot.find_planned_stop(server.name):
                 yield server.name, FAULT_BY_CODE[finding.code]
 
 

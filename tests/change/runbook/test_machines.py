@@ -10,6 +10,7 @@ from console.change.runbook.dry_run import combine_impacts, count_elections, pre
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import BY_MACHINE_DIR, adapt_to_machines, load_runbook
 from console.change.runbook.operator import StageTask
+from console.cluster.findings.steps import UNREPAIRED_CODE
 from console.cluster.snapshot import Severity
 from console.presentation.card import list_causes
 from plugins.memory import world
@@ -162,6 +163,16 @@ async def test_the_stop_of_one_role_names_the_others_and_its_start_works_after_a
         power_on("pw2")
         await run_action(session, "start", "app2")
     assert list_leftovers() == set()
+
+
+async def test_a_stopped_server_is_not_called_faulty_when_a_load_balancer_forgets_its_state(tmp_path: Path) -> None:
+    async with open_site(tmp_path) as session:
+        await run_action(session, "stop", "app2")
+        world(CLUSTER).reload("lb2")
+        await session.refresh()
+        world(CLUSTER).balancers["lb2"].admin_states |= world(CLUSTER).balancers["lb1"].admin_states
+        findings = (await session.refresh()).findings
+    assert [finding.message for finding in findings if finding.code == UNREPAIRED_CODE] == []
 
 
 async def test_the_name_of_a_machine_means_the_node_that_a_parameter_needs(tmp_path: Path) -> None:
