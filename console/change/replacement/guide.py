@@ -14,7 +14,7 @@ from console.change.replacement.host_work import HostWork
 from console.change.replacement.machines import Replacement
 from console.change.replacement.steps import ReplacementStep, Task, list_steps
 from console.cluster.findings.unfinished_runs import RECOVERY_ADVICE, has_unfinished_run
-from console.cluster.snapshot import Health, Snapshot
+from console.cluster.snapshot import Balancer, Health, Node, Snapshot
 from console.config.clusterfile import ClusterFile
 from console.instances.plugin_instances import PluginInstances
 from console.system.error import OperatorError
@@ -138,8 +138,8 @@ class ReplacementGuide:
 
 def _were_read(names: list[str], snapshot: Snapshot) -> bool:
     """The first read of a dead host outlasts a refresh, and until its end the host counts as alive."""
-    hosts = [node for node in snapshot.nodes if node.has_shell]
-    return not any(is_not_read_yet(part) for part in (*hosts, *snapshot.balancers) if part.name in names)
+    parts: list[Node | Balancer] = [*(node for node in snapshot.nodes if node.has_shell), *snapshot.balancers]
+    return not any(is_not_read_yet(part) for part in parts if part.name in names)
 
 
 def _is_complete(replacement: Replacement, snapshot: Snapshot) -> bool:
