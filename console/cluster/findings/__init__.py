@@ -42,6 +42,7 @@ def diagnose(snapshot: Snapshot, history: FindingHistory | None = None) -> tuple
     findings = fold_into_cut_off_balancers(findings, snapshot, history)
     findings = fold_into_slowdowns(findings, snapshot, history)
     findings = fold_stalls(findings, snapshot, history)
+    findings = fold_into_silent_machines(findings, snapshot, history)  # again, for the stalls that its member causes
     findings = history.shared_faults.fold(findings, snapshot)
     findings = history.recurrences.add_returns(findings, snapshot)
     return sort_findings(history.unrepaired_servers.add_findings(findings, snapshot))

@@ -94,6 +94,12 @@ def test_the_fault_of_another_machine_stays_a_cause() -> None:
     assert ("server-down", "app3") in [finding.key for finding in list_causes(snapshot)]
 
 
+def test_servers_that_wait_for_its_member_are_a_consequence() -> None:
+    snapshot = with_server(OFF, "app3", **NO_ANSWER)
+    assert "servers-stalling-with-silent-member" in list_codes(snapshot)
+    assert [finding.code for finding in list_causes(snapshot)] == ["machine-silent"]
+
+
 def test_a_full_root_disk_is_reported_once_and_the_row_shows_the_fullest_disk() -> None:
     snapshot = with_node(make_small_site(), "db1", disk_used_bytes=140 * GIB, disk_usage_is_for_data_dir=True)
     rows = present_hosts(snapshot)

@@ -134,7 +134,7 @@ def check_pw4_has_replaced_pw1(site: SmallSite) -> None:
 
 
 def test_a_power_cut_is_one_finding_and_a_stopped_sshd_is_none(site: SmallSite) -> None:
-    with site.open_console() as console:
+    with site.open_console() as console, site.make_clients():
         site.run("pw1", "systemctl stop ssh; systemctl kill --signal=KILL user.slice")
         console.wait_for("2 of 3 seen")
         console.read_during(time.sleep, 20)
