@@ -7,7 +7,7 @@ from msgspec import field
 
 from console.cluster.layout import NodeLine
 from console.cluster.snapshot import Size
-from console.ports.protocols.host import Shell
+from console.ports.protocols.host import Shell, Tunnel
 from console.values.immutable import Immutable
 
 CONFIG_LIMIT_BYTES = 4 * 2**20
@@ -177,6 +177,14 @@ class ReadsSet(Protocol):
     @staticmethod
     def read(uri: str) -> WrittenSet:
         """Return the members that the set reports, otherwise those in the URI. Raises ValueError for an invalid URI."""
+
+
+class ReadsReplicaSetThroughTunnel(ReadsSet, Protocol):
+    """Also finds members that this machine cannot reach directly."""
+
+    @staticmethod
+    async def read_through_tunnel(uri: str, tunnel: Tunnel | None) -> WrittenSet:
+        """Return the same as `read`, through a tunnel. Raises ValueError for an invalid URI."""
 
 
 class Inventory(Immutable, kw_only=True):
