@@ -67,5 +67,7 @@ def _start_in_foreground(argv: Sequence[str], settings: list[Any]) -> Iterator["
             process.wait()
         with suppress(OSError, termios.error):  # the terminal was closed
             tty.setraw(STDIN, termios.TCSANOW)
+            if not os.getpgrp():  # a group outside this PID namespace has no number, as after `nsenter`
+                os.setpgrp()
             os.tcsetpgrp(STDIN, os.getpgrp())
         signal.signal(signal.SIGTTOU, former_handler)
