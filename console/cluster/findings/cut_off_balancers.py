@@ -44,7 +44,7 @@ def fold_into_cut_off_balancers(findings: list[Finding], snapshot: Snapshot, his
     critical=FindingRank.OUTAGE,
     warning=FindingRank.REDUNDANCY - 1,  # before the advice to start it, which would be refused
     layer=Layer.BALANCER,
-    step="check the firewalls between {subject} and the servers, and its health check",
+    step="check the firewalls between {subject} and the servers",
     advice="`move-address BALANCER`; then check the firewalls between it and the servers, and its health check",
     scope=DiagnosisScope.ON_DEMAND,
 )
