@@ -74,6 +74,12 @@ def remove_route_parameter(options: str) -> str:
     return " ".join(word for word in options.split() if not word.startswith("route="))
 
 
+def _find_retry_interval_s(upstream: Upstream, line: ServerLine) -> float | None:
+    """A single server is never skipped. Others are, until more than `fail_timeout` whole seconds have passed."""
+    timeout_s = line.fail_timeout_s
+    return None if timeout_s is None or len(upstream.servers) == 1 else timeout_s + 1.0
+
+
 def make_pool_member(balancer: str, upstream: Upstream, name: str, line: ServerLine) -> PoolMember:
     return PoolMember(
         balancer=balancer,
@@ -88,6 +94,7 @@ def make_pool_member(balancer: str, upstream: Upstream, name: str, line: ServerL
         address=line.address,
         sticky=upstream.sticky,
         checked=False,
+        retry_interval_s=_find_retry_interval_s(upstream, line),
         limit=line.max_connections,
         errors=None,
         requests=None,

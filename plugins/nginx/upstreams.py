@@ -18,6 +18,9 @@ STICKY_DIRECTIVES = HASH_DIRECTIVES | {"sticky"}
 STATE_PARAMETERS = frozenset({"down", "drain"})
 """Parameters that keep new clients away from a server."""
 DEFAULT_PORT = 80
+DEFAULT_FAIL_TIMEOUT = "10s"
+TIME_PART_PATTERN = re.compile(r"([0-9]{1,19})([yMwdhms]?)")
+SECONDS_PER_UNIT = {"y": 365 * 86400, "M": 30 * 86400, "w": 7 * 86400, "d": 86400, "h": 3600, "m": 60, "s": 1, "": 1}
 SPACE_OR_COMMENT_PATTERN = re.compile(r"\s+|#.*")
 """White space or a comment."""
 LUA_TOKEN_PATTERN = re.compile(
@@ -101,6 +104,14 @@ class ServerLine(Immutable):
         return self._get_int("max_conns") or None
 
     @property
+    def fail_timeout_s(self) -> int | None:
+        """For how long it is skipped after failed connections; None if these are not counted."""
+        if self._get_int("max_fails") == 0:
+            return None
+        parts = TIME_PART_PATTERN.findall(self._get_value("fail_timeout") or DEFAULT_FAIL_TIMEOUT)
+        return sum(int(amount) * SECONDS_PER_UNIT[unit] for amount, unit in parts)
+
+    @property
     def options(self) -> str:
         """Its other parameters, as they are written."""
         return " ".join(
@@ -112,8 +123,11 @@ class ServerLine(Immutable):
         return [word for word, _, _ in self.words[2:]]
 
     def _get_int(self, name: str) -> int | None:
+        return parse_digits(self._get_value(name))
+
+    def _get_value(self, name: str) -> str:
         values = [word.partition("=")[2] for word in self._parameters if word.startswith(f"{name}=")]
-        return parse_digits(values[-1]) if values else None
+        return values[-1] if values else ""
 
 
 class Upstream(msgspec.Struct):

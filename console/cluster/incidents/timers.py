@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from console.cluster.fault_tolerance.virtual_addresses import is_balancer_out_of_vip_rotation
 from console.cluster.incidents.incident import Interruption, ServiceName, UnobservedPeriod
+from console.cluster.incidents.skipped_servers import SkippedServerTracker, is_skipped_while_down
 from console.cluster.service.comparison import MIN_SYMPTOM_SHARE
 from console.cluster.service.meter import RATE_WINDOW_S
 from console.cluster.service.scattered_errors import MAX_PERIOD_S
@@ -121,14 +122,18 @@ def _is_short(gap: UnobservedPeriod, snapshot: Snapshot) -> bool:
 
 
 def _may_still_fail(snapshot: Snapshot) -> bool:
-    """Only some nodes have returned, and nothing shows what the clients of the others get."""
+    """Only some nodes have returned, and nothing shows what the clients of the others get.
+
+    That does not apply to a failed server that is skipped, because its clients go to one that has returned.
+    """
     if snapshot.probes or snapshot.availability.requests.result is not SuccessState.NOT_MEASURED:
         return False
     balancers = [b for b in snapshot.balancers if not is_balancer_out_of_vip_rotation(snapshot, b.name)]
     if not all(balancer.health is Health.UP and balancer.accepts_clients for balancer in balancers):
         return True
     is_counted = all(balancer.facts.has_response_counters for balancer in balancers)
-    return not is_counted and any(server.health is Health.DOWN for server in snapshot.app_servers)
+    failed = (server for server in snapshot.app_servers if server.health is Health.DOWN)
+    return not is_counted and not all(map(is_skipped_while_down, failed))
 
 
 class RequestOutageTimer(OutageTimer):
@@ -144,8 +149,10 @@ class RequestOutageTimer(OutageTimer):
         self._totals_before: Traffic | None = None
         """None if this console has not seen the start."""
         self._longest_wait_s = 0.0
+        self._skipped_servers = SkippedServerTracker()
 
     def update(self, snapshot: Snapshot) -> None:
+        self._skipped_servers.update(snapshot)
         count = self.count
         was_running = self.is_running
         super().update(snapshot)
@@ -171,7 +178,10 @@ class RequestOutageTimer(OutageTimer):
         )
 
     def _is_failing(self, snapshot: Snapshot) -> bool:
-        return snapshot.availability.requests.result in self._results
+        result = snapshot.availability.requests.result
+        if self.is_running and result is SuccessState.NOT_MEASURED:
+            return self._skipped_servers.is_backend_skipped(snapshot)
+        return result in self._results
 
     def _is_visible(self, snapshot: Snapshot) -> bool:
         if snapshot.availability.requests.result is not SuccessState.NOT_MEASURED:

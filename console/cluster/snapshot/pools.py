@@ -82,6 +82,9 @@ class PoolMember(Immutable, kw_only=True):
     """A health check is configured for this server."""
     check_reads_body: bool | None = None
     """The check tests more than the status code; None if unknown."""
+    retry_interval_s: float | None = None
+    """Without a health check: after a failed connection, it gets only one request in each such interval, until one
+    succeeds. None if it is not skipped, or if that is unknown."""
     limit: int | None = None
     """The load balancer's limit of sessions for the server."""
     errors: Uncompared[int | None] = 0

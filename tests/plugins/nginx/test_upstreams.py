@@ -11,7 +11,7 @@ from plugins.nginx.edits import (
     set_admin_state,
     set_server_weight,
 )
-from plugins.nginx.pools import make_backend
+from plugins.nginx.pools import make_backend, make_pool_member
 from plugins.nginx.upstreams import ParseError, ServerLine, Upstream, check_syntax, parse_upstreams, split_config_dump
 
 MAIN = "/etc/nginx/nginx.conf"
@@ -220,3 +220,18 @@ def test_a_new_server_is_in_maintenance_with_the_parameters_of_the_others() -> N
 def test_what_could_be_more_than_a_server_is_refused(address: str, options: str) -> None:
     with pytest.raises(Refused):
         format_server_line(address, 1, options)
+
+
+@pytest.mark.parametrize(
+    ("servers", "interval_s"),
+    [
+        ("server a; server b;", 11),
+        ("server a fail_timeout=5; server b;", 6),
+        ("server a max_fails=3 fail_timeout=1m30s; server b backup;", 91),
+        ("server a max_fails=0; server b;", None),
+        ("server a;", None),
+    ],
+)
+def test_a_failed_server_is_tried_again_after_its_fail_timeout(servers: str, interval_s: int | None) -> None:
+    upstream = read(f"upstream app {{ {servers} }}")["app"]
+    assert make_pool_member("lb1", upstream, "a", upstream.servers[0]).retry_interval_s == interval_s

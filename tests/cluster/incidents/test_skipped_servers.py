@@ -1,0 +1,44 @@
+"""The length of an outage behind a load balancer without health checks and counters."""
+
+import pytest
+
+from console.cluster.incidents.incident import Interruption
+from console.cluster.snapshot import BalancerFacts, Health, Snapshot
+from tests.cluster.incidents.series import feed, kill, list_failures
+from tests.cluster.pictures import calm, with_balancer, with_pools
+
+SERVERS = ("app1", "app2", "app3")
+BALANCERS = ("lb1", "lb2")
+
+
+def make_site(process_id: int = 100) -> Snapshot:
+    snapshot = calm()
+    for balancer in BALANCERS:
+        snapshot = with_balancer(snapshot, balancer, facts=BalancerFacts(), process_id=process_id)
+    for server in SERVERS:
+        snapshot = with_pools(snapshot, server, check=Health.UNKNOWN, checked=False, retry_interval_s=11.0)
+    return snapshot
+
+
+def find_interruption(*states: tuple[int, Snapshot]) -> Interruption:
+    [incident] = list_failures(feed((3, make_site()), *states))
+    [interruption] = incident.interruptions
+    return interruption
+
+
+@pytest.mark.parametrize(("downtime_s", "outage_s"), [(6, 11), (14, 22)])
+def test_an_outage_lasts_until_a_returned_server_is_tried(downtime_s: int, outage_s: int) -> None:
+    site = make_site()
+    outage = find_interruption((downtime_s, kill(site, *SERVERS)), (20, kill(site, "app2", "app3")))
+    assert outage.duration_s == pytest.approx(outage_s, abs=1)
+    assert (outage.is_duration_measured, outage.is_duration_lower_bound) == (False, False)
+
+
+def test_a_server_that_answered_with_errors_is_not_skipped() -> None:
+    site = make_site()
+    assert find_interruption((6, kill(site, *SERVERS, reason="HTTP 500")), (20, site)).duration_s == 6
+
+
+def test_a_restarted_load_balancer_skips_no_server() -> None:
+    site = make_site()
+    assert find_interruption((4, kill(site, *SERVERS)), (2, site), (20, make_site(process_id=200))).duration_s == 6
