@@ -15,6 +15,7 @@ from console.cluster.service.slowdown import SlowdownDetector
 from console.cluster.service.symptoms import (
     has_first_signs,
     is_recovering,
+    judge_recovery,
     judge_route,
     judge_scattered_errors,
     judge_servers,
@@ -179,11 +180,14 @@ def _measure_servers(
     by_backend: defaultdict[str, list[tuple[PoolMember, TrafficMeter]]] = defaultdict(list)
     known = meters.servers
     meters.servers = {}
+    backends_with_repaired_server = set()
     for entry in view.servers:
         key = entry.backend, entry.server
         meter = known.get(key) or TrafficMeter(entry, at_s, view.uptime_s or 0)
         meters.servers[key] = meter
         if key in meters.out_of_service and entry.serving:  # it may have been repaired
+            if meter.recent.failed:
+                backends_with_repaired_server.add(entry.backend)
             meter.forget_failures(entry, at_s)
         by_backend[entry.backend].append((entry, meter))
     meters.out_of_service = {(entry.backend, entry.server) for entry in view.servers if not entry.serving}
@@ -195,6 +199,7 @@ def _measure_servers(
         remaining = judge_servers(servers, route.symptom if route else None)
         if route:
             route.symptom = remaining
+            judge_recovery(route, servers, has_repaired_server=backend in backends_with_repaired_server)
     return by_backend
 
 

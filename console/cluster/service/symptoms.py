@@ -14,6 +14,7 @@ add to the successes, whereas a fault takes their place. comparison.py has the t
 7. A few errors among successes can fall on one server by chance, so they are compared over all their time.
 8. A fault of all servers shows first on the busiest one, which is not named while its peers have begun to fail too.
 9. Clients that repeat a pattern can send all their usual 4xx requests to one server. That adds no refusals.
+10. The errors of a backend end with those of its servers. Otherwise they would outlive their cause, and seem shared.
 
 Example: a backend has served 60 requests in each window. If it now serves 60 and answers 60 more with 404, a scanner
 has arrived, and there is no symptom. If it serves 20 and answers 40 with 429, it has refusals by rule 3.
@@ -143,6 +144,17 @@ def _is_spreading(symptom: Symptom, peers: Sequence[TrafficMeter]) -> bool:
     """Rule 8: whether they have had this outcome since any of them last served a request."""
     intervals = map(add_up, zip(*(reversed(meter.intervals) for meter in peers), strict=False))
     return any(part.count(symptom) for part in takewhile(lambda part: not part.served_in_time, intervals))
+
+
+def judge_recovery(
+    backend: TrafficMeter, servers: Sequence[tuple[PoolMember, TrafficMeter]], *, has_repaired_server: bool
+) -> None:
+    """Rule 10. `has_repaired_server`: one has just returned to service, so its own errors are forgotten."""
+    if backend.symptom is not Symptom.ERRORS or backend.latest.failed:
+        return
+    failed = [meter for _, meter in servers if meter.recent.failed]
+    if (failed or has_repaired_server) and all(map(is_recovering, failed)):
+        backend.has_recovered = True
 
 
 def judge_scattered_errors(

@@ -82,6 +82,21 @@ def test_a_failing_server_is_named_although_readings_are_rare(interval_s: int) -
     assert summarize(site.run(3 * interval_s, interval_s)[-1]) == ("CRITICAL", "partly", ["server-failing app2"])
 
 
+@pytest.mark.parametrize("fails_health_check", [False, True])
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.thorough) for seed in range(1, 16))])
+def test_the_last_errors_of_a_repaired_server_are_no_shared_fault(seed: int, fails_health_check: bool) -> None:
+    site = start(seed)
+    site.drained.add("app3")
+    site.answers["app2"] = ERROR
+    site.run(6)
+    site.answers["app2"] = QUICK
+    if fails_health_check:
+        site.down.add("app2")
+        site.after(1.5, site.down.clear)
+    snapshots = [snapshot for snapshot in site.run(12) if not snapshot.availability.requests.is_recovering]
+    assert "requests-failing lb1/app" not in collect_causes(snapshots)
+
+
 def test_timeouts_long_after_a_server_has_left_are_no_second_outage() -> None:
     site = start(users_per_s=10)
     site.answers["app3"] = (504, 60.0)
