@@ -57,13 +57,16 @@ def find_resume_step(plan: Plan, observations: Sequence[StepObservation]) -> int
     return max((number for number in applied if not plan.steps[number - 1].op.is_wait), default=0) + 1
 
 
+def prevents_rollback(plan: Plan, step: Step) -> bool:
+    """Whether the run cannot be rolled back once this step is applied."""
+    return step.undo is None and not step.op.is_wait and not is_step_down_before_stop(plan, step)
+
+
 def find_rollback_blocker(plan: Plan, observations: Sequence[StepObservation]) -> str:
     """Why the run cannot be rolled back; empty when it can."""
     for seen in observations:
         step = plan.steps[seen.step - 1]
-        if is_step_down_before_stop(plan, step):
-            continue
-        if step.undo is None and not step.op.is_wait and seen.state is not StepState.NOT_APPLIED:
+        if prevents_rollback(plan, step) and seen.state is not StepState.NOT_APPLIED:
             return f"step {seen.step} is {seen.state} and cannot be rolled back: {step.undo_note}"
     return ""
 

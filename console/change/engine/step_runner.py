@@ -19,7 +19,7 @@ from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.precondition import StepGate
 from console.change.engine.proof_reader import ProofEvaluator
-from console.change.engine.reconcile import is_step_down_before_stop
+from console.change.engine.reconcile import is_step_down_before_stop, prevents_rollback
 from console.change.engine.rollback_report import RollbackReport, describe_changes
 from console.change.engine.run import Run
 from console.change.engine.sender import SendResult
@@ -131,7 +131,7 @@ class StepRunner:
             problem = f"{reason}; step {number} could not be rolled back: {result.message}"
             return Outcome.UNKNOWN, join_sentences(problem, CHECK_CLUSTER_HINT)
         self._run.stopped_by_guard = True
-        state = f"For now, {plan.target} takes no virtual address. After its repair, {self._recovery_hint}"
+        state = f"For now, {plan.target} takes no virtual address. After its repair, {self._describe_recovery(number)}"
         return Outcome.PARTIAL, join_sentences(reason, state)
 
     async def _roll_back_only(self, number: int, undo: Operation) -> ProofResult:
@@ -147,7 +147,7 @@ class StepRunner:
         await self._cluster.record(run, events.RunStopRequested(steps_done=done), reason=run.stopped_by)
         remains = "No changes were made"
         if done:
-            remains = f"Completed steps remain; {self._recovery_hint}. "
+            remains = f"Completed steps remain; {self._describe_recovery(done)}. "
             remains += f"Still in effect: {describe_changes(run.plan, done)}"
         when = f"after step {done} of {len(run.plan.steps)}" if done else "before the first step"
         return Outcome.PARTIAL, f"stopped by {run.stopped_by} {when}. {remains}"
@@ -189,17 +189,19 @@ class StepRunner:
         self._run.stopped_by_guard = True
         return Outcome.PARTIAL, (
             f"{failure}, so {plan.target} is in maintenance again. "
-            f"Find the cause with `watchkeeper logs {plan.target}`; {self._recovery_hint}"
+            f"Find the cause with `watchkeeper logs {plan.target}`; {self._describe_recovery(number)}"
         )
 
     def _stop_for_regression(self, done: int, harm: str) -> tuple[Outcome, str]:
         """The run ends because service got worse; the operator decides, as the cause may be another one."""
         run = self._run
         run.stopped_by_guard = not run.stopped_by
+        recovery = f"`watchkeeper journal resume {run.id}` completes the run"
+        if self._can_roll_back(done):
+            recovery = f"`watchkeeper journal undo {run.id}` rolls the run back, `resume {run.id}` completes it"
         return Outcome.PARTIAL, (
             f"service got worse after step {done} of {len(run.plan.steps)}: {harm}. No further step was started. "
-            f"Still in effect: {describe_changes(run.plan, done)}. "
-            f"`watchkeeper journal undo {run.id}` rolls the run back, `resume {run.id}` completes it"
+            f"Still in effect: {describe_changes(run.plan, done)}. {recovery}"
         )
 
     async def _fail(self, number: int, reason: str, last: int, unapplied: Container[int] = ()) -> tuple[Outcome, str]:
@@ -364,12 +366,16 @@ class StepRunner:
                 await self._finish_requests(number)
             is_judged = is_requested and step.undo.interrupts_service
             if is_judged and (problem := await self._gate.wait_before_rollback(number)):
-                report.add_remaining_steps(number, f"step {number} was not rolled back: {problem}", self._recovery_hint)
+                report.add_remaining_steps(
+                    number, f"step {number} was not rolled back: {problem}", self._describe_recovery(number)
+                )
                 break
             try:
                 result = await self._roll_back_step(number, step, step.undo)
             except LockLost as lost:
-                report.add_remaining_steps(number, f"the rollback was stopped by {lost}", self._recovery_hint)
+                report.add_remaining_steps(
+                    number, f"the rollback was stopped by {lost}", self._describe_recovery(number)
+                )
                 break
             report.add_result(number, result)
             if not result.is_satisfied and step.undo_failure_stops_rollback:
@@ -427,9 +433,15 @@ class StepRunner:
         entries = [entry for entry in server.known_pool_entries if entry.admin is not Admin.READY]
         return make_session_wait_step(snapshot, server, entries, deadline_s)
 
-    @property
-    def _recovery_hint(self) -> str:
-        return f"`watchkeeper journal resume {self._run.id}` resumes the run, `undo {self._run.id}` rolls it back"
+    def _describe_recovery(self, last: int) -> str:
+        """The commands that end the run. A rollback is named only if the steps up to `last` allow one."""
+        run = self._run
+        resume = f"`watchkeeper journal resume {run.id}` resumes the run"
+        return f"{resume}, `undo {run.id}` rolls it back" if self._can_roll_back(last) else resume
+
+    def _can_roll_back(self, last: int) -> bool:
+        plan = self._run.plan
+        return not any(prevents_rollback(plan, step) for step in plan.steps[:last])
 
 
 def _is_satisfied(result: ProofResult) -> bool:

@@ -251,6 +251,21 @@ async def test_a_stop_by_the_operator_is_not_ascribed_to_the_guard(session: Sess
     assert not run.stopped_by_guard
 
 
+@pytest.mark.parametrize("is_harmful", [True, False])
+async def test_a_stopped_run_names_no_rollback_that_would_be_refused(
+    session: Session, world: World, is_harmful: bool
+) -> None:
+    run = start_steps(session, replace(make_step(stable_for_s=1.0), undo=None), make_wait(timeout_s=20.0))
+    await reach(run, 1)
+    if is_harmful:
+        fail_requests(world)
+    else:
+        run.stop("a test")
+    message = await finish(run, Outcome.PARTIAL)
+    assert f"journal resume {run.id}" in message
+    assert "undo" not in message
+
+
 async def test_any_other_step_is_watched_although_a_later_one_reverses_it(session: Session, world: World) -> None:
     run = start_with_fault(session, world, fail_requests, make_step(50, 100))
     assert "service got worse after step 1" in await finish(run, Outcome.PARTIAL)
