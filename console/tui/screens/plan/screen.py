@@ -291,6 +291,6 @@ class PlanScreen(Form[Run | None]):
         if self._blocker:
             return [draw_problem(name_fields(self._blocker, self._parameters.names), width)]
         if self._shown.stale_reason:
-            message = f"{self._shown.stale_reason} Ctrl+R shows the new one."
+            message = f"{self._shown.stale_reason} Ctrl+R shows the new plan."
             return [draw_alert("!", message, width, styles.WARNING)]
         return [draw_warning(risk, width)] if (risk := describe_risk(self._required)) else []
