@@ -19,6 +19,7 @@ STEADY_S = 8.0
 KEY_TIMEOUT_S = 15.0
 UNCHECKED = re.compile(r"not\s+(checked|read\s+yet)", re.IGNORECASE)
 DASHBOARD = r"\A Watchkeeper "
+RUN_END = r"(?m)● Done in|^ +\S (FAILED|UNKNOWN|REFUSED)  |INPUT NEEDED|Ctrl\+R"
 RUNBOOK_PROBLEM = r"INPUT NEEDED|Yes, continue"
 
 
@@ -62,6 +63,13 @@ class Console(Terminal):
         """Returns on the screen of the running change."""
         self._enter_command(command)
         self._confirm_plan(command)
+
+    def read_form(self, command: str) -> str:
+        """The screen of an action that needs a new value, before one is entered."""
+        with self._record_change(f"{command} (not run)"):
+            self._enter_command(command)
+            self.wait_for("Nothing to change yet")
+            return self.screen
 
     def expect_refusal(self, command: str, reason_pattern: str) -> None:
         with self._record_change(f"{command} (refused)"):
@@ -161,7 +169,7 @@ class Console(Terminal):
         self._wait_until_done()
 
     def _wait_until_done(self) -> None:
-        result = self.wait_for(r"(?m)● Done in|^ +\S (FAILED|UNKNOWN|REFUSED)  |INPUT NEEDED|Ctrl\+R", RUN_TIMEOUT_S)
+        result = self.wait_for(RUN_END, RUN_TIMEOUT_S)
         assert result[0] == "● Done in", self.screen
 
     def _confirm_plan(self, command: str) -> None:

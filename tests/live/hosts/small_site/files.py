@@ -10,7 +10,7 @@ from console.lab.files import HEALTH_PATH
 from console.system.files import write_atomically
 from tests.live.hosts import machine
 from tests.live.hosts.files import write_secrets
-from tests.live.hosts.layout import HAPROXY_CONFIG, Layout
+from tests.live.hosts.layout import HAPROXY_CONFIG, HAPROXY_SOCKET, Layout
 from tests.live.hosts.site.administrator import DATABASE_PASSWORD
 from tests.live.hosts.site.files import USERS, get_virtual_address, write_files
 from tests.live.hosts.site.web_servers import DOMAIN, HOST_NAME, format_cron_line, make_application_files
@@ -53,6 +53,13 @@ listen = 9000
 pm = ondemand
 pm.max_children = 20
 """
+STATE_FILE_SCRIPT = rf"""
+install -d -m 2775 -g "$(stat -L -c %g {HAPROXY_SOCKET})" /etc/haproxy/watchkeeper
+printf '1\n# Written by Watchkeeper\n' | install -m 644 /dev/stdin /etc/haproxy/watchkeeper/servers.state
+sed -i '/^global/a server-state-file /etc/haproxy/watchkeeper/servers.state' {HAPROXY_CONFIG}
+sed -i '/^defaults/a load-server-state-from-file global' {HAPROXY_CONFIG}
+"""
+"""The set-up of the guide "Drain a server"."""
 
 
 def write_all(layout: Layout, variant: str) -> None:

@@ -1,6 +1,7 @@
 """Three machines that share the roles, a spare, and a bastion with two administrators."""
 
 import csv
+import re
 import shutil
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
@@ -23,7 +24,12 @@ from tests.live.working_day import Console
 VARIANTS = ("packages", "docker")
 REFUSED = 3
 """The exit code."""
+BLOCK_PATTERN = re.compile(r"(?m)^( +)Enter on (.+?)[,;] (?:as root|sudo may).*\n((?:\1  .*\n)+)")
 SUDO_ANSWER = {"sudo password": SUDO_PASSWORD}
+
+
+def remove_control_sequences(output: str) -> str:
+    return re.sub(r"\x1b\[[\d;?]*\w", "", output)
 
 
 class SmallSite(Machines):
@@ -73,6 +79,14 @@ class SmallSite(Machines):
         """alice runs a safe or degraded plan, such as `drain pw3`; returns the output as one line."""
         line = f"watchkeeper run {command} --reason test --confirm {command.split()[1]} --again"
         return " ".join(self.type_line(line, exit_code=exit_code).split())
+
+    def enter_shown_lines(self, text: str) -> None:
+        """Run the commands that a screen or a plan prints, each on its machine."""
+        for _, place, lines in BLOCK_PATTERN.findall(f"{remove_control_sequences(text)}\n"):
+            if place == "this machine":
+                assert self.type_line(lines, {r".*\[sudo\] password": SUDO_PASSWORD}).count("[sudo] password") == 2
+            for machine in re.findall(r"pw\d", place):
+                self.run(machine, lines)
 
     @contextmanager
     def open_console(self, *options: str) -> Iterator[Console]:

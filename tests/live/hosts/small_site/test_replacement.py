@@ -12,13 +12,12 @@ from tests.live.hosts.site.administrator import FOUND_FILE, SUDO_PASSWORD
 from tests.live.hosts.site.clients import send_request
 from tests.live.hosts.site.database import wait_until
 from tests.live.hosts.site.terminal import CommandLine
-from tests.live.hosts.small_site.site import SmallSite
+from tests.live.hosts.small_site.site import SmallSite, remove_control_sequences
 from tests.live.terminal import COLUMNS
 from tests.live.working_day import ENTER, ESCAPE, SHIFT_TAB, TAB, Console
 
 pytestmark = [pytest.mark.hosts, pytest.mark.timeout(900)]
 
-BLOCK_PATTERN = re.compile(r"(?m)^( +)Enter on (.+?)[,;] (?:as root|sudo may).*\n((?:\1  .*\n)+)")
 MACHINE_FINDING = r"(?s)machine pw1 does not answer.*pw1 \(load balancer\), pw1-app \(server\) and pw1-db \(member\)"
 TALL_ROWS = 80
 MAX_QUESTIONS = 30
@@ -28,14 +27,6 @@ MAX_QUESTIONS = 30
 def slow_clients(monkeypatch: pytest.MonkeyPatch) -> None:
     """Their TLS handshakes would take the CPU time that the fourth machine needs."""
     monkeypatch.setattr("tests.live.hosts.site.clients.PAUSE_S", 0.5)
-
-
-def enter_shown_lines(site: SmallSite, text: str) -> None:
-    for _, place, lines in BLOCK_PATTERN.findall(f"{text}\n"):
-        if place == "this machine":
-            assert site.type_line(lines, {r".*\[sudo\] password": SUDO_PASSWORD}).count("[sudo] password") == 2
-        for machine in re.findall(r"pw\d", place):
-            site.run(machine, lines)
 
 
 class ReplacingConsole(Console):
@@ -53,7 +44,7 @@ class ReplacingConsole(Console):
             pattern = rf"(?s)(?!{step} )(Step \d+|DONE) .*ress Enter to (see the \w+|check \w+|continue|close)"
             step, purpose = self.wait_for(pattern).groups()
             print(time.strftime("%T"), self.screen, flush=True)
-            self.read_during(enter_shown_lines, site, self.screen)
+            self.read_during(site.enter_shown_lines, self.screen)
             self.type(ENTER)
             if purpose == "see the edit":
                 self._confirm_edit()
@@ -81,7 +72,7 @@ class ReplacingConsole(Console):
     def _follow_plan(self, site: SmallSite) -> None:
         if self.wait_for(r"(as root:)|\$ watchkeeper .*run ")[1]:
             print(self.screen)
-            self.read_during(enter_shown_lines, site, self.screen)
+            self.read_during(site.enter_shown_lines, self.screen)
         self._run_plan("replace")
         print(self.screen)
         self.type(ESCAPE)
@@ -96,11 +87,11 @@ def follow_command(site: SmallSite) -> None:
             terminal.type(f"{answer}\n")
             while not (asked := re.search(r"Type (\S+) to confirm: \Z|type stop: \Z|(has replaced)", terminal.output)):
                 assert terminal.read(1.0) or terminal.process.poll() is None, terminal.screen
-            text = re.sub(r"\x1b\[[\d;?]*\w", "", terminal.output)
+            text = remove_control_sequences(terminal.output)
             print(time.strftime("%T"), text[max(0, text.rfind("Step ") - 300) :], flush=True)
             if asked[2]:
                 break
-            enter_shown_lines(site, text)
+            site.enter_shown_lines(text)
             answer = asked[1] or ""
         terminal.finish({})
 

@@ -2,24 +2,17 @@
 
 import pytest
 
-from tests.live.hosts.layout import HAPROXY_CONFIG, HAPROXY_SOCKET
+from tests.live.hosts.layout import HAPROXY_SOCKET
 from tests.live.hosts.site.administrator import FOUND_FILE
 from tests.live.hosts.site.clients import send_request
 from tests.live.hosts.site.database import wait_until
 from tests.live.hosts.site.files import KEY_PATH
-from tests.live.hosts.small_site.files import COMPOSE_DIR
+from tests.live.hosts.small_site.files import COMPOSE_DIR, STATE_FILE_SCRIPT
 from tests.live.hosts.small_site.machines import BALANCERS
 from tests.live.hosts.small_site.site import REFUSED, SmallSite
 
 pytestmark = [pytest.mark.hosts, pytest.mark.timeout(1800)]
 
-STATE_FILE_SCRIPT = rf"""
-install -d -m 2775 -g "$(stat -L -c %g {HAPROXY_SOCKET})" /etc/haproxy/watchkeeper
-printf '1\n# Written by Watchkeeper\n' | install -m 644 /dev/stdin /etc/haproxy/watchkeeper/servers.state
-sed -i '/^global/a server-state-file /etc/haproxy/watchkeeper/servers.state' {HAPROXY_CONFIG}
-sed -i '/^defaults/a load-server-state-from-file global' {HAPROXY_CONFIG}
-"""
-"""The set-up of the guide "Drain a server"."""
 RENAME_PHP_SCRIPT = """systemctl disable php8.4-fpm
 rm /etc/init.d/php8.4-fpm
 mv /lib/systemd/system/php8.4-fpm.service /lib/systemd/system/php8.5-fpm.service
