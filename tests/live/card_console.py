@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-from tests.live.working_day import DASHBOARD, ESCAPE, KEY_TIMEOUT_S, Console
+from tests.live.working_day import DASHBOARD, ESCAPE, KEY_TIMEOUT_S, RUN_END, RUN_TIMEOUT_S, Console
 
 READING_TIME_S = 3.0
 """A person acts on a step only after it has been on the card for this long."""
@@ -14,7 +14,7 @@ EFFECT_TIME_S = 20.0
 """How long the operator waits to see whether a fault remains after work on a host."""
 HEALTHY_TIME_S = 5.0
 REPAIR_TIMEOUT_S = 240.0
-CTRL_R = "\x12"
+OUTDATED_PLAN = "Ctrl+R"
 GRADE = r" +\S (SAFE|WARNING|DEGRADED)\b"
 NODE_NAME = r"\b(?:app|db|lb|pw)\d\b"
 
@@ -51,6 +51,7 @@ class CardConsole(Console):
         headline = re.match(r".*\n \S (HEALTHY|DEGRADED|CRITICAL|UNKNOWN|NO[A-Z ]+[A-Z])", self.screen)
         if headline and headline[1] not in [verdict for _, verdict in self.verdicts[-1:]]:
             self.verdicts.append((time.monotonic(), headline[1]))
+            print("VERDICT", self.screen.splitlines()[1], *re.findall(r"╭─ ([▲■] [^─]+)", self.screen), flush=True)
         if (now := self.read_row("Now")) and now not in self.shown_steps[-1:]:
             self.shown_steps.append(now)
         self.quotes.update(filter(None, map(self.read_row, ("Error", "Error 2"))))
@@ -87,21 +88,28 @@ class CardConsole(Console):
             self._open_step(step.then)
 
     def _open_step(self, step: str) -> None:
-        self.steps.append(step)
         self.type("F")
         plan = self.wait_for(r"REFUSED|No change needed|\$ watchkeeper .*run ")
         print(self.screen, flush=True)
         assert plan[0].startswith("$"), self.screen
-        if not self._stays(lambda: "Ctrl+R" not in self.screen, READING_TIME_S):  # the fault has grown meanwhile
-            self.type(CTRL_R)
-            self.wait_for(r"\$ watchkeeper .*run ")
+        if self._run_unless_outdated():
+            self.steps.append(step)
+        self.type(ESCAPE)
+        self.wait_for(DASHBOARD)
+
+    def _run_unless_outdated(self) -> bool:
+        """A fault that changes makes the open plan outdated. The operator then returns to the card."""
+        if not self._stays(lambda: OUTDATED_PLAN not in self.screen, READING_TIME_S):
+            return False
         self._press_enter()
-        self._start_plan()
+        if OUTDATED_PLAN not in self.screen:
+            self._start_plan()
+        if self.wait_for(RUN_END, RUN_TIMEOUT_S)[0] == OUTDATED_PLAN:
+            return False
         self._wait_until_done()
         print(self.screen, flush=True)
         self.wait_for(r"(?s)\A(?!.*wait until [^\n]+ has ended)", KEY_TIMEOUT_S)
-        self.type(ESCAPE)
-        self.wait_for(DASHBOARD)
+        return True
 
     def _read_step(self) -> Step:
         return Step(self.read_row("Now"), self.read_row("Then"))

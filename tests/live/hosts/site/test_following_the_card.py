@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from console.cluster.service.scattered_errors import MAX_PERIOD_S, MIN_FAILURES, MIN_SHARE
 from tests.live.card_console import CardConsole
 from tests.live.hosts.layout import APPS, HAPROXY_CONFIG
 from tests.live.hosts.site import failover
@@ -22,6 +23,7 @@ pytestmark = [pytest.mark.hosts, pytest.mark.timeout(900)]
 
 APPLICATION_LOG = "/var/www/var/log/prod.log"
 CLIENT_PAUSE_S = 0.25
+END_CRASHES = "systemctl stop crash || true"
 FAULT_FILE = "/var/www/fault"
 POOL_FILE = "/etc/php/8.2/fpm/pool.d/zz-faults.conf"
 POOL_SETTINGS = "[www]\ncatch_workers_output = yes\nphp_value[auto_prepend_file] = /var/www/public/faults.php\n"
@@ -41,7 +43,7 @@ def run_script(site: Site, host: str, script: str) -> None:
 
 @pytest.fixture(autouse=True)
 def prepare_servers(site: Site) -> Iterator[None]:
-    """The reset of the site does not remove these files."""
+    """The reset of the site does not end these faults."""
     for app in APPS:
         site.lab.write(app.name, "/var/www/public/faults.php", (SOURCES / "faults.php").read_text())
         site.lab.write(app.name, POOL_FILE, POOL_SETTINGS)
@@ -50,7 +52,7 @@ def prepare_servers(site: Site) -> Iterator[None]:
     yield
     for app in APPS:
         files = f"{POOL_FILE} {FAULT_FILE} {APPLICATION_LOG} /etc/localtime"
-        run_script(site, app.name, f"rm -f {files}; systemctl restart {PHP_UNIT}")
+        run_script(site, app.name, f"{END_CRASHES}; rm -f {files}; systemctl restart {PHP_UNIT}")
 
 
 @contextmanager
@@ -110,13 +112,27 @@ def test_an_exception_with_its_original_cause(site: Site, fault: str) -> None:
     assert "PLANTED" not in console.output
 
 
-def test_workers_of_apache_that_crash(site: Site) -> None:
+def test_workers_of_apache_that_crash_at_each_request(site: Site) -> None:
+    with open_console(site) as console:
+        run_script(site, "app2", f"umask 022; printf crash >{FAULT_FILE}")
+        repair(console, {"app2": lambda: run_script(site, "app2", f"rm -f {FAULT_FILE}")})
+    assert any("Segmentation fault" in quote for quote in console.quotes)
+
+
+def test_workers_of_apache_that_crash_at_any_time(site: Site) -> None:
+    """How many requests fail depends on their duration. If they are too few for a finding, the log must show it."""
     crash = "while sleep 0.2; do pkill -SEGV --uid www-data --exact apache2 || true; done"
-    end_crashes = "systemctl stop crash || true"
     with open_console(site) as console:
         run_script(site, "app2", f"systemd-run --unit=crash --property=RuntimeMaxSec=300 sh -c '{crash}'")
-        repair(console, {"app2": lambda: run_script(site, "app2", end_crashes)})
-    assert any("Segmentation fault" in quote for quote in console.quotes)
+        with Clients(site.virtual_address, site.database, CLIENT_PAUSE_S) as clients:
+            console.read_during(time.sleep, MAX_PERIOD_S)
+        print(f"FIGURE: {len(clients.failures)} of {clients.request_count} requests failed", console.screen, sep="\n")
+        if len(clients.failures) >= max(MIN_FAILURES, MIN_SHARE * clients.request_count):
+            assert any("Segmentation fault" in quote for quote in console.quotes)
+        run_script(site, "app2", END_CRASHES)
+        console.wait_until_healthy()
+    errors = asyncio.run(site.alice.read_json("logs"))["groups"]
+    assert any("Segmentation fault" in group["message"] for group in errors)
 
 
 def test_a_script_of_keepalived_that_times_out(site: Site) -> None:

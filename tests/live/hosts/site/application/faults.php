@@ -16,6 +16,9 @@ try {
 
 $log = __DIR__ . '/../var/log/prod.log';
 switch ($fault) {
+    case 'crash':  // as with mod_php, the worker of the web server ends in the middle of the request
+        exec('/usr/bin/pkill -SEGV --uid www-data --exact apache2');
+        break;
     case 'time-without-zone':
         file_put_contents($log, '[' . date('Y-m-d H:i:s') . "] app.ERROR: this happens now [] []\n", FILE_APPEND);
         break;
