@@ -4,6 +4,7 @@
 2. The fault lasts through their usual pauses. It ends when they have stayed away far longer.
 3. If most requests fail, the short window shows that at all times, and decides alone.
 4. A command that runs once keeps reading for as long as errors come fast enough for rule 1.
+5. Errors that reach MIN_FAILURES in one or two bursts are not scattered. A scanner sends such bursts.
 
 Example: every login fails, which is one request in ten, and one every 2.5 s. Most windows of 5 s have two errors, which
 every service has now and then. After 25 s there are ten, and the fault lasts until none has come for 9 s.
@@ -53,12 +54,13 @@ class ScatteredErrorDetector:
         self._intervals.append(interval)
         self._drop_old_intervals()
         intervals = list(self._intervals)
+        if _are_bursts(intervals):
+            self.forget()
+            return
         failing = [index for index, part in enumerate(intervals) if part.failed]
         if len(failing) < MIN_FAILING_INTERVALS:
             self.is_fault = False
             self._had_symptom = False
-            if sum(part.failed for part in intervals) >= MIN_FAILURES:  # a burst
-                self.forget()
             return
         series = intervals[: failing[-1] + 1]
         total = join_periods(series)
@@ -95,6 +97,13 @@ def choose_sample_s(totals: Traffic) -> float:
     if totals.failure_ratio < MIN_SHARE / 2:
         return 0.0
     return min(MAX_SAMPLE_S, totals.failed * MAX_PERIOD_S / MIN_FAILURES)
+
+
+def _are_bursts(intervals: Sequence[Traffic]) -> bool:
+    """Rule 5. Two intervals in a row count as one, because a reading can fall into the middle of a burst."""
+    lengths = (len(list(parts)) for has_failed, parts in groupby(intervals, lambda part: part.failed > 0) if has_failed)
+    occasions = sum(1 if length <= 2 else length for length in lengths)
+    return occasions < MIN_FAILING_INTERVALS and sum(part.failed for part in intervals) >= MIN_FAILURES
 
 
 def _has_ended(series: Sequence[Traffic], since: Sequence[Traffic]) -> bool:

@@ -142,6 +142,13 @@ def test_a_few_errors_are_no_fault(count: int, interval_s: float, seed: int) -> 
     assert list_verdicts(site.run(count * interval_s + 10)) == ["HEALTHY"]
 
 
+@pytest.mark.parametrize("delay_s", [0.0, 0.25, 0.55], ids=["between readings", "read late", "read early"])
+def test_the_repeated_bursts_of_a_scanner_are_no_fault(delay_s: float) -> None:
+    site = start()
+    site.after(delay_s, lambda: site.repeat(15.0, lambda: send_errors(site, 9, 0.05)))
+    assert list_verdicts(site.run(65)) == ["HEALTHY"]
+
+
 @pytest.mark.parametrize("seed", SEEDS)
 def test_single_errors_before_and_after_an_outage_are_not_part_of_it(seed: int) -> None:
     site = start(seed, 5)
