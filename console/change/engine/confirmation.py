@@ -62,7 +62,7 @@ def check_recovery_confirmation(run: Run, lock: ClusterLock, judgement: Judgemen
 
     A script cannot know what has happened since the interruption. Its options stay valid while the operations do no
     new harm. Otherwise they must name what a person would have to type, also for the hold of another operator.
-    With `needs_name`, they must at least confirm the stored plan.
+    With `needs_name`, they must at least confirm the stored plan, apart from a hold that has ended since.
     """
     given = run.confirmation
     current = judgement.plan
@@ -75,7 +75,8 @@ def check_recovery_confirmation(run: Run, lock: ClusterLock, judgement: Judgemen
     if (judgement.does_new_harm or current.unreachable_balancers) and current.text_to_type:
         raise _ask_for_name(describe_worsening(run.plan, current) or f"this plan {current.risk_description}", current)
     if needs_name:
-        check_confirmation(run, lock, run.plan)
+        stored = run.plan if current.overridden_hold_owner else replace(run.plan, overridden_hold_owner="")
+        check_confirmation(run, lock, stored)
 
 
 def _ask_for_name(risk: str, plan: Plan) -> RunRefused:

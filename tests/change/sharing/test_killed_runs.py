@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from console.change.engine.run import Confirmation
 from console.change.journal import verify_chain
 from console.change.runbook.execution import RunbookRun
 from console.cluster.snapshot import Admin
@@ -139,3 +140,15 @@ async def test_the_stop_of_a_primary_is_rolled_back_after_its_step_down(tmp_path
         assert await run.wait() is Outcome.DONE
     assert run.events[-1].message.startswith("Stop db1: rolled back; the Primary was not moved back")
     assert (state.stopped_nodes, state.primary == "db1") == (set(), False)
+
+
+async def test_a_hold_that_the_killed_run_has_ended_needs_no_name(tmp_path: Path) -> None:
+    async with open_console(tmp_path, "ann") as ann:
+        await complete(ann, ann.make_plan("stop", "db3"))
+    state = await kill_run(tmp_path, "start", "db3")
+    del state.lease_store.holds["db3"]
+    async with open_console(tmp_path, "bob") as bob:
+        id = await take_over(bob)
+        assert (await bob.read_recovery_plan(id, roll_back=False)).text_to_type is None
+        run = bob.resume(id, Confirmation("ann is ill", skip_cooldown=True))
+        assert await run.wait() is Outcome.DONE, run.events[-1].message
