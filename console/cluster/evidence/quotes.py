@@ -196,13 +196,17 @@ class QuoteChooser:
             unaffected_peers=tuple(peer for peer in peers if not self._count_on(peer, key, onset)),
             is_doubtful=is_doubtful,
         )
-        return _NewError(rank, quote, self._recurs_with_failures(node, entry, since))
+        is_consequence = is_warning and self._is_on_remaining_node(quote)
+        return _NewError(rank, quote, not is_consequence and self._recurs_with_failures(node, entry, since))
+
+    def _is_on_remaining_node(self, quote: Quote) -> bool:
+        """The remaining nodes miss a process that has ended, or get its clients, and so have more warnings."""
+        ended = {end.node for end in self._fault.ends}
+        return bool(ended) and not ended.issuperset(quote.nodes)
 
     def _recurs_with_failures(self, node: str, entry: LogEntry, occurrences: Occurrences) -> bool:
         fault = self._fault
         other_node = self._find_node(entry.peer)
-        if fault.ends and entry.level == "warning" and all(end.node != node for end in fault.ends):
-            return False  # the remaining nodes get the clients of a process that has ended, and so more warnings
         for end in fault.ends:
             if node == end.node:
                 _, occurrences = novelty.split_at(occurrences, end.at)

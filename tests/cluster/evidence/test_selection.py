@@ -173,6 +173,15 @@ def test_warnings_that_multiply_on_the_last_member_are_not_quoted_for_the_killed
     assert situation.list_quoted() == []
 
 
+def test_a_warning_of_the_last_member_is_not_quoted_when_a_started_one_has_it_too() -> None:
+    situation = Situation(faults.FAULTS["majority-lost"]())
+    for member in situation.snapshot.replica_set.members:
+        situation.log(member.name, "No primary exists", [1, 3, 5, 7] if member.up else [8], level="warning")
+        if not member.up:
+            situation.add_clue(member.name, ClueKind.EXIT, "mongod was killed by SIGKILL", -1)
+    assert situation.list_quoted() == []
+
+
 def test_a_flooded_log_does_not_prove_that_an_error_is_new() -> None:
     situation = all_servers_fail().log("app1", "flood", DURING)
     situation.excerpt_changes["app1"] = {"complete_since": situation.get_time(-3)}
