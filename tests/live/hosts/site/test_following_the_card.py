@@ -9,7 +9,6 @@ from pathlib import Path
 
 import pytest
 
-from console.cluster.service.scattered_errors import MAX_PERIOD_S, MIN_FAILURES, MIN_SHARE
 from tests.live.card_console import CardConsole
 from tests.live.hosts.layout import APPS, HAPROXY_CONFIG
 from tests.live.hosts.site import failover
@@ -125,9 +124,10 @@ def test_workers_of_apache_that_crash_at_any_time(site: Site) -> None:
     with open_console(site) as console:
         run_script(site, "app2", f"systemd-run --unit=crash --property=RuntimeMaxSec=300 sh -c '{crash}'")
         with Clients(site.virtual_address, site.database, CLIENT_PAUSE_S) as clients:
-            console.read_during(time.sleep, MAX_PERIOD_S)
+            console.read_during(time.sleep, 60)
         print(f"FIGURE: {len(clients.failures)} of {clients.request_count} requests failed", console.screen, sep="\n")
-        if len(clients.failures) >= max(MIN_FAILURES, MIN_SHARE * clients.request_count):
+        if len(clients.failures) >= max(10, 0.05 * clients.request_count):  # the limits that the manual gives
+            console.follow_card(lambda host: run_script(site, host, END_CRASHES))
             assert any("Segmentation fault" in quote for quote in console.quotes)
         run_script(site, "app2", END_CRASHES)
         console.wait_until_healthy()
