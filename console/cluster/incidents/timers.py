@@ -7,10 +7,10 @@ from msgspec.structs import replace
 
 from console.cluster.fault_tolerance.virtual_addresses import is_balancer_out_of_vip_rotation
 from console.cluster.incidents.incident import Interruption, ServiceName, UnobservedPeriod
-from console.cluster.incidents.skipped_servers import SkippedServerTracker, is_skipped_while_down
 from console.cluster.service.comparison import MIN_SYMPTOM_SHARE
 from console.cluster.service.meter import RATE_WINDOW_S
 from console.cluster.service.scattered_errors import MAX_PERIOD_S
+from console.cluster.service.skipped_servers import is_skipped_while_down
 from console.cluster.snapshot import Health, Snapshot, SuccessState, Traffic
 from console.cluster.snapshot.past import FailurePeriod
 
@@ -149,10 +149,8 @@ class RequestOutageTimer(OutageTimer):
         self._totals_before: Traffic | None = None
         """None if this console has not seen the start."""
         self._longest_wait_s = 0.0
-        self._skipped_servers = SkippedServerTracker()
 
     def update(self, snapshot: Snapshot) -> None:
-        self._skipped_servers.update(snapshot)
         count = self.count
         was_running = self.is_running
         super().update(snapshot)
@@ -178,10 +176,7 @@ class RequestOutageTimer(OutageTimer):
         )
 
     def _is_failing(self, snapshot: Snapshot) -> bool:
-        result = snapshot.availability.requests.result
-        if self.is_running and result is SuccessState.NOT_MEASURED:
-            return self._skipped_servers.is_backend_skipped(snapshot)
-        return result in self._results
+        return snapshot.availability.requests.result in self._results
 
     def _is_visible(self, snapshot: Snapshot) -> bool:
         if snapshot.availability.requests.result is not SuccessState.NOT_MEASURED:

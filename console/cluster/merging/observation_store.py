@@ -47,6 +47,7 @@ from console.cluster.observed import LatestObservations, Observation, assess_hea
 from console.cluster.service.failure_periods import FailurePeriodTracker
 from console.cluster.service.meter import MAX_WINDOW_S
 from console.cluster.service.requests import assess_requests
+from console.cluster.service.skipped_servers import SkippedServerTracker
 from console.cluster.service.steady_answer import AnswerSteadier
 from console.cluster.service.visibility import SilenceTracker
 from console.cluster.service.writes import assess_writes
@@ -123,6 +124,7 @@ class ObservationStore:
         self._processes = ProcessTracker()
         self._silence = SilenceTracker()
         self._answers = AnswerSteadier()
+        self._skipped_servers = SkippedServerTracker()
         self._console = ConsoleState()
         self._set_history: ReplicaSetHistory | None = None
 
@@ -345,6 +347,7 @@ class ObservationStore:
         merged = self._silence.add_earlier_silence(merged, now_s)
         service = _judge_service(merged)
         requests = self._answers.steady(service.requests, merged, now_s)
+        requests = self._skipped_servers.prolong_failure(requests, merged)
         merged = replace(merged, availability=replace(service, requests=requests))
         diagnosed_s, before, findings = self._diagnosed or (now_s, None, ())
         if not (0 <= now_s - diagnosed_s < MAX_FINDINGS_AGE_S and merged == before):

@@ -10,12 +10,15 @@ fail for 22 s.
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
+from msgspec.structs import replace
+
 from console.cluster.fault_tolerance.serving import group_by_backend
-from console.cluster.snapshot import AppServer, Health, PoolMember, Snapshot
+from console.cluster.snapshot import AppServer, Availability, Health, PoolMember, Snapshot, SuccessState
 from console.values.reason import ReasonCode, classify
 
 CONNECTION_FAILURE_CODES = (ReasonCode.CONNECTION_REFUSED, ReasonCode.CONNECTION_CLOSED)
 """A server that answers with an error is not skipped."""
+SKIPPED_EVIDENCE = "the load balancer probably still skips the servers that have returned"
 
 
 class _Downtime(NamedTuple):
@@ -38,8 +41,18 @@ class SkippedServerTracker:
         self._downtimes: dict[str, _Downtime] = {}
         """By server."""
         self._configuration: object = None
+        self._previous = Availability()
 
-    def update(self, snapshot: Snapshot) -> None:
+    def prolong_failure(self, answer: Availability, snapshot: Snapshot) -> Availability:
+        """The answer on requests. The estimate never begins a failure, and never replaces a measurement."""
+        self._update(snapshot)
+        is_open = answer.result is SuccessState.NOT_MEASURED
+        if is_open and self._previous.is_failing and self._is_backend_skipped(snapshot):
+            answer = replace(answer, result=self._previous.result, evidence=SKIPPED_EVIDENCE)
+        self._previous = answer
+        return answer
+
+    def _update(self, snapshot: Snapshot) -> None:
         """A load balancer forgets all failures when it is restarted, or reloaded to change the state of a server."""
         if snapshot.probes or all(balancer.facts.has_response_counters for balancer in snapshot.balancers):
             self._downtimes.clear()
@@ -56,10 +69,8 @@ class SkippedServerTracker:
             elif not any(self._is_skipped(server, entry, snapshot.at) for entry in server.entries):
                 self._downtimes.pop(server.name, None)
 
-    def is_backend_skipped(self, snapshot: Snapshot) -> bool:
+    def _is_backend_skipped(self, snapshot: Snapshot) -> bool:
         """Whether some backend has servers that work, and skips all of them."""
-        if not self._downtimes:
-            return False
         for pairs in group_by_backend(snapshot).values():
             working = [(server, entry) for server, entry in pairs if entry.serving and server.health is not Health.DOWN]
             if working and all(self._is_skipped(server, entry, snapshot.at) for server, entry in working):

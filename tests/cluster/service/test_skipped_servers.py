@@ -1,10 +1,13 @@
 """The length of an outage behind a load balancer without health checks and counters."""
 
 import pytest
+from msgspec.structs import replace
 
 from console.cluster.incidents.incident import Interruption
+from console.cluster.service.skipped_servers import SkippedServerTracker
 from console.cluster.snapshot import BalancerFacts, Health, Snapshot
-from tests.cluster.incidents.series import feed, kill, list_failures
+from console.cluster.verdict.verdict import assess_cluster
+from tests.cluster.incidents.series import at, feed, kill, list_failures
 from tests.cluster.pictures import calm, with_balancer, with_pools
 
 SERVERS = ("app1", "app2", "app3")
@@ -20,8 +23,18 @@ def make_site(process_id: int = 100) -> Snapshot:
     return snapshot
 
 
+def read_each_second(*states: tuple[int, Snapshot]) -> list[Snapshot]:
+    tracker = SkippedServerTracker()
+    readings: list[Snapshot] = []
+    for seconds, snapshot in ((3, make_site()), *states):
+        for _ in range(seconds):
+            answer = tracker.prolong_failure(snapshot.availability.requests, replace(snapshot, at=at(len(readings))))
+            readings.append(replace(snapshot, availability=replace(snapshot.availability, requests=answer)))
+    return readings
+
+
 def find_interruption(*states: tuple[int, Snapshot]) -> Interruption:
-    [incident] = list_failures(feed((3, make_site()), *states))
+    [incident] = list_failures(feed(*((1, snapshot) for snapshot in read_each_second(*states))))
     [interruption] = incident.interruptions
     return interruption
 
@@ -32,6 +45,14 @@ def test_an_outage_lasts_until_a_returned_server_is_tried(downtime_s: int, outag
     outage = find_interruption((downtime_s, kill(site, *SERVERS)), (20, kill(site, "app2", "app3")))
     assert outage.duration_s == pytest.approx(outage_s, abs=1)
     assert (outage.is_duration_measured, outage.is_duration_lower_bound) == (False, False)
+
+
+def test_the_verdict_agrees_with_the_incident() -> None:
+    states = (6, kill(make_site(), *SERVERS)), (20, make_site())
+    verdicts = [assess_cluster(snapshot) for snapshot in read_each_second(*states)]
+    messages = [verdict.message for verdict in verdicts if verdict.condition == "NOT SERVING"]
+    assert len(messages) == find_interruption(*states).duration_s == 11
+    assert "probably still skips" in messages[-1]
 
 
 def test_a_server_that_answered_with_errors_is_not_skipped() -> None:
