@@ -10,6 +10,7 @@ Invariant: HEALTHY needs evidence, and missing data never hides a known outage. 
 6. If it is unknown whether there is a Primary, it is UNKNOWN.
 7. A critical finding gives CRITICAL, and a warning gives DEGRADED. Warnings about the future do not count.
 8. It is HEALTHY if all nodes have been read and are up, apart from servers that an operator has taken out.
+   A secondary counts only when the Primary reaches it too, because its lag is unknown until then.
 
 Example: no member answers this console, while requests succeed. The verdict is UNKNOWN by rule 6, because the fault
 may be in the console's network. If the load balancers count errors for all requests, it is NOT SERVING by rule 2.
@@ -27,6 +28,7 @@ from console.cluster.snapshot import (
     Finding,
     Health,
     Member,
+    MemberState,
     Severity,
     Snapshot,
     SuccessState,
@@ -166,9 +168,20 @@ def _judge_without_findings(snapshot: Snapshot) -> Verdict:
         return Verdict(Condition.READING, f"reading {subject} for the first time")
     if missing := next((part for part in needed if part.health is not Health.UP), None):
         return Verdict(Condition.DEGRADED, f"{missing.name} is {missing.health}")
+    if returned := _find_unreached_secondary(snapshot):
+        return Verdict(Condition.DEGRADED, f"the Primary does not reach {returned.name} yet")
     message = "all nodes are up"
     if out:
         message = f"{len(out)} of {pluralize(len(servers), 'application server')} taken out of service"
     warnings = sum(finding.severity is not Severity.INFO for finding in snapshot.findings)
     message = f"{message}, {pluralize(warnings, 'warning')}" if warnings else message
     return Verdict(Condition.HEALTHY, message, has_informative_message=bool(out or warnings))
+
+
+def _find_unreached_secondary(snapshot: Snapshot) -> Member | None:
+    primary = snapshot.replica_set.primary
+    for member in snapshot.replica_set.members:
+        view = dict(member.seen_by).get(primary.name) if primary else None
+        if member.state is MemberState.SECONDARY and view and view.health is Health.DOWN:
+            return member
+    return None

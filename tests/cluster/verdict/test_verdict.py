@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.snapshot import Health, Member, ReplicaSet, Snapshot
+from console.cluster.snapshot import Health, Member, MemberState, PeerView, ReplicaSet, Snapshot
 from console.cluster.verdict.verdict import Condition, assess_cluster
 from tests.cluster.pictures import (
     begun,
@@ -79,3 +79,10 @@ def test_the_condition_and_its_reason(snapshot: Snapshot, condition: Condition, 
     found = assess_cluster(snapshot)
     assert found.condition is condition
     assert found.message.startswith(says)
+
+
+def test_a_started_member_is_not_healthy_before_the_primary_reaches_it() -> None:
+    outdated_view = PeerView(address="db2:27017", state=MemberState.DOWN, health=Health.DOWN)
+    started = with_member(calm(), "db2", lag_s=None, seen_by=(("db1", outdated_view),))
+    verdict = assess_cluster(replace(started, findings=()))
+    assert (verdict.condition, verdict.message) == (Condition.DEGRADED, "the Primary does not reach db2 yet")
