@@ -58,8 +58,8 @@ def detect_address_on_unlisted_host(snapshot: Snapshot) -> Iterator[Finding]:
     step="check that the hosts can exchange VRRP packets",
     correction="check that {hosts} can exchange VRRP packets",
     advice=(
-        "allow IP protocol 112 between the hosts, and compare `auth_pass` in keepalived.conf; "
-        "after a crash, `start BALANCER`"
+        "allow VRRP (IP protocol 112) between the hosts, and compare `auth_pass` in keepalived.conf; "
+        "`start BALANCER` where keepalived has crashed"
     ),
 )
 def detect_address_on_several_hosts(snapshot: Snapshot) -> Iterator[Finding]:
