@@ -162,6 +162,8 @@ class QuoteChooser:
             return None
 
         before, since = novelty.split_at(occurrences, onset)
+        if is_warning and is_on_peers and before:
+            return None  # clients that connect again multiply the usual warnings everywhere
         first_at = since[0][0]
         is_rare = novelty.count(since) < novelty.MIN_REPEATS
         known_since = self._reports[node].known_since.get(tally.location)

@@ -182,6 +182,12 @@ def test_a_warning_of_the_last_member_is_not_quoted_when_a_started_one_has_it_to
     assert situation.list_quoted() == []
 
 
+def test_a_usual_warning_that_multiplies_on_healthy_peers_too_is_not_quoted() -> None:
+    situation = Situation(pictures.with_member(pictures.calm(), "db2", lag_s=31.0))
+    situation.log("db1 db2 db3", "No SSL certificate provided by peer", [-300, -200, *DURING, *DURING], level="warning")
+    assert situation.list_quoted() == []
+
+
 def test_a_flooded_log_does_not_prove_that_an_error_is_new() -> None:
     situation = all_servers_fail().log("app1", "flood", DURING)
     situation.excerpt_changes["app1"] = {"complete_since": situation.get_time(-3)}
