@@ -167,6 +167,6 @@ async def test_a_colleague_sees_who_has_moved_the_address(site: Site) -> None:
     await site.alice.succeed("run", "move-address", "lb1", "--reason", "bad network card", "--confirm", "lb1")
     status = " ".join((await site.bob.call("status")).text.split())
     assert re.search("keepalived is stopped. It was stopped by alice@.*: bad network card", status), status
-    assert "wait until alice@" in status
+    assert "wait until the work on lb1 is done (alice@" in status, status
     await site.alice.run_action("start", "lb1")
     assert "bad network card" not in (await site.bob.call("status")).text
