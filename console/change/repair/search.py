@@ -75,8 +75,9 @@ class RepairSearch:
         return None
 
     def _is_planned_work(self) -> bool:
-        """An operator has stopped the node. A move of the address stops it too, but as a part of its repair."""
-        moved = self._attempts.list_targets("move-address")
+        """An operator has stopped the node. A move of the address because of a fault is a part of its repair."""
+        faulty = {hold.target for hold in self._snapshot.holds if hold.fault}
+        moved = faulty.intersection(self._attempts.list_targets("move-address"))
         are_stopped = all(self._snapshot.find_planned_stop(name) and name not in moved for name in self._suspects)
         return are_stopped and self._finding.severity is not Severity.CRITICAL
 

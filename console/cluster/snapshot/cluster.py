@@ -134,7 +134,7 @@ class Hold(Immutable, kw_only=True):
     later_stop: PlannedStop | None = None
     """Its service was stopped during this hold: `start` ends only the stop."""
     fault: str = ""
-    """What the server failed when it was taken out: `requests` or `health check`; empty if it worked."""
+    """What the node failed when it was taken out: `requests` or `health check`; empty if it worked."""
 
     @property
     def stop(self) -> PlannedStop | None:

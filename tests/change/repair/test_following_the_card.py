@@ -6,7 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from console.cluster.verdict.next_step import list_faults, suggest_next_step
 from console.system.waiting import wait_until
+from tests.change.action_cases import complete
 from tests.change.repair.card_follower import CardFollower
 from tests.change.repair.site import SERVERS, Site
 
@@ -79,3 +81,11 @@ async def test_the_card_leads_to_a_healthy_cluster(name: str, tmp_path: Path) ->
         follower = CardFollower(session, site.work_on)
         is_repaired = await follower.follow(lambda: site.is_healthy(session), 150)
     assert (follower.steps, follower.refusals, is_repaired) == (expected_steps, [], True), "; ".join(follower.steps)
+
+
+async def test_the_card_does_not_undo_a_planned_move_of_the_address(tmp_path: Path) -> None:
+    async with Site(tmp_path.name).open_console(tmp_path) as session:
+        await complete(session, await session.wait_for_plan("move-address", "lb1", {}))
+        await asyncio.sleep(15)
+        [fault] = list_faults(session.snapshot)
+        assert suggest_next_step(fault, session.snapshot).label.startswith("wait until the work on lb1 is done")

@@ -15,6 +15,7 @@ from console.change.actions.balancers.operations import StartOrStopFailoverServi
 from console.change.model.action import Action, ParameterValue, ReverseAction
 from console.change.model.plan import Plan, PlanError, PlannedHold
 from console.cluster.fault_tolerance.virtual_addresses import find_client_fault
+from console.cluster.findings.unrepaired_servers import REQUESTS_FAULT
 from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 
@@ -36,7 +37,9 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     has_fault = bool(own.standby_result and own.standby_result.fault)
     if handover.can_preempt_address(own) or balancer.health is not Health.UP or has_fault:
         notes += (f"{own.title} stays stopped until `start {target}`: until then, {target} is no standby.",)
-        plan = replace(plan, hold=PlannedHold(admin_state=Admin.MAINT, service_stopped=True))
+        is_detour = snapshot.availability.requests.is_failing or _is_failing_holder(snapshot, target)
+        hold = PlannedHold(admin_state=Admin.MAINT, service_stopped=True, fault=REQUESTS_FAULT if is_detour else "")
+        plan = replace(plan, hold=hold)
     else:
         steps += handover.make_rejoin_steps(snapshot, own, None)
         plan = replace(plan, impact=replace(plan.impact, is_temporary=True))
