@@ -9,7 +9,7 @@ from contextlib import closing
 from http.client import HTTPException, HTTPSConnection
 from typing import Self
 
-from tests.live.hosts.site.database import Database
+from tests.live.hosts.site.database import Database, wait_until
 from tests.live.hosts.site.web_servers import HOST_NAME
 
 PAUSE_S = 0.1
@@ -62,6 +62,7 @@ class Clients:
 
     def count_lost_writes(self) -> int:
         entries = list(self.acknowledged_writes)
+        wait_until("a member is Primary", self._database.find_primary)  # one may just be taking its role back
         return len(entries) - self._database.run({"count": "entries", "query": {"_id": {"$in": entries}}}, "app")["n"]
 
     def _read(self) -> None:

@@ -100,6 +100,13 @@ def can_write(site: SmallSite) -> bool:
     return not send_request(site.virtual_address, "POST", "/write", json.dumps({"id": str(time.time())}))
 
 
+def is_served_steadily(site: SmallSite) -> bool:
+    """Health checks that began during an election can still take the servers out after the first success."""
+    with site.make_clients() as clients:
+        time.sleep(5)
+    return bool(clients.acknowledged_writes) and not clients.failures
+
+
 def check_pw4_has_replaced_pw1(site: SmallSite) -> None:
     """By the programs themselves. At the end, pw4 must keep the site working without pw2."""
     members = site.database.run({"replSetGetConfig": 1})["config"]["members"]
@@ -184,7 +191,7 @@ def test_a_dead_machine_is_replaced_on_the_command_line(site: SmallSite) -> None
     site.cut_power("pw1")
     site.power_on("pw4")
     wait_until("pw2 misses pw1", lambda: site.read_server_states("pw2").get("pw1", "DOWN") == "DOWN")
-    wait_until("a client writes", lambda: can_write(site))
+    wait_until("the outage has ended", lambda: is_served_steadily(site))
     started_s = time.monotonic()
     with site.make_clients() as clients:
         follow_command(site)
