@@ -1,6 +1,7 @@
 """Watching real members: paused, resumed, or missing in the URI; and the commands sent to them."""
 
 import asyncio
+import os
 import signal
 import subprocess
 from collections.abc import AsyncIterator, Iterator, Sequence
@@ -207,6 +208,7 @@ async def test_a_read_of_the_states_finds_a_member_that_has_just_stopped_answeri
         assert first_view.itself.health is Health.UP
         assert first_view.itself.data_bytes is not None
         pair.processes[1].send_signal(signal.SIGSTOP)
+        await asyncio.to_thread(os.waitpid, pair.processes[1].pid, os.WUNTRACED)  # until all its threads have stopped
         [view] = await port.look_at_states()
         assert view.itself.health is not Health.UP
     finally:
