@@ -229,13 +229,17 @@ def describe_interruptions(*parts: Interruption, is_brief: bool = False) -> str:
     if running := [part for part in parts if part.ended_at is None]:
         is_partial = all(part.is_partial for part in running)
     is_waiting = all(part.is_waiting for part in parts)
-    counts = _describe_counts(join_periods([part.traffic for part in parts if part.traffic]), is_partial=is_partial)
+    traffic = join_periods([part.traffic for part in parts if part.traffic])
+    counts = _describe_counts(traffic, is_partial=is_partial)
     amount = "all " if counts and not is_waiting else ""
     subject = f"some {service}" if is_partial else f"{amount}{service}"
     if running:
         return f"{subject} are {'waiting' if is_waiting else 'failing'}"
     verb = "stopped" if subject == "writes" else "failed"
-    verb = "waited" if is_waiting else verb
+    if is_waiting:
+        verb = "waited"
+    elif 0 < traffic.failed < traffic.delayed:
+        verb = "waited or failed"
     is_measured = all(part.is_duration_measured for part in parts)
     bound = "" if is_measured else "about "
     if any(part.is_duration_lower_bound for part in parts):
