@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.elections import ELECTION_DURATION_S, is_electing
+from console.cluster.fault_tolerance.elections import ELECTION_DURATION_S, is_electing, is_switching_primary
 from console.cluster.findings.finding import NextStep, is_tip
 from console.cluster.findings.steps import suggest_action
 from console.cluster.findings.titles import make_explanation, make_title
@@ -57,10 +57,18 @@ def list_causes(snapshot: Snapshot) -> list[Finding]:
     return [finding for finding in snapshot.findings if not finding.cause and not is_tip(finding)]
 
 
+def needs_card(snapshot: Snapshot) -> bool:
+    """Failing requests need a card even without a finding, because a narrow screen has no other room for the reason."""
+    has_unexpected_failures = snapshot.availability.requests.is_failing and not is_switching_primary(snapshot)
+    return has_unexpected_failures or bool(list_causes(snapshot))
+
+
 def present_card(snapshot: Snapshot) -> Card | None:
     """None if there are at most tips."""
-    if not (causes := list_causes(snapshot)):
+    if not needs_card(snapshot):
         return None
+    if not (causes := list_causes(snapshot)):
+        return _present_failure_without_cause(snapshot.availability)
     cause, *others = causes
     consequences = [finding for finding in snapshot.findings if finding.cause == cause.key]
     severity = min((finding.severity for finding in (cause, *consequences)), key=list(Severity).index)
@@ -124,6 +132,15 @@ def count_tips(snapshot: Snapshot) -> str:
     tips = severities.count(Severity.INFO)
     counts = {"warning": len(severities) - tips, "tip": tips}
     return ", ".join(pluralize(count, noun) for noun, count in counts.items() if count)
+
+
+def _present_failure_without_cause(service: ServiceAvailability) -> Card:
+    texts = {
+        "Clients": describe_clients(service),
+        "Now": "wait a few seconds; if it lasts, read the errors of all nodes",
+    }
+    title = Status(service.requests.evidence, FINDING_SEVERITY_LEVELS[Severity.CRITICAL])
+    return Card(title, texts, consequence_count=0)
 
 
 def _describe_answer(name: str, answer: Availability) -> str:

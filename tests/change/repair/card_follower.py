@@ -109,7 +109,8 @@ class CardFollower:
         """Empty without a card, and if the card offers an action."""
         snapshot = self.session.snapshot
         card = present_card(snapshot)
-        return list_causes(snapshot)[0].subject if card and not card.grade.label else ""
+        causes = list_causes(snapshot)
+        return causes[0].subject if causes and not card.grade.label else ""
 
     def find_step(self) -> NextStep:
         snapshot = self.session.snapshot

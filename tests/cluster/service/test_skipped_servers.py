@@ -7,6 +7,7 @@ from console.cluster.incidents.incident import Interruption
 from console.cluster.service.skipped_servers import SkippedServerTracker
 from console.cluster.snapshot import BalancerFacts, Health, Snapshot
 from console.cluster.verdict.verdict import assess_cluster
+from console.presentation.card import present_card
 from tests.cluster.incidents.series import at, feed, kill, list_failures
 from tests.cluster.pictures import calm, with_balancer, with_pools
 
@@ -53,6 +54,14 @@ def test_the_verdict_agrees_with_the_incident() -> None:
     messages = [verdict.message for verdict in verdicts if verdict.condition == "NOT SERVING"]
     assert len(messages) == find_interruption(*states).duration_s == 11
     assert "probably still skips" in messages[-1]
+
+
+def test_the_card_gives_the_reason_until_the_outage_ends() -> None:
+    readings = read_each_second((6, kill(make_site(), *SERVERS)), (20, make_site()))
+    cards = [card for snapshot in readings if (card := present_card(snapshot))]
+    assert len(cards) == 11
+    assert "probably still skips" in cards[-1].title.label
+    assert cards[-1].texts["Now"].startswith("wait a few seconds")
 
 
 def test_a_server_that_answered_with_errors_is_not_skipped() -> None:
