@@ -20,6 +20,7 @@ from tests.outages.results import Count, Measure, Result
 DELAY_S = 1.0
 """A request that takes longer has waited; the usual time is a few milliseconds."""
 COUNT_TOLERANCE = 0.1
+MAX_ISOLATED_ERRORS = 2
 WAITING_STATES = {"waiting", "partly waiting"}
 FAILING_STATES = {"no", "partly"}
 
@@ -33,6 +34,11 @@ class Impact:
     failed: int
     delayed: int
     longest_wait_s: float
+
+    @property
+    def has_mainly_waited(self) -> bool:
+        """If 94 requests get a late answer and one gets an error, "all requests fail" would be wrong."""
+        return self.failed <= min(MAX_ISOLATED_ERRORS, COUNT_TOLERANCE * self.delayed)
 
     def __str__(self) -> str:
         counts = f"{self.failed} failed, {self.delayed} waited up to {self.longest_wait_s:.1f} s"
@@ -59,16 +65,18 @@ def read_impact(incidents: Sequence[Row]) -> Impact:
     )
 
 
-def compare_impacts(truth: Impact, reported: Impact, states: set[str]) -> list[Count]:
-    """`states` are all that the open console showed for requests."""
-    right, wrong = (WAITING_STATES, FAILING_STATES) if truth.is_waiting else (FAILING_STATES, WAITING_STATES)
+def compare_impacts(truth: Impact, reported: Impact, readings: Sequence[Reading]) -> list[Count]:
+    """The open console must show the state of the requests. It and the incident must not hide even one error."""
+    states = {reading.request_state for reading in readings}
+    has_shown_errors = reported.failed > 0 and any(reading.failed_requests for reading in readings)
+    right, wrong = (WAITING_STATES, FAILING_STATES) if truth.has_mainly_waited else (FAILING_STATES, WAITING_STATES)
     is_told_apart = reported.is_waiting == truth.is_waiting and bool(states & right) and not states & wrong
     count_error = max(abs(reported.failed - truth.failed), abs(reported.delayed - truth.delayed))
     error_s = abs(reported.duration_s - truth.duration_s)
-    if truth.is_waiting:
+    if truth.has_mainly_waited:
         error_s = max(error_s, abs(reported.longest_wait_s - truth.longest_wait_s))
     return [
-        Count(Measure.WRONG_STATE, not is_told_apart),
+        Count(Measure.WRONG_STATE, not is_told_apart or (truth.failed > 0 and not has_shown_errors)),
         Count(Measure.WRONG_REQUEST_COUNT, count_error > COUNT_TOLERANCE * (truth.failed + truth.delayed)),
         Count(Measure.WRONG_DURATION, error_s > OBSERVED_TOLERANCE_S),
     ]
@@ -98,7 +106,7 @@ class Round:
             "blamed": "; ".join(blamed),
         }
         counts = [
-            *compare_impacts(truth, reported, {reading.request_state for reading in readings}),
+            *compare_impacts(truth, reported, readings),
             Count(Measure.FALSE_YES, any(r.request_state == "yes" for r in select_overdue(readings, attempts))),
             Count(Measure.BLAMED_SERVER, bool(blamed)),
             Count(Measure.WRONG_INCIDENT_COUNT, len(incidents) != 1),

@@ -43,6 +43,8 @@ class Reading:
     resting: bool = False
     request_state: str = ""
     """The answer for requests, with waiting and recovering as states of their own."""
+    failed_requests: int = 0
+    """The count that is shown beside this answer."""
 
     @classmethod
     def parse(cls, document: dict[str, Any]) -> Self:
@@ -50,13 +52,15 @@ class Reading:
             Finding(entry["code"], entry["subject"], entry["says"], bool(entry["cause"]), entry["next"]["says"])
             for entry in document["findings"]
         )
+        requests = document["service"]["requests"]
         return cls(
             time.monotonic(),
             document["verdict"],
             {name: document["service"][name]["result"] for name in ("requests", "writes")},
             tuple(finding for finding in findings if not finding.code.startswith(SETUP_FINDINGS)),
             document.get("resting", False),
-            document["service"]["requests"]["state"],
+            requests["state"],
+            requests["outcomes"]["failed"] if requests["outcomes"] else 0,
         )
 
     def __str__(self) -> str:

@@ -96,7 +96,18 @@ def test_a_server_is_blamed_as_a_cause_or_in_a_next_step(finding: Finding, blame
 def test_an_incident_must_match_what_waiting_clients_got(changes, states, wrong) -> None:
     truth = measure_impact([Attempt(11.0, OK, duration_s) for duration_s in range(12)])
     assert truth == Impact(is_waiting=True, duration_s=11, failed=0, delayed=10, longest_wait_s=11)
-    assert [c.measure for c in compare_impacts(truth, replace(truth, **changes), states) if c.wrong] == wrong
+    readings = [Reading(0, "NO PRIMARY", request_state=state) for state in states]
+    assert [c.measure for c in compare_impacts(truth, replace(truth, **changes), readings) if c.wrong] == wrong
+
+
+@pytest.mark.parametrize(
+    ("failed", "state", "shown_errors", "is_wrong"),
+    [(1, "waiting", 1, False), (1, "waiting", 0, True), (1, "no", 1, True), (3, "waiting", 3, True)],
+)
+def test_an_error_among_late_answers_is_neither_hidden_nor_exaggerated(failed, state, shown_errors, is_wrong) -> None:
+    truth = Impact(is_waiting=False, duration_s=11, failed=failed, delayed=94, longest_wait_s=11)
+    reading = Reading(0, "NO PRIMARY", request_state=state, failed_requests=shown_errors)
+    assert any(count.wrong for count in compare_impacts(truth, truth, [reading])) is is_wrong
 
 
 @pytest.mark.parametrize(

@@ -155,3 +155,12 @@ async def test_long_names_that_differ_only_at_the_end_are_shown_whole() -> None:
     async with drive(console_on(StillSession(snapshot)), (80, 24)) as pilot:
         for member in members:
             assert any(member.name in line and str(member.state) in line for line in pilot.lines)
+
+
+async def test_the_first_line_has_room_for_an_error_among_waiting_requests() -> None:
+    snapshot = electing()
+    requests = snapshot.availability.requests
+    requests = replace(requests, traffic=replace(requests.traffic, failed=1))
+    session = StillSession(replace(snapshot, availability=replace(snapshot.availability, requests=requests)))
+    async with drive(console_on(session), (80, 24)) as pilot:
+        assert "requests wait, 1 failed   writes wait" in pilot.lines[1]

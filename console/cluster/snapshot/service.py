@@ -29,7 +29,7 @@ class Availability(Immutable, kw_only=True):
 
     result: SuccessState = SuccessState.NOT_MEASURED
     is_waiting: bool = False
-    """The result is partly or no because operations wait; none is known to have failed."""
+    """The result is partly or no because operations wait; any errors among them are too few for a fault."""
     is_recovering: bool = False
     """The result is not measured because failures have only just ended."""
     traffic: Uncompared[Traffic] = Traffic()

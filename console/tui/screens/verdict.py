@@ -9,7 +9,7 @@ from console.cluster.findings.titles import make_title
 from console.cluster.snapshot import Availability, FaultTolerance, ServiceAvailability, SuccessState
 from console.cluster.text import pluralize
 from console.cluster.verdict.verdict import Condition
-from console.presentation.card import list_causes
+from console.presentation.card import needs_card
 from console.presentation.rows import format_number
 from console.tui.feed import SnapshotFeed
 from console.tui.widgets import styles
@@ -72,7 +72,7 @@ def draw_verdict(feed: SnapshotFeed, width: int, *, has_card: bool = False) -> C
         return _join([condition, Cell(feed.verdict.message)])
     worst = next(filter(affects_verdict, snapshot.findings), None)
     reason = Cell(feed.verdict.message if feed.verdict.has_informative_message else "")
-    if worst or (has_card and list_causes(snapshot)):
+    if worst or (has_card and needs_card(snapshot)):
         reason = Cell(make_title(worst) if worst and not has_card else "", styles.BOLD)
     detailed, brief = ([condition, *_describe_service(snapshot.availability, figures)] for figures in (True, False))
     is_serving = feed.verdict.condition in (Condition.HEALTHY, Condition.DEGRADED)
@@ -83,8 +83,10 @@ def draw_verdict(feed: SnapshotFeed, width: int, *, has_card: bool = False) -> C
 
 
 def _describe_answer(name: str, answer: Availability, figures: bool = False) -> Cell:
-    """`requests ok 238/s`, `66 % of requests fail`."""
-    verb = "wait" if answer.is_waiting else "fail"
+    """`requests ok 238/s`, `66 % of requests fail`, `requests wait, 1 failed`."""
+    outcome = "wait" if answer.is_waiting else "fail"
+    if name == "requests" and answer.is_waiting and answer.traffic.failed:
+        outcome += f", {answer.traffic.failed} failed"
     match answer.result:
         case SuccessState.YES:
             response_ms = answer.traffic.response_ms if name == "requests" else None
@@ -92,9 +94,9 @@ def _describe_answer(name: str, answer: Availability, figures: bool = False) -> 
             return Cell(f"{name} ok {', '.join(values) if figures else ''}".rstrip())
         case SuccessState.PARTLY:
             share = f"{answer.headline_value} of" if answer.headline_value else "some"
-            return Cell(f"{share} {name} {verb}", styles.DOWN)
+            return Cell(f"{share} {name} {outcome}", styles.DOWN)
         case SuccessState.NO:
-            return Cell(f"{name} {verb}", styles.WARNING if answer.is_waiting else styles.DOWN)
+            return Cell(f"{name} {outcome}", styles.WARNING if answer.is_waiting else styles.DOWN)
         case SuccessState.NOT_MEASURED if answer.is_recovering:
             return Cell(f"{name} recovering", styles.WARNING)
         case SuccessState.NOT_MEASURED:
