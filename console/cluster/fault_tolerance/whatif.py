@@ -116,7 +116,9 @@ def assess_impact(before: Snapshot, after: Snapshot, tier: str = "app", absence_
     oplog_too_short = not all(check.ok for check in oplog_checks.values())
     if tier == "app":
         summary = describe_servers(then)
-        considerations = (*_describe_peak(after, then.peak_load, further.peak_load), *exposed)
+        # If the next loss empties a backend, the load of the other backends would suggest that service continues.
+        further_peak = further.peak_load if further.servers_up or further.backup_server_count else PeakLoad()
+        considerations = (*_describe_peak(after, then.peak_load, further_peak), *exposed)
     else:
         summary = describe_members(then)
         considerations = (*exposed, *describe_broken_links(after.replica_set).values())

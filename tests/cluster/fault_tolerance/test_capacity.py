@@ -94,6 +94,13 @@ def test_the_peak_is_shown_with_its_unknown_parts() -> None:
     )
 
 
+def test_no_load_is_predicted_for_a_loss_that_empties_a_backend() -> None:
+    before = with_pools(busy(), "app2", "lb1", admin=Admin.MAINT)
+    impact = assess_impact(before, simulate_server_in_maint(before, "app1"))
+    assert impact.after_next_loss.servers_up == 0
+    assert "one server would get 90; highest load" in impact.considerations[0]
+
+
 def test_a_server_made_ready_takes_its_share() -> None:
     found = assess_impact(draining(), simulate_server_ready(draining(), "app2"))
     assert found.before.peak_load.traffic_share == 0.5
