@@ -160,6 +160,8 @@ def _check_rebooted(snapshot: Snapshot, target: str, boot_id: str) -> Check:
     value = "yes" if current != boot_id else "no, its boot ID is unchanged"
     if not current or not boot_id:
         value = f"unknown, its boot ID {'cannot be read' if not current else 'was not read before'}"
+    elif current == boot_id and node and not is_fresh(node.age_s):
+        value = "unknown, its boot ID was not read just now"  # the reading may be from before the reboot
     return Check(
         name=f"host of {target} rebooted",
         ok=bool(current and boot_id) and current != boot_id,

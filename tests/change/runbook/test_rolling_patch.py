@@ -160,6 +160,8 @@ def test_what_is_unknown_about_a_host_is_not_taken_for_a_reboot() -> None:
     assert reads(known, "db2", "").actual == "unknown, its boot ID was not read before"
     assert not reads(known, "db2", "first").ok
     assert reads(known, "db2", "zero").ok
+    old = replace(known, nodes=tuple(replace(node, age_s=9.0) for node in known.nodes))
+    assert reads(old, "db2", "first").actual == "unknown, its boot ID was not read just now"
     down = replace(known, nodes=tuple(replace(n, health=Health.UNKNOWN, reason="no route") for n in known.nodes))
     assert (answers(known, "db2", "").ok, answers(down, "db2", "").ok) == (True, False)
     assert answers(replace(down, nodes=tuple(replace(node, has_shell=False) for node in down.nodes)), "db2", "").ok
