@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from msgspec import field
 
+from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addresses
 from console.cluster.snapshot import Health, Snapshot, Traffic
 from console.cluster.snapshot.outcomes import add_up
 from console.cluster.text import pluralize
@@ -23,6 +24,8 @@ class ServiceReading(Immutable, kw_only=True):
     probes_succeeded: int = 0
     probes_failed: int = 0
     """The requests of this console to the addresses of the whole site, since it started."""
+    holder_by_address: dict[str, str] = field(default_factory=dict)
+    """The virtual addresses that exactly one host has."""
 
 
 class PrimaryChange(Immutable, kw_only=True):
@@ -119,20 +122,31 @@ def read_service(snapshot: Snapshot) -> ServiceReading:
         primary_gap_s=replica_set.primary_gap_s,
         probes_succeeded=probes.succeeded,
         probes_failed=probes.failed,
+        holder_by_address={
+            shared.address: shared.holders[0] for shared in list_virtual_addresses(snapshot) if len(shared.holders) == 1
+        },
     )
 
 
 def compare_readings(before: ServiceReading, after: ServiceReading) -> ClientImpact:
     """What clients got between two readings of the same console."""
+    notes = {*before.missing_data_notes, *after.missing_data_notes, *_describe_moves(before, after)}
     return ClientImpact(
         requests=after.totals - before.totals if before.totals and after.totals else None,
-        missing_data_notes=tuple(sorted({*before.missing_data_notes, *after.missing_data_notes})),
+        missing_data_notes=tuple(sorted(notes)),
         election=find_primary_change(before, after),
         probes=Traffic(
             succeeded=max(0, after.probes_succeeded - before.probes_succeeded),
             failed=max(0, after.probes_failed - before.probes_failed),
         ),
     )
+
+
+def _describe_moves(before: ServiceReading, after: ServiceReading) -> Iterator[str]:
+    """A move makes the count incomplete, because no load balancer sees the connections that it breaks."""
+    for address, holder in before.holder_by_address.items():
+        if after.holder_by_address.get(address, holder) != holder:
+            yield f"{holder} lost any open connections when {address} moved"
 
 
 def find_primary_change(before: ServiceReading | None, after: ServiceReading | None) -> PrimaryChange | None:

@@ -54,6 +54,13 @@ async def run_to_end(session: Session, action: str) -> tuple[Outcome | None, str
     return await run.wait(), f"{run.events[-1].message}. {run.client_impact.describe()}"
 
 
+@pytest.mark.parametrize(("action", "has_moved"), [("move-address", True), ("restart", True), ("reload", False)])
+async def test_the_result_says_that_a_move_is_not_in_the_count(tmp_path: Path, action: str, has_moved: bool) -> None:
+    async with open_site(tmp_path) as (session, _):
+        outcome, text = await run_to_end(session, action)
+        assert (outcome, "lb1 lost any open connections when" in text) == (Outcome.DONE, has_moved)
+
+
 async def test_an_ordinary_standby_passes(tmp_path: Path) -> None:
     async with open_site(tmp_path) as (session, _):
         checks = (await make_plan(session, "move-address", "lb1")).checks
