@@ -137,6 +137,19 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         others = (watch for watch in self.all_watches if watch.set_id and watch.set_id != self.set_id)
         return bool(self.set_id and self._status) and any(watch._rank_set() > self._rank_set() for watch in others)
 
+    @property
+    def _may_be_primary_of_other_set(self) -> bool:
+        """A second Primary counts only when its replica set ID is read, because each set has its own terms."""
+        if self.set_id or not self.last_answered_as_primary:
+            return False
+        return any(watch.set_id and watch.primary_term is not None for watch in self.all_watches)
+
+    def _publish_members_of_other_sets(self) -> None:
+        """The answer of this member can show that an earlier observation of another one was wrong."""
+        for watch in self.all_watches:
+            if watch.set_id != self.set_id and (watch.is_in_other_replica_set or watch._may_be_primary_of_other_set):
+                self._publish(watch.view)
+
     def _rank_set(self) -> tuple[int, int]:
         processes = {get_process_id(watch._hello or {}) for watch in self.all_watches if watch.set_id == self.set_id}
         return len(processes), len((self._config or {}).get("members", ()))
@@ -200,7 +213,11 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
             reason = f"it belongs to another replica set (replicaSetId {self.set_id}): check its address and its data"
             return make_failed_view(self.address, Health.UNKNOWN, reason)
         view = make_member_view(facts)
-        return add_problem_to_view(view, self._status_error) if self._status_error else view
+        if self._status_error:
+            return add_problem_to_view(view, self._status_error)
+        if self._may_be_primary_of_other_set:
+            return add_problem_to_view(view, "it also answers as Primary, but its replica set ID is not read yet")
+        return view
 
     def _find_clock_of_writes(self) -> TimedStatus | None:
         """Writes have the time of the Primary that made them; any clock will do if all agree."""
@@ -355,6 +372,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
             # A first timeout at startup is more likely caused by this machine than by the member.
             hello = await self._read()
         self._was_read = True
+        self._publish_members_of_other_sets()
         self._publish(view := self.view)
         if hello is not None and (self._version is None or get_process_id(hello) != self._process_id):
             with suppress(*DRIVER_ERRORS):  # retried with the next read

@@ -10,7 +10,10 @@ import pytest
 from pymongo.errors import PyMongoError
 
 from console.change.actions.nodes.proofs import MemberCaughtUp, MemberRejoined
-from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot import Health, Snapshot
+from console.system.waiting import wait_until
+from plugins.mongodb.client import Login
+from plugins.mongodb.member import MemberWatcher
 from tests.live.faults.cluster import Cluster, read_until
 from tests.live.sessions import refusal
 from tests.live.set_faults import roles
@@ -44,6 +47,23 @@ def assert_not_back(snapshot: Snapshot) -> None:
 def has_read_former_set(snapshot: Snapshot) -> bool:
     """A new console can tell the two sets apart only after members of both have answered."""
     return all(member.version and not member.reason for member in map(snapshot.find_member, ("db1", "db2")))
+
+
+async def read_db3_before_db1(cluster: Cluster, *, only_hello: bool) -> Health:
+    """The last published health of db3. On a busy machine, its next read can be many seconds later."""
+    views = []
+    db1, _, db3 = cluster.members.addresses
+    primary, stranger = (MemberWatcher(address, {}, Login(), 30, views.append, lambda: True) for address in (db1, db3))
+    try:
+        for watch in (primary, stranger):
+            watch.all_watches = (primary, stranger)
+        await (stranger.query(lambda client: client.admin.command("ping")) if only_hello else stranger.refresh())
+        assert await wait_until(lambda: stranger.has_ever_answered, 30)
+        await primary.refresh()
+        return next(view.itself.health for view in reversed(views) if view.address == db3)
+    finally:
+        await primary.close()
+        await stranger.close()
 
 
 async def test_a_name_that_resolves_to_a_member_is_not_added(cluster: Cluster, tmp_path: Path) -> None:
@@ -93,6 +113,8 @@ async def test_a_member_comes_back_with_another_replica_set_id(cluster: Cluster,
             async with cluster.open_session(tmp_path / "later") as later:
                 snapshot = await read_until(later, has_read_former_set)
                 assert roles(snapshot) == ("db1", ["db2", "db3"])
+            healths = [await read_db3_before_db1(cluster, only_hello=only_hello) for only_hello in (False, True)]
+            assert healths == [Health.UNKNOWN, Health.UNKNOWN]
 
 
 async def test_a_member_comes_back_at_another_address(cluster: Cluster, tmp_path: Path) -> None:
