@@ -42,6 +42,7 @@ KEY_LABELS = {
     "lag_s": "lag in seconds",
     "probes_succeeded": "successful test requests",
     "probes_failed": "failed test requests",
+    "holder_by_address": "holders of virtual addresses",
     "entries": "requests, errors",
 }
 """For the stored keys that do not explain themselves."""
