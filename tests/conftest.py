@@ -166,6 +166,14 @@ def short_dir() -> Path:
     return Path(tempfile.mkdtemp())
 
 
+@pytest.fixture
+def unused_port() -> Iterator[int]:
+    """A port that refuses connections. It stays bound, because a free port can be given to the server of any test."""
+    with socket.socket() as reservation:
+        reservation.bind(("127.0.0.1", 0))
+        yield reservation.getsockname()[1]
+
+
 @contextmanager
 def _run_lab() -> Iterator[RunningLab]:
     with tempfile.TemporaryDirectory() as folder:

@@ -97,13 +97,11 @@ async def test_an_unknown_jump_host_is_reported_before_the_host_behind_it(begins
     assert "connect once with: ssh bastion" in done.output
 
 
-async def test_a_host_that_does_not_answer_and_a_missing_file_are_reported(
-    begins: Begins, unused_tcp_port: int
-) -> None:
+async def test_a_host_that_does_not_answer_and_a_missing_file_are_reported(begins: Begins, unused_port: int) -> None:
     server = await begins.network.server()
     begins.network.know(server)
     begins.network.alias("lb1", server.port)
-    begins.network.alias("lb2", unused_tcp_port)
+    begins.network.alias("lb2", unused_port)
     away = await begins("--haproxy", "ssh://lb2/etc/haproxy/haproxy.cfg")
     assert "refused the connection: check that sshd is running there" in away.output
     gone = await begins("--haproxy", f"ssh://lb1{begins.folder}/haproxy.cfg")

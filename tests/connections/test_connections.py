@@ -212,11 +212,11 @@ async def test_a_directory_of_another_user_cannot_hold_the_journal(
     assert "--state-dir" in row.fix
 
 
-async def test_an_unknown_host_and_a_closed_port_are_different_rows(unused_tcp_port: int) -> None:
+async def test_an_unknown_host_and_a_closed_port_are_different_rows(unused_port: int) -> None:
     [name] = await ended(make_network_tests("no-such-host.invalid", 22))
     assert (name.test, name.status) == ("name", ConnectionTestStatus.FAILED)
     assert "DNS" in name.fix
-    _, port = await ended(make_network_tests("127.0.0.1", unused_tcp_port))
+    _, port = await ended(make_network_tests("127.0.0.1", unused_port))
     assert (port.test, port.status) == ("port", ConnectionTestStatus.FAILED)
     assert "connection refused" in port.message
     assert port.fix.startswith("Start the service")

@@ -1,4 +1,3 @@
-import socket
 from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 
@@ -20,10 +19,3 @@ async def network(tmp_path: Path) -> AsyncIterator[Network]:
 def sudo_host(network: Network) -> Iterator[SudoHost]:
     with run_sudo_host(network) as host:
         yield host
-
-
-@pytest.fixture
-def unused_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as taken:
-        port: int = taken.getsockname()[1]
-    return port
