@@ -20,6 +20,6 @@ def detect_no_start_at_boot(snapshot: Snapshot) -> Iterator[Finding]:
     for node in snapshot.nodes:
         if not node.boot_problem or snapshot.find_planned_stop(node.name):
             continue
-        if not node.is_spare or snapshot.find_member(node.name) or snapshot.find_app_server(node.name):
+        if not snapshot.is_unused_spare(node):
             text = f"{node.name} does not start at boot: {node.boot_problem}. On its host, {node.boot_fix}."
             yield make_warning(node.name, text)

@@ -81,12 +81,7 @@ def predict_failures(snapshot: Snapshot) -> list[FailurePrediction]:
 
 
 def list_used_nodes(snapshot: Snapshot) -> tuple[Node, ...]:
-    """A spare counts once it has joined."""
-    return tuple(
-        node
-        for node in snapshot.nodes
-        if not node.is_spare or snapshot.find_app_server(node.name) or snapshot.find_member(node.name)
-    )
+    return tuple(node for node in snapshot.nodes if not snapshot.is_unused_spare(node))
 
 
 def describe_cut_off_servers(snapshot: Snapshot, lost: Set[str]) -> str:
@@ -100,10 +95,13 @@ def _predict(
 ) -> FailurePrediction:
     lost = {node.name for node in nodes}
     takeovers = (*_predict_requests(snapshot, lost), *_predict_writes(snapshot, lost))
-    unreached = {node.name for node in list_used_nodes(snapshot) if _has_never_answered(node)}
-    if unreached & lost and (others := unreached - lost):
+    if any(map(_has_never_answered, nodes)) and (others := _find_unreached_nodes(snapshot) - lost):
         takeovers += (Takeover(None, f"{join_names(others)} may be on the same machine", UNKNOWN),)
     return FailurePrediction(name=name, kind=kind, nodes=tuple(node.name for node in nodes), takeovers=takeovers)
+
+
+def _find_unreached_nodes(snapshot: Snapshot) -> set[str]:
+    return {node.name for node in list_used_nodes(snapshot) if _has_never_answered(node)}
 
 
 def _has_never_answered(node: Node) -> bool:

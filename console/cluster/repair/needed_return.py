@@ -31,7 +31,7 @@ def suggest_needed_return(finding: Finding, snapshot: Snapshot) -> NextStep | No
 
 def _list_returns(snapshot: Snapshot) -> Iterator[NextStep]:
     for role in _list_missing_roles(snapshot):
-        names = [node.name for node in snapshot.nodes if role in node.roles and not node.is_spare]
+        names = [node.name for node in snapshot.nodes if role in node.roles and not snapshot.is_unused_spare(node)]
         held = [hold.target for hold in snapshot.holds if hold.target in names and not hold.fault]
         ready = [name for name in held if not _is_lost(snapshot, name) and _is_out(snapshot, name)]
         if ready and any(_is_lost(snapshot, name) for name in names):

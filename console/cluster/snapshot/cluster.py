@@ -334,6 +334,11 @@ class Snapshot(Immutable, kw_only=True):
     def find_balancer_of_service(self, name: str) -> Balancer | None:
         return next(filter(None, map(self.find_balancer, list_service_nodes(self.nodes, name))), None)
 
+    def is_unused_spare(self, node: Node) -> bool:
+        """The cluster file may still call a node a spare after it has joined."""
+        name = node.name
+        return node.is_spare and not (self.find_app_server(name) or self.find_member(name) or self.find_balancer(name))
+
     def is_being_changed(self, name: str) -> bool:
         """Whether a running change has this target. Load balancers and their backends then differ for a moment."""
         activity = self.lease.activity if self.lease else None
