@@ -26,7 +26,7 @@ from console.cluster.snapshot.services import is_service_stopped, list_service_n
 from console.cluster.text import join_names
 
 
-def grade_blocked_recovery(snapshot: Snapshot, plan: Plan) -> Plan:
+def grade_later_harm(snapshot: Snapshot, plan: Plan) -> Plan:
     """The same plan; it is at least degraded if it breaks one of these rules."""
     if plan.impact.grade is SafetyGrade.SAFE and plan.effect.is_temporary and _may_delay_majority(snapshot, plan):
         return replace(plan, impact=plan.impact.degrade(f"if {plan.target} is recovering, that begins again"))

@@ -15,7 +15,7 @@ from console.change.model.action import ParameterValue, ReverseAction
 from console.change.model.plan import Check, Plan, PlanError, PlannedHold
 from console.change.planning.downtime import apply_downtime_rules
 from console.change.planning.host_checks import add_host_checks
-from console.change.planning.lasting_stops import grade_blocked_recovery
+from console.change.planning.lasting_stops import grade_later_harm
 from console.change.planning.other_roles import suggest_node_of_same_machine
 from console.change.planning.registry import find_action
 from console.change.planning.unread import check_unread_data
@@ -52,7 +52,7 @@ def make_plan(
     checks += (*check_capabilities(snapshot, plan, action.capabilities), *_check_common(snapshot, plan))
     plan = _warn_of_hold(snapshot, replace(plan, checks=checks))
     plan = _warn_of_neighbours(snapshot, plan)
-    plan = grade_blocked_recovery(snapshot, plan)
+    plan = grade_later_harm(snapshot, plan)
     plan = apply_downtime_rules(snapshot, plan)
     plan = replace(plan, checks=(*plan.checks, *check_unread_data(snapshot, plan, plugins.installation_readers)))
     if (node := snapshot.find_node(plan.target)) and "app" in node.roles:

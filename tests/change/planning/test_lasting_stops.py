@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from console.change.planning.lasting_stops import grade_blocked_recovery
+from console.change.planning.lasting_stops import grade_later_harm
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.layout import ServiceIdentity
 from console.cluster.snapshot import ServiceState
@@ -29,4 +29,4 @@ async def test_a_member_on_a_stopped_virtual_machine_cannot_return(
     }
     snapshot = replace(snapshot, nodes=tuple(replace(node, **changes.get(node.name, {})) for node in snapshot.nodes))
     harmless = replace(plan, impact=replace(plan.impact, grade=SafetyGrade.SAFE))
-    assert grade_blocked_recovery(snapshot, harmless).impact.grade == grade
+    assert grade_later_harm(snapshot, harmless).impact.grade == grade
