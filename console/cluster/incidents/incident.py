@@ -243,13 +243,14 @@ def describe_interruptions(*parts: Interruption, is_brief: bool = False) -> str:
     elif 0 < traffic.failed < traffic.delayed:
         verb = "waited or failed"
     is_measured = all(part.is_duration_measured for part in parts)
+    is_lower_bound = any(part.is_duration_lower_bound for part in parts)
     bound = "" if is_measured else "about "
-    if any(part.is_duration_lower_bound for part in parts):
+    if is_lower_bound:
         bound = "at least "
     total_s = sum(part.duration_s or 0.0 for part in parts)
     length = f"{bound}{format_measured_duration(total_s, is_exact=is_measured)}"
     if total_s < MIN_SHOWN_DURATION_S:
-        length = "a moment"
+        length = "an unknown time" if is_lower_bound else "a moment"
     periods = f" in {len(parts)} periods" if len(parts) > 1 else ""
     evidence = "" if is_brief else f" ({'measured' if is_measured else 'estimated'}{counts})"
     if is_partial and complete_s >= MIN_SHOWN_DURATION_S:

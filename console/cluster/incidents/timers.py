@@ -121,11 +121,21 @@ def _is_short(gap: UnobservedPeriod, snapshot: Snapshot) -> bool:
     return 0 <= (snapshot.at - gap.started_at).total_seconds() <= MAX_UNOBSERVED_TIME_S
 
 
+def _is_hidden_by_starvation(snapshot: Snapshot) -> bool:
+    """Requests time out or are slow, but that is no failure because this console may be the reason."""
+    backends = (backend for balancer in snapshot.balancers for backend in balancer.facts.backends)
+    is_slow = any(backend.slowdown and backend.slowdown.is_harmful for backend in backends)
+    is_late = any(probe.has_local_timeout for probe in snapshot.probes)
+    return (is_slow or is_late) and snapshot.availability.requests.result is SuccessState.NOT_MEASURED
+
+
 def _may_still_fail(snapshot: Snapshot) -> bool:
-    """Only some nodes have returned, and nothing shows what the clients of the others get.
+    """Nothing shows what clients get: this console is too busy, or only some nodes have returned.
 
     That does not apply to a failed server that is skipped, because its clients go to one that has returned.
     """
+    if _is_hidden_by_starvation(snapshot):
+        return True
     if snapshot.probes or snapshot.availability.requests.result is not SuccessState.NOT_MEASURED:
         return False
     balancers = [b for b in snapshot.balancers if not is_balancer_out_of_vip_rotation(snapshot, b.name)]
@@ -157,6 +167,8 @@ class RequestOutageTimer(OutageTimer):
         answer = snapshot.availability.requests
         if self.latest and was_running and not self.is_running and _may_still_fail(snapshot):
             self.latest = replace(self.latest, is_duration_lower_bound=True, is_duration_measured=False)
+        if _is_hidden_by_starvation(snapshot):
+            self._working_at = None  # a failure that is noticed next may have begun already
         if self.count != count:
             self._totals_before = answer.totals
             self._longest_wait_s = 0.0
