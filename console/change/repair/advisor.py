@@ -222,7 +222,10 @@ class RepairAdvisor:
         }
         ages = ((subject, abs(snapshot.at - at)) for subject, at in self._noticed_at.items())
         new = {subject for subject, age in ages if age < (SETTLING_TIME if subject in awaited else SEARCH_INTERVAL)}
-        return Attempts(recent, self._describe_running_change(snapshot), recovered, new)
+        running = self._monitor.activity or (snapshot.lease.activity if snapshot.lease else None)
+        return Attempts(
+            recent, self._describe_running_change(snapshot), recovered, new, running.target if running else ""
+        )
 
     def _describe_running_change(self, snapshot: Snapshot) -> str:
         if own := self._monitor.activity:

@@ -27,6 +27,7 @@ from console.cluster.service.writes import (
     STALLED_AFTER_S,
     default_writes_need_majority,
     describe_hung_storage,
+    has_backlog,
     measure_stall_duration_s,
 )
 from console.cluster.snapshot import Finding, ReplicaSet, Rollback, Snapshot
@@ -123,6 +124,21 @@ def detect_queued_operations(snapshot: Snapshot) -> Iterator[Finding]:
     if hung or (is_stopped and queued >= MIN_QUEUED_OPERATIONS):
         evidence = f"{pluralize(queued, 'operation')} wait on {primary.name}" if queued > 1 else hung
         yield make_critical(primary.name, f"{evidence}.")
+
+
+@register_diagnosis(
+    "writes-recovering",
+    title="{subject} is storing the writes that have waited",
+    critical=FindingRank.OUTAGE,
+    step=lambda *_: NextStep(label="wait a few seconds", is_final=True),
+    advice="wait a few seconds",
+)
+def detect_write_backlog(snapshot: Snapshot) -> Iterator[Finding]:
+    """Writes are no longer blocked, but new ones still wait behind those that have piled up."""
+    if has_backlog(snapshot.availability.writes) and (primary := snapshot.replica_set.primary):
+        yield make_critical(
+            primary.name, f"{primary.name} is storing the writes that have waited. New writes wait behind them."
+        )
 
 
 @register_diagnosis(

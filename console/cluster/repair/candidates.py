@@ -23,10 +23,14 @@ from console.cluster.repair.measured_causes import Correction, find_outside_caus
 from console.cluster.repair.own_step import propose_step
 from console.cluster.repair.suspects import list_suspects, name_hosts
 from console.cluster.repair.waits import describe_wait
+from console.cluster.service.visibility import is_console_impaired
 from console.cluster.snapshot import Finding, Severity, Snapshot
 from console.cluster.text import inflect, join_names
 
 WAIT_FOR_EVIDENCE = Candidate(correction=Correction("wait a few seconds: the console is looking for the cause", ()))
+WAIT_FOR_READS = Candidate(
+    correction=Correction("wait, or reduce the load on this machine: the console cannot see the cause", ())
+)
 
 
 def list_candidates(finding: Finding, snapshot: Snapshot, attempts: Attempts) -> Iterator[Candidate]:
@@ -48,6 +52,8 @@ def list_candidates(finding: Finding, snapshot: Snapshot, attempts: Attempts) ->
         yield Candidate(correction=hosts_return, has_last_resort=True)
     if is_new and (own.view == "logs" or (get_layer(finding) in REQUEST_LAYERS and not own.action)):
         yield WAIT_FOR_EVIDENCE
+    if _is_place_unknown(finding, snapshot):
+        yield WAIT_FOR_READS
     yield from _list_corrections(finding, own, actions, snapshot, attempts)
 
 
@@ -68,6 +74,12 @@ def _list_corrections(
         yield Candidate(correction=common)
     elif finding.code == "address-failing" and not own.can_be_opened:
         yield Candidate(correction=Correction(f"{own.label}; begin on {name_hosts(suspects)}", suspects))
+
+
+def _is_place_unknown(finding: Finding, snapshot: Snapshot) -> bool:
+    """Requests fail, but this console has missed the answers of the nodes that would show where."""
+    is_symptom = finding.code in ("requests-failing", "address-failing")
+    return is_symptom and is_console_impaired(snapshot) and get_evidence(finding, snapshot).is_empty
 
 
 def _is_planned_work(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot, attempts: Attempts) -> bool:

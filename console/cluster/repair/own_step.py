@@ -105,10 +105,16 @@ def _do_operations_explain(finding: Finding, evidence: Evidence, snapshot: Snaps
     if get_layer(finding) not in REQUEST_LAYERS or finding.code == SLOWDOWN_CODE:
         return True
     suspects = list_suspects(finding, snapshot)
-    if find_outside_cause(evidence, suspects, snapshot):
+    if find_outside_cause(evidence, suspects, snapshot) or _fails_before_servers(finding, suspects, snapshot):
         return False
     do_requests_wait = lacks_workers(evidence) or any(map(is_stalled, snapshot.app_servers))
     do_others_serve = any(server.is_serving for server in snapshot.app_servers if server.name not in suspects)
     if do_others_serve and all(map(snapshot.find_app_server, suspects)) and not lacks_workers(evidence):
         return False
     return do_requests_wait or not find_program_error(evidence, suspects, snapshot)
+
+
+def _fails_before_servers(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot) -> bool:
+    """A request that a load balancer rejects never reaches the database. One that times out may be waiting for it."""
+    is_timeout = any(probe.name == finding.subject and not probe.has_definite_failure for probe in snapshot.probes)
+    return all(map(snapshot.find_balancer, suspects)) and not is_timeout

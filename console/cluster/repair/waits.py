@@ -22,7 +22,7 @@ def describe_wait(
     finding: Finding, suspects: Sequence[str], candidates: Sequence[Candidate], snapshot: Snapshot, attempts: Attempts
 ) -> str:
     """The instruction to wait; empty if there is no reason for it."""
-    if candidates and attempts.running_change:
+    if attempts.running_change and (candidates or attempts.running_target in suspects):
         return f"wait until {attempts.running_change} has ended"
     if any(candidate.need is Need.REQUIRED for candidate in candidates):
         return ""
@@ -32,6 +32,8 @@ def describe_wait(
         return "wait a few seconds: the health check has just begun to pass again"
     if _can_elect_again(snapshot, attempts):
         return "wait a few seconds: the members can now elect a Primary"
+    if finding.code == "member-lagging" and finding.subject in attempts.recovered_nodes:
+        return "wait a few seconds: the member has just returned, and is catching up"
     if _may_follow_election(suspects, snapshot):
         return "wait a few seconds: the servers must find the new Primary"
     if _are_starting(finding, suspects, snapshot) and all(c.action not in DETOUR_ACTIONS for c in candidates):

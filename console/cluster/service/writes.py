@@ -56,6 +56,11 @@ class BacklogTracker:
         return replace(writes, result=SuccessState.PARTLY, is_waiting=True, evidence=evidence, headline_value="")
 
 
+def has_backlog(writes: Availability) -> bool:
+    """No other failure of writes is a partial wait."""
+    return writes.result is SuccessState.PARTLY and writes.is_waiting
+
+
 def assess_writes(snapshot: Snapshot) -> Availability:
     """The answer for clients that use the default write concern."""
     replica_set = snapshot.replica_set
