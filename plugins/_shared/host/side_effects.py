@@ -3,13 +3,14 @@
 Both open their logs, and so create missing ones. nginx also creates its temporary folders, and gives them to its
 `user`, which would lock the running workers out. The empty PID file that it leaves while it is stopped is harmless.
 
-A file that cannot be read, or a path that only the program can complete, may hide such an effect. It does not if the
-program has started with that file.
+A file that cannot be read, a closed folder, or a path that only the program can complete, may hide such an effect. It
+does not if the program has started with that file.
 """
 
 import re
 from collections.abc import Awaitable, Callable, Sequence
 
+from console.api import run_together
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.programs import NGINX, PHP_FPM
 
@@ -25,6 +26,10 @@ SEARCH_SCRIPT = (
 CLOSED_PATTERN = re.compile(r"^grep: (.+): Permission denied$", re.MULTILINE)
 FIND_MISSING_SCRIPT = 'for path; do if [ -x "${path%/*}/" ] && [ ! -e "$path" ]; then echo "$path"; fi; done'
 """In a missing folder, the test fails instead."""
+FIND_HIDDEN_SCRIPT = (
+    'for path; do known=$path; until [ -e "${known:-/}" ]; do known=${known%/*}; done; '
+    '[ "$known" = "$path" ] || [ -x "$known/" ] || echo "$path"; done'
+)
 DEFAULT_USER_BY_FOLDER = {
     "/var/lib/nginx/body": "nobody",
     "/var/lib/nginx/tmp": "nginx",
@@ -54,23 +59,39 @@ async def describe_side_effect(
         result = await commands.run(argv, privileged=True)
     unclear = CLOSED_PATTERN.findall(result.stderr)
     name_by_output = {}
+    file_by_output = {}
     for file, _, line in (each.partition("\0") for each in result.stdout.splitlines()):
         for match in OUTPUT_PATTERN.finditer(line):
             path = match["path"].rstrip("/")
             is_opened_later = "$" in path and "=" not in match["gap"]  # nginx does that for each request
             if path.startswith("/") and "$" not in path:
-                name_by_output[find_host_path(path) if find_host_path else path] = match["name"]
+                output = find_host_path(path) if find_host_path else path
+                name_by_output[output] = match["name"]
+                file_by_output[output] = file
             elif not (is_opened_later or NO_FILE_PATTERN.match(path)):
                 unclear.append(file)
     name_by_output.pop("", None)
-    if missing := (await commands.read(["sh", "-c", FIND_MISSING_SCRIPT, "sh", *name_by_output])).split():
+    missing, hidden = await _look_for_outputs(commands, list(name_by_output))
+    if missing:
         return f"its test would create {missing[0]}"
+    unclear += [file_by_output[path] for path in hidden]
     if unclear and await are_newer(unclear):
         return f"its test might create a log that {unclear[0]} names"
     if find_host_path or not re.search(r"\bevents\s*(\{|$)", result.stdout, re.MULTILINE):
         return ""
     folders = [path for path, name in name_by_output.items() if name.endswith("_path")]
     return await _describe_new_owner(commands, result.stdout, folders)
+
+
+async def _look_for_outputs(commands: CommandRunner, paths: Sequence[str]) -> tuple[list[str], list[str]]:
+    """Those that are missing, and those that a closed folder hides."""
+    argv = ["sh", "-c", FIND_MISSING_SCRIPT, "sh", *paths]
+    missing, hidden = await run_together(
+        commands.read(argv), commands.read(["sh", "-c", FIND_HIDDEN_SCRIPT, "sh", *paths])
+    )
+    if hidden and commands.uses_sudo and await commands.is_allowed_by_sudo(argv):
+        return (await commands.read(argv, privileged=True)).splitlines(), []
+    return missing.splitlines(), hidden.splitlines()
 
 
 async def _describe_new_owner(commands: CommandRunner, lines: str, folders: Sequence[str]) -> str:

@@ -23,6 +23,7 @@ SYSTEM_MOUNT_PATTERN = re.compile(r"/(tmp|(proc|sys|dev|run)(/.*)?)?")
 FIRST_UNIT = "systemd-journald.socket"
 """systemd starts it before all its mounts."""
 MISSING_DEVICE = "missing"
+UNKNOWN_DEVICE = "unknown"
 FSTAB_FIX = "correct /etc/fstab"
 
 
@@ -31,7 +32,7 @@ class Mount(api.Immutable):
 
     file_system: str
     device: str
-    """Its path, MISSING_DEVICE, or `-`."""
+    """Its path, MISSING_DEVICE, UNKNOWN_DEVICE, or `-` if it has none."""
     is_required: bool
     """The boot stops without it."""
 
@@ -77,6 +78,9 @@ def judge_boot_devices(mounts: Mounts) -> api.Verification:
     if points := missing - {"/"}:
         detail = f"the boot would stop, because the device for {api.join_names(points)} in /etc/fstab does not exist"
         return api.Verification(False, detail, f"{FSTAB_FIX}, or add the option nofail")
+    unknown = {point for point, line in mounts.fstab.items() if line.is_required and line.device == UNKNOWN_DEVICE}
+    if points := unknown - mounts.present.keys():
+        return api.Verification(None, f"the device for {api.join_names(points)} in /etc/fstab cannot be looked up")
     return api.Verification(True, "/etc/fstab names no missing device")
 
 

@@ -5,13 +5,13 @@ if [ -n "$WATCHKEEPER_LAB_NODE" ] || [ ! -d /run/systemd/system ]; then
   exit 1
 fi
 
-# Sets `device` to its path without links, to `missing`, or to `-` if that is unknown.
+# Sets `device` to its path without links, to `missing`, to `unknown`, or to `-` if there is no device.
 find_device() {
   value=${1#*=}
   value=${value#\"}
   value=${value%\"}
   case $1 in
-    *\\* | *LABEL=*/*) device=- ;;
+    *\\* | *LABEL=*/*) device=unknown ;;
     UUID=*) device=/dev/disk/by-uuid/$value ;;
     LABEL=*) device=/dev/disk/by-label/$value ;;
     PARTUUID=*) device=/dev/disk/by-partuuid/$value ;;
@@ -19,8 +19,8 @@ find_device() {
     /dev/*) device=$1 ;;
     *) device=- ;;
   esac
-  case $device in /dev/disk/*) [ -d /dev/disk ] || device=- ;; esac
-  [ "$device" = - ] || device=$(readlink -e -- "$device") || device=missing
+  case $device in /dev/disk/*) [ -d /dev/disk ] || device=unknown ;; esac
+  case $device in /*) device=$(readlink -e -- "$device") || device=missing ;; esac
 }
 
 while read -r source target type _; do

@@ -57,6 +57,7 @@ def test_a_mount_needs_something_that_restores_it(mounts: Mounts, is_passed: boo
 def test_a_missing_device_stops_the_boot_unless_it_is_optional() -> None:
     assert judge_boot_devices(parse_mounts("fstab /old xfs missing required\n")).is_passed is False
     assert judge_boot_devices(parse_mounts("fstab /old xfs missing optional\n")).is_passed
+    assert judge_boot_devices(parse_mounts("fstab /old xfs unknown required\n")).is_passed is None
 
 
 async def test_the_stamp_changes_with_a_key_but_not_with_logs_and_data(tmp_path: Path) -> None:

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from console.api import Completed
 from plugins._shared.containers.mongod_files import find_file_fault
 from plugins._shared.host.local import LocalShell
 from plugins._shared.host.needs import describe_missing
@@ -120,3 +121,22 @@ async def test_php_needs_the_owner_of_its_socket_and_its_driver(
 async def test_only_root_can_prove_that_a_script_is_insecure() -> None:
     result = await run_test(COMMANDS, ["sh", "-c", "echo Disabling track script alive due to insecure >&2; exit 5"])
     assert result.is_passed is None
+
+
+class UnprivilegedShell(LocalShell):
+    """Root loses its right to enter closed folders."""
+
+    async def run(self, argv: Sequence[str], **options: object) -> Completed:
+        prefix = [] if os.getuid() else ["setpriv", "--bounding-set=-dac_override,-dac_read_search"]
+        return await super().run([*prefix, *argv], **options)
+
+
+@pytest.mark.parametrize("is_newer", [True, False])
+async def test_a_closed_folder_may_hide_a_new_log(tmp_path: Path, is_newer: bool) -> None:
+    async def are_newer(paths: Sequence[str]) -> bool:
+        return is_newer
+
+    (tmp_path / "logs").mkdir(0o600)
+    (tmp_path / "a.conf").write_text(f"access_log {tmp_path}/logs/site/new.log;")
+    found = await describe_side_effect(CommandRunner(UnprivilegedShell(), 30), [f"{tmp_path}/a.conf"], are_newer)
+    assert ("might create" in found) is is_newer
