@@ -30,7 +30,7 @@ def grade_later_harm(snapshot: Snapshot, plan: Plan) -> Plan:
     """The same plan; it is at least degraded if it breaks one of these rules."""
     if plan.impact.grade is SafetyGrade.SAFE and plan.effect.is_temporary and _may_delay_majority(snapshot, plan):
         return replace(plan, impact=plan.impact.degrade(f"if {plan.target} is recovering, that begins again"))
-    if plan.impact.grade is not SafetyGrade.SAFE or not (plan.steps and plan.effect.takes_out_of_service):
+    if plan.impact.grade is not SafetyGrade.SAFE or not (plan.steps and _takes_clients_away(plan)):
         return plan
     names = set(list_service_nodes(snapshot.nodes, plan.target)) if plan.effect is Effect.STOP else {plan.target}
     risk = _describe_last_server(snapshot, names, plan.effect)
@@ -38,6 +38,10 @@ def grade_later_harm(snapshot: Snapshot, plan: Plan) -> Plan:
         risk = _describe_needed_member(snapshot, names)
     risk = f"{risk}: service cannot return by itself" if risk else _describe_failing_peers(snapshot, names)
     return replace(plan, impact=plan.impact.degrade(risk)) if risk else plan
+
+
+def _takes_clients_away(plan: Plan) -> bool:
+    return plan.effect.takes_out_of_service or (plan.action == "set-weight" and plan.parameters["weight"] == 0)
 
 
 def _may_delay_majority(snapshot: Snapshot, plan: Plan) -> bool:

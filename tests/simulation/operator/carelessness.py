@@ -15,10 +15,11 @@ from tests.simulation.timeline import Timeline
 from tests.simulation.world.interventions import intervene, list_interventions
 
 ACTIONS_BY_ROLE = {
-    "app": ("stop", "maint", "ready"),
+    "app": ("stop", "maint", "ready", "set-weight", "remove-server"),
     "balancer": ("reload", "move-address", "start"),
-    "member": ("stop", "restart", "remove-member"),
+    "member": ("stop", "restart", "remove-member", "set-priority"),
 }
+PARAMETERS_BY_ACTION = {"set-weight": {"weight": "0"}, "set-priority": {"priority": "0"}}
 HANDOVER_S = 1.0
 
 
@@ -31,7 +32,9 @@ async def try_dangerous_actions(desk: Desk) -> None:
     for action, target in list_interventions(timeline.world, ACTIONS_BY_ROLE):
         is_futile = action == "maint" and _keeps_clients(target, timeline)
         if is_futile or (_looks_safe(action, target, desk) and _is_dangerous(action, target, timeline)):
-            outcome = await desk.act(Act(action, target, only_if_safe=not is_futile))
+            outcome = await desk.act(
+                Act(action, target, PARAMETERS_BY_ACTION.get(action, {}), only_if_safe=not is_futile)
+            )
             if outcome is not Outcome.REFUSED:
                 return
 
@@ -52,6 +55,8 @@ def _is_dangerous(action: str, target: str, timeline: Timeline) -> bool:
 def _looks_safe(action: str, target: str, desk: Desk) -> bool:
     """Without a new read, which would take seconds with a silent host."""
     with suppress(OperatorError):
-        plan = desk.session.plan_on_snapshot(desk.session.snapshot, action, target, {})
+        plan = desk.session.plan_on_snapshot(
+            desk.session.snapshot, action, target, PARAMETERS_BY_ACTION.get(action, {})
+        )
         return bool(plan.steps) and plan.impact.grade == "safe"
     return False

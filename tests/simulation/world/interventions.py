@@ -1,11 +1,18 @@
 """The bare effect of an action, without any care. On a copy, it shows what would help, and what would be dangerous."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from tests.simulation.world.site import Role
 from tests.simulation.world.world import World
 
-STATE_BY_ACTION = {"ready": "ready", "maint": "maint", "drain": "drain", "remove-server": "maint"}
+STATE_BY_ACTION = {
+    "ready": "ready",
+    "maint": "maint",
+    "drain": "drain",
+    "set-weight": "drain",
+    "remove-server": "maint",
+}
 
 
 def list_interventions(world: World, actions_by_role: Mapping[Role, Sequence[str]]) -> Iterator[tuple[str, str]]:
@@ -30,6 +37,8 @@ def intervene(world: World, action: str, target: str) -> None:
         world.replica_set.members[target].is_locked = False
     if action == "remove-member":
         world.replica_set.members[target].settings = None
+    if action == "set-priority" and (member := world.replica_set.members[target]).settings:
+        member.settings = replace(member.settings, priority=0.0)
     reachable = (balancer for balancer in world.balancers.values() if balancer.node.machine.answers_console)
     for entry in (entry for balancer in reachable for entry in balancer.entries.values() if entry.node is node):
         entry.admin = STATE_BY_ACTION.get(action, entry.admin)
