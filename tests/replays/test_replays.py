@@ -5,12 +5,14 @@ from dataclasses import replace
 
 import pytest
 
+from console.cluster.verdict.verdict import assess_cluster
+from console.presentation.card import list_causes
 from tests.outages.cases import FAULTS
 from tests.outages.fault import Fault
 from tests.outages.follower import describe
 from tests.outages.judgement import list_alarms, select_overdue
 from tests.outages.product import Reading
-from tests.replays.player import play
+from tests.replays.player import Frame, play
 from tests.replays.recording import FOLDER, Recording, decode, list_names, read_document
 from tests.replays.story import write_story
 
@@ -29,6 +31,7 @@ async def test_the_console_agrees_with_the_clients(name: str, pytestconfig: pyte
         approved.write_text(story, encoding="utf-8")
 
     readings = [replace(Reading.parse(describe(frame.snapshot)), at_s=frame.at_s) for frame in frames]
+    assert [frame.at_s for frame in frames if is_failing_without_cause(frame)] == []
     if name in FAULTS:
         first_run_s = next((frame.at_s for frame in frames if frame.activity), math.inf)
         check_fault(FAULTS[name], recording, readings, first_run_s)
@@ -37,6 +40,11 @@ async def test_the_console_agrees_with_the_clients(name: str, pytestconfig: pyte
         assert [incident.title for incident in frames[-1].incidents if incident.is_failure] == []
         assert "HEALTHY" in {reading.verdict for reading in readings}
     assert story == approved.read_text("utf-8"), "if this is intended, run `pytest tests/replays --snapshot-update`"
+
+
+def is_failing_without_cause(frame: Frame) -> bool:
+    is_critical = assess_cluster(frame.snapshot).label == "CRITICAL"
+    return is_critical and not list_causes(frame.snapshot)
 
 
 def check_fault(fault: Fault, recording: Recording, readings: list[Reading], first_run_s: float) -> None:
@@ -50,3 +58,9 @@ def check_fault(fault: Fault, recording: Recording, readings: list[Reading], fir
     repair_s = min([first_run_s, *(at_s for at_s, _ in recording.hand_work)])
     before_repair = [reading for reading in readings if recording.fault_s < reading.at_s < repair_s]
     assert any(map(fault.cause.is_first_in, before_repair)), f"{fault.cause} was never the first finding"
+
+
+async def test_the_backlog_after_a_lock_has_a_card() -> None:
+    frames = await play(decode(read_document("lock-primary")))
+    codes = [cause.code for frame in frames for cause in list_causes(frame.snapshot)]
+    assert list(dict.fromkeys(codes)) == ["backup-lock", "writes-recovering"]

@@ -80,6 +80,31 @@ CASES = {
         [Act("move-address", "lb1"), Fault("hang", "lb2"), FollowCard()],
         "run start lb1",
     ),
+    "a spare load balancer that has joined": (
+        Site(balancer_count=1, has_probe=False),
+        [Replace("lb1"), Act("add-server", "app9", {"hold": "1s"}), Fault("power cut", "lb1"), FollowCard()],
+        "0 load balancers",
+    ),
+    "a load balancer rejects clients while a query runs": (
+        Site(shares_machines=True, requests_per_s=0.5),
+        [Fault("power cut", "lb2"), Fault("harmful file", "lb1"), Wait(12), Act("reload", "lb1"), FollowCard()],
+        "correct the certificate or the TLS settings on lb1",
+    ),
+    "no weight for the last server while it hangs": (
+        Site(server_count=2),
+        [Act("maint", "app1"), Fault("hang", "app2"), Wait(12), Act("set-weight", "app2", {"weight": "0"})],
+        "set-weight app2: DEGRADED",
+    ),
+    "the last server crashes after the removal of its peer": (
+        Site(server_count=2, has_probe=False),
+        [Act("remove-server", "app1"), Fault("crash", "app2"), FollowCard()],
+        "run add-server app1",
+    ),
+    "one server hangs, and the other fails while a query runs": (
+        Site(server_count=2, requests_per_s=0.5),
+        [Fault("hang", "app2"), Wait(6), Fault("errors", "app1"), Wait(30), FollowCard()],
+        "run restart app2",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -123,10 +123,11 @@ def _is_short(gap: UnobservedPeriod, snapshot: Snapshot) -> bool:
 
 def _is_hidden_by_starvation(snapshot: Snapshot) -> bool:
     """Requests time out or are slow, but that is no failure because this console may be the reason."""
+    answer = snapshot.availability.requests
     backends = (backend for balancer in snapshot.balancers for backend in balancer.facts.backends)
     is_slow = any(backend.slowdown and backend.slowdown.is_harmful for backend in backends)
     is_late = any(probe.has_local_timeout for probe in snapshot.probes)
-    return (is_slow or is_late) and snapshot.availability.requests.result is SuccessState.NOT_MEASURED
+    return (is_slow or is_late) and answer.result is SuccessState.NOT_MEASURED and not answer.is_recovering
 
 
 def _may_still_fail(snapshot: Snapshot) -> bool:

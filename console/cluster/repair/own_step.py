@@ -10,7 +10,7 @@
 from msgspec.structs import replace
 
 from console.cluster.evidence.clues import ClueKind
-from console.cluster.findings.app import is_stalled
+from console.cluster.findings.app import has_exited, is_stalled
 from console.cluster.findings.finding import (
     DEFAULT_NEXT_STEP,
     FINDING_TYPES,
@@ -21,6 +21,7 @@ from console.cluster.findings.finding import (
     get_layer,
 )
 from console.cluster.findings.renamed_units import suggest_new_unit
+from console.cluster.findings.silent_members import is_timing_out
 from console.cluster.findings.slow_requests import SLOWDOWN_CODE
 from console.cluster.findings.steps import OPEN_LOG_VIEW, suggest_action, suggest_starting_any_node
 from console.cluster.findings.unfinished_runs import has_unfinished_run
@@ -29,7 +30,7 @@ from console.cluster.repair.corrections import describe_correction
 from console.cluster.repair.measured_causes import find_outside_cause, find_program_error, find_shortage, lacks_workers
 from console.cluster.repair.needed_return import suggest_needed_return
 from console.cluster.repair.suspects import list_suspects, name_hosts
-from console.cluster.snapshot import Finding, Snapshot
+from console.cluster.snapshot import Finding, Health, Snapshot
 from console.cluster.snapshot.evidence import Evidence
 
 REMOVING_ACTIONS = ("drain", "maint")
@@ -105,16 +106,31 @@ def _do_operations_explain(finding: Finding, evidence: Evidence, snapshot: Snaps
     if get_layer(finding) not in REQUEST_LAYERS or finding.code == SLOWDOWN_CODE:
         return True
     suspects = list_suspects(finding, snapshot)
-    if find_outside_cause(evidence, suspects, snapshot) or _fails_before_servers(finding, suspects, snapshot):
+    if find_outside_cause(evidence, suspects, snapshot) or _fails_before_database(finding, suspects, snapshot):
+        return False
+    if (
+        all(map(snapshot.find_app_server, suspects))
+        and _do_servers_differ(suspects, snapshot)
+        and not lacks_workers(evidence)
+    ):
         return False
     do_requests_wait = lacks_workers(evidence) or any(map(is_stalled, snapshot.app_servers))
-    do_others_serve = any(server.is_serving for server in snapshot.app_servers if server.name not in suspects)
-    if do_others_serve and all(map(snapshot.find_app_server, suspects)) and not lacks_workers(evidence):
-        return False
     return do_requests_wait or not find_program_error(evidence, suspects, snapshot)
 
 
-def _fails_before_servers(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot) -> bool:
-    """A request that a load balancer rejects never reaches the database. One that times out may be waiting for it."""
+def _do_servers_differ(suspects: tuple[str, ...], snapshot: Snapshot) -> bool:
+    """Another one serves, or one gives no answer at all while a peer answers without a delay."""
+    servers = snapshot.app_servers
+    if any(server.is_serving for server in servers if server.name not in suspects):
+        return True
+    is_any_quick = any(server.health is Health.UP and not is_stalled(server) for server in servers)
+    return is_any_quick and any(is_timing_out(server) for server in servers if server.name in suspects)
+
+
+def _fails_before_database(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot) -> bool:
+    """A load balancer rejects the requests, or the servers get none. One that times out may wait for the database."""
+    servers = map(snapshot.find_app_server, suspects)
+    if all(server and (has_exited(server) or not any(entry.weight for entry in server.entries)) for server in servers):
+        return True
     is_timeout = any(probe.name == finding.subject and not probe.has_definite_failure for probe in snapshot.probes)
     return all(map(snapshot.find_balancer, suspects)) and not is_timeout

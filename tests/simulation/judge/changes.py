@@ -67,11 +67,12 @@ def _is_ready_for_clients(server: str, world: World) -> bool:
 
 
 def judge_replacement(successors: Mapping[str, str], before: World, world: World) -> Iterator[Violation]:
-    """Each new node gets the clients of the old one, and no others."""
+    """Each new node gets the clients of the old one, and no others than it had before."""
     for old, new in successors.items():
         expected = _list_duties(old, before)
         found = _list_duties(new, world)
-        if expected and found != expected:
+        allowed = {*expected, *_list_duties(new, before)}
+        if expected and not set(expected) - {"priority 0"} <= set(found) <= allowed:
             yield Violation("done", "replace", f"{old} had {', '.join(expected)}, but {new} has {', '.join(found)}")
 
 
