@@ -105,6 +105,11 @@ CASES = {
         [Fault("hang", "app2"), Wait(6), Fault("errors", "app1"), Wait(30), FollowCard()],
         "run restart app2",
     ),
+    "a load balancer that was stopped with its server is needed": (
+        Site(shares_machines=True, shares_service=True),
+        [Act("stop", "app1"), Fault("power cut", "lb1", 5), Wait(12), Fault("power cut", "lb2"), FollowCard()],
+        "Now: start lb1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

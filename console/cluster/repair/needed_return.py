@@ -13,6 +13,7 @@ from collections.abc import Iterator
 
 from console.cluster.fault_tolerance.balancer_clients import has_clients
 from console.cluster.fault_tolerance.redundancy import count_serving_servers
+from console.cluster.fault_tolerance.virtual_addresses import find_failover_status
 from console.cluster.findings.finding import NextStep, affects_verdict
 from console.cluster.findings.machines import gives_no_sign_of_life
 from console.cluster.findings.steps import suggest_action
@@ -22,7 +23,7 @@ from console.cluster.snapshot import Finding, Health, Snapshot, SuccessState
 
 def suggest_needed_return(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     """For the findings on that node, on the lost machine, and on the probes that fail."""
-    step = next(_list_returns(snapshot), None) if snapshot.holds and affects_verdict(finding) else None
+    step = next(_list_returns(snapshot), None) if affects_verdict(finding) else None
     if step is None:
         return None
     subjects = step.target, *(probe.name for probe in snapshot.probes)
@@ -32,10 +33,20 @@ def suggest_needed_return(finding: Finding, snapshot: Snapshot) -> NextStep | No
 def _list_returns(snapshot: Snapshot) -> Iterator[NextStep]:
     for role in _list_missing_roles(snapshot):
         names = [node.name for node in snapshot.nodes if role in node.roles and not snapshot.is_unused_spare(node)]
-        held = [hold.target for hold in snapshot.holds if hold.target in names and not hold.fault]
+        held = [name for name in names if _was_taken_out(snapshot, name)]
         ready = [name for name in held if not _is_lost(snapshot, name) and _is_out(snapshot, name)]
         if ready and any(_is_lost(snapshot, name) for name in names):
-            yield suggest_action("start" if snapshot.find_planned_stop(ready[0]) else "ready", ready[0])
+            yield suggest_action(
+                "start" if role == "balancer" or snapshot.find_planned_stop(ready[0]) else "ready", ready[0]
+            )
+
+
+def _was_taken_out(snapshot: Snapshot, name: str) -> bool:
+    """Not for a fault of its own. The stop of a shared service leaves a hold for only one of its nodes."""
+    if hold := snapshot.find_hold(name):
+        return not hold.fault
+    host = find_failover_status(snapshot, name)
+    return bool(snapshot.find_planned_stop(name) or (host and host.is_stopped_and_disabled))
 
 
 def _is_lost(snapshot: Snapshot, name: str) -> bool:
