@@ -119,16 +119,18 @@ def test_workers_of_apache_that_crash_at_each_request(site: Site) -> None:
 
 
 def test_workers_of_apache_that_crash_at_any_time(site: Site) -> None:
-    """How many requests fail depends on their duration. If they are too few for a finding, the log must show it."""
+    """A request takes half of the time between two crashes, so that enough of them fail for a finding."""
     crash = "while sleep 0.2; do pkill -SEGV --uid www-data --exact apache2 || true; done"
+    for app in APPS:
+        run_script(site, app.name, f"umask 022; printf slow >{FAULT_FILE}")
     with open_console(site) as console:
         run_script(site, "app2", f"systemd-run --unit=crash --property=RuntimeMaxSec=300 sh -c '{crash}'")
         with Clients(site.virtual_address, site.database, CLIENT_PAUSE_S) as clients:
             console.read_during(time.sleep, 60)
         print(f"FIGURE: {len(clients.failures)} of {clients.request_count} requests failed", console.screen, sep="\n")
-        if len(clients.failures) >= max(10, 0.05 * clients.request_count):  # the limits that the manual gives
-            console.follow_card(lambda host: run_script(site, host, END_CRASHES))
-            assert any("Segmentation fault" in quote for quote in console.quotes)
+        assert len(clients.failures) >= max(10, 0.05 * clients.request_count), "below the limits that the manual gives"
+        console.follow_card(lambda host: run_script(site, host, END_CRASHES))
+        assert any("Segmentation fault" in quote for quote in console.quotes)
         run_script(site, "app2", END_CRASHES)
         console.wait_until_healthy()
     errors = asyncio.run(site.alice.read_json("logs"))["groups"]

@@ -6,6 +6,10 @@ $fault = @file_get_contents(__DIR__ . '/../fault');
 if (!$fault || str_contains($_SERVER['REQUEST_URI'], 'health-check')) {
     return;
 }
+if ($fault === 'slow') {  // it fails only if its worker ends meanwhile
+    usleep(100_000);
+    return;
+}
 
 try {
     $unreachable = new MongoDB\Driver\Manager('mongodb://127.0.0.1:27011');
