@@ -51,12 +51,13 @@ def anonymize(document: str, folder: Path) -> str:
     document = document.replace(str(folder), SITE_FOLDER).replace(f"{user}@{socket.gethostname()}", f"{USER}@{HOST}")
     document = re.sub(rf'(username = \\"|owner |user ){re.escape(user)}\b', rf"\1{USER}", document)
     document = re.sub(r"(?<![\w./-])(?:/[\w.-]+)+/s?bin/", "/usr/sbin/", document)
+    document = re.sub(rf"\b{re.escape(socket.gethostname())}\b", HOST, document)
     document = re.sub(UUID, "UUID", document)
     # Further digits are noise, and would double the size.
     fields = json.loads(document, object_hook=_clean_fields, parse_float=lambda text: round(float(text), 3))
     document = json.dumps(fields, separators=(",", ":"))
-    own_names = re.findall(rf"\b{re.escape(socket.gethostname())}\b|{re.escape(str(Path.cwd()))}", document)
-    if private := [*list_private_data(document), *own_names]:
+    own_paths = re.findall(re.escape(str(Path.cwd())), document)
+    if private := [*list_private_data(document), *own_paths]:
         raise ValueError(f"the recording would contain {sorted(set(private))}: remove that in {__name__}")
     return document
 
