@@ -68,12 +68,9 @@ SUMMED_UP_LAYERS = {Layer.MAJORITY: {Layer.MEMBER}, Layer.POOL: {Layer.SERVER, L
 def can_explain(cause: Finding, finding: Finding, snapshot: Snapshot, history: FindingHistory) -> bool:
     """Rules 1 and 2, for the findings on servers, whose links may lead through their backend to any cause.
 
-    The errors of a backend are those of its servers, but say nothing about a server that gets no requests. The state
-    of one server never explains that of another.
+    The errors of a backend are those of its servers, but say nothing about a server that gets no requests.
     """
     layer = get_layer(finding)
-    if layer is Layer.SERVER and get_layer(cause) is Layer.SERVER and cause.subject != finding.subject:
-        return False
     is_database = get_layer(cause) in DATABASE_LAYERS or cause.code == ELECTION_CODE
     counts_other_servers = finding.code == "server-down" and cause.code == "requests-failing" and not cause.nodes
     if layer not in SUMMED_UP_LAYERS[Layer.POOL] or not (is_database or counts_other_servers):

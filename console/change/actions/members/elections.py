@@ -95,7 +95,8 @@ def _add_priority_step(plan: Plan, snapshot: Snapshot, member: Member, priority:
 def _describe_elections(
     plan: Plan, snapshot: Snapshot, member: Member, parameters: Mapping[str, ParameterValue]
 ) -> tuple[str, ...]:
-    preferred = find_preferred_member(_predict_handover(snapshot, plan))
+    later = _predict_handover(snapshot, plan)
+    preferred = find_preferred_member(later) or _find_returning_member(later, member.name)
     step_downs = sum(step.op.moves_primary for step in plan.steps)
     if preferred and preferred.name == member.name:
         stops = any(step.op.stopped_service for step in plan.steps)
@@ -109,6 +110,12 @@ def _describe_elections(
         reason = f"{preferred.name} has priority {preferred.priority:g}"
         return _describe_count(step_downs + 1), f"{reason}: it becomes Primary as soon as it can be elected."
     return (_describe_count(step_downs),)
+
+
+def _find_returning_member(replica_set: ReplicaSet, name: str) -> Member | None:
+    """A member that cannot be elected now, for example because it hangs, takes over once it has been restarted."""
+    primary = replica_set.primary
+    return next((m for m in replica_set.members if primary and m.name == name and m.priority > primary.priority), None)
 
 
 def _describe_count(count: int) -> str:
