@@ -98,7 +98,7 @@ CASES = {
     "the last server crashes after the removal of its peer": (
         Site(server_count=2, has_probe=False),
         [Act("remove-server", "app1"), Fault("crash", "app2"), FollowCard()],
-        "run add-server app1",
+        "run start app2",
     ),
     "one server hangs, and the other fails while a query runs": (
         Site(server_count=2, requests_per_s=0.5),
@@ -109,6 +109,16 @@ CASES = {
         Site(shares_machines=True, shares_service=True),
         [Act("stop", "app1"), Fault("power cut", "lb1", 5), Wait(12), Fault("power cut", "lb2"), FollowCard()],
         "Now: start lb1",
+    ),
+    "the restart of a preferred member that hangs": (
+        Site(members="preferred"),
+        [Fault("hang", "db1"), FollowCard()],
+        "done: Restart db1",
+    ),
+    "the only server hangs while a query runs": (
+        Site(server_count=2),
+        [Act("remove-server", "app2"), Fault("hang", "app1"), Wait(12), Act("stop", "app2"), FollowCard()],
+        "run restart app1",
     ),
     "a reload without a standby": (
         Site(balancer_count=1),

@@ -77,6 +77,8 @@ class NodeReport:
         self.requests: deque[LogEntry] = deque(maxlen=MAX_TIMES)
         """The newest entries on slow or failed requests, without their texts."""
         self.clue_problem = ""
+        self.slow_operation_count = 0
+        """The most that have run at the same time."""
         self._events: list[Clue] = []
         self._states: dict[tuple[object, ...], tuple[datetime, Clue]] = {}
 
@@ -110,6 +112,7 @@ class NodeReport:
         for operation in result.operations:
             if operation.duration_s >= MIN_SLOW_OPERATION_S:
                 groups.setdefault((operation.command, operation.collection), []).append(operation)
+        self.slow_operation_count = max(self.slow_operation_count, sum(map(len, groups.values())))
         # Of several kinds, the one that waits for no lock and has taken most time holds up the others.
         ranked = sorted(groups.values(), key=lambda group: (group[0].waits_for_lock, -sum(o.duration_s for o in group)))
         self._add_states((_describe_operations(group, now) for group in ranked[:1]), now)

@@ -70,6 +70,7 @@ def select_evidence(
         start_times=tuple((node, at) for node in scope.affected if (at := find_start_time(reports[node]))),
         outdated_nodes=tuple(node for node in scope.affected if has_newer_files(reports[node], fault)),
         heavy_requests=heavy,
+        is_one_operation_slow=max((report.slow_operation_count for report in asked.values()), default=0) == 1,
     )
     return add_named_service(evidence, snapshot, reports, resolved or {})
 

@@ -5,7 +5,7 @@ the others on that node. Any other cause is in a layer on which its consequence 
 
 1. A cause precedes its effect. An election explains only what began after the former Primary had stopped working.
 2. The database explains failing servers only while it serves nobody, and never a server that has exited.
-3. Backends without a common server do not explain each other.
+3. Backends without a common server do not explain each other, and a server explains only its own backends.
 4. The same finding on two backends is one problem.
 5. A critical finding explains what depends on it.
 6. A warning explains nothing in its own layer, and no backend in which an operator has taken out a server.
@@ -20,6 +20,7 @@ from collections.abc import Iterator, Sequence
 from datetime import timedelta
 
 from console.cluster.fault_tolerance.serving import group_by_backend
+from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addresses
 from console.cluster.findings.app import has_exited
 from console.cluster.findings.cause_graph import Explanation
 from console.cluster.findings.finding import (
@@ -170,12 +171,11 @@ def _explains(cause: Finding, finding: Finding, snapshot: Snapshot, history: Fin
         _began_too_late(cause, finding, snapshot, history)
         or _is_unaffected_by_database(cause, finding, snapshot)
         or _are_unrelated_backends(cause.subject, finding.subject, snapshot)
+        or not _is_in_backend(cause.subject, finding.subject, snapshot)
     ):
         return False
-    if _is_same_on_other_backend(cause, finding):
+    if _is_same_on_other_backend(cause, finding) or cause.severity is Severity.CRITICAL:
         return True
-    if cause.severity is Severity.CRITICAL:
-        return _is_in_backend(cause.subject, finding.subject, snapshot)
     return _does_warning_explain(cause, finding, snapshot, history)
 
 
@@ -183,6 +183,8 @@ def _does_warning_explain(cause: Finding, finding: Finding, snapshot: Snapshot, 
     """Rules 6 to 8."""
     if get_layer(cause) == get_layer(finding) or _lacks_server_taken_out(finding, snapshot):
         return False
+    if cause.code == "failover-unavailable" and any(shared.holders for shared in list_virtual_addresses(snapshot)):
+        return False  # no client depends on that host
     if get_layer(finding) is Layer.ADDRESS and get_layer(cause) is not Layer.BALANCER:
         has_just_failed = cause.code == "server-down" and _is_certain_and_simultaneous(
             cause, finding, snapshot, history

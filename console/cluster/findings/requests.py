@@ -82,10 +82,21 @@ def _suggest_drain(finding: Finding, snapshot: Snapshot) -> NextStep | None:
         return None
     if server and is_stalled(server) and any(_do_most_servers_stall(entry, snapshot) for entry in entries):
         return None
+    if any(entry.fault is Fault.ERRORS and _do_peers_fail_alike(entry, snapshot) for entry in entries):
+        return None
     # A drain would leave pinned clients on it.
     backends = [snapshot.find_backend(entry.balancer, entry.backend) for entry in entries]
     needs_maint = any(entry.sticky for entry in entries) or any(b and b.refuses_drain for b in backends)
     return suggest_action("maint" if needs_maint else "drain", finding.subject)
+
+
+def _do_peers_fail_alike(entry: PoolMember, snapshot: Snapshot) -> bool:
+    """With little traffic, one server reaches the limit of a finding first. Its drain would help no client."""
+    peers = (
+        peer for _, peer in group_by_backend(snapshot)[entry.balancer, entry.backend] if peer.serving and not peer.fault
+    )
+    others = add_up([peer.traffic for peer in peers if peer.traffic])
+    return entry.traffic is not None and 0 < entry.traffic.failure_ratio <= 2 * others.failure_ratio
 
 
 def _do_most_servers_stall(entry: PoolMember, snapshot: Snapshot) -> bool:

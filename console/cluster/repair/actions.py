@@ -22,6 +22,7 @@ from msgspec.structs import replace
 
 from console.cluster.evidence.clues import ClueKind
 from console.cluster.fault_tolerance.failed_nodes import is_member_lost
+from console.cluster.fault_tolerance.serving import group_by_backend
 from console.cluster.fault_tolerance.virtual_addresses import find_client_fault, list_virtual_addresses
 from console.cluster.findings.app import has_exited, is_stalled
 from console.cluster.findings.finding import Layer, NextStep, get_layer
@@ -41,7 +42,17 @@ from console.cluster.repair.measured_causes import (
 )
 from console.cluster.repair.suspects import list_silent_roles, may_be_recovering
 from console.cluster.service.requests import has_failing_client_probe
-from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Member, ServiceState, Severity, Snapshot
+from console.cluster.snapshot import (
+    Admin,
+    AppServer,
+    Balancer,
+    Finding,
+    Health,
+    Member,
+    ServiceState,
+    Severity,
+    Snapshot,
+)
 from console.cluster.snapshot.evidence import Evidence, HostFact
 from console.cluster.text import join_names
 from console.values.immutable import Immutable
@@ -114,8 +125,11 @@ def _shorten_wait_for_sessions(candidate: Candidate, snapshot: Snapshot) -> Cand
 
 
 def _list_detours(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot) -> Iterator[Candidate]:
-    """Other ways for the clients: another load balancer, the former Primary, or a healthy server without a weight."""
+    """Other ways for the clients: a healthy server that is not used, another load balancer, or the former Primary."""
     is_critical = finding.severity is Severity.CRITICAL
+    if is_critical and get_layer(finding) in (Layer.BALANCER, Layer.POOL, Layer.ADDRESS):
+        for name in _list_servers_ready_elsewhere(snapshot)[:MAX_PLANNED_NODES]:
+            yield Candidate("ready", name, Need.OPTIONAL)
     for shared in list_virtual_addresses(snapshot) if is_critical else ():
         if tuple(shared.holders) == suspects and len(suspects) == 1:
             [name] = suspects
@@ -131,6 +145,14 @@ def _list_detours(finding: Finding, suspects: tuple[str, ...], snapshot: Snapsho
     for server in list(unused)[:MAX_PLANNED_NODES] if get_layer(finding) is Layer.POOL else ():
         if server.health is Health.UP and (weight := server.entries[0].written_weight) != 0:
             yield Candidate("set-weight", server.name, Need.OPTIONAL, (("weight", str(weight or -1)),))
+
+
+def _list_servers_ready_elsewhere(snapshot: Snapshot) -> list[str]:
+    """A backend has no server in service, and these are out of service there, but not on every load balancer."""
+    empty = (pool for pool in group_by_backend(snapshot).values() if not any(entry.serving for _, entry in pool))
+    unused = (server for pool in empty for server, entry in pool if entry.admin is not Admin.READY)
+    usable = (server for server in unused if server.health is Health.UP and Admin.READY in server.admin_states)
+    return sorted({server.name for server in usable if not snapshot.find_hold(server.name)})
 
 
 def _list_former_primaries_first(snapshot: Snapshot) -> list[str]:

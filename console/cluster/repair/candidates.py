@@ -13,6 +13,7 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
+from console.cluster.fault_tolerance.virtual_addresses import find_failover_status
 from console.cluster.findings.finding import FINDING_TYPES, REQUEST_LAYERS, NextStep, get_layer
 from console.cluster.findings.machines import SILENT_MACHINE_CODE, is_host_silent
 from console.cluster.findings.steps import UNREPAIRED_CODE, list_lost_voters
@@ -26,7 +27,9 @@ from console.cluster.repair.waits import describe_wait
 from console.cluster.service.visibility import is_console_impaired
 from console.cluster.snapshot import Finding, Severity, Snapshot
 from console.cluster.text import inflect, join_names
+from console.values.reason import ReasonCode, classify
 
+NETWORK_INSTRUCTION = "check the network to {}, and whether another machine has its virtual address"
 WAIT_FOR_EVIDENCE = Candidate(correction=Correction("wait a few seconds: the console is looking for the cause", ()))
 WAIT_FOR_READS = Candidate(
     correction=Correction("wait, or reduce the load on this machine: the console cannot see the cause", ())
@@ -46,6 +49,8 @@ def list_candidates(finding: Finding, snapshot: Snapshot, attempts: Attempts) ->
     if wait := describe_wait(finding, suspects, actions, snapshot, attempts):
         yield Candidate(correction=Correction(wait, hosts=()))
         return
+    if _has_fault_followed_address(finding, suspects, snapshot, attempts):
+        yield Candidate(correction=Correction(NETWORK_INSTRUCTION.format(suspects[0]), suspects))
     for action in (action for action in actions if _can_help_now(action, finding, snapshot, attempts)):
         yield WAIT_FOR_EVIDENCE if is_new and action.action == "restart" else action
     if hosts_return := _describe_return_of_hosts(finding, own, snapshot):
@@ -74,6 +79,17 @@ def _list_corrections(
         yield Candidate(correction=common)
     elif finding.code == "address-failing" and not own.can_be_opened:
         yield Candidate(correction=Correction(f"{own.label}; begin on {name_hosts(suspects)}", suspects))
+
+
+def _has_fault_followed_address(
+    finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot, attempts: Attempts
+) -> bool:
+    """The address still takes no connections after its move, although its new holder answers at its own address."""
+    reasons = (probe.reason for probe in snapshot.probes if probe.name == finding.subject)
+    is_closed = any(classify(reason).code is ReasonCode.CONNECTION_REFUSED for reason in reasons)
+    host = find_failover_status(snapshot, suspects[0])
+    has_passed = host and host.held_addresses and host.standby_result and host.standby_result.has_passed
+    return bool(is_closed and has_passed and set(attempts.list_targets("move-address")) - set(suspects))
 
 
 def _is_place_unknown(finding: Finding, snapshot: Snapshot) -> bool:

@@ -105,6 +105,8 @@ def _do_operations_explain(finding: Finding, evidence: Evidence, snapshot: Snaps
         return False
     if get_layer(finding) not in REQUEST_LAYERS or finding.code == SLOWDOWN_CODE:
         return True
+    if evidence.is_one_operation_slow:  # it holds up one request, and not a server
+        return False
     suspects = list_suspects(finding, snapshot)
     if find_outside_cause(evidence, suspects, snapshot) or _fails_before_database(finding, suspects, snapshot):
         return False

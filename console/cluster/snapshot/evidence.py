@@ -94,6 +94,8 @@ class Evidence(Immutable, kw_only=True):
     """When the programs of affected nodes were last started or reloaded, where that is known."""
     outdated_nodes: tuple[str, ...] = ()
     """Their files were changed around the fault or since, and are newer than their processes."""
+    is_one_operation_slow: bool = False
+    """No member had more than one slow operation at a time."""
     named_service: NamedService | None = None
     heavy_requests: HeavyRequests | None = None
 

@@ -113,6 +113,17 @@ class Site:
         balancer.pool_member_overrides |= {entry: {"check": Health.DOWN} for entry in balancer.admin_states}
         self.corrections["app3"] = lambda: (replies.clear(), balancer.pool_member_overrides.clear())
 
+    def take_servers_out(self, balancer: str) -> None:
+        states = self.world.balancers[balancer].admin_states
+        states |= dict.fromkeys(states, Admin.MAINT)
+
+    def lose_address_to_stranger(self) -> None:
+        replies = self.world.vrrp_election.replies
+        reason = Reason("connection refused", ReasonCode.CONNECTION_REFUSED)
+        reply = ProbeReply(failure=ProbeFailure.UNREACHED, reason=reason)
+        replies |= {(name, VIRTUAL_ADDRESS): reply for name in ("lb1", "lb2")}
+        self.corrections["lb2"] = replies.clear
+
     def cause_two_faults(self) -> None:
         self.world.damaged_members.add("db3")
         self.stop("db3")
@@ -124,7 +135,7 @@ class Site:
             if f"{name}: systemctl start {name}" in cluster.command_log:
                 self.failures.pop(name, None)
         holder = next(iter(cluster.vrrp_election.elect_master_hosts()), "")
-        is_reached = holder and cluster.is_up(holder) and (holder, holder) not in cluster.vrrp_election.replies
+        is_reached = holder and cluster.is_up(holder) and (holder, VIRTUAL_ADDRESS) not in cluster.vrrp_election.replies
         ready = (name for name in SERVERS if Admin.READY in cluster.get_admin_states(name))
         servers = [name for name in ready if is_reached and cluster.is_up(name)]
         for name in servers:

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from console.cluster.repair.candidates import NETWORK_INSTRUCTION
 from console.cluster.verdict.next_step import list_faults, suggest_next_step
 from console.system.waiting import wait_until
 from tests.change.action_cases import complete
@@ -62,6 +63,14 @@ CASES: dict[str, tuple[Callable[[Site], object], list[str]]] = {
     "standby-certificate": (
         lambda site: site.break_certificate("lb2"),
         ["correct the certificate or the TLS settings on lb2"],
+    ),
+    "servers-out-on-the-holder": (
+        lambda site: site.take_servers_out("lb1"),
+        ["ready app1", "ready app2"],
+    ),
+    "address-conflict": (
+        Site.lose_address_to_stranger,
+        ["move-address lb1", NETWORK_INSTRUCTION.format("lb2"), "start lb1"],
     ),
     "banned-balancer": (
         lambda site: site.ban("lb1"),

@@ -4,8 +4,9 @@ import pytest
 from msgspec.structs import replace
 
 from console.cluster.repair.corrections import describe_correction
+from console.cluster.repair.own_step import propose_step
 from console.cluster.repair.suspects import list_suspects
-from console.cluster.snapshot import BalancerFacts, Finding, Route, Severity, Traffic
+from console.cluster.snapshot import AppServer, BalancerFacts, Fault, Finding, Route, Severity, Traffic
 from console.cluster.snapshot.evidence import Evidence, Quote
 from tests.cluster.pictures import AT, calm, with_balancer
 
@@ -31,3 +32,15 @@ def test_a_common_fault_may_be_on_the_node_that_logs_it(suspects: tuple[str, ...
     quote = Quote(source="nginx", text="upstream sent too big header", nodes=(logged_on,))
     snapshot = replace(calm(), evidence=(Evidence(finding=finding.key, onset=AT, quotes=(quote,)),))
     assert describe_correction(finding, snapshot, suspects)[0] == f"correct this error on {hosts}"
+
+
+@pytest.mark.parametrize(("failures_of_peers", "action"), [(0, "maint"), (2, "")])
+def test_a_server_is_drained_only_if_its_peers_do_better(failures_of_peers: int, action: str) -> None:
+    def add_traffic(server: AppServer) -> AppServer:
+        failed, fault = (3, Fault.ERRORS) if server.name == "app1" else (failures_of_peers, None)
+        traffic = Traffic(failed=failed, succeeded=10 - failed)
+        return replace(server, entries=tuple(replace(entry, traffic=traffic, fault=fault) for entry in server.entries))
+
+    snapshot = replace(calm(), app_servers=tuple(map(add_traffic, calm().app_servers)))
+    finding = Finding(code="server-failing", severity=Severity.CRITICAL, subject="app1", message="")
+    assert propose_step(finding, snapshot).action == action
