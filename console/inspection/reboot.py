@@ -91,6 +91,10 @@ class RebootInspection:
         return None
 
     async def _verify_autostart(self) -> Verification | None:
+        if self._is_whole_machine:
+            # Plans only warn of a program that would not start with its machine.
+            guest = await verify_node_configuration(self._node.name, [], ServiceGroup({"": self._services[0]}))
+            return replace(guest, is_passed=False) if guest and guest.is_passed and guest.fix else UNSUPPORTED
         if not self._boots:
             return UNSUPPORTED if self._services else NO_SERVICE
         return combine_verifications(await run_together(*(run_test(boot.verify_autostart()) for boot in self._boots)))
@@ -110,7 +114,9 @@ class RebootInspection:
             elif programs:
                 own, *names = await run_together(*map(read_program_name, (service, *programs)))
                 programs = [program for program, name in zip(programs, names, strict=True) if own not in ("", name)]
-        result = await verify_node_configuration(self._node.name, programs, ServiceGroup(harmless))
+        result = await verify_node_configuration(
+            self._node.name, programs, ServiceGroup({} if self._is_whole_machine else harmless)
+        )
         return combine_verifications([result, *substitutes]) or (NO_TEST if self._services else NO_SERVICE)
 
     async def _verify_failover(self) -> Verification | None:
@@ -153,6 +159,11 @@ class RebootInspection:
         if any(restarts):
             return Verification(True, "; ".join(filter(None, restarts)), "a restart is due")
         return Verification(True, "no reboot or restart is due")
+
+    @property
+    def _is_whole_machine(self) -> bool:
+        """Its only service is a virtual machine."""
+        return bool(self._node.service_identity.virtual_machine) and self._service_boots == [None]
 
     @property
     def _data_path(self) -> str:

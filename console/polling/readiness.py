@@ -25,7 +25,7 @@ from console.cluster.snapshot import Health, Node, ServiceState, Snapshot
 from console.cluster.snapshot.questions import AccessQuestion
 from console.cluster.snapshot.readiness import RebootReport
 from console.cluster.snapshot.services import is_shut_down
-from console.inspection.reboot import RebootInspection
+from console.inspection.reboot import NO_TEST, RebootInspection
 from console.polling.polling import Poller
 from console.ports.capabilities import supports
 from console.ports.protocols import ReadsDatabaseAccess
@@ -37,6 +37,8 @@ LOOK_INTERVAL_S = 60.0
 BROKEN_PATH_INTERVAL_S = 300.0
 RETRY_INTERVAL_S = 1800.0
 TEST_INTERVAL_S = 6 * 3600.0
+MAX_AGE_FOR_REBOOT_S = 300.0
+"""No look at files shows every change, such as a new restart policy of a container."""
 MAX_PARALLEL_NODES = 16
 
 
@@ -81,7 +83,7 @@ class ReadinessTester:
         await run_together(self._read_access(), *(self._test(node, LOOK_INTERVAL_S) for node in nodes))
 
     async def update(self, names: Collection[str]) -> None:
-        """Test these nodes now, except those that have passed with the files that they still have.
+        """Test these nodes now, except those that have just passed with the files that they still have.
 
         A virtual machine that is shut down keeps its last result, because its files cannot change.
         """
@@ -92,7 +94,8 @@ class ReadinessTester:
                 return
             last = self._last_tests.get(node.name)
             is_valid = last and self._reports[node.name].is_settled and not self._is_due(node, last)
-            if not (last and is_valid and await last.inspection.have_files_changed() is False):
+            is_recent = last and time.monotonic() - last.started_s < MAX_AGE_FOR_REBOOT_S
+            if not (last and is_valid and is_recent and await last.inspection.have_files_changed() is False):
                 await self._test(node, LOOK_INTERVAL_S)
 
         await run_together(*(update_node(node) for node in nodes if node.name in names))
@@ -179,10 +182,10 @@ class ReadinessTester:
 
 
 def _keep_failures(before: RebootReport | None, report: RebootReport) -> RebootReport:
-    """A proved fault stays until the host answers again, with the time of that proof."""
+    """A proved fault stays until its test can be repeated, with the time of that proof."""
     if before is None:
         return report
-    unanswered = {name for name, result in report.results.items() if result.is_unanswered}
+    unanswered = {name for name, result in report.results.items() if result.is_unanswered or result == NO_TEST}
     failures = {name: result for name, result in before.results.items() if result.is_passed is False}
     kept = {name: result for name, result in failures.items() if report.problem or name in unanswered}
     return replace(report, tested_at=before.tested_at, **kept) if kept else report

@@ -13,6 +13,7 @@ from console.cluster.identity.address import join_address
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Snapshot, SuccessState
 from console.cluster.verdict.verdict import Condition, assess_cluster
 from console.recording.database import RecordingError
+from console.recording.readiness_events import list_failed_takeovers
 from console.recording.recorder import Recorder
 
 
@@ -107,11 +108,12 @@ def _list_states(snapshot: Snapshot) -> Iterator[Gauge]:
         ("tier",),
         ((tier, count) for tier, (nodes, count) in tiers.items() if nodes),
     )
+    findings = *snapshot.findings, *list_failed_takeovers(snapshot)
     yield Gauge(
         "finding",
         "1 for each current finding.",
         ("code", "severity", "subject"),
-        ((finding.code, finding.severity, finding.subject, 1) for finding in snapshot.findings),
+        ((finding.code, finding.severity, finding.subject, 1) for finding in findings),
     )
     serving = ((server.name, server.is_serving) for server in snapshot.app_servers)
     yield Gauge("server_serving", "1 if an application server is known to serve clients.", ("node",), serving)

@@ -59,6 +59,8 @@ async def verify_unit_files(commands: CommandRunner, unit: str) -> api.Verificat
     needs = [] if start.isolation_setting else [n for n in list_needs(settings) if not n.name.startswith(provided)]
     if defects := [*list_start_defects(settings), *await describe_missing(commands, needs)]:
         return api.Verification(False, f"{unit}: {'; '.join(defects)}", UNIT_FIX)
+    if start.isolation_setting:
+        return api.Verification(None, f"{unit} has its own users or files, because of {start.isolation_setting}")
     return api.Verification(True, f"what {unit} names exists")
 
 

@@ -2,14 +2,18 @@
 
 import asyncio
 from pathlib import Path
+from unittest.mock import AsyncMock
 
 import pytest
+from msgspec.structs import replace
 
+from console.cluster.snapshot.inspection import Verification
 from console.inspection.reboot import RebootInspection
 from console.monitor import Monitor
 from console.polling import readiness
 from console.recording.metrics import ClusterCollector
 from plugins.memory import world
+from plugins.memory.nodes import MemoryService
 from plugins.memory.reboot import MemoryBoot
 from tests.change.memory_session import memory_session
 from tests.recording.consoles import make_file
@@ -60,3 +64,38 @@ async def test_a_host_that_hangs_spoils_only_its_own_results_and_keeps_its_fault
         reports = session.snapshot.reboot_reports
     spoiled = {report.node: report.mounts.is_passed for report in reports if not report.is_settled}
     assert spoiled == {"app2": None, "lb2": None, "db2": False, "db3": False}
+
+
+async def test_a_reboot_does_not_rely_on_an_old_result(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def disable(_: MemoryBoot) -> Verification:
+        return Verification(False, "it has no restart policy")
+
+    monkeypatch.setattr(readiness, "MAX_AGE_FOR_REBOOT_S", 5.0)
+    async with memory_session(tmp_path) as (session, _):
+        await session.readiness.test_all()
+        monkeypatch.setattr(MemoryBoot, "verify_autostart", disable)
+        await asyncio.sleep(6)
+        await session.update_reboot_reports(["app1"])
+        assert session.snapshot.find_reboot_report("app1").autostart.is_passed is False
+
+
+async def test_a_fault_stays_while_its_container_is_stopped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    async with memory_session(tmp_path) as (session, cluster):
+        cluster.config_error_by_node["app1"] = "unknown directive"
+        await session.readiness.test_all()
+        monkeypatch.setattr(MemoryService, "verify_configuration", AsyncMock(return_value=None))
+        await session.readiness.test_all()
+        assert session.snapshot.find_reboot_report("app1").configuration.is_passed is False
+
+
+async def test_a_program_that_would_not_start_with_its_virtual_machine_fails(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    warning = Verification(True, "app1 would stay down", "enable it")
+    monkeypatch.setattr(MemoryService, "verify_configuration", AsyncMock(return_value=warning))
+    monkeypatch.setattr(MemoryService, "make_service_boot", lambda _: None)
+    async with memory_session(tmp_path) as (session, _):
+        node = session.snapshot.find_node("app1")
+        node = replace(node, service_identity=replace(node.service_identity, virtual_machine="101"))
+        report = await RebootInspection(session.plugins, session.file.layout.nodes, session.snapshot, node).run()
+    assert (report.autostart.is_passed, report.configuration.is_passed) == (False, None)

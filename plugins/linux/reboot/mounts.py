@@ -1,6 +1,7 @@
 """Whether the file systems below some paths would be mounted again at boot. The first rule that applies decides:
 
-1. A line in /etc/fstab brings a mount back, unless its device is missing or another one.
+1. A line in /etc/fstab brings a mount back, unless its device is missing or another one. The source of a bind mount
+   must come back too.
 2. So does a mount unit that something starts. One that was made from /etc/fstab does not count: its line may be gone.
 3. So does whatever mounted it before systemd began: the initial RAM disk, or the host of a container.
 4. ZFS and autofs have tables of their own, so their mounts are not checked.
@@ -19,11 +20,12 @@ from plugins._shared.host.scripts import load_script
 from plugins._shared.host.units import Properties, parse_properties
 
 SCRIPT = load_script(__file__, "mounts.sh")
-SYSTEM_MOUNT_PATTERN = re.compile(r"/(tmp|(proc|sys|dev|run)(/.*)?)?")
+SYSTEM_MOUNT_PATTERN = re.compile(r"/(tmp|(proc|sys|dev|run(?!/media/|/mnt/))(/.*)?)?")
 FIRST_UNIT = "systemd-journald.socket"
 """systemd starts it before all its mounts."""
 MISSING_DEVICE = "missing"
 UNKNOWN_DEVICE = "unknown"
+BIND_PREFIX = "bind:"
 FSTAB_FIX = "correct /etc/fstab"
 
 
@@ -32,7 +34,7 @@ class Mount(api.Immutable):
 
     file_system: str
     device: str
-    """Its path, MISSING_DEVICE, UNKNOWN_DEVICE, or `-` if it has none."""
+    """Its path, MISSING_DEVICE, UNKNOWN_DEVICE, BIND_PREFIX and a folder, or `-` if it has none."""
     is_required: bool
     """The boot stops without it."""
 
@@ -64,8 +66,12 @@ class MountTables(Fact[Mounts]):
 
 def judge_mounts(mounts: Mounts, paths: Sequence[str]) -> api.Verification:
     """The worst result of all mount points above these paths."""
-    used = {folder for path in paths for folder in _list_folders(path)} & {*mounts.present, *mounts.fstab}
-    results = [_judge_mount(mounts, point) for point in sorted(used) if not SYSTEM_MOUNT_PATTERN.fullmatch(point)]
+    used = _find_mount_points(mounts, paths)
+    devices = (mounts.fstab[point].device for point in used & mounts.fstab.keys())
+    used |= _find_mount_points(
+        mounts, [each.removeprefix(BIND_PREFIX) for each in devices if each.startswith(BIND_PREFIX)]
+    )
+    results = [_judge_mount(mounts, point) for point in sorted(used)]
     for outcome in (False, None, True):
         if equal := [result for result in results if result.is_passed is outcome]:
             return api.Verification(outcome, "; ".join(result.detail for result in equal), equal[0].fix)
@@ -82,6 +88,13 @@ def judge_boot_devices(mounts: Mounts) -> api.Verification:
     if points := unknown - mounts.present.keys():
         return api.Verification(None, f"the device for {api.join_names(points)} in /etc/fstab cannot be looked up")
     return api.Verification(True, "/etc/fstab names no missing device")
+
+
+def _find_mount_points(mounts: Mounts, paths: Sequence[str]) -> set[str]:
+    """Without those of the system, and without optional lines that neither have a mount now nor would get one."""
+    lines = (point for point, line in mounts.fstab.items() if line.is_required or line.device != MISSING_DEVICE)
+    points = {folder for path in paths for folder in _list_folders(path)} & {*mounts.present, *lines}
+    return {point for point in points if not SYSTEM_MOUNT_PATTERN.fullmatch(point)}
 
 
 def _judge_mount(mounts: Mounts, point: str) -> api.Verification:

@@ -37,7 +37,10 @@ if [ -e /etc/fstab ]; then
       *,nofail,* | *,_netdev,*) start=optional ;;
       *) start=required ;;
     esac
-    find_device "$source"
+    case ,$options, in
+      *,bind,* | *,rbind,*) device=bind:$(readlink -m -- "$source") ;;
+      *) find_device "$source" ;;
+    esac
     printf 'fstab %s %s %s %s\n' "$(readlink -m -- "$target")" "${type:-auto}" "$device" "$start"
   done </etc/fstab || exit
 fi

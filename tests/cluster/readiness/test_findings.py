@@ -14,6 +14,7 @@ from console.cluster.snapshot.inspection import Verification
 from console.cluster.verdict.verdict import Condition, assess_cluster
 from console.presentation.card import present_card
 from console.recording.notifications import EventReceiver, IncidentNotifier
+from console.recording.readiness_events import ReadinessChanges
 from tests.cluster.pictures import calm, primary_lost, with_node
 from tests.cluster.readiness.sites import BAD_FILE, LOST_MOUNT, accept, with_access, with_reports
 from tests.cluster.small_site import make_small_site
@@ -76,3 +77,11 @@ async def test_the_webhook_gets_a_lasting_fault_once_and_then_its_end(accepts_ev
     events = [(event["type"], event["subject"]) for event in map(json.loads, bodies)]
     assert events == [("watchkeeper.readiness.failed", "lb2"), ("watchkeeper.readiness.cleared", "lb2")]
     assert (b"front.pem" in bodies[0]) is accepts_evidence
+
+
+def test_the_recorder_reports_a_machine_that_the_site_cannot_lose() -> None:
+    snapshot = with_reports(make_small_site(db2="pw3"))
+    changes = ReadinessChanges()
+    assert changes.list_changes(snapshot) == []
+    [(phase, finding)] = changes.list_changes(replace(snapshot, at=snapshot.at + timedelta(minutes=1)))
+    assert (phase, finding.key) == ("failed", ("takeover-fails", "pw3"))

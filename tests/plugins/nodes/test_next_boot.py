@@ -1,5 +1,7 @@
 """What hosts, units and containers report about their next boot."""
 
+import os
+import re
 import shutil
 from pathlib import Path
 from types import SimpleNamespace
@@ -12,7 +14,7 @@ from plugins._shared.containers.next_boot import ContainerBoot
 from plugins._shared.host.local import LocalShell
 from plugins._shared.host.node_commands import CommandRunner
 from plugins.keepalived.configuration_check import run_test
-from plugins.linux.reboot import LinuxBoot
+from plugins.linux.reboot import REBOOT_REASON_SCRIPT, LinuxBoot
 from plugins.linux.reboot.mounts import Mounts, MountTables, judge_boot_devices, judge_mounts
 from tests.plugins.nodes.real_units import SITE_FILE, open_host
 from tests.plugins.shared.scripted_shell import ScriptedShell
@@ -44,6 +46,14 @@ Id=srv.mount\nWhere=/srv\nActiveEnterTimestampMonotonic={started_us}\n{unit}"""
             parse_mounts(MOUNTED, f"{WANTED}/run/systemd/generator/srv.mount\nSourcePath=/etc/fstab"),
             False,
             "not mounted by",
+        ),
+        (parse_mounts("fstab /srv xfs missing optional\n"), True, "only the root file system"),
+        (
+            parse_mounts(
+                f"{MOUNTED}mounted /run/media/d xfs /dev/sdb -\nfstab /srv none bind:/run/media/d/a required\n"
+            ),
+            False,
+            "/run/media/d is not mounted by",
         ),
         (parse_mounts(MOUNTED, started_us=100), True, "before systemd starts"),
         (parse_mounts("mounted /srv zfs - -\n"), None, "ZFS"),
@@ -129,3 +139,20 @@ async def test_nginx_is_not_tested_as_root_if_that_would_create_a_file() -> None
         host.append(SITE_FILE, host.unit.fault)
         assert (await boot.replace_writing_test()).is_passed is False
         assert not (host.folder / "new.log").exists()
+
+
+@pytest.mark.parametrize(
+    ("files", "reason"),
+    [
+        (["boot/vmlinuz-RUNNING"], ""),
+        (["boot/vmlinuz-RUNNING", "boot/vmlinuz-99.1"], "kernel 99.1"),
+        (["boot/vmlinuz-99.1"], ""),
+        (["run/reboot-required"], "an update"),
+    ],
+)
+async def test_a_new_kernel_or_an_update_asks_for_a_reboot(tmp_path: Path, files: list[str], reason: str) -> None:
+    for file in (tmp_path / name.replace("RUNNING", os.uname().release) for name in files):
+        file.parent.mkdir(exist_ok=True)
+        file.touch()
+    script = re.sub("/(boot|run)/", rf"{tmp_path}\g<0>", REBOOT_REASON_SCRIPT)
+    assert (await LocalShell().run(["sh", "-c", script])).stdout.split()[:2] == reason.split()

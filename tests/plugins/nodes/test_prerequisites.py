@@ -140,3 +140,12 @@ async def test_a_closed_folder_may_hide_a_new_log(tmp_path: Path, is_newer: bool
     (tmp_path / "a.conf").write_text(f"access_log {tmp_path}/logs/site/new.log;")
     found = await describe_side_effect(CommandRunner(UnprivilegedShell(), 30), [f"{tmp_path}/a.conf"], are_newer)
     assert ("might create" in found) is is_newer
+
+
+@pytest.mark.parametrize("values", ["01", "10"])
+async def test_the_last_file_decides_a_kernel_setting(tmp_path: Path, values: str) -> None:
+    for name, value in zip(("etc/sysctl.d/10-lb.conf", "lib/sysctl.d/99-hardening.conf"), values, strict=True):
+        (tmp_path / name).parent.mkdir(parents=True)
+        (tmp_path / name).write_text(f"net.ipv4.ip_nonlocal_bind={value}\n")
+    saved = await COMMANDS.read(["sh", "-c", listeners.SAVED_SETTING_SCRIPT.replace(" /", f" {tmp_path}/")])
+    assert saved.split() == [f"net.ipv4.ip_nonlocal_bind={values[-1]}"]
