@@ -30,6 +30,7 @@ from console.ports.secrets import hide_secrets
 from console.system.tasks import run_together
 from console.values.freshness import get_reason
 from console.values.immutable import Immutable
+from console.values.reason import ReasonCode, classify
 
 CONFIRMING_ROUNDS = 3
 
@@ -38,6 +39,8 @@ class _Quality(IntEnum):
     """Of an answer; higher is better."""
 
     MISSING = auto()
+    UNTRUSTED = auto()
+    """TLS fails, so clients would fail here also after the servers have recovered."""
     WRONG = auto()
     REFUSED = auto()
     """Such as 401, which may be normal."""
@@ -115,7 +118,7 @@ class StandbyProber:
                 for peer in peers
                 if peer.is_bound_to_virtual_address or not sample.is_bound_to_virtual_address
             ]
-            is_doubtful = _rate(sample.reply) in (_Quality.WRONG, _Quality.REFUSED)
+            is_doubtful = _rate(sample.reply) in (_Quality.UNTRUSTED, _Quality.WRONG, _Quality.REFUSED)
             are_peers_silent = all(_rate(reply) is _Quality.MISSING for reply in references)
             if is_doubtful and are_peers_silent and not sample.is_bound_to_virtual_address:
                 held = ((peer.host.node, address) for peer in peers for address in peer.host.held_addresses)
@@ -180,8 +183,10 @@ def _judge(sample: _Sample, peers: Sequence[_Sample], references: Sequence[Probe
 
 
 def _rate(reply: ProbeReply) -> _Quality:
+    if is_conclusive_failure(reply):
+        return _Quality.UNTRUSTED if classify(reply.reason).code is ReasonCode.TLS else _Quality.WRONG
     if reply.failure:
-        return _Quality.WRONG if is_conclusive_failure(reply) else _Quality.MISSING
+        return _Quality.MISSING
     return _Quality.REFUSED if reply.is_inconclusive else _Quality.GOOD
 
 

@@ -401,6 +401,8 @@ def grade_of_restarted_server(state: State, target: int) -> str:
     left = min(sum(_serves(other, place.balancer, place.backend) for other in others) for place in used)
     if not left:
         return "unsafe"
+    if _relieves_failing_peer(state, target):
+        return "degraded"
     return (
         "safe" if left > 1 and all(b.up for b in state.balancers) and not _exposes_domain(state, target) else "degraded"
     )

@@ -3,8 +3,8 @@
 Invariant: a plan is not safe if service could return by itself without it, but not with it.
 
 1. Each backend of a server must keep another one that is ready, and that is seen to run.
-2. The replica set must keep a majority of members that are not stopped.
-3. A member that a majority needs may be recovering behind its closed port. Its restart would begin that again.
+2. The replica set must keep a majority of members that are not stopped. While writes fail, it needs them all.
+3. A member that writes need may be recovering behind its closed port. Its restart would begin that again.
 4. A server that runs leaves its share of the requests to its peers, so none of them may be failing its requests.
 
 Example: app1 and app3 are dead, and app2 fails every request because its cache is down. `restart app2` is safe, but
@@ -17,10 +17,11 @@ from msgspec.structs import replace
 
 from console.change.model.plan import Plan
 from console.cluster.fault_tolerance.failed_nodes import is_health_check_unanswered
-from console.cluster.fault_tolerance.serving import ServerEntry, find_fault, group_by_backend
+from console.cluster.fault_tolerance.redundancy import measure_quorum
+from console.cluster.fault_tolerance.serving import ServerEntry, find_failing_servers, find_fault, group_by_backend
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.repair.suspects import may_be_recovering
-from console.cluster.snapshot import Admin, AppServer, Fault, Health, PoolMember, ServiceState, Snapshot
+from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.services import is_service_stopped, list_service_nodes
 from console.cluster.text import join_names
@@ -28,24 +29,37 @@ from console.cluster.text import join_names
 
 def grade_later_harm(snapshot: Snapshot, plan: Plan) -> Plan:
     """The same plan; it is at least degraded if it breaks one of these rules."""
-    if plan.impact.grade is SafetyGrade.SAFE and plan.effect.is_temporary and _may_delay_majority(snapshot, plan):
-        return replace(plan, impact=plan.impact.degrade(f"if {plan.target} is recovering, that begins again"))
-    if plan.impact.grade is not SafetyGrade.SAFE or not (plan.steps and _takes_clients_away(plan)):
+    if plan.impact.grade is not SafetyGrade.SAFE or not plan.steps:
         return plan
-    names = set(list_service_nodes(snapshot.nodes, plan.target)) if plan.effect is Effect.STOP else {plan.target}
-    risk = _describe_last_server(snapshot, names, plan.effect)
-    if not risk and plan.effect is Effect.STOP:
-        risk = _describe_needed_member(snapshot, names)
-    risk = f"{risk}: service cannot return by itself" if risk else _describe_failing_peers(snapshot, names)
+    names = set(list_service_nodes(snapshot.nodes, plan.target)) if plan.effect.stops_service else {plan.target}
+    risk = ""
+    if plan.effect.is_temporary:
+        risk = _describe_interruption(snapshot, plan.target, names)
+    elif plan.effect.takes_out_of_service or (plan.action == "set-weight" and plan.parameters["weight"] == 0):
+        risk = _describe_absence(snapshot, names, plan.effect)
     return replace(plan, impact=plan.impact.degrade(risk)) if risk else plan
 
 
-def _takes_clients_away(plan: Plan) -> bool:
-    return plan.effect.takes_out_of_service or (plan.action == "set-weight" and plan.parameters["weight"] == 0)
+def _describe_interruption(snapshot: Snapshot, target: str, names: set[str]) -> str:
+    if _may_restore_writes(snapshot, target):
+        return f"if {target} is recovering, that begins again"
+    servers = filter(None, map(snapshot.find_app_server, names))
+    return _describe_failing_peers(snapshot, {s.name for s in servers if any(entry.serving for entry in s.entries)})
 
 
-def _may_delay_majority(snapshot: Snapshot, plan: Plan) -> bool:
-    return snapshot.replica_set.primary is None and may_be_recovering(plan.target, snapshot)
+def _describe_absence(snapshot: Snapshot, names: set[str], effect: Effect) -> str:
+    need = _describe_last_server(snapshot, names, effect)
+    if not need and effect is Effect.STOP:
+        need = _describe_needed_member(snapshot, names)
+    return f"{need}: service cannot return by itself" if need else _describe_failing_peers(snapshot, names)
+
+
+def _may_restore_writes(snapshot: Snapshot, name: str) -> bool:
+    return _are_writes_stopped(snapshot) and may_be_recovering(name, snapshot)
+
+
+def _are_writes_stopped(snapshot: Snapshot) -> bool:
+    return snapshot.replica_set.primary is None or not measure_quorum(snapshot.replica_set).can_write
 
 
 def _describe_last_server(snapshot: Snapshot, names: set[str], effect: Effect) -> str:
@@ -67,7 +81,7 @@ def _describe_last_server(snapshot: Snapshot, names: set[str], effect: Effect) -
 
 def _describe_failing_peers(snapshot: Snapshot, names: set[str]) -> str:
     for pool in group_by_backend(snapshot).values():
-        failing = {s.name for s, entry in pool if entry.serving and find_fault(s, entry) is Fault.ERRORS}
+        failing = find_failing_servers(pool)
         leaving = {s.name for s, entry in pool if entry.admin is Admin.READY and not find_fault(s, entry)} & names
         if failing - names and any(not _is_stopped(snapshot, name) for name in leaving):
             return f"more requests go to {join_names(failing - names)}, where they fail"
@@ -95,6 +109,8 @@ def _describe_needed_member(snapshot: Snapshot, names: set[str]) -> str:
     voters = {member.name for member in replica_set.members if member.voting and not _is_stopped(snapshot, member.name)}
     if len(voters - names) < replica_set.majority <= len(voters):
         return f"a majority needs {join_names(voters & names)}"
+    if _are_writes_stopped(snapshot) and voters & names:
+        return f"writes may need {join_names(voters & names)}"
     return ""
 
 

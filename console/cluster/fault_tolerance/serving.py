@@ -35,6 +35,11 @@ def find_fault(server: AppServer, entry: PoolMember) -> Fault | None:
     return None
 
 
+def find_failing_servers(pool: Iterable[ServerEntry]) -> set[str]:
+    """Those that still get the requests of this backend, and fail them."""
+    return {server.name for server, entry in pool if entry.serving and find_fault(server, entry) is Fault.ERRORS}
+
+
 def list_standby_backups(snapshot: Snapshot, key: BackendKey, entries: Iterable[ServerEntry]) -> list[ServerEntry]:
     """The backups that get the clients of a backend when no regular server is usable: the first one, or all of them."""
     usable = [entry for entry in entries if entry[1].backup and entry[1].serving and entry[0].health is not Health.DOWN]

@@ -31,6 +31,7 @@ EXCEPTIONS = (
     # No test of a file finds every fault.
     Exemption("SAFE", "Try each change on the standby first", fault="harmful file"),
     Exemption("SAFE", "A fault that its test misses reaches them at once", fault="harmful file"),
+    Exemption("SAFE", "Without [[probes]] in the cluster file, no request tests", fault="harmful file"),
     # A load balancer was down when a server was added.
     Exemption("SAFE", "was down is not added to it", fault="errors"),
     # The operator has typed the name of the cluster for this outage.

@@ -59,7 +59,7 @@ class Desk:
         plan = await self.read_plan(act.action, act.target, act.parameters)
         if isinstance(plan, str):
             self.timeline.tell(f"{act.action} {act.target} is refused: {plan}")
-        elif plan.text_to_type is None or not act.only_if_safe:
+        elif _is_called_safe(plan) or not act.only_if_safe:
             return await self.run(plan)
         return Outcome.REFUSED
 
@@ -82,7 +82,7 @@ class Desk:
     async def _watch(self, run: Run, mode: RunMode) -> None:
         timeline = self.timeline
         plan = run.confirmed_plan
-        change = Change(plan.action, plan.target, _read_text(plan), is_safe=plan.text_to_type is None)
+        change = Change(plan.action, plan.target, _read_text(plan), is_safe=_is_called_safe(plan))
         way = {RunMode.START: "run", RunMode.RESUME: "resume", RunMode.ROLL_BACK: "undo"}[mode]
         timeline.tell(f"{way} {plan.action} {plan.target}: {plan.impact.grade.name}, {plan.impact.summary}")
         with timeline.compare() as comparison:
@@ -106,6 +106,11 @@ class Desk:
             if event.choices:
                 run.answer("end-sessions" if "end-sessions" in event.choices else event.choices[-1])
         impatience.cancel()
+
+
+def _is_called_safe(plan: Plan) -> bool:
+    """A script can confirm it with `--yes` alone."""
+    return plan.is_confirmed_by(None, is_script=True)
 
 
 def _read_text(plan: Plan) -> str:

@@ -218,6 +218,8 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
         closed = join_names(entry.server for entry in restore.disabled_servers)
         note = f"{name} may get clients at once: for a moment, they can reach {closed}."
         notes = [note] if restore.disabled_servers else []
+    if not snapshot.probes and list_successor_balancers(snapshot, name):
+        notes.append(f"Without [[probes]] in the cluster file, no request tests {name} before it gets clients.")
     if not service_runs and list_successor_balancers(snapshot, name):
         notes.append(f"A server that was configured elsewhere while {name} was down is not added to it.")
     return replace(

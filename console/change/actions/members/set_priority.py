@@ -102,6 +102,15 @@ def _check_priority(snapshot: Snapshot, member: Member, priority: float) -> tupl
     )
 
 
+def _describe_later_takeover(snapshot: Snapshot, primary: Member, member: Member, priority: float) -> tuple[str, ...]:
+    """By a member that cannot be elected now, for example because it is starting."""
+    priorities = {m.name: m.priority for m in snapshot.replica_set.members if m.configured} | {member.name: priority}
+    best = max(priorities, key=lambda name: (priorities[name], name == primary.name))
+    if best == primary.name:
+        return ()
+    return (f"{best} has priority {priorities[best]:g}: it becomes Primary as soon as it can be elected.",)
+
+
 def describe_takeover(snapshot: Snapshot, member: Member, priority: float) -> tuple[str, ...]:
     """Whether an election follows, and which member will win it."""
     primary = snapshot.replica_set.primary
@@ -110,7 +119,7 @@ def describe_takeover(snapshot: Snapshot, member: Member, priority: float) -> tu
     priorities = {m.name: priority if m is member else m.priority for m in list_electable_members(snapshot.replica_set)}
     best = max(priorities, key=lambda name: (priorities[name], name == primary.name), default=primary.name)
     if best == primary.name:
-        return ()
+        return _describe_later_takeover(snapshot, primary, member, priority)
     return (
         f"{best} will then have a higher priority than the Primary, {primary.name}. It calls an election and takes "
         f"over {snapshot.replica_set.election_timeout_s:g} s or more after the change; requests may fail meanwhile.",

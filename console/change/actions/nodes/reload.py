@@ -53,6 +53,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     plan = _protect_closed_servers(snapshot, plan, restore)
     if taken_out := [entry.server for entry in view.servers if entry.serving and entry.is_saved_out_of_service]:
         plan = replace(plan, impact=plan.impact.degrade(f"its state file takes {join_names(taken_out)} out of service"))
+    if (resets := _describe_resets(view)) and any(entry.fault or entry.check is Health.DOWN for entry in view.servers):
+        plan = replace(plan, impact=plan.impact.degrade(f"a server fails, and {resets}"))
     state = (
         (f"{target} out of service", join_names(map(str, restore.disabled_servers))),
         ("impact", str(plan.impact.grade)),  # without it, the hashes of released versions would not match
@@ -170,8 +172,7 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
 
 def _check_resets(view: BalancerView) -> Iterator[Check]:
     """The file decides on servers and weights: an edit of it cannot be told apart from a change at run time."""
-    weighted = (entry for entry in view.servers if entry.weight and entry.written_weight not in (None, entry.weight))
-    disabled = {(pool.name, line.server) for pool in view.pools for line in pool.written if line.line == line.maint}
+    disabled = _find_disabled_lines(view)
     serving = [entry for entry in view.servers if entry.serving]
     kept = {
         e.backend for e in serving if not e.dynamic and e.written_weight != 0 and (e.backend, e.server) not in disabled
@@ -180,16 +181,27 @@ def _check_resets(view: BalancerView) -> Iterator[Check]:
         value = f"none in {join_names(emptied)}"
         fix = "add the servers that are in service to the configuration"
         yield Check(name="servers in service after the reload", ok=False, actual=value, expected="at least 1", fix=fix)
+    if resets := _describe_resets(view):
+        name = f"changes of the backends of {view.balancer}"
+        yield Check(name=name, ok=False, actual=resets, expected="none", is_warning_only=True)
+
+
+def _describe_resets(view: BalancerView) -> str:
+    """Empty if the file and the running process agree."""
+    weighted = (entry for entry in view.servers if entry.weight and entry.written_weight not in (None, entry.weight))
+    ready = (entry for entry in view.servers if entry.admin is Admin.READY)
+    disabled = _find_disabled_lines(view)
     changes = [
-        *(f"disables {entry.server}" for entry in serving if (entry.backend, entry.server) in disabled),
+        *(f"disables {entry.server}" for entry in ready if (entry.backend, entry.server) in disabled),
         *(f"removes {entry.server}" for entry in view.servers if entry.dynamic),
         *(f"adds {server}" for pool in view.pools for server in pool.missing),
         *(f"gives {entry.server} weight {entry.written_weight}" for entry in weighted),
     ]
-    if changes:
-        value = f"the configuration {join_names(changes)}"
-        name = f"changes of the backends of {view.balancer}"
-        yield Check(name=name, ok=False, actual=value, expected="none", is_warning_only=True)
+    return f"the configuration {join_names(changes)}" if changes else ""
+
+
+def _find_disabled_lines(view: BalancerView) -> set[tuple[str, str]]:
+    return {(pool.name, line.server) for pool in view.pools for line in pool.written if line.line == line.maint}
 
 
 def _check_state_file(view: BalancerView) -> Iterator[Check]:

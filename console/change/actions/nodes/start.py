@@ -23,6 +23,7 @@ from console.cluster.fault_tolerance.virtual_addresses import find_failover_stat
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.services import list_service_peers
 from console.cluster.text import join_names, pluralize
 
@@ -54,6 +55,10 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         plan = add_steps_around_start(state, plan, failover, service_runs=roles.is_running)
     for name in returning:
         plan = _return_balancer(_predict_pools(snapshot, plan, target), plan, name, service_runs=roles.is_running)
+    # After a crash, a load balancer of the same service would take its address back untested.
+    for host in filter(None, (find_failover_status(snapshot, peer.name) for peer in peers)):
+        if host.is_running and not roles.is_running:
+            plan = _add_balancer_steps(_predict_pools(snapshot, plan, target), plan, host, service_runs=False)
     return plan
 
 
@@ -90,9 +95,12 @@ def _return_balancer(snapshot: Snapshot, plan: Plan, name: str, *, service_runs:
     failover = find_failover_status(snapshot, name)
     if failover is None or failover.is_running:
         return plan
-    wait = make_wait_step(f"wait until {name} answers", BalancerUp(name), START_TIMEOUT_S)
-    extended = replace(plan, steps=(*plan.steps, wait))
-    return _choose_plan(plan, add_steps_around_start(snapshot, extended, failover, service_runs=service_runs), name)
+    return _choose_plan(plan, _add_balancer_steps(snapshot, plan, failover, service_runs=service_runs), name)
+
+
+def _add_balancer_steps(snapshot: Snapshot, plan: Plan, host: FailoverStatus, *, service_runs: bool) -> Plan:
+    wait = make_wait_step(f"wait until {host.node} answers", BalancerUp(host.node), START_TIMEOUT_S)
+    return add_steps_around_start(snapshot, replace(plan, steps=(*plan.steps, wait)), host, service_runs=service_runs)
 
 
 def _choose_plan(plan: Plan, with_peer: Plan, name: str) -> Plan:

@@ -17,6 +17,7 @@ from console.change.model.action import (
     ReverseAction,
 )
 from console.change.model.plan import Plan, Step
+from console.cluster.fault_tolerance.serving import find_failing_servers, group_by_backend
 from console.cluster.fault_tolerance.simulation import simulate_weight
 from console.cluster.fault_tolerance.whatif import Impact, assess_impact
 from console.cluster.fault_tolerance.worsening import assess_server_change
@@ -79,8 +80,22 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 def _assess_impact(snapshot: Snapshot, server: AppServer, weight: int) -> Impact:
     """Another weight above 0 takes no server away, but moves load; a first weight only adds a server."""
     if weight and any(entry.serving for entry in server.entries):
-        return assess_impact(snapshot, snapshot)
+        impact = assess_impact(snapshot, snapshot)
+        failing = _find_failing_gainers(snapshot, server, weight)
+        return impact.degrade(f"more requests go to {join_names(failing)}, where they fail") if failing else impact
     return assess_server_change(snapshot, simulate_weight(snapshot, server.name, weight))
+
+
+def _find_failing_gainers(snapshot: Snapshot, server: AppServer, weight: int) -> set[str]:
+    """The failing servers that would get a larger share of the requests."""
+    gainers: set[str] = set()
+    for entry in server.known_pool_entries:
+        failing = find_failing_servers(group_by_backend(snapshot).get((entry.balancer, entry.backend), ()))
+        if server.name in failing and weight > entry.weight:
+            gainers.add(server.name)
+        elif server.name not in failing and weight < entry.weight:
+            gainers |= failing
+    return gainers
 
 
 def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentParameterValues:
