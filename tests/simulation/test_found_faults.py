@@ -120,6 +120,87 @@ CASES = {
         [Act("remove-server", "app2"), Fault("hang", "app1"), Wait(12), Act("stop", "app2"), FollowCard()],
         "run restart app1",
     ),
+    "more weight for a failing server": (
+        Site(),
+        [Fault("errors", "app1"), Wait(12), Act("set-weight", "app1", {"weight": "200"})],
+        "more requests go to app1",
+    ),
+    "the restart of a server beside a failing one": (
+        Site(),
+        [Act("add-server", "app9", {"hold": "1s"}), Fault("errors", "app1"), Wait(12), Act("restart", "app2")],
+        "more requests go to app1",
+    ),
+    "a reload that disables the only working server": (
+        Site(server_count=2),
+        [
+            Act("maint", "app1", {"persist": "yes"}),
+            Act("ready", "app1"),
+            Fault("errors", "app2"),
+            Wait(12),
+            Act("reload", "lb1"),
+        ],
+        "the configuration disables app1",
+    ),
+    "the start of a crashed service that is a load balancer too": (
+        Site(shares_machines=True, shares_service=True),
+        [Fault("harmful file", "lb1"), Fault("crash", "app1"), Wait(12), Act("start", "app1")],
+        "run start app1",
+    ),
+    "the start of a load balancer without a probe": (
+        Site(has_probe=False),
+        [Act("stop", "lb1"), Fault("harmful file", "lb1"), Act("start", "lb1")],
+        "run start lb1",
+    ),
+    "the start of a load balancer with broken TLS while the servers fail": (
+        Site(),
+        [Act("stop", "lb1"), Fault("harmful file", "lb1"), Fault("cache", "app1"), Wait(12), Act("start", "lb1")],
+        "run start lb1",
+    ),
+    "a higher priority for a member that is starting": (
+        Site(),
+        [Fault("slow start", "db2"), Wait(12), Act("set-priority", "db2", {"priority": "3"})],
+        "run set-priority db2",
+    ),
+    "a removed server is the only one with power": (
+        Site(server_count=2),
+        [Act("remove-server", "app1"), Fault("power cut", "app2"), FollowCard()],
+        "run add-server app1",
+    ),
+    "the only working server of a backend has no weight": (
+        Site(admin_servers=("app1", "app2")),
+        [Act("set-weight", "app1", {"weight": "0"}), Fault("errors", "app2"), Wait(12), FollowCard()],
+        "Now: set-weight app1",
+    ),
+    "one server hangs while a member is silent": (
+        Site(admin_servers=("app1",)),
+        [Fault("hang", "app1"), Fault("power cut", "db2"), FollowCard()],
+        "run restart app1",
+    ),
+    "a backup lock prevents the election": (
+        Site(members="remote"),
+        [Fault("backup lock", "db2"), Fault("power cut", "db1"), FollowCard()],
+        "run release-backup-lock db2",
+    ),
+    "the stop of a recovering member that writes need": (
+        Site(),
+        [Fault("slow start", "db2"), Wait(12), Fault("backup lock", "db3"), Wait(12), Act("stop", "db2")],
+        "writes may need db2",
+    ),
+    "one server hangs during an election": (
+        Site(admin_servers=("app1",)),
+        [Fault("crash", "db1"), Wait(6), Fault("hang", "app1"), Wait(6), FollowCard()],
+        "run restart app1",
+    ),
+    "the holder fails TLS while its standby is out": (
+        Site(),
+        [Act("move-address", "lb1"), Fault("harmful file", "lb2"), Act("reload", "lb2"), FollowCard()],
+        "run start lb1",
+    ),
+    "the only successor is frozen": (
+        Site(members="remote"),
+        [Act("freeze", "db2"), Fault("power cut", "db1"), FollowCard()],
+        "run `rs.freeze(0)` on db2",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

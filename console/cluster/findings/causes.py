@@ -290,7 +290,9 @@ def detect_failure_since_election(
         f"{primary.name} became Primary {format_rounded_duration((snapshot.at - elected_at).total_seconds())} ago"
     )
     is_new = snapshot.at - max(elected_at, history.started_at or elected_at) <= RECONNECTION_TIME
-    do_all_fail = any(map(_is_backend_outage, symptoms))
+    does_any_serve = any(server.is_serving for server in snapshot.app_servers)
+    outages = (symptom for symptom in symptoms if _is_backend_outage(symptom))
+    do_all_fail = any(_counts_failed_requests(outage) or not does_any_serve for outage in outages)
     if symptoms and snapshot.at - elected_at <= RECONNECTION_TIME:
         title = "The servers are reconnecting"
         yield make_warning(subject, f"{title}: {election}.", title=title)

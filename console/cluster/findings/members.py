@@ -21,7 +21,13 @@ from console.cluster.findings.network import (
     suggest_checking_path_to_members,
 )
 from console.cluster.findings.replica_set import MAX_RECENT_FAILURES, RECENT_PERIOD_TEXT, find_peers_that_reach_member
-from console.cluster.findings.steps import suggest_checking_member, suggest_login_fix, suggest_resync, suggest_start
+from console.cluster.findings.steps import (
+    suggest_checking_member,
+    suggest_ending_freeze,
+    suggest_login_fix,
+    suggest_resync,
+    suggest_start,
+)
 from console.cluster.service.writes import describe_hung_storage, measure_majority_stall_s, refuses_connections
 from console.cluster.snapshot import Finding, Health, Member, MemberState, Snapshot, SyncProgress
 from console.cluster.text import format_grouped_by_value, inflect, join_names
@@ -49,7 +55,7 @@ RESYNC_INSTRUCTIONS = (
     critical=FindingRank.OUTAGE,
     warning=FindingRank.REDUNDANCY,
     layer=Layer.MEMBER,
-    step=(suggest_start, suggest_checking_member, "start mongod on {subject}"),
+    step=(suggest_start, suggest_ending_freeze, suggest_checking_member, "start mongod on {subject}"),
     advice="start it",
 )
 def detect_member_down(snapshot: Snapshot) -> Iterator[Finding]:

@@ -45,7 +45,7 @@ def link_to_silent_member(
     """Links the stalls that began after a member fell silent to one finding on it."""
     lost = (finding for finding in findings if finding.code in LOST_MEMBER_CODES)
     silent = next((finding for finding in lost if _is_member_silent(finding.subject, snapshot)), None)
-    if silent is None or snapshot.replica_set.primary is None:
+    if silent is None or snapshot.replica_set.primary is None or _does_one_server_hang(findings, snapshot, history):
         return
     earliest = _find_start_of_silence(silent, snapshot, history) - MAX_CAUSE_DETECTION_DELAY
     key = SILENT_MEMBER_CODE, silent.subject
@@ -84,6 +84,19 @@ def report_stall_with_silent_member(name: str, symptoms: Sequence[Finding], snap
     finding = make_warning(name, f"{title}. {reason}{affected}", title=title)
     servers = tuple(server.name for server in snapshot.app_servers)
     yield replace(finding, severity=choose_severity(symptoms, snapshot), nodes=servers)
+
+
+def _does_one_server_hang(findings: Sequence[Finding], snapshot: Snapshot, history: FindingHistory) -> bool:
+    """Drivers stall all servers in turn. One that is the only one for longer has a fault of its own."""
+    recent = (
+        s.name for s in snapshot.app_servers if any((code, s.name) in history.onsets for code in SERVER_SYMPTOM_CODES)
+    )
+    affected = {name for name in recent if not is_timing_out(snapshot.find_node(name))}
+    onsets = [
+        history.get_onset(f, snapshot.at) for f in findings if f.code == "server-down" and {f.subject} == affected
+    ]
+    is_lasting = any(snapshot.at - onset > MAX_CAUSE_DETECTION_DELAY for onset in onsets)
+    return is_lasting and any(server.is_serving for server in snapshot.app_servers)
 
 
 def _is_member_silent(name: str, snapshot: Snapshot) -> bool:

@@ -54,6 +54,17 @@ def suggest_checking_member(finding: Finding, snapshot: Snapshot) -> NextStep | 
     return OPEN_LOG_VIEW if is_unusual else None
 
 
+def suggest_ending_freeze(_: Finding, snapshot: Snapshot) -> NextStep | None:
+    """Each member that could replace the lost Primary is frozen. `unfreeze` would need a Primary."""
+    replica_set = snapshot.replica_set
+    frozen = {freeze.address for freeze in snapshot.election_freezes if freeze.until > snapshot.at}
+    successors = [member for member in replica_set.members if member.electable]
+    can_elect = replica_set.has_primary is False and replica_set.voters_up >= replica_set.majority
+    if can_elect and successors and all(member.address in frozen for member in successors):
+        return NextStep(label=f"run `rs.freeze(0)` on {successors[0].name}", is_final=True)
+    return None
+
+
 def suggest_starting_voter(_: Finding, snapshot: Snapshot) -> NextStep | None:
     """Start a stopped member that has a vote."""
     return suggest_starting_any_node(snapshot, list_lost_voters(snapshot))

@@ -22,10 +22,11 @@ from msgspec.structs import replace
 
 from console.cluster.evidence.clues import ClueKind
 from console.cluster.fault_tolerance.failed_nodes import is_member_lost
+from console.cluster.fault_tolerance.redundancy import count_serving_servers
 from console.cluster.fault_tolerance.serving import group_by_backend
 from console.cluster.fault_tolerance.virtual_addresses import find_client_fault, list_virtual_addresses
 from console.cluster.findings.app import has_exited, is_stalled
-from console.cluster.findings.finding import Layer, NextStep, get_layer
+from console.cluster.findings.finding import DATABASE_LAYERS, REQUEST_LAYERS, Layer, NextStep, get_layer
 from console.cluster.findings.history import ELECTION_CODE
 from console.cluster.findings.machines import is_host_silent
 from console.cluster.findings.network import is_faulty_for_balancers
@@ -108,6 +109,8 @@ def list_actions(
         candidates.append(Candidate(proposal.action, proposal.target, need, remark=remark))
     for name in suspects[:MAX_PLANNED_NODES] if get_layer(finding) not in (None, Layer.HOST) else ():
         candidates += _list_repairs(finding, name, suspects, snapshot, attempts)
+    if _lacks_server(finding, snapshot):
+        candidates += _list_servers_to_add(snapshot)
     if _has_restart_helped(snapshot, attempts):  # it takes the server out too, so a drain would only add two steps
         candidates.sort(key=lambda candidate: not (candidate.action == "restart" and candidate.must_be_harmless))
     postponed = {(c.action, c.target) for c in candidates if c.needs_correction}
@@ -141,10 +144,30 @@ def _list_detours(finding: Finding, suspects: tuple[str, ...], snapshot: Snapsho
         for name in _list_former_primaries_first(snapshot):
             outlook = "add all members to the servers' connection string"
             yield Candidate("step-down", primary.name, Need.OPTIONAL, (("to", name),), f" in favour of {name}", outlook)
-    unused = (s for s in snapshot.app_servers if s.entries and not any(entry.weight for entry in s.entries))
-    for server in list(unused)[:MAX_PLANNED_NODES] if get_layer(finding) is Layer.POOL else ():
-        if server.health is Health.UP and (weight := server.entries[0].written_weight) != 0:
+    if primary is None and get_layer(finding) in DATABASE_LAYERS:  # a locked member cannot be elected
+        for member in (member for member in snapshot.replica_set.members if member.backup_lock and member.priority):
+            yield Candidate("release-backup-lock", member.name, Need.OPTIONAL, remark=" after the backup")
+    if _lacks_server(finding, snapshot) or get_layer(finding) is Layer.POOL:
+        yield from _list_weights_to_restore(snapshot)
+
+
+def _lacks_server(finding: Finding, snapshot: Snapshot) -> bool:
+    is_outage = finding.severity is Severity.CRITICAL and get_layer(finding) in REQUEST_LAYERS
+    return is_outage and not count_serving_servers(snapshot)
+
+
+def _list_weights_to_restore(snapshot: Snapshot) -> Iterator[Candidate]:
+    healthy = [server for server in snapshot.app_servers if server.health is Health.UP]
+    weightless = [server for server in healthy if server.entries and not any(e.weight for e in server.entries)]
+    for server in weightless[:MAX_PLANNED_NODES]:
+        if (weight := server.entries[0].written_weight) != 0:
             yield Candidate("set-weight", server.name, Need.OPTIONAL, (("weight", str(weight or -1)),))
+
+
+def _list_servers_to_add(snapshot: Snapshot) -> list[Candidate]:
+    """They come after the repairs, because a server that a load balancer lacks may have been removed on purpose."""
+    names = sorted({f.subject for f in snapshot.findings if f.fix_action == f"add-server {f.subject}"})
+    return [Candidate("add-server", name, Need.OPTIONAL) for name in names[:MAX_PLANNED_NODES]]
 
 
 def _list_servers_ready_elsewhere(snapshot: Snapshot) -> list[str]:

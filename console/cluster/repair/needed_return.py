@@ -1,8 +1,8 @@
 """The node that an operator has taken out, and whose return ends the outage after a second fault.
 
 1. Its role is missing: there is no majority, no load balancer has the clients, or no server is in service.
-2. Another node with that role gives no sign of life, or is a load balancer that hangs. Otherwise it might only share
-   the fault of the others.
+2. Another node with that role gives no sign of life, or is a load balancer that hangs or fails TLS. Otherwise it
+   might only share the fault of the others.
 3. Its own machine answers.
 
 Example: pw1 is patched, and its load balancer is still out. When pw2 loses power, no load balancer has the clients.
@@ -13,12 +13,13 @@ from collections.abc import Iterator
 
 from console.cluster.fault_tolerance.balancer_clients import has_clients
 from console.cluster.fault_tolerance.redundancy import count_serving_servers
-from console.cluster.fault_tolerance.virtual_addresses import find_failover_status
+from console.cluster.fault_tolerance.virtual_addresses import find_client_fault, find_failover_status
 from console.cluster.findings.finding import NextStep, affects_verdict
 from console.cluster.findings.machines import gives_no_sign_of_life
 from console.cluster.findings.steps import suggest_action
 from console.cluster.service.requests import has_failing_client_probe
 from console.cluster.snapshot import Finding, Health, Snapshot, SuccessState
+from console.values.reason import ReasonCode, classify
 
 
 def suggest_needed_return(finding: Finding, snapshot: Snapshot) -> NextStep | None:
@@ -52,7 +53,15 @@ def _was_taken_out(snapshot: Snapshot, name: str) -> bool:
 def _is_lost(snapshot: Snapshot, name: str) -> bool:
     balancer = snapshot.find_balancer(name)
     is_silent_holder = balancer is not None and balancer.health is Health.UNKNOWN and has_clients(snapshot, balancer)
+    if _is_untrusted(snapshot, name):
+        return True
     return gives_no_sign_of_life(snapshot, name) or bool(is_silent_holder and has_failing_client_probe(name, snapshot))
+
+
+def _is_untrusted(snapshot: Snapshot, name: str) -> bool:
+    """TLS fails on this load balancer, and works on another one."""
+    host = find_failover_status(snapshot, name)
+    return host is not None and classify(find_client_fault(snapshot, host)).code is ReasonCode.TLS
 
 
 def _is_out(snapshot: Snapshot, name: str) -> bool:
@@ -67,7 +76,8 @@ def _list_missing_roles(snapshot: Snapshot) -> Iterator[str]:
         yield "member"
     if snapshot.availability.requests.result is SuccessState.YES:
         return
-    if not any(balancer.health is Health.UP and has_clients(snapshot, balancer) for balancer in snapshot.balancers):
+    working = (b for b in snapshot.balancers if b.health is Health.UP and not _is_untrusted(snapshot, b.name))
+    if not any(has_clients(snapshot, balancer) for balancer in working):
         yield "balancer"
     elif snapshot.replica_set.primary and not count_serving_servers(snapshot):
         yield "app"
