@@ -160,8 +160,12 @@ class RequestOutageTimer(OutageTimer):
         self._totals_before: Traffic | None = None
         """None if this console has not seen the start."""
         self._longest_wait_s = 0.0
+        self._probe_failed_at = self._failing_at
+        """The readings lack the timeouts of a busy console, also those that a silent node has confirmed."""
 
     def update(self, snapshot: Snapshot) -> None:
+        if self._is_failing(snapshot) and any(probe.result is SuccessState.NO for probe in snapshot.probes):
+            self._probe_failed_at = snapshot.at
         count = self.count
         was_running = self.is_running
         super().update(snapshot)
@@ -224,6 +228,7 @@ class RequestOutageTimer(OutageTimer):
         is_measured = (
             self._is_start_measured and is_exact and any(period.has_observed_request_failures for period in periods)
         )
+        after = min(before, max(after, self._probe_failed_at - MAX_TIME_BETWEEN_READINGS))
         if after <= interruption.started_at:  # too short for the readings
             return replace(interruption, ended_at=max(before, interruption.started_at))
         return replace(interruption, ended_at=_round(after + (before - after) / 2), is_duration_measured=is_measured)
